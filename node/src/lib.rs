@@ -38,6 +38,10 @@
 mod access;
 mod allow_file;
 mod cast;
+// Public only so that both binaries can call it. It is not part of the API.
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub mod cli;
 mod clock;
 mod config;
 mod driver;

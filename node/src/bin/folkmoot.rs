@@ -1,0 +1,5 @@
+//! The `folkmoot` program.
+
+fn main() -> std::process::ExitCode {
+    node::cli::main()
+}

@@ -1,0 +1,86 @@
+//! A secret text on stdin: pasted by a person, or written by a program.
+
+use std::io::{self, IsTerminal as _};
+
+use rustix::event::{PollFd, PollFlags, poll};
+use rustix::io::Errno;
+use rustix::stdio::stdin;
+use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
+use secure::Zeroizing;
+
+use crate::cli::diagnostics;
+
+/// The longest text in bytes: an invitation with four long addresses, broken into short lines.
+const MAX_BYTES: usize = 4096;
+
+/// Asks a person for the text. Through a pipe there is nobody to ask.
+pub(super) fn ask(question: &str) {
+    if io::stdin().is_terminal() {
+        diagnostics::tell(question);
+    }
+}
+
+/// Reads lines until `parse` takes all of them together, and not a byte more. `is_part` tells if an error may only mean
+/// that lines are missing. An empty line and the end of the input end the text too.
+///
+/// # Errors
+///
+/// Stdin cannot be read. The inner error is the last one of `parse`.
+pub(super) fn read<T, E>(
+    parse: impl Fn(&str) -> Result<T, E>,
+    is_part: impl Fn(&E) -> bool,
+) -> io::Result<Result<T, E>> {
+    // A buffer that grew would leave copies behind.
+    let mut text = Zeroizing::new(Vec::with_capacity(MAX_BYTES));
+    loop {
+        let before = text.len();
+        let goes_on = read_line(&mut text)?;
+        let is_empty = text[before..].trim_ascii().is_empty();
+        match parse(str::from_utf8(&text).unwrap_or_default()) {
+            Err(error) if is_part(&error) && goes_on && !is_empty => {}
+            outcome => return Ok(outcome),
+        }
+    }
+}
+
+/// Reads one line byte by byte, since whatever follows belongs to others. Returns false at the end of the input, and if
+/// there is no more room.
+fn read_line(text: &mut Vec<u8>) -> io::Result<bool> {
+    let mut byte = [0];
+    while text.len() < MAX_BYTES {
+        match rustix::io::read(stdin(), &mut byte) {
+            Ok(0) => return Ok(false),
+            Ok(_) => text.push(byte[0]),
+            Err(Errno::INTR) => {}
+            Err(Errno::AGAIN) => _ = poll(&mut [PollFd::new(&stdin(), PollFlags::IN)], None)?,
+            Err(error) => return Err(error.into()),
+        }
+        if byte[0] == b'\n' {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// A terminal that does not show typed text, until this value is dropped.
+pub(super) struct Hidden(Termios);
+
+impl Hidden {
+    /// Hides what a person types. Returns `None` without a terminal.
+    pub(super) fn start() -> Option<Self> {
+        let before = tcgetattr(stdin()).ok()?;
+        let mut settings = before.clone();
+        settings.local_modes.remove(LocalModes::ECHO);
+        // The cursor still moves to the next line at the end.
+        settings.local_modes.insert(LocalModes::ECHONL);
+        tcsetattr(stdin(), OptionalActions::Now, &settings).ok()?;
+        Some(Self(before))
+    }
+}
+
+impl Drop for Hidden {
+    /// Restores the terminal. The rest of a paste is lost: a shell would take it for commands, and remember them.
+    fn drop(&mut self) {
+        let _ = tcsetattr(stdin(), OptionalActions::Flush, &self.0);
+    }
+}

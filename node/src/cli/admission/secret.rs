@@ -1,0 +1,62 @@
+//! The command `folkmoot secret`: questions about secret files, and their changes.
+
+use secure::{SecretsError, WordsError};
+
+use super::pasted;
+use crate::cli::exit::Failure;
+use crate::cli::options::SecretCommand;
+use crate::cli::stdout::print;
+use crate::{Secret, SecretFile, SecretFileError, Secrets};
+
+/// Carries out the command.
+///
+/// # Errors
+///
+/// The file is not usable, or the change makes no sense. Then the file stays as it was.
+pub(crate) fn run(command: SecretCommand) -> Result<(), Failure> {
+    let told = match command {
+        SecretCommand::New { path, words } => {
+            let secret = if words { read_words()? } else { Secret::random() };
+            let id = secret.id();
+            SecretFile::create(path, Secrets::new(secret))?;
+            id.to_string()
+        }
+        SecretCommand::Id { path } => {
+            let file = SecretFile::open(path)?;
+            let ids: Vec<_> = file.secrets().iter().map(|secret| secret.id().to_string()).collect();
+            ids.join("\n")
+        }
+        SecretCommand::Add { path } => {
+            let secret = Secret::random();
+            let id = secret.id();
+            change(SecretFile::open(path)?, |secrets| secrets.add(secret))?;
+            id.to_string()
+        }
+        SecretCommand::Promote { path } => {
+            return change(SecretFile::open(path)?, |secrets| {
+                secrets.promote();
+                Ok(())
+            });
+        }
+        SecretCommand::Drop { path, id } => return change(SecretFile::open(path)?, |secrets| secrets.drop(id)),
+        SecretCommand::Words { path } => {
+            let file = SecretFile::open(path)?;
+            return print(&file.secrets().first().to_words()).map_err(Failure::Output);
+        }
+    };
+    print(&told).map_err(Failure::Output)
+}
+
+fn change(mut file: SecretFile, edit: impl FnOnce(&mut Secrets) -> Result<(), SecretsError>) -> Result<(), Failure> {
+    let mut secrets = file.secrets().clone();
+    edit(&mut secrets).map_err(|error| SecretFileError::Content { path: file.path().to_owned(), error })?;
+    Ok(file.write(secrets)?)
+}
+
+/// Reads the words of a secret from stdin. They may stand on several lines, as somebody dictates them.
+fn read_words() -> Result<Secret, Failure> {
+    pasted::ask("type the 24 words, on as many lines as you like; an empty line ends them:");
+    let is_part = |error: &WordsError| matches!(error, WordsError::Count(0..24));
+    let read = pasted::read(Secret::from_words, is_part).map_err(Failure::stdin)?;
+    read.map_err(|error| Failure::Arguments(format!("these words are no secret: {error}")))
+}

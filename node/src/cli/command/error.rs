@@ -1,0 +1,118 @@
+//! The errors of commands, each with its code for programs.
+
+use thiserror::Error;
+
+use crate::text::{self, TextError};
+use crate::{
+    AllowError, CalcError, Ended, HistoryError, InviteOnceError, LeaderError, MsgError, NameRefusal, ProposeError,
+    RemoveError, RemoveRefusal, SayError, TakeoverError, UserRefusal, VoteError,
+};
+
+/// The reasons why a command failed.
+#[derive(Debug, Error)]
+pub(crate) enum CommandError {
+    /// There is no such command, or its arguments are invalid. The field is a sentence for people.
+    #[error("{0}")]
+    Invalid(String),
+    /// As many commands as may wait for their replies do so already.
+    #[error("{0} commands wait for their answers: wait for some of them")]
+    Busy(usize),
+    /// Too much output waits for its reader, who asks for a page of the history.
+    #[error("too much output is unread: read it, then ask again")]
+    Unread,
+    #[error("there is no proposal #{0}")]
+    NoProposal(u64),
+    #[error("this member has no page: start it with --web PORT")]
+    NoPage,
+    #[error("the name `{}` is refused: {refusal}: choose another", text::quote(name))]
+    NameRefused { name: String, refusal: NameRefusal },
+    #[error(transparent)]
+    Ended(#[from] Ended),
+    #[error(transparent)]
+    Say(#[from] SayError),
+    #[error(transparent)]
+    Msg(#[from] MsgError),
+    #[error(transparent)]
+    Leader(#[from] LeaderError),
+    #[error(transparent)]
+    History(#[from] HistoryError),
+    #[error(transparent)]
+    Calc(#[from] CalcError),
+    #[error(transparent)]
+    Propose(#[from] ProposeError),
+    #[error(transparent)]
+    Vote(#[from] VoteError),
+    #[error(transparent)]
+    Takeover(#[from] TakeoverError),
+    #[error("nobody was removed: {0}")]
+    Remove(#[from] RemoveError),
+    #[error(transparent)]
+    Allow(#[from] AllowError),
+    #[error(transparent)]
+    Invite(#[from] InviteOnceError),
+}
+
+impl CommandError {
+    /// Returns the error of somebody who does not get a name.
+    pub(crate) fn of_name(name: String, refusal: UserRefusal) -> Self {
+        match refusal {
+            UserRefusal::Name(refusal) => Self::NameRefused { name, refusal },
+            UserRefusal::NoLeader => LeaderError::NoLeader.into(),
+            UserRefusal::Ended(ended) => ended.into(),
+        }
+    }
+
+    /// Returns the code of the error, a stable word for programs.
+    pub(crate) fn code(&self) -> &'static str {
+        match self {
+            Self::Invalid(_) => "bad_command",
+            Self::Busy(_) | Self::Unread | Self::History(HistoryError::Short(_)) => "busy",
+            Self::Say(SayError::Text(error))
+            | Self::Msg(MsgError::Text(error))
+            | Self::Propose(ProposeError::Text(error)) => match error {
+                TextError::Empty => "empty",
+                TextError::TooLong(_) => "too_long",
+            },
+            Self::Propose(ProposeError::Empty) => "empty",
+            Self::Say(SayError::BacklogFull(_))
+            | Self::Propose(ProposeError::BacklogFull(_))
+            | Self::Vote(VoteError::BacklogFull(_)) => "backlog_full",
+            Self::Msg(MsgError::UnknownMember(_)) | Self::Remove(RemoveError::Refused(RemoveRefusal::Unknown)) => {
+                "unknown_member"
+            }
+            Self::Leader(LeaderError::NoLeader)
+            | Self::Calc(CalcError::Leader(LeaderError::NoLeader))
+            | Self::Remove(RemoveError::Leader(LeaderError::NoLeader))
+            | Self::Allow(AllowError::Leader(LeaderError::NoLeader)) => "no_leader",
+            Self::Remove(RemoveError::Refused(_)) => "not_removable",
+            Self::Allow(AllowError::NotBarred(_)) => "not_barred",
+            Self::Invite(InviteOnceError::Full) => "busy",
+            Self::Invite(_) => "no_invitation",
+            Self::NameRefused { refusal: NameRefusal::Invalid(_), .. } => "bad_name",
+            Self::NameRefused { .. } => "name_in_use",
+            Self::Calc(CalcError::Expression(_)) => "bad_expression",
+            Self::Propose(ProposeError::NoQuorum) | Self::Vote(VoteError::NoQuorum) => "no_quorum",
+            Self::NoPage => "no_page",
+            Self::Propose(ProposeError::TooMany) => "too_many_proposals",
+            Self::NoProposal(_) | Self::Vote(VoteError::UnknownProposal(_)) => "unknown_proposal",
+            Self::Vote(VoteError::NotAnElector) => "not_an_elector",
+            Self::History(HistoryError::Words(_)) => "no_words",
+            Self::History(HistoryError::Disk(_)) => "disk_failed",
+            Self::History(HistoryError::Gone(_)) => "gone",
+            Self::Takeover(TakeoverError::Held) => "quorum_held",
+            Self::Takeover(TakeoverError::NotLeader(_)) => "not_leader",
+            Self::Takeover(TakeoverError::Others(_)) => "wrong_lost",
+            Self::Ended(_)
+            | Self::Say(SayError::Ended(_))
+            | Self::Msg(MsgError::Ended(_))
+            | Self::Leader(LeaderError::Ended(_))
+            | Self::History(HistoryError::Ended(_))
+            | Self::Calc(CalcError::Leader(LeaderError::Ended(_)))
+            | Self::Remove(RemoveError::Leader(LeaderError::Ended(_)))
+            | Self::Allow(AllowError::Leader(LeaderError::Ended(_)))
+            | Self::Propose(ProposeError::Ended(_))
+            | Self::Vote(VoteError::Ended(_))
+            | Self::Takeover(TakeoverError::Ended(_)) => "left",
+        }
+    }
+}

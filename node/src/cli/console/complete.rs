@@ -1,0 +1,94 @@
+//! The completion of words with Tab (pure).
+
+use super::typed::forms;
+use crate::Name;
+use crate::cli::command::Form;
+
+/// The most names that a completion lists. If more names match, it lists none: another letter leaves fewer.
+const MAX_LISTED: usize = 40;
+
+/// Returns the completions of the last word of `typed`, and the position where that word begins. In the first column, a
+/// word with a sign is a command. Any other word is a name.
+pub(super) fn candidates(typed: &str, names: &[Name]) -> (usize, Vec<String>) {
+    let blank = typed.char_indices().rfind(|(_, c)| c.is_whitespace());
+    let start = blank.map_or(0, |(blank, c)| blank + c.len_utf8());
+    let (before, word) = typed.split_at(start);
+    if start == 0 && word.starts_with(['@', '/']) {
+        return (0, commands(word));
+    }
+    if before.trim_end().eq_ignore_ascii_case("@msg") || before.trim_end().eq_ignore_ascii_case("/msg") {
+        // The blank leaves room for the text.
+        return (start, begun(names, word).into_iter().map(|name| format!("{name} ")).collect());
+    }
+    // In a text, `@carol` means carol too.
+    let bare = word.trim_start_matches('@');
+    let found = if bare.is_empty() { Vec::new() } else { begun(names, bare) };
+    (typed.len() - bare.len(), found)
+}
+
+/// Returns the commands that begin like a word. Each has the typed sign, and a blank at the end if arguments follow.
+fn commands(word: &str) -> Vec<String> {
+    let (sign, begun) = word.split_at(1);
+    let begun = begun.to_lowercase();
+    let named = forms().filter(|form| form.name.starts_with(&begun));
+    let whole = |form: &Form| {
+        let blank = if form.arguments.is_empty() { "" } else { " " };
+        format!("{sign}{}{blank}", form.name)
+    };
+    named.map(whole).collect()
+}
+
+/// Returns the names that begin like a word, in upper or lower case.
+fn begun(names: &[Name], word: &str) -> Vec<String> {
+    let word = Name::key_of(word);
+    let begun: Vec<String> =
+        names.iter().filter(|name| name.key().starts_with(&word)).map(|name| name.as_str().to_owned()).collect();
+    if begun.len() > MAX_LISTED { Vec::new() } else { begun }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn found(typed: &str) -> (usize, Vec<String>) {
+        let names = ["Carol", "carl", "dave"].map(|name| name.parse().unwrap());
+        candidates(typed, &names)
+    }
+
+    fn one(start: usize, word: &str) -> (usize, Vec<String>) {
+        (start, vec![word.into()])
+    }
+
+    #[test]
+    fn a_command_is_completed_in_the_first_column_with_the_sign_that_was_typed() {
+        assert_eq!(found("@me"), one(0, "@members"));
+        assert_eq!(found("/MS"), one(0, "/msg "));
+        assert_eq!(found("@pro").1, ["@propose ", "@proposals"]);
+        assert_eq!(found("@").1.len(), forms().count());
+        assert!(found("@nothing").1.is_empty() && found("@@me").1.is_empty() && found("Hi @me").1.is_empty());
+    }
+
+    #[test]
+    fn a_name_is_completed_wherever_a_word_begins() {
+        assert_eq!(found("d"), one(0, "dave"));
+        assert_eq!(found("ask D"), one(4, "dave"));
+        assert_eq!(found("ask @d"), one(5, "dave"));
+        assert_eq!(found("c").1, ["Carol", "carl"]);
+        assert!(found("").1.is_empty() && found("Hi ").1.is_empty() && found("xd").1.is_empty());
+        assert_eq!(found("漢\u{3000}d"), one(6, "dave"));
+    }
+
+    #[test]
+    fn behind_msg_stand_all_names_each_with_room_for_the_text() {
+        assert_eq!(found("@msg ").1, ["Carol ", "carl ", "dave "]);
+        assert_eq!(found("/msg  da"), one(6, "dave "));
+        assert_eq!(found("@msg dave d"), one(10, "dave"), "that is the text");
+    }
+
+    #[test]
+    fn of_a_crowd_nobody_is_listed_before_there_are_fewer() {
+        let crowd: Vec<Name> = (0..100).map(|n| format!("user{n}").parse().unwrap()).collect();
+        assert!(candidates("user", &crowd).1.is_empty());
+        assert_eq!(candidates("user7", &crowd).1.len(), 11);
+    }
+}

@@ -1,0 +1,250 @@
+//! The text that a person reads: one event or answer goes in, lines come out.
+
+use std::fmt::Write as _;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use super::confirmations::count;
+use super::quorum::list;
+use super::shown::{Said, Shown};
+use super::{typed, wrap};
+use crate::cli::announcement;
+use crate::text::escape;
+use crate::{Address, Config, Event, Leader, Member, Members, Name, PeerId, Row, Status, Timestamp};
+
+/// The length of a short id, in characters.
+const SHORT_ID: usize = 8;
+
+/// Formats an event for the member `me`. Returns `None` if the event has no line.
+pub(super) fn event(event: &Event, me: PeerId) -> Option<Shown> {
+    let news = |text| Some(Shown::News(text));
+    let complaint = |text| Some(Shown::Complaint(text));
+    match event {
+        Event::Leader(Some(leader)) if leader.me => news("**You are now the leader**".into()),
+        Event::Joined { .. } | Event::Left { .. } | Event::Renamed { .. } | Event::Leader(_) => {
+            announcement::line(event).map(Shown::News)
+        }
+        Event::Message(message) if message.from_id == me && !message.earlier => None,
+        Event::Message(message) => Some(said(&message.from, "", &message.text, message.sent_at)),
+        Event::Private(private) => Some(said(&private.from, " -> you", &private.text, private.sent_at)),
+        Event::Skipped { lines } => {
+            complaint(format!("{lines} lines are lost: you were away for longer than anybody keeps them"))
+        }
+        Event::Lagged { events } => {
+            complaint(format!("{events} lines are lost: they came faster than they could be shown"))
+        }
+        Event::Disk { trouble: None } => news("**the disk works again: lines are kept**".into()),
+        Event::Disk { trouble: Some(trouble) } => {
+            complaint(format!("the disk takes nothing, lines are not kept: {}", escape(trouble)))
+        }
+        Event::Alarm(detail) => {
+            complaint(format!("the history is not as it must be, somebody should look: {}", escape(detail)))
+        }
+        // The lines of these depend on earlier events: see the conversation.
+        Event::Proposal(_) | Event::Confirmed { .. } | Event::Unconfirmed { .. } | Event::Quorum { .. } => None,
+        Event::Entry(_) | Event::Cast { .. } | Event::Bye(_) => None,
+    }
+}
+
+fn said(from: &Name, after: &'static str, text: &str, at: Timestamp) -> Shown {
+    let (name, text) = (from.to_string(), escape(text).into_owned());
+    Shown::Said(Said { before: "", name, after, text, at, calls: false })
+}
+
+/// Formats a private message that this member sent, after its delivery.
+pub(super) fn delivered(to: &str, text: &str, at: Timestamp) -> Shown {
+    let (name, text) = (escape(to).into_owned(), escape(text).into_owned());
+    Shown::Said(Said { before: "you -> ", name, after: "", text, at, calls: false })
+}
+
+/// Returns the command with which others join a member that is alone.
+pub(super) fn way_in(address: &Address, group: &str) -> Shown {
+    // The path of the program, as it was typed. A program that was just built is in no directory of PATH.
+    let program =
+        std::env::args_os().next().map_or("folkmoot".into(), |program| escape(&program.to_string_lossy()).to_string());
+    let group = if group == Config::DEFAULT_GROUP { String::new() } else { format!(" --group '{}'", escape(group)) };
+    Shown::Command(format!("**others join with: {program} --name NAME --leader {address}{group}**"))
+}
+
+/// Returns the end of an id, which tells members apart. Ids of members that started together begin alike.
+fn short(id: PeerId) -> String {
+    let id = id.to_string();
+    id.get(id.len().saturating_sub(SHORT_ID)..).unwrap_or(&id).to_owned()
+}
+
+/// Formats the answer to `@members`.
+pub(super) fn members(list: &Members, me: PeerId, now: Timestamp) -> String {
+    let heads = ["name", "id", "address", "via", "priority", "leads", "member for", ""].map(String::from);
+    let row = |member: &Member| {
+        let leads = if member.leader { "leads" } else { "" };
+        let this = if member.id == me { "(you)" } else { "" };
+        [
+            member.name.to_string(),
+            short(member.id),
+            escape(member.address.as_str()).into_owned(),
+            member.via.as_str().into(),
+            member.priority.to_string(),
+            leads.into(),
+            span(between(member.joined_at, now)),
+            this.into(),
+        ]
+    };
+    let rows: Vec<[String; 8]> = [heads].into_iter().chain(list.members.iter().map(row)).collect();
+    table(&rows)
+}
+
+/// Formats the answer to `@leader`.
+pub(super) fn leader(leader: Option<&Leader>, now: Timestamp) -> String {
+    let Some(Leader { name, epoch, me, reason, since, .. }) = leader else {
+        return "nobody leads at the moment: a leader is being elected".into();
+    };
+    let who = if *me { "You lead".to_owned() } else { format!("{name} leads") };
+    let long = span(between(*since, now));
+    format!("{who} since {since} ({long}), in epoch {epoch}: {}", escape(reason))
+}
+
+/// Formats the answer to `@leaders`.
+pub(super) fn leaders(leaders: &[Leader]) -> String {
+    let line = |Leader { name, epoch, me, reason, since, .. }: &Leader| {
+        let who = if *me { "you".to_owned() } else { name.to_string() };
+        format!("{since}  {who}, epoch {epoch}: {}", escape(reason))
+    };
+    leaders.iter().map(line).collect::<Vec<_>>().join("\n")
+}
+
+/// Formats the answer to `@status`.
+pub(super) fn status(status: &Status, group: &str, gateway: Option<SocketAddr>) -> String {
+    let leader = match &status.leader {
+        Some(leader) if leader.me => "you".to_owned(),
+        Some(leader) => leader.name.to_string(),
+        None => "nobody at the moment".to_owned(),
+    };
+    let mut rows = vec![
+        ["you".to_owned(), format!("{} at {}", status.name, escape(status.address.as_str()))],
+        ["group".to_owned(), escape(group).into_owned()],
+        ["leader".to_owned(), leader],
+        ["epoch".to_owned(), status.epoch.to_string()],
+        ["members".to_owned(), format!("{}, you included", status.members)],
+    ];
+    let confirmed = if status.confirmed == 0 { "nothing yet".into() } else { format!("up to #{}", status.confirmed) };
+    rows.push(["confirmed".to_owned(), confirmed]);
+    rows.push(["waiting".to_owned(), count(status.unconfirmed as u64)]);
+    rows.push(["voters".to_owned(), status.voters.to_string()]);
+    rows.push(["quorum".to_owned(), quorum(status)]);
+    rows.extend(secrets(status));
+    rows.extend(
+        status.barred.iter().map(|barred| ["removed".to_owned(), format!("{}: @allow {}", barred.name, barred.id)]),
+    );
+    rows.extend(gateway.map(|address| ["gateway".to_owned(), address.to_string()]));
+    let direct = status.links.iter().filter(|link| link.through.is_none()).count();
+    rows.push(["links".to_owned(), format!("{direct} of {}", status.links.len())]);
+    for link in &status.links {
+        let way = link.through.as_ref().map(|through| format!("relayed through {through}"));
+        rows.push([format!("  {}", link.name), way.unwrap_or_else(|| round_trip(link.round_trip))]);
+    }
+    let rows = table(&rows);
+    if status.mesh.len() < 2 {
+        return rows;
+    }
+    let matrix: Vec<_> = status.mesh.iter().enumerate().map(matrix_row).collect();
+    format!("{rows}\nwho is linked to whom\n{}", table(&matrix))
+}
+
+/// Says who accepts which secret. So people see when they can go on with the change of one.
+fn secrets(status: &Status) -> Vec<[String; 2]> {
+    let all = status.members;
+    let accepted = status.secrets.iter().map(|secret| match secret.members {
+        members if members == all => format!("{}, which all members accept", secret.id),
+        members => format!("{}, which {members} of {all} members accept", secret.id),
+    });
+    let mut texts: Vec<_> = accepted.collect();
+    if texts.is_empty() {
+        texts.push("none: everybody who reaches a member can join".into());
+    }
+    texts.into_iter().map(|text| ["secret".to_owned(), text]).collect()
+}
+
+/// Says if the group can confirm lines, and names the missing voters.
+fn quorum(status: &Status) -> String {
+    let missing =
+        if status.missing.is_empty() { String::new() } else { format!("{} cannot be reached", list(&status.missing)) };
+    match (status.quorum, missing.is_empty()) {
+        (true, true) => "yes".into(),
+        (true, false) => format!("yes, though {missing}"),
+        (false, true) => "no".into(),
+        (false, false) => format!("no: {missing}"),
+    }
+}
+
+/// Formats one member's row of the matrix of links: `x` for a link, `-` for none, `.` for the member itself.
+fn matrix_row((own, row): (usize, &Row)) -> [String; 2] {
+    let mark = |(column, linked): (usize, &bool)| match (column == own, linked) {
+        (true, _) => ".",
+        (false, true) => "x",
+        (false, false) => "-",
+    };
+    let marks: Vec<_> = row.linked.iter().enumerate().map(mark).collect();
+    [format!("  {}", row.name), marks.join(" ")]
+}
+
+/// Formats the answer to `@help`.
+pub(super) fn help() -> String {
+    let text = [
+        "any text".to_owned(),
+        "says it to everyone; a text that begins with @ or / is typed with @@ or //".to_owned(),
+    ];
+    let commands = typed::forms().map(|form| [typed::usage(form), form.does.to_owned()]);
+    let table = table(&[text].into_iter().chain(commands).collect::<Vec<_>>());
+    format!("{table}\n{PLACES}")
+}
+
+/// The explanation of places, for a person.
+const PLACES: &str = "\
+Everybody sees a line at once. Soon it also has a place in the history, the same for everybody.
+@history shows the places, such as #812, or · for a line that still waits.";
+
+/// Aligns the columns of rows, with two spaces between them. There is no newline at the end.
+fn table<const COLUMNS: usize>(rows: &[[String; COLUMNS]]) -> String {
+    let mut widths = [0; COLUMNS];
+    for row in rows {
+        for (width, cell) in widths.iter_mut().zip(row) {
+            *width = (*width).max(wrap::width(cell));
+        }
+    }
+    let mut shown = String::new();
+    for row in rows {
+        let mut line = String::new();
+        for (width, cell) in widths.iter().zip(row) {
+            let _ = write!(line, "{cell}{:1$}", "", width - wrap::width(cell) + 2);
+        }
+        shown.push_str(line.trim_end());
+        shown.push('\n');
+    }
+    shown.pop();
+    shown
+}
+
+/// Returns the time from one moment to another. It is zero if the clocks disagree about their order.
+fn between(from: Timestamp, to: Timestamp) -> Duration {
+    Duration::from_millis(to.as_millis().saturating_sub(from.as_millis()))
+}
+
+/// Formats a duration in its two greatest units.
+fn span(length: Duration) -> String {
+    let seconds = length.as_secs();
+    let (days, hours, minutes) = (seconds / 86_400, seconds / 3_600 % 24, seconds / 60 % 60);
+    match (days, hours, minutes) {
+        (0, 0, 0) => format!("{seconds} s"),
+        (0, 0, _) => format!("{minutes} min {} s", seconds % 60),
+        (0, _, _) => format!("{hours} h {minutes} min"),
+        _ => format!("{days} d {hours} h"),
+    }
+}
+
+fn round_trip(trip: Option<Duration>) -> String {
+    trip.map_or("not measured yet".into(), |trip| format!("{:.3} ms", trip.as_secs_f64() * 1000.0))
+}
+
+#[cfg(test)]
+#[path = "format_tests.rs"]
+mod tests;

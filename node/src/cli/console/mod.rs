@@ -1,0 +1,298 @@
+//! The console of a member: a line editor on a terminal, or plain lines through pipes.
+//!
+//! The conversation and the answers go to stdout. Complaints go above the prompt on a terminal, and to stderr
+//! otherwise.
+
+mod clock;
+mod complete;
+mod confirmations;
+mod conversation;
+mod format;
+mod history;
+mod mention;
+mod paint;
+pub(crate) mod plain;
+mod present;
+mod printer;
+mod prompt;
+mod proposals;
+mod quorum;
+mod reply;
+mod shown;
+mod takeover;
+pub(crate) mod terminal;
+mod typed;
+mod wrap;
+
+use std::pin::pin;
+use std::time::Instant;
+
+use clock::Clock;
+use conversation::Conversation;
+use futures::StreamExt as _;
+use futures::channel::mpsc;
+use futures::future::{Either, select};
+use paint::Paint;
+use printer::{Printer, now};
+use shown::Shown;
+use terminal::Terminal;
+use typed::Typed;
+
+use crate::cli::admission::invite;
+use crate::cli::command::{Command, Outcome};
+use crate::cli::diagnostics;
+use crate::cli::exit::{ExitReason, Failure};
+use crate::cli::links::links;
+use crate::cli::options::Options;
+use crate::cli::session::{self, FrontEnd};
+use crate::cli::signals::Signals;
+use crate::cli::start::Member;
+use crate::cli::stdin::{self, Input, MAX_LINE_BYTES};
+use crate::cli::stdout::Output;
+use crate::cli::tasks::Tasks;
+use crate::{Event, Name, NameError, Node, PeerId, StartError, text};
+
+/// Joins the group, talks with the person, and leaves.
+///
+/// # Errors
+///
+/// The member did not start, or it left although nobody asked it to.
+pub(crate) async fn run(options: Options, signals: Signals) -> Result<(), Failure> {
+    match Terminal::open().map_err(Failure::no_thread)? {
+        Some((terminal, typed, output)) => on_terminal(&options, terminal, typed, output, signals).await,
+        None => through_pipes(&options, signals).await,
+    }
+}
+
+async fn through_pipes(options: &Options, mut signals: Signals) -> Result<(), Failure> {
+    let wanted = options.wanted()?;
+    let output = Output::stdout().map_err(Failure::no_thread)?;
+    let Some(member) = session::admit(wanted, &mut signals, &output).await? else { return Ok(()) };
+    let input = stdin::lines().map_err(Failure::no_thread)?.boxed();
+    let mut console = Console::new(member.node.clone(), Printer::piped(output.clone()), None);
+    console.greet();
+    session::run(member, input, signals, output, &mut console).await
+}
+
+async fn on_terminal(
+    options: &Options,
+    terminal: Terminal,
+    mut typed: mpsc::Receiver<Input>,
+    output: Output,
+    mut signals: Signals,
+) -> Result<(), Failure> {
+    diagnostics::show_through(&output);
+    let paint = terminal.moves_cursor.then(|| Paint::new(options.wants_colours().then(Clock::local)));
+    let printer = Printer::on_terminal(output.clone(), paint);
+    let admitted = admit(options, &terminal, &mut typed, &output, &printer, &mut signals).await?;
+    let Some(member) = admitted else { return Ok(()) };
+    terminal.present.begin(member.node.admitted_with(), member.node.id());
+    let mut console = Console::new(member.node.clone(), printer, Some(terminal));
+    console.greet();
+    console.prompt();
+    session::run(member, typed.boxed(), signals, output, &mut console).await
+}
+
+/// Joins the group, and asks the person for names until the group accepts one. Returns `None` if the person leaves.
+async fn admit(
+    options: &Options,
+    terminal: &Terminal,
+    typed: &mut mpsc::Receiver<Input>,
+    output: &Output,
+    printer: &Printer,
+    signals: &mut Signals,
+) -> Result<Option<Member>, Failure> {
+    let mut given = options.name.clone();
+    loop {
+        let answered = match given.take() {
+            Some(given) => Some(given),
+            None => match select(pin!(terminal.answer("Your name: ", typed)), pin!(signals.next())).await {
+                Either::Left((answered, _)) => answered,
+                Either::Right(_) => None,
+            },
+        };
+        let Some(answered) = answered else { return Ok(None) };
+        let name: Name = match answered.trim().parse() {
+            Ok(name) => name,
+            Err(reason) => {
+                printer.complain(not_a_name(&answered, &reason));
+                continue;
+            }
+        };
+        match session::admit(options.wanted_as(name), signals, output).await {
+            Err(Failure::Start(refused @ StartError::NameRefused { .. })) => {
+                printer.complain(text::escape(&refused.to_string()));
+            }
+            outcome => return outcome,
+        }
+    }
+}
+
+fn not_a_name(given: &str, reason: &NameError) -> String {
+    format!("`{}` is not a name: {reason}", text::escape(given))
+}
+
+/// Returns the answer to a command as the console shows it, or `None` if a person needs none.
+pub(crate) fn answer_to(outcome: &Outcome, node: &Node) -> Option<String> {
+    reply::shown(outcome, node, now()).map(|shown| shown.to_string())
+}
+
+/// Returns an invitation with what a person must know about it. A newcomer needs none if the group has no secret.
+fn invitation(node: &Node) -> Vec<Shown> {
+    let Some(invitation) = node.access().invitation() else {
+        return vec![format::way_in(node.address(), node.group())];
+    };
+    let notices = invite::notices(&invitation, None).into_iter().map(|notice| Shown::News(format!("**{notice}**")));
+    notices.chain([Shown::Command(invitation.to_text().to_string())]).collect()
+}
+
+/// The interface of a member for a person.
+struct Console {
+    node: Node,
+    me: PeerId,
+    printer: Printer,
+    /// The terminal with the prompt. `None`: there is nobody to prompt.
+    terminal: Option<Terminal>,
+    conversation: Conversation,
+    /// The takeover that the person began, and must confirm.
+    asked: Option<takeover::Asked>,
+}
+
+impl FrontEnd for Console {
+    fn show(&mut self, event: Event) {
+        if let Some(terminal) = &self.terminal {
+            terminal.present.follow(&event, self.me);
+        }
+        let shown = self.conversation.handle(&event, Instant::now());
+        shown.iter().for_each(|shown| self.printer.show(shown));
+    }
+
+    fn poll_timeout(&self) -> Option<Instant> {
+        self.conversation.poll_timeout()
+    }
+
+    fn handle_timeout(&mut self, now: Instant) {
+        let shown = self.conversation.handle_timeout(now);
+        shown.iter().for_each(|shown| self.printer.show(shown));
+    }
+
+    async fn act(&mut self, input: Input, tasks: &mut Tasks) -> Option<ExitReason> {
+        let departure = match input {
+            // A paste may have many lines. Each counts as typed.
+            Input::Line(lines) => self.obey_each(&lines, tasks).await,
+            Input::TooLong => {
+                self.complain(&format!("the line is longer than {MAX_LINE_BYTES} bytes: nothing was sent"))
+            }
+            Input::NotUtf8 => self.complain("the line is not UTF-8: nothing was sent"),
+            Input::End => Some(ExitReason::EndOfInput),
+            Input::Interrupted => Some(ExitReason::Signal),
+        };
+        if departure.is_none() {
+            self.prompt();
+        }
+        departure
+    }
+
+    fn bye(&mut self, _: &ExitReason) {
+        if let Some(terminal) = &mut self.terminal {
+            terminal.finish();
+        }
+    }
+}
+
+impl Console {
+    fn new(node: Node, printer: Printer, terminal: Option<Terminal>) -> Self {
+        let me = node.id();
+        let conversation = Conversation::new(me, node.name().clone());
+        Self { node, me, printer, terminal, conversation, asked: None }
+    }
+
+    /// Prints the gateway's address, since the system may have chosen the port. On a terminal, tells a person who is
+    /// alone how others join.
+    fn greet(&self) {
+        if let Some(address) = self.node.gateway() {
+            self.printer.show(&Shown::News(format!("**clients may connect to {address}**")));
+        }
+        if self.terminal.is_none() {
+            return;
+        }
+        if let Some(links) = links() {
+            self.printer.show(&Shown::Command(format!("**your page: {}** (@web lets others in)", links.owner)));
+        }
+        if self.node.admitted_with().len() == 1 {
+            let has_secret = self.node.access().invitation().is_some();
+            let by_invitation = || Shown::News("**@invite prints a line with which others join**".into());
+            let way_in = || format::way_in(self.node.address(), self.node.group());
+            self.printer.show(&if has_secret { by_invitation() } else { way_in() });
+        }
+    }
+
+    /// Asks for the next line.
+    fn prompt(&self) {
+        if let Some(terminal) = &self.terminal {
+            terminal.ask(format!("{}> ", self.conversation.name()));
+        }
+    }
+
+    fn complain(&self, line: &str) -> Option<ExitReason> {
+        self.printer.complain(line);
+        None
+    }
+
+    async fn obey_each(&mut self, lines: &str, tasks: &mut Tasks) -> Option<ExitReason> {
+        // An empty line counts too: it declines a takeover that the console asked about.
+        for line in lines.split('\n') {
+            let asked = self.asked.take();
+            let departure = match typed::parse(line.strip_suffix('\r').unwrap_or(line)) {
+                Ok(typed) => self.obey(typed, asked, tasks).await,
+                Err(error) => self.complain(&error),
+            };
+            if departure.is_some() {
+                return departure;
+            }
+        }
+        None
+    }
+
+    /// Carries out a typed line. Replies from other members appear when they arrive.
+    async fn obey(&mut self, typed: Typed, asked: Option<takeover::Asked>, tasks: &mut Tasks) -> Option<ExitReason> {
+        let command = match typed {
+            Typed::Nothing => return None,
+            Typed::Help => {
+                self.printer.answer(format::help());
+                return None;
+            }
+            Typed::Invite => {
+                invitation(&self.node).iter().for_each(|shown| self.printer.show(shown));
+                return None;
+            }
+            Typed::Command(Command::Takeover { lost }) if lost.is_empty() => return self.ask_for_takeover().await,
+            Typed::Command(Command::Takeover { lost }) => {
+                match takeover::answer(asked, &lost.join(" "), Instant::now()) {
+                    Ok(lost) => Command::Takeover { lost },
+                    Err(why_not) => return self.complain(&why_not),
+                }
+            }
+            Typed::Command(command) => command,
+        };
+        let (node, printer) = (self.node.clone(), self.printer.clone());
+        let unread = printer.waiting();
+        let answer =
+            move |outcome: &Outcome| reply::shown(outcome, &node, now()).iter().for_each(|shown| printer.show(shown));
+        tasks.carry_out(command, &self.node, unread, answer).await
+    }
+
+    async fn ask_for_takeover(&mut self) -> Option<ExitReason> {
+        match self.node.status().await {
+            Ok(status) => match takeover::ask(&status, Instant::now()) {
+                Ok((asked, question)) => {
+                    self.asked = Some(asked);
+                    self.printer.answer(question);
+                    None
+                }
+                Err(why_not) => self.complain(&why_not),
+            },
+            Err(ended) => self.complain(&ended.to_string()),
+        }
+    }
+}

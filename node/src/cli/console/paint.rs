@@ -1,0 +1,135 @@
+//! The look of the conversation on a terminal (pure). Rows end between words. If the person wants them, there are
+//! colours, times at the right edge, and a bell.
+//!
+//! The text of others is already escaped, so every control character in a painted line comes from this module. Only a
+//! real line begins in the first column, and the rows that continue it are indented. So a sender who knows the width
+//! cannot forge a line.
+
+use std::hash::Hasher as _;
+
+use fnv::FnvHasher;
+
+use super::clock::Clock;
+use super::shown::{Said, Shown};
+use super::wrap;
+use crate::{Name, Timestamp};
+
+/// The indent of the rows that continue a line, in columns.
+const INDENT: usize = 2;
+
+/// The narrowest terminal, in columns, that has room for times.
+const MIN_FOR_TIMES: usize = 40;
+
+/// The colours for names, of the 256 that terminals share. Each has a contrast above 3.5 to both black and white.
+const NAME_COLOURS: [u8; 10] = [167, 166, 100, 28, 30, 32, 63, 134, 164, 198];
+
+const DIM: &str = "\x1b[2m";
+const BOLD: &str = "\x1b[1m";
+const PLAIN: &str = "\x1b[0m";
+const BELL: char = '\x07';
+
+/// The look of a terminal.
+#[derive(Clone, Debug)]
+pub(super) struct Paint {
+    /// The clock for the times. Without one there are no colours, times or bells.
+    clock: Option<Clock>,
+}
+
+impl Paint {
+    /// Creates a look with the times of `clock`. Without a clock, lines are plain.
+    pub(super) fn new(clock: Option<Clock>) -> Self {
+        Self { clock }
+    }
+
+    /// Returns the rows on a terminal that is so many columns wide, with newlines between them.
+    pub(super) fn lines(&self, shown: &Shown, columns: usize, now: Timestamp) -> String {
+        let text = shown.to_string();
+        match (shown, &self.clock) {
+            (Shown::Command(_), _) => text,
+            (Shown::Said(said), Some(clock)) => Timed::new(columns, clock.at(said.at)).said(said, &text),
+            (Shown::News(_), Some(clock)) => Timed::new(columns, clock.at(now)).news(&text),
+            (Shown::Heading(_), Some(_)) => format!("{DIM}{text}{PLAIN}"),
+            _ => text.lines().map(|line| untimed(line, columns)).collect::<Vec<_>>().join("\n"),
+        }
+    }
+}
+
+/// Returns the rows of a line without a time. The rows that continue a row of a table begin below its second column.
+fn untimed(line: &str, columns: usize) -> String {
+    let second = line.find("  ").map_or(0, |gap| line.len() - line[gap..].trim_start().len());
+    let column = wrap::width(&line[..second]);
+    let indent = if (INDENT..=columns / 2).contains(&column) { column } else { INDENT };
+    wrap::rows(line, columns, columns.saturating_sub(indent), wrap::at_gap).join(&format!("\n{:indent$}", ""))
+}
+
+/// The layout of lines with their time at the right edge.
+struct Timed {
+    columns: usize,
+    /// The time, if the terminal has room for it.
+    time: Option<String>,
+}
+
+impl Timed {
+    fn new(columns: usize, time: String) -> Self {
+        Self { columns, time: (columns >= MIN_FOR_TIMES).then_some(time) }
+    }
+
+    /// Paints an announcement, or several.
+    fn news(&self, text: &str) -> String {
+        let line = |line| self.join(self.rows(line).into_iter().map(|row| format!("{DIM}{row}{PLAIN}")));
+        text.lines().map(line).collect::<Vec<_>>().join("\n")
+    }
+
+    /// Paints a line of the conversation. `line` is its whole text.
+    fn said(&self, said: &Said, line: &str) -> String {
+        let rows = self.rows(line);
+        let words = |text: &str| if said.calls { format!("{BOLD}{text}{PLAIN}") } else { text.to_owned() };
+        // The row may end at the blank between the name and the words.
+        let head = line.len() - said.text.len() - 1;
+        let first = rows.first().and_then(|row| row.split_at_checked(head));
+        // On a terminal that is narrower than the name, there is no such row.
+        let first = first.map(|(_, text)| format!("{}{}", coloured_head(said), words(text)));
+        let whole = usize::from(first.is_some());
+        let painted = self.join(first.into_iter().chain(rows.iter().skip(whole).map(|row| words(row))));
+        if said.calls { format!("{painted}{BELL}") } else { painted }
+    }
+
+    fn rows<'a>(&self, line: &'a str) -> Vec<&'a str> {
+        let edge = self.time.as_ref().map_or(0, |_| Clock::WIDTH + 1);
+        wrap::rows(line, self.columns - edge, (self.columns - edge).saturating_sub(INDENT), wrap::at_blank)
+    }
+
+    /// Joins painted rows, and puts the time at the end of the first.
+    fn join(&self, rows: impl Iterator<Item = String>) -> String {
+        let mut joined = String::new();
+        for (number, row) in rows.enumerate() {
+            if number > 0 {
+                joined.push_str(&format!("\n{:INDENT$}", ""));
+            }
+            joined.push_str(&row);
+            if let (0, Some(time)) = (number, &self.time) {
+                // This sequence names the column: a terminal may draw the row narrower than `wrap` measured it.
+                let column = self.columns - Clock::WIDTH + 1;
+                joined.push_str(&format!("\x1b[{column}G{DIM}{time}{PLAIN}"));
+            }
+        }
+        joined
+    }
+}
+
+/// Returns the name in its brackets, in colour.
+fn coloured_head(said: &Said) -> String {
+    let Said { before, name, after, .. } = said;
+    format!("[{before}\x1b[38;5;{}m{name}{PLAIN}{after}]", colour(name))
+}
+
+/// Returns a name's colour, which is the same on every terminal.
+fn colour(name: &str) -> u8 {
+    let mut hasher = FnvHasher::default();
+    hasher.write(Name::key_of(name).as_bytes());
+    NAME_COLOURS[(hasher.finish() % NAME_COLOURS.len() as u64) as usize]
+}
+
+#[cfg(test)]
+#[path = "paint_tests.rs"]
+mod tests;

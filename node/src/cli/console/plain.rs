@@ -1,0 +1,38 @@
+//! Typed lines of another front end, which mean the same as on the console.
+
+use super::{format, invitation, typed};
+use crate::Node;
+use crate::cli::command::Command;
+
+/// The meaning of a typed line.
+pub(crate) enum Typed {
+    /// A line with an answer at once.
+    Answer(String),
+    /// A request for an invitation: see [`invite`].
+    Invite,
+    /// A command.
+    Command(Command),
+}
+
+/// Reads a typed line.
+///
+/// # Errors
+///
+/// The line is no valid command. The error names the most similar one.
+pub(crate) fn read(line: &str) -> Result<Typed, String> {
+    Ok(match typed::parse(line)? {
+        typed::Typed::Nothing => Typed::Answer(String::new()),
+        typed::Typed::Help => Typed::Answer(format::help()),
+        typed::Typed::Invite => Typed::Invite,
+        typed::Typed::Command(Command::Takeover { .. }) => {
+            return Err("nothing was taken over: the page shows a button when somebody can take over".into());
+        }
+        typed::Typed::Command(command) => Typed::Command(command),
+    })
+}
+
+/// Returns the answer to a request for an invitation. It has the group's secret, so it is for the member's owner alone.
+pub(crate) fn invite(node: &Node) -> String {
+    let lines: Vec<_> = invitation(node).iter().map(ToString::to_string).collect();
+    lines.join("\n")
+}

@@ -1,0 +1,82 @@
+//! The text that a person reads about the outcome of a command.
+
+use super::shown::Shown;
+use super::{format, history, proposals};
+use crate::cli::admission::invite;
+use crate::cli::command::{CommandError, Outcome, Reply};
+use crate::cli::qr;
+use crate::text::escape;
+use crate::{Address, Node, Timestamp};
+
+/// Formats the outcome of a command. Returns `None` if the person needs no answer.
+pub(super) fn shown(outcome: &Outcome, node: &Node, now: Timestamp) -> Option<Shown> {
+    let answer = match outcome {
+        Ok(Reply::Said { .. } | Reply::Renamed { .. } | Reply::Proposed { .. }) => return None,
+        Ok(Reply::Voted { .. } | Reply::Following {} | Reply::Leaving) => return None,
+        Ok(Reply::Sent { delivered: true, to, text, .. }) => return Some(format::delivered(to, text, now)),
+        Ok(Reply::Sent { to, .. }) => {
+            let to = escape(to);
+            return complaint(format!("not delivered to {to} within 5 s: {to} may or may not have read it"));
+        }
+        Ok(Reply::Decided { state, number }) => {
+            return complaint(format!("proposal #{number} is decided already: {}", state.as_str()));
+        }
+        Ok(Reply::Web { link, .. }) => {
+            let notice = if is_local(link) { LOCAL_PAGE } else { "" };
+            return Some(Shown::Command(format!("{}\n{link}{notice}", qr::draw(link).unwrap_or_default())));
+        }
+        Ok(Reply::Invited { invitation, seconds }) => {
+            let notices = invite::notices(invitation, Some(*seconds)).into_iter();
+            let notices: String = notices.map(|notice| format!("**{notice}**\n")).collect();
+            return Some(Shown::Command(notices + &invitation.to_text()));
+        }
+        Ok(Reply::Members(list)) => format::members(list, node.id(), now),
+        Ok(Reply::Leader { leader, .. }) => format::leader(leader.as_ref(), now),
+        Ok(Reply::Leaders { leaders }) => format::leaders(leaders),
+        Ok(Reply::History(page)) => history::last(page),
+        Ok(Reply::Found(page)) => history::found(page),
+        Ok(Reply::Calculated { value }) => value.to_string(),
+        Ok(Reply::Proposals { proposals }) => proposals::all(proposals),
+        Ok(Reply::Removed { id, notice, name }) => {
+            format!("{} is removed (@allow {id} lets it back in); {notice}", escape(name))
+        }
+        Ok(Reply::Allowed { peer }) => format!("{peer} may join again"),
+        Ok(Reply::TakenOver { lost }) => format!("going on without {}", lost.join(", ")),
+        Ok(Reply::Status { group, status }) => format::status(status, group, node.gateway()),
+        Err(error @ CommandError::NoProposal(_)) => return complaint(format!("{error}: @proposals lists them")),
+        Err(error @ CommandError::Takeover(_)) => return complaint(format!("nothing was taken over: {error}")),
+        Err(error) => return complaint(escape(&error.to_string()).into_owned()),
+    };
+    Some(Shown::Answer(answer))
+}
+
+/// The notice below a link to a page that only this machine reaches.
+const LOCAL_PAGE: &str =
+    "\n**it works on this machine only: with --web-bind and --insecure-web, phones can use it too**";
+
+/// Returns true if a link leads each machine to itself.
+fn is_local(link: &str) -> bool {
+    link.split('/').nth(2).and_then(|host| host.parse().ok()).is_some_and(|host: Address| host.is_local())
+}
+
+fn complaint(text: String) -> Option<Shown> {
+    Some(Shown::Complaint(text))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_link_is_local_if_no_other_machine_can_follow_it() {
+        for (link, local) in [
+            ("http://localhost:8080/#token", true),
+            ("http://127.0.0.2:8080/#token", true),
+            ("http://[::1]:8080/#token", true),
+            ("http://192.168.1.5:8080/#token", false),
+            ("http://alice.lan:8080/#token", false),
+        ] {
+            assert_eq!(is_local(link), local, "{link}");
+        }
+    }
+}

@@ -1,0 +1,170 @@
+//! One client of a control socket: commands come in, answers and events go out.
+
+use std::convert::Infallible;
+use std::io;
+use std::pin::pin;
+
+use async_channel::Receiver;
+use futures::future::{Fuse, FusedFuture as _, LocalBoxFuture, pending};
+use futures::io::BufReader;
+use futures::{AsyncBufReadExt as _, AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased};
+use serde_json::json;
+use transport::runtime::{self, UnixStream};
+
+use crate::cli::announcement::{self, Reporter};
+use crate::cli::command::Command;
+use crate::cli::json::{EventLines, Object, Request, line};
+use crate::cli::stdin::{Input, Partial};
+use crate::cli::stdout::MAX_WAITING_BYTES;
+use crate::{Event, Events, Node, Status};
+
+/// A client, and what it has not read yet.
+pub(super) struct Client<'a> {
+    node: &'a Node,
+    stream: &'a UnixStream,
+    input: BufReader<&'a UnixStream>,
+    /// The beginning of the next line.
+    partial: Partial,
+    /// The answer to the last command, until it is there. The client's next command waits for it.
+    answer: Fuse<LocalBoxFuture<'a, String>>,
+    /// The events, if the client wants them.
+    events: Option<(Events, Form)>,
+    unread: Vec<u8>,
+}
+
+/// The form of the events for one client.
+enum Form {
+    /// JSON, for a program.
+    Fields(EventLines),
+    /// The public conversation, for a person.
+    Shown(Reporter),
+}
+
+/// Something from a client, or for it.
+enum Happening {
+    Written(usize),
+    Answer(String),
+    Event(Option<Event>),
+    Input(Input),
+    /// The member has left.
+    Closed,
+}
+
+impl<'a> Client<'a> {
+    pub(super) fn new(stream: &'a UnixStream, node: &'a Node) -> Self {
+        let (input, answer) = (BufReader::new(stream), Fuse::terminated());
+        Self { node, stream, input, partial: Partial::default(), answer, events: None, unread: Vec::new() }
+    }
+
+    /// Serves the client until it ends its input, or the member leaves.
+    ///
+    /// # Errors
+    ///
+    /// The connection is broken, or the client does not read.
+    pub(super) async fn run(mut self, closed: &Receiver<Infallible>) -> io::Result<()> {
+        loop {
+            match self.next(closed).await? {
+                Happening::Written(written) => drop(self.unread.drain(..written)),
+                Happening::Answer(line) => {
+                    // The client first hears what happened before the answer.
+                    self.show(None);
+                    self.tell(&line);
+                }
+                Happening::Event(Some(event)) => {
+                    self.show(Some(event));
+                    // All clients share this task. Without a turn during a flood, the others would wait for its end.
+                    runtime::yield_now().await;
+                }
+                Happening::Input(input) => match Request::read(input) {
+                    Some(request) => self.begin(request).await,
+                    None => break,
+                },
+                Happening::Event(None) => break,
+                Happening::Closed => {
+                    // The last events, such as the member's goodbye, may wait still.
+                    self.show(None);
+                    break;
+                }
+            }
+            if self.unread.len() > MAX_WAITING_BYTES {
+                return Err(io::Error::other("it does not read"));
+            }
+        }
+        self.stream.write_all(&self.unread).await
+    }
+
+    /// Waits for the next thing to do. The client first gets its answer, and only then may the rest go on.
+    async fn next(&mut self, closed: &Receiver<Infallible>) -> io::Result<Happening> {
+        let Self { stream, input, partial, answer, events, unread, .. } = self;
+        let is_answering = !answer.is_terminated();
+        let mut written =
+            pin!(async { if unread.is_empty() { pending().await } else { stream.write(unread).await } }.fuse());
+        let mut event =
+            pin!(async { if let Some((events, _)) = events { events.next().await } else { pending().await } }.fuse());
+        let mut read = pin!(async { if is_answering { pending().await } else { read(input, partial).await } }.fuse());
+        let mut closed = pin!(async { if is_answering { pending().await } else { closed.recv().await } }.fuse());
+        Ok(select_biased! {
+            written = written => Happening::Written(written?),
+            line = &mut *answer => Happening::Answer(line),
+            input = read => Happening::Input(input?),
+            _ = closed => Happening::Closed,
+            event = event => Happening::Event(event),
+        })
+    }
+
+    /// Begins a command.
+    async fn begin(&mut self, request: Request) {
+        if request.command == Ok(Command::Events) {
+            let events = follow(self.node, request.wishes.shown).await;
+            // The events begin behind the answer.
+            let line = request.answer(self.node).await;
+            self.tell(&line);
+            self.events = events;
+        } else {
+            self.answer = request.answer(self.node).boxed_local().fuse();
+        }
+    }
+
+    /// Shows an event, if any, and those that already wait behind it.
+    fn show(&mut self, event: Option<Event>) {
+        let Some((events, form)) = &mut self.events else { return };
+        let lines: Vec<_> = event.into_iter().chain(events.all_ready()).flat_map(|event| form.lines(&event)).collect();
+        lines.iter().for_each(|line| self.tell(line));
+    }
+
+    fn tell(&mut self, line: &str) {
+        self.unread.extend_from_slice(line.as_bytes());
+        self.unread.push(b'\n');
+    }
+}
+
+async fn read(input: &mut BufReader<&UnixStream>, partial: &mut Partial) -> io::Result<Input> {
+    loop {
+        let (taken, line) = partial.take(input.fill_buf().await?);
+        input.consume_unpin(taken);
+        if let Some(line) = line {
+            return Ok(line);
+        }
+    }
+}
+
+/// Returns the events from now on. `None`: the member has left.
+async fn follow(node: &Node, shown: bool) -> Option<(Events, Form)> {
+    let events = node.subscribe().await.ok()?;
+    let Status { id, epoch, name, .. } = node.status().await.ok()?;
+    Some((events, if shown { Form::Shown(Reporter { id, name }) } else { Form::Fields(EventLines { epoch }) }))
+}
+
+impl Form {
+    fn lines(&mut self, event: &Event) -> Vec<String> {
+        match self {
+            Self::Fields(lines) => lines.of(event).collect(),
+            Self::Shown(me) => {
+                me.follow(event);
+                let kind = if matches!(event, Event::Bye(_)) { "bye" } else { "shown" };
+                let text = announcement::public(event, Some(me));
+                text.map(|text| line(kind, Object([("shown", json!(text))]))).into_iter().collect()
+            }
+        }
+    }
+}

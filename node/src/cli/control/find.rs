@@ -1,0 +1,197 @@
+//! The connection of a command to a running member.
+
+use std::fs;
+use std::io::{self, BufRead as _, BufReader, Write as _};
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use thiserror::Error;
+
+use super::place::{self, Place};
+use crate::Name;
+
+/// The longest wait for an answer. The member itself waits up to 5 s for other members.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(7);
+
+/// The longest wait for the name of a member. One that takes longer is stopped.
+const NAME_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The member to ask.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Target {
+    /// The place of its socket.
+    pub(crate) control: Place,
+    /// Its name, if several run here.
+    pub(crate) member: Option<String>,
+    /// The name of its group.
+    pub(crate) group: Option<String>,
+}
+
+/// The reasons why a command got no answer, or not the wanted one.
+#[derive(Debug, Error)]
+pub(crate) enum AskError {
+    /// A path where no member listens.
+    #[error("no member listens at {}: {source}: start one with this --control", path.display())]
+    Unserved { path: PathBuf, source: io::Error },
+    /// A path where the member of another user listens.
+    #[error("cannot ask the member at {}: {source}: run this as the user who started it", path.display())]
+    OfOtherUser { path: PathBuf, source: io::Error },
+    /// No member, or none of the wanted name.
+    #[error("no such member runs here: start one, or give the --control that it has")]
+    Nobody,
+    /// A system without a directory for sockets.
+    #[error(
+        "members have no usual socket here, since XDG_RUNTIME_DIR names no directory: start one with --control PATH, and give the same here"
+    )]
+    NoDirectory,
+    /// Several members, with their names and groups.
+    #[error("several members run here: {0}: choose one with --member and --group")]
+    Several(String),
+    /// A member that stopped or ended before its answer.
+    #[error("the member does not answer: {0}: look if its process is stopped")]
+    Silent(#[from] io::Error),
+    /// An error of the member's own, with its code.
+    #[error("{message}")]
+    Refused { code: String, message: String },
+    /// A private message that may be lost. The field says so.
+    #[error("{0}")]
+    Undelivered(String),
+}
+
+impl AskError {
+    /// Returns the error of a path that lets nobody connect.
+    fn at(path: PathBuf, source: io::Error) -> Self {
+        match source.kind() {
+            io::ErrorKind::PermissionDenied => Self::OfOtherUser { path, source },
+            _ => Self::Unserved { path, source },
+        }
+    }
+
+    /// Returns the exit code that scripts see.
+    pub(crate) fn exit_code(&self) -> u8 {
+        match self {
+            Self::Refused { code, .. } if code == "no_leader" => 3,
+            Self::Refused { .. } | Self::Undelivered(_) => 1,
+            Self::Several(_) => 2,
+            Self::Unserved { .. } | Self::OfOtherUser { .. } | Self::Nobody | Self::NoDirectory | Self::Silent(_) => 4,
+        }
+    }
+}
+
+/// A connection to a running member.
+#[derive(Debug)]
+pub(super) struct Member(BufReader<UnixStream>);
+
+/// The answer to a command.
+#[derive(Debug)]
+pub(super) struct Answer {
+    /// The line as the member wrote it.
+    pub(super) line: String,
+    /// Its fields.
+    pub(super) fields: Value,
+}
+
+/// Connects to the member that a person means.
+///
+/// # Errors
+///
+/// No such member runs here, or several do.
+pub(super) fn find(target: &Target) -> Result<Member, AskError> {
+    if let Place::At(path) = &target.control {
+        return Member::connect(path).map_err(|source| AskError::at(path.clone(), source));
+    }
+    let mut found = running(&place::directory().ok_or(AskError::NoDirectory)?);
+    if found.len() > 1 || target.member.is_some() || target.group.is_some() {
+        found.retain_mut(|(member, who)| member.who().is_ok_and(|named| target.means(who.insert(named))));
+    }
+    match (found.pop(), found.is_empty()) {
+        (Some((member, _)), true) => Ok(member),
+        (None, _) => Err(AskError::Nobody),
+        (last, false) => {
+            let all = found.into_iter().chain(last).filter_map(|(_, who)| who);
+            let mut names: Vec<_> = all.map(|(name, group)| format!("{name} of {group}")).collect();
+            names.sort();
+            Err(AskError::Several(names.join(", ")))
+        }
+    }
+}
+
+/// The name of a member, and that of its group.
+type Who = (String, String);
+
+/// Returns the members with a socket in this directory, whose names are not known yet.
+fn running(directory: &Path) -> Vec<(Member, Option<Who>)> {
+    let files = fs::read_dir(directory).into_iter().flatten().flatten();
+    files.filter_map(|file| Some((Member::connect(&file.path()).ok()?, None))).collect()
+}
+
+impl Target {
+    fn means(&self, (name, group): &Who) -> bool {
+        let is_named = self.member.as_ref().is_none_or(|wanted| Name::key_of(wanted) == Name::key_of(name));
+        is_named && self.group.as_ref().is_none_or(|wanted| wanted == group)
+    }
+}
+
+impl Member {
+    fn connect(path: &Path) -> io::Result<Self> {
+        let stream = UnixStream::connect(path)?;
+        stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        Ok(Self(BufReader::new(stream)))
+    }
+
+    /// Asks for the names of the member and of its group.
+    fn who(&mut self) -> Result<Who, AskError> {
+        self.0.get_ref().set_read_timeout(Some(NAME_TIMEOUT))?;
+        let Answer { fields, .. } = self.ask(&json!({ "do": "status" }))?;
+        self.0.get_ref().set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        let text = |field: &str| fields[field].as_str().unwrap_or_default().to_owned();
+        Ok((text("name"), text("group")))
+    }
+
+    /// Sends a command, and waits for its answer.
+    ///
+    /// # Errors
+    ///
+    /// The member does not answer in time.
+    pub(super) fn ask(&mut self, command: &Value) -> Result<Answer, AskError> {
+        let sent = self.0.get_mut().write_all(format!("{command}\n").as_bytes());
+        // A member that has no room hangs up at once, and its line says so.
+        let line = self.line()?.ok_or_else(|| sent.err().unwrap_or_else(|| io::ErrorKind::UnexpectedEof.into()))?;
+        let fields = serde_json::from_str(&line).map_err(io::Error::from)?;
+        Ok(Answer { line, fields })
+    }
+
+    /// Waits for the next line, however long that takes. Returns `None` when the member has left.
+    ///
+    /// # Errors
+    ///
+    /// The connection is broken.
+    pub(super) fn event(&mut self) -> Result<Option<String>, AskError> {
+        self.0.get_ref().set_read_timeout(None)?;
+        Ok(self.line()?)
+    }
+
+    fn line(&mut self) -> io::Result<Option<String>> {
+        let mut line = String::new();
+        let is_end = self.0.read_line(&mut line)? == 0;
+        line.truncate(line.trim_end().len());
+        Ok((!is_end).then_some(line))
+    }
+}
+
+impl Answer {
+    /// Returns the fields of a reply.
+    ///
+    /// # Errors
+    ///
+    /// The member refused the command.
+    pub(super) fn reply(self) -> Result<Value, AskError> {
+        let text = |field: &str| self.fields[field].as_str().unwrap_or_default().to_owned();
+        if self.fields["event"] == "error" {
+            return Err(AskError::Refused { code: text("code"), message: text("message") });
+        }
+        Ok(self.fields)
+    }
+}

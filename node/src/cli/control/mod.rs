@@ -1,0 +1,96 @@
+//! The control socket, over which programs of the same user ask a running member.
+//!
+//! The member serves it on a thread of its own, and uses [`Node`] as any other program could. A question does not join
+//! the group and announces nothing. The lines are those of [`json`](crate::cli::json). The commands in [`ask`] are clients.
+
+mod ask;
+mod client;
+mod find;
+mod place;
+mod server;
+mod socket;
+
+use std::convert::Infallible;
+use std::io;
+use std::path::Path;
+use std::sync::mpsc::{self, Receiver};
+use std::thread;
+use std::time::Duration;
+
+use async_channel::Sender;
+use transport::runtime::block_on;
+
+pub(crate) use self::ask::{ask, invitation};
+pub(crate) use self::find::{AskError, Target};
+pub(crate) use self::place::Place;
+pub(crate) use self::socket::Socket;
+use crate::Node;
+use crate::cli::exit::Failure;
+
+/// The time for the last lines to clients, once the member has left.
+const LAST_LINES: Duration = Duration::from_millis(50);
+
+/// The control socket of a running member. When this is dropped, clients get their last lines, and the file goes.
+pub(crate) struct Control {
+    /// The clients' thread waits for the end of this channel.
+    closing: Sender<Infallible>,
+    /// This other channel ends after the last line.
+    ended: Receiver<Infallible>,
+    socket: Socket,
+}
+
+/// Opens the socket of a member that is about to start, if its place is given. The usual place depends on the name that
+/// the group admits.
+///
+/// # Errors
+///
+/// There can be no socket at this place.
+pub(crate) fn open(place: &Place) -> Result<Option<Socket>, Failure> {
+    let Place::At(path) = place else { return Ok(None) };
+    Socket::bind(path).map(Some).map_err(|source| Failure::Control { path: path.clone(), source })
+}
+
+impl Control {
+    /// Serves clients of a member from now on, at the opened socket or at the usual place. Without these, or without a
+    /// thread for it, the member does without.
+    pub(crate) fn start(opened: Option<Socket>, place: &Place, node: &Node) -> Option<Self> {
+        let usual = || if *place == Place::Usual { open_usual(node) } else { None };
+        let complain =
+            |error: &io::Error| tracing::warn!(%error, "nobody can ask this member: look at ulimit -u and -n");
+        Self::serve(opened.or_else(usual)?, node.clone()).inspect_err(complain).ok()
+    }
+
+    /// Returns the path of the socket.
+    pub(crate) fn path(&self) -> &Path {
+        self.socket.path()
+    }
+
+    fn serve(socket: Socket, node: Node) -> io::Result<Self> {
+        let (closing, closed) = async_channel::bounded(1);
+        let (end, ended) = mpsc::channel();
+        let listener = socket.listener()?;
+        let serve = move || {
+            block_on(server::serve(listener, node, closed));
+            drop(end);
+        };
+        thread::Builder::new().name("control".into()).spawn(serve)?;
+        Ok(Self { closing, ended, socket })
+    }
+}
+
+impl Drop for Control {
+    fn drop(&mut self) {
+        self.closing.close();
+        let _ = self.ended.recv_timeout(LAST_LINES);
+    }
+}
+
+/// Opens the socket at its usual place. A member is no worse without it.
+fn open_usual(node: &Node) -> Option<Socket> {
+    let path = place::usual(node.group(), node.name().as_str())?;
+    let complain = |error: &io::Error| {
+        let path = path.display();
+        tracing::warn!(%error, "there is no control socket at {path}: choose another place with --control, or `none`");
+    };
+    Socket::bind(&path).inspect_err(complain).ok()
+}

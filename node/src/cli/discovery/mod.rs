@@ -1,0 +1,350 @@
+//! Members that find each other on a local network, without an address from a person.
+//!
+//! The network only yields addresses, and anybody can announce some. The handshake decides who is a member.
+
+mod network;
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::fmt;
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::mpsc::{self, Receiver};
+use std::time::{Duration, Instant};
+
+use futures::channel::oneshot;
+use futures::future::{BoxFuture, select};
+use futures::stream::{FuturesUnordered, StreamExt as _};
+use futures::{FutureExt as _, select};
+use tracing::warn;
+use transport::runtime::timeout;
+use transport::{DialError, PeerInfo, Refusal};
+
+use self::network::{Change, Network};
+use crate::cli::admission::knock::who_is_at;
+use crate::cli::diagnostics;
+use crate::cli::exit::Failure;
+use crate::{Address, Config, Node, PeerId, Secret, runtime, text};
+
+/// The longest search before a member founds a group.
+const SEARCH: Duration = Duration::from_millis(1500);
+
+/// The pause between two looks at the members that are announced and not in the group.
+const LOOK_AGAIN: Duration = Duration::from_secs(5);
+
+/// The most neighbours that a member remembers.
+const MAX_KNOWN: usize = 1024;
+
+/// The most neighbours that a member asks at once who they are.
+const MAX_QUESTIONS: usize = 16;
+
+/// The most addresses of one neighbour that a member tries.
+const MAX_ADDRESSES: usize = 4;
+
+/// The least time between two complaints about neighbours that do not answer.
+const COMPLAINT_PAUSE: Duration = Duration::from_secs(60);
+
+/// The longest wait for the goodbye to the network.
+const LAST_WORDS: Duration = Duration::from_millis(300);
+
+/// The wish for discovery on the command line.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Settings {
+    /// The only interface to search on.
+    pub(crate) interface: Option<String>,
+}
+
+/// The search for members before this one starts.
+pub(crate) struct Search(Neighbours);
+
+/// The announcement of a running member, which ends when the value drops.
+pub(crate) struct Discovery {
+    /// The task's signal to end.
+    end: Option<oneshot::Sender<()>>,
+    /// This channel ends after the goodbye to the network.
+    ended: Receiver<Infallible>,
+}
+
+impl Search {
+    /// Begins a search.
+    ///
+    /// # Errors
+    ///
+    /// The member cannot use the network, or listens only where it cannot search.
+    pub(crate) fn begin(settings: &Settings, config: &Config) -> Result<Self, Failure> {
+        let network = Network::open(config, settings.interface.as_deref());
+        network.map(Neighbours::new).map(Self).map_err(|error| Failure::Discovery(error.to_string()))
+    }
+
+    /// Adds the address of a member that was found to the addresses to join through. Tells the person the outcome.
+    ///
+    /// # Errors
+    ///
+    /// There is no interface to search on.
+    pub(crate) async fn find(&mut self, config: &mut Config) -> Result<(), Failure> {
+        let first = timeout(SEARCH, self.first(config)).await.flatten();
+        let searched = self.0.network.searched().join(", ");
+        if searched.is_empty() {
+            return Err(Failure::Discovery(self.0.network.no_interface()));
+        }
+        match first {
+            Some(found) => {
+                diagnostics::tell(&found.to_string());
+                config.leaders.push(found.address);
+            }
+            None => diagnostics::tell(&nobody(&searched, config)),
+        }
+        Ok(())
+    }
+
+    /// Returns the first member that answers.
+    async fn first(&mut self, config: &Config) -> Option<Found> {
+        loop {
+            if let News::Answer(_, found) = self.0.next(config).await? {
+                return Some(found);
+            }
+        }
+    }
+
+    /// Announces the member, and goes on searching for others. Groups that were founded at the same time meet this way.
+    pub(crate) fn announce(self, node: &Node, config: Config) -> Discovery {
+        let (end, ending) = oneshot::channel();
+        let (at_the_end, ended) = mpsc::channel();
+        // Nobody read the answers while the member started. It asks all again.
+        let mut neighbours = Neighbours { questions: FuturesUnordered::new(), ..self.0 };
+        neighbours.known.values_mut().for_each(|neighbour| neighbour.is_asked = false);
+        let mut follower = Follower { neighbours, node: node.clone(), config };
+        runtime::spawn(async move {
+            select(pin!(follower.follow()), ending).await;
+            drop((follower, at_the_end));
+        });
+        Discovery { end: Some(end), ended }
+    }
+}
+
+impl Drop for Discovery {
+    fn drop(&mut self) {
+        self.end = None;
+        let _ = self.ended.recv_timeout(LAST_WORDS);
+    }
+}
+
+/// The members that announce themselves. Anybody can announce some, so a dead address delays no other.
+struct Neighbours {
+    network: Network,
+    /// The announcements by their names.
+    known: BTreeMap<String, Neighbour>,
+    /// The questions that wait for an answer, with the names of the announcements.
+    questions: FuturesUnordered<BoxFuture<'static, (String, Result<Found, String>)>>,
+    /// The time of the last complaint.
+    complained: Option<Instant>,
+}
+
+/// A member that announces itself.
+#[derive(Default)]
+struct Neighbour {
+    addresses: Vec<SocketAddr>,
+    /// The time of the last question.
+    asked: Option<Instant>,
+    /// True while that question waits for its answer.
+    is_asked: bool,
+    /// The member's id, once it has answered.
+    id: Option<PeerId>,
+    /// The address that this member dials to meet it.
+    dialled: Option<Address>,
+    /// True if the person knows that nobody answered.
+    is_reported: bool,
+}
+
+/// A change among the neighbours.
+enum News {
+    /// The member behind an announcement answered.
+    Answer(String, Found),
+    /// The member that was dialled at this address announces itself no longer.
+    Gone(Address),
+}
+
+impl Neighbours {
+    fn new(network: Network) -> Self {
+        Self { network, known: BTreeMap::new(), questions: FuturesUnordered::new(), complained: None }
+    }
+
+    /// Asks all members that announce themselves, and waits for the next news. Returns `None` if the network is gone.
+    async fn next(&mut self, config: &Config) -> Option<News> {
+        let tags = tags(config);
+        loop {
+            let change = select! {
+                change = pin!(self.network.next(&tags).fuse()) => change?,
+                (instance, answer) = self.questions.select_next_some() => {
+                    self.known.get_mut(&instance).into_iter().for_each(|neighbour| neighbour.is_asked = false);
+                    match answer {
+                        Ok(found) => return Some(News::Answer(instance, found)),
+                        Err(error) => self.complain(&instance, &error),
+                    }
+                    continue;
+                }
+            };
+            match change {
+                Change::Found { instance, addresses } => {
+                    if self.known.len() < MAX_KNOWN || self.known.contains_key(&instance) {
+                        let neighbour = self.known.entry(instance.clone()).or_default();
+                        neighbour.addresses = addresses;
+                        // Ask a member that has answered before only if it is not in the group.
+                        if neighbour.id.is_none() {
+                            self.ask(&instance, config);
+                        }
+                    }
+                }
+                Change::Gone { instance } => {
+                    if let Some(address) = self.known.remove(&instance).and_then(|gone| gone.dialled) {
+                        return Some(News::Gone(address));
+                    }
+                }
+            }
+        }
+    }
+
+    /// Asks who announces itself, unless this member dials it already or too many questions wait.
+    fn ask(&mut self, instance: &str, config: &Config) {
+        let has_room = self.questions.len() < MAX_QUESTIONS;
+        let is_open = |neighbour: &&mut Neighbour| has_room && !neighbour.is_asked && neighbour.dialled.is_none();
+        let Some(neighbour) = self.known.get_mut(instance).filter(is_open) else { return };
+        neighbour.is_asked = true;
+        neighbour.asked = Some(Instant::now());
+        let (instance, addresses, config) = (instance.to_owned(), neighbour.addresses.clone(), config.clone());
+        let question = async move {
+            let answer = timeout(config.timeout * 2, member_at(&addresses, &config)).await;
+            (instance, answer.unwrap_or_else(|| Err(unreachable("no answer in time"))))
+        };
+        self.questions.push(question.boxed());
+    }
+
+    /// Tells the person about a neighbour that does not answer, once for each, and rarely for a flood of them.
+    fn complain(&mut self, instance: &str, error: &str) {
+        let is_due = self.complained.is_none_or(|last| last.elapsed() >= COMPLAINT_PAUSE);
+        if let Some(neighbour) = self.known.get_mut(instance).filter(|neighbour| is_due && !neighbour.is_reported) {
+            neighbour.is_reported = true;
+            self.complained = Some(Instant::now());
+            diagnostics::tell(error);
+        }
+    }
+}
+
+/// A running member that meets its neighbours.
+struct Follower {
+    neighbours: Neighbours,
+    node: Node,
+    config: Config,
+}
+
+impl Follower {
+    /// Meets all members that announce themselves, until this member has left or the network is gone.
+    async fn follow(&mut self) -> Option<()> {
+        let mut announced = Vec::new();
+        loop {
+            self.config.secrets = self.node.access().secrets();
+            let tags = tags(&self.config);
+            if tags != announced {
+                match self.neighbours.network.announce(self.node.port(), &tags) {
+                    Ok(()) => announced = tags,
+                    Err(error) => warn!(%error, "others cannot find this member: give them its address"),
+                }
+            }
+            self.ask_absent().await?;
+            let until = Instant::now() + LOOK_AGAIN;
+            while let Some(left) = until.checked_duration_since(Instant::now())
+                && let Some(news) = timeout(left, self.neighbours.next(&self.config)).await
+            {
+                self.handle(news?).await?;
+            }
+        }
+    }
+
+    /// Asks the neighbours that are not in the group, the longest-waiting first. Returns `None` if this member has
+    /// left.
+    async fn ask_absent(&mut self) -> Option<()> {
+        let present = self.node.present().await.ok()?;
+        let is_present = |neighbour: &Neighbour| present.iter().any(|member| Some(member.id) == neighbour.id);
+        let absent = self.neighbours.known.iter().filter(|(_, neighbour)| !is_present(neighbour));
+        let mut absent: Vec<_> = absent.map(|(instance, neighbour)| (neighbour.asked, instance.clone())).collect();
+        absent.sort_unstable();
+        absent.iter().for_each(|(_, instance)| self.neighbours.ask(instance, &self.config));
+        Some(())
+    }
+
+    /// Dials a neighbour that answered, unless it is in the group already. Returns `None` if this member has left.
+    async fn handle(&mut self, news: News) -> Option<()> {
+        match news {
+            News::Answer(instance, found) => {
+                let is_present = self.node.present().await.ok()?.iter().any(|member| member.id == found.id);
+                let neighbour = self.neighbours.known.get_mut(&instance);
+                let Some(neighbour) = neighbour.filter(|neighbour| neighbour.dialled.is_none()) else {
+                    return Some(());
+                };
+                neighbour.id = Some(found.id);
+                if !is_present {
+                    diagnostics::tell(&found.to_string());
+                    neighbour.dialled = Some(found.address.clone());
+                    self.node.add_leader(found.address);
+                }
+            }
+            News::Gone(address) => self.node.remove_leader(&address),
+        }
+        Some(())
+    }
+}
+
+/// A member of the group that proved its id.
+struct Found {
+    address: Address,
+    id: PeerId,
+    /// The member's name, if it told this one.
+    name: Option<String>,
+}
+
+impl fmt::Display for Found {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("found the group")?;
+        if let Some(name) = &self.name {
+            write!(f, " of {}", text::escape(name))?;
+        }
+        write!(f, " at {}", self.address)
+    }
+}
+
+/// Returns the first of the addresses at which a member of the group answers. An error says why none did.
+async fn member_at(addresses: &[SocketAddr], config: &Config) -> Result<Found, String> {
+    let mut failed = Vec::new();
+    for address in addresses.iter().take(MAX_ADDRESSES).copied().map(Address::from) {
+        match who_is_at(&address, config).await {
+            Ok(PeerInfo { id, name, .. }) => return Ok(Found { address, id, name: Some(name) }),
+            // The group has a list of allowed ids. This member asks without its own, which may be on the list.
+            Err((DialError::Refused(Refusal::NotAllowed), Some(id))) => return Ok(Found { address, id, name: None }),
+            Err((error, _)) => failed.push(format!("{address}: {error}")),
+        }
+    }
+    Err(unreachable(&failed.join("; ")))
+}
+
+fn unreachable(why: &str) -> String {
+    format!("a member of the group announces itself, but cannot be reached ({why}): look at its firewall")
+}
+
+/// Returns the tags by which members of the group recognise each other's announcements. Strangers learn nothing from
+/// them.
+fn tags(config: &Config) -> Vec<String> {
+    let tag = |secret: &Secret| secret.discovery_tag(&config.group).iter().map(|byte| format!("{byte:02x}")).collect();
+    config.secrets.iter().map(tag).collect()
+}
+
+fn nobody(searched: &str, config: &Config) -> String {
+    let scope = if config.bind.is_loopback() { " (members on this machine only: see --bind)" } else { "" };
+    let what = format!("nobody answers on {searched}{scope}");
+    if config.leaders.is_empty() {
+        format!(
+            "{what}: starting a new group. If others are there, the network blocks multicast: use --leader HOST:PORT"
+        )
+    } else {
+        what
+    }
+}

@@ -1,0 +1,40 @@
+//! A member without console and input. It runs until SIGINT or SIGTERM, and prints nothing on stdout.
+
+use futures::{StreamExt as _, stream};
+
+use crate::Event;
+use crate::cli::exit::{ExitReason, Failure};
+use crate::cli::options::Options;
+use crate::cli::session::{self, FrontEnd};
+use crate::cli::signals::Signals;
+use crate::cli::stdin::Input;
+use crate::cli::stdout::Output;
+use crate::cli::tasks::Tasks;
+
+/// Joins the group, stays, and leaves.
+pub(crate) async fn run(options: Options, mut signals: Signals) -> Result<(), Failure> {
+    let output = Output::nowhere();
+    let wanted = options.wanted()?;
+    let Some(member) = session::admit(wanted, &mut signals, &output).await? else { return Ok(()) };
+    session::run(member, stream::pending().boxed(), signals, output, &mut Silent).await
+}
+
+/// An interface that shows nothing and takes no input.
+struct Silent;
+
+impl FrontEnd for Silent {
+    fn show(&mut self, event: Event) {
+        match event {
+            Event::Disk { trouble: Some(trouble) } => {
+                tracing::warn!(trouble, "the disk takes nothing: lines are not kept");
+            }
+            event => tracing::debug!(?event, "event"),
+        }
+    }
+
+    async fn act(&mut self, _: Input, _: &mut Tasks) -> Option<ExitReason> {
+        None
+    }
+
+    fn bye(&mut self, _: &ExitReason) {}
+}

@@ -1,0 +1,155 @@
+//! The lines for events, with the fields that the interface names.
+
+use std::fmt::{Display, Write as _};
+use std::net::SocketAddr;
+
+use serde::Serialize;
+use serde_json::Value::{self, Null};
+use serde_json::json;
+
+use super::line::{Object, Shown, Wishes, error, line};
+use crate::{Address, ByeReason, Entry, Event, Member, Name, Node};
+
+/// The lines for the events of one member, in order.
+#[derive(Debug, Default)]
+pub(crate) struct EventLines {
+    /// The greatest epoch seen.
+    pub(crate) epoch: u64,
+}
+
+impl EventLines {
+    /// Returns the lines for an event. Most have one.
+    pub(crate) fn of(&mut self, happened: &Event) -> impl Iterator<Item = String> + use<> {
+        if let Event::Leader(Some(leader)) = happened {
+            self.epoch = self.epoch.max(leader.epoch);
+        }
+        event(happened, self.epoch).into_iter().chain(complaint(happened))
+    }
+}
+
+/// Returns the line for an event, or `None` if this interface does not show it. `epoch` is the greatest epoch seen.
+fn event(event: &Event, epoch: u64) -> Option<String> {
+    Some(match event {
+        Event::Joined { id, name, address, via, known } => {
+            let (address, via, known) = (text(address), json!(via), json!(known));
+            let fields = [("id", text(id)), ("name", text(name)), ("address", address), ("via", via), ("known", known)];
+            line("joined", Object(fields))
+        }
+        Event::Left { id, name, reason, detail } => {
+            let reason = json!(reason.as_str());
+            line("left", Object([("id", text(id)), ("name", text(name)), ("reason", reason), ("detail", text(detail))]))
+        }
+        Event::Renamed { id, from, to } => {
+            line("renamed", Object([("id", text(id)), ("from", text(from)), ("to", text(to))]))
+        }
+        Event::Leader(Some(leader)) => line("leader", leader),
+        Event::Leader(None) => {
+            let (epoch, me) = (json!(epoch), json!(false));
+            let fields =
+                [("id", Null), ("name", Null), ("epoch", epoch), ("me", me), ("reason", Null), ("since", Null)];
+            line("leader", Object(fields))
+        }
+        Event::Message(message) => line("message", message),
+        Event::Private(private) => line("private", private),
+        Event::Confirmed { id, index } => line("confirmed", Object([("id", text(id)), ("index", json!(index))])),
+        Event::Unconfirmed { id, was } => line("unconfirmed", Object([("id", text(id)), ("was", json!(was))])),
+        Event::Quorum { held, missing } => line("quorum", Object([("held", json!(held)), ("missing", json!(missing))])),
+        Event::Entry(Entry { index, id, from, kind, bytes }) => {
+            let (id, index, from, bytes) = (text(id), json!(index), text(from), json!(hex(bytes)));
+            let fields = [("id", id), ("index", index), ("from_id", from), ("kind", json!(kind)), ("bytes", bytes)];
+            line("entry", Object(fields))
+        }
+        Event::Disk { trouble } => {
+            line("disk", Object([("fit", json!(trouble.is_none())), ("trouble", json!(trouble))]))
+        }
+        Event::Proposal(proposal) => line("proposal", proposal),
+        Event::Bye(ByeReason::Left) => bye("left"),
+        Event::Bye(ByeReason::Removed) => bye("removed"),
+        Event::Bye(ByeReason::IdInUse | ByeReason::Fault) => bye("fault"),
+        Event::Skipped { .. } | Event::Lagged { .. } | Event::Alarm(_) | Event::Cast { .. } => return None,
+    })
+}
+
+/// Returns the error line for an event that needs somebody's attention.
+fn complaint(event: &Event) -> Option<String> {
+    Some(match event {
+        Event::Skipped { lines } => {
+            let message =
+                format!("{lines} messages are lost to this member: it was away for longer than they are kept");
+            error(&Wishes::default(), "skipped", &message)
+        }
+        Event::Lagged { events } => error(
+            &Wishes::default(),
+            "lagged",
+            &format!("{events} events came faster than they were taken, and are lost"),
+        ),
+        Event::Alarm(detail) => error(&Wishes::default(), "history_diverged", detail),
+        Event::Disk { trouble: Some(trouble) } => error(&Wishes::default(), "disk_failed", trouble),
+        _ => return None,
+    })
+}
+
+/// The ways to the member beside this one, for a reader who may know them.
+#[derive(Clone, Copy, Default, Debug, Serialize)]
+pub(crate) struct Ways<'a> {
+    /// The path of the control socket.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) control: Option<&'a str>,
+    /// The owner's link to the page, with its token.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) web: Option<&'a str>,
+}
+
+/// Returns the first line for a reader, with the members of that moment.
+pub(crate) fn ready(node: &Node, members: &[Member], ways: Ways<'_>) -> String {
+    #[derive(Serialize)]
+    struct Ready<'a> {
+        id: Shown<'a>,
+        name: &'a Name,
+        address: &'a Address,
+        group: &'a str,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        gateway: Option<SocketAddr>,
+        #[serde(flatten)]
+        ways: Ways<'a>,
+        version: &'a str,
+        members: &'a [Member],
+    }
+    // The member may have another name than at its start.
+    let name = members.iter().find(|member| member.id == node.id()).map_or(node.name(), |me| &me.name);
+    line(
+        "ready",
+        Ready {
+            id: Shown(&node.id()),
+            name,
+            address: node.address(),
+            group: node.group(),
+            gateway: node.gateway(),
+            ways,
+            version: env!("CARGO_PKG_VERSION"),
+            members,
+        },
+    )
+}
+
+/// Returns the last line of the output.
+pub(crate) fn bye(reason: &str) -> String {
+    line("bye", Object([("reason", json!(reason))]))
+}
+
+fn text(value: &dyn Display) -> Value {
+    Value::String(value.to_string())
+}
+
+/// Returns two lower-case digits for each byte.
+fn hex(bytes: &[u8]) -> String {
+    let mut digits = String::with_capacity(2 * bytes.len());
+    for byte in bytes {
+        let _ = write!(digits, "{byte:02x}");
+    }
+    digits
+}
+
+#[cfg(test)]
+#[path = "event_tests.rs"]
+mod tests;

@@ -1,0 +1,79 @@
+//! The interface for programs: newline-delimited JSON on stdin and stdout.
+
+mod event;
+mod line;
+mod request;
+
+use futures::{StreamExt as _, stream};
+
+pub(crate) use self::event::{EventLines, Ways, ready};
+pub(crate) use self::line::{Object, Wishes, answer, error, line, outcome};
+pub(crate) use self::request::Request;
+use crate::cli::command::{CommandError, Outcome};
+use crate::cli::exit::{ExitReason, Failure};
+use crate::cli::links::links;
+use crate::cli::options::Options;
+use crate::cli::session::{self, FrontEnd};
+use crate::cli::signals::Signals;
+use crate::cli::stdin::{self, Input};
+use crate::cli::stdout::Output;
+use crate::cli::tasks::Tasks;
+use crate::{Event, Node};
+
+/// Joins the group, speaks JSON, and leaves. With `events_only` it does not read stdin.
+///
+/// # Errors
+///
+/// The member did not start, or it left although nobody asked it to.
+pub(crate) async fn run(options: Options, events_only: bool, mut signals: Signals) -> Result<(), Failure> {
+    let wanted = options.wanted()?;
+    let output = Output::stdout().map_err(Failure::no_thread)?;
+    let Some(member) = session::admit(wanted, &mut signals, &output).await? else { return Ok(()) };
+    let input =
+        if events_only { stream::pending().boxed() } else { stdin::lines().map_err(Failure::no_thread)?.boxed() };
+    let control = member.control.as_ref().map(|control| control.path().to_string_lossy());
+    let ways = Ways { control: control.as_deref(), web: links().map(|links| &*links.owner) };
+    output.line(&ready(&member.node, member.node.admitted_with(), ways));
+    let mut json = Json { node: member.node.clone(), output: output.clone(), lines: EventLines::default() };
+    session::run(member, input, signals, output, &mut json).await
+}
+
+/// The interface of a member for programs.
+struct Json {
+    node: Node,
+    output: Output,
+    lines: EventLines,
+}
+
+impl FrontEnd for Json {
+    fn show(&mut self, event: Event) {
+        self.lines.of(&event).for_each(|line| _ = self.output.line(&line));
+    }
+
+    /// Carries out a command. Replies from other members appear when they arrive, all others in order.
+    async fn act(&mut self, input: Input, tasks: &mut Tasks) -> Option<ExitReason> {
+        let end = if input == Input::Interrupted { ExitReason::Signal } else { ExitReason::EndOfInput };
+        let Some(Request { wishes, command }) = Request::read(input) else { return Some(end) };
+        let (node, output) = (self.node.clone(), self.output.clone());
+        let unread = output.waiting();
+        let answer = move |reply: &Outcome| _ = output.line(&outcome(&wishes, reply, &node));
+        match command {
+            Ok(command) => tasks.carry_out(command, &self.node, unread, answer).await,
+            Err(invalid) => {
+                answer(&Err(CommandError::Invalid(invalid)));
+                None
+            }
+        }
+    }
+
+    fn bye(&mut self, why: &ExitReason) {
+        let reason = match why {
+            ExitReason::Asked => "left",
+            ExitReason::EndOfInput => "end_of_input",
+            ExitReason::Signal => "signal",
+            ExitReason::Removed => "removed",
+            ExitReason::Output(_) | ExitReason::IdInUse | ExitReason::Fault => "fault",
+        };
+        self.output.line(&event::bye(reason));
+    }
+}

@@ -1,0 +1,228 @@
+//! A line of input: a command, and the wishes for its answer.
+
+use std::collections::BTreeMap;
+
+use serde::de::DeserializeOwned;
+use serde_json::value::RawValue;
+
+use super::event;
+use super::line::{self, Wishes};
+use crate::cli::command::{self, Arguments, Command, CommandError, Motion, Reply};
+use crate::cli::stdin::{Input, MAX_LINE_BYTES};
+use crate::{Index, Node};
+
+/// A command of a program.
+#[derive(Debug)]
+pub(crate) struct Request {
+    pub(crate) wishes: Wishes,
+    /// The command. An error is a sentence for people.
+    pub(crate) command: Result<Command, String>,
+}
+
+impl Request {
+    /// Reads a piece of input. Returns `None` at its end.
+    pub(crate) fn read(input: Input) -> Option<Self> {
+        let invalid = |why| Some(Self { wishes: Wishes::default(), command: Err(why) });
+        match input {
+            Input::Line(line) => Some(Self::parse(&line)),
+            Input::TooLong => invalid(format!("the line is longer than {MAX_LINE_BYTES} bytes")),
+            Input::NotUtf8 => invalid("the line is not UTF-8".into()),
+            Input::End | Input::Interrupted => None,
+        }
+    }
+
+    /// Parses one line. Fields that no command has do not matter.
+    pub(crate) fn parse(line: &str) -> Self {
+        let mut fields = match serde_json::from_str::<BTreeMap<_, _>>(line) {
+            Ok(fields) => Fields(fields),
+            Err(error) => {
+                let why = format!("the line is not a JSON object: {error}");
+                return Self { wishes: Wishes::default(), command: Err(why) };
+            }
+        };
+        let reference = fields.0.remove("ref");
+        let shown = fields.0.contains_key("shown").then(|| fields.get("shown")).transpose();
+        let command = fields.get::<String>("do").and_then(|name| command::read(&name, &mut fields));
+        let wishes = Wishes { reference, shown: matches!(shown, Ok(Some(true))) };
+        Self { wishes, command: shown.and(command) }
+    }
+
+    /// Carries out the command, and returns the line with its answer. A member that is asked to leave has left by then.
+    pub(crate) async fn answer(self, node: &Node) -> String {
+        let outcome = match self.command {
+            Ok(command) => command.run(node).await,
+            Err(invalid) => Err(CommandError::Invalid(invalid)),
+        };
+        if let Ok(Reply::Leaving) = outcome {
+            node.leave().await;
+            return event::bye("left");
+        }
+        line::outcome(&self.wishes, &outcome, node)
+    }
+}
+
+/// The fields of a command.
+struct Fields(BTreeMap<String, Box<RawValue>>);
+
+impl Fields {
+    fn get<T: DeserializeOwned>(&self, name: &str) -> Result<T, String> {
+        let value = self.0.get(name).ok_or_else(|| format!("the field {name:?} is missing"))?;
+        serde_json::from_str(value.get())
+            .map_err(|error| format!("the field {name:?} is not what it should be: {error}"))
+    }
+}
+
+impl Arguments for Fields {
+    fn name(&mut self, field: &str) -> Result<String, String> {
+        self.get(field)
+    }
+
+    fn names(&mut self, field: &str) -> Result<Vec<String>, String> {
+        self.get(field)
+    }
+
+    fn text(&mut self, field: &str) -> Result<String, String> {
+        self.get(field)
+    }
+
+    fn number(&mut self, field: &str) -> Result<Option<u64>, String> {
+        self.0.contains_key(field).then(|| self.get(field)).transpose()
+    }
+
+    fn place(&mut self, field: &str) -> Result<Option<Index>, String> {
+        let place = |number| Index::new(number).ok_or_else(|| format!("the first place in the field {field:?} is 1"));
+        self.number(field)?.map(place).transpose()
+    }
+
+    fn proposal(&mut self, field: &str) -> Result<Motion, String> {
+        let id = self.get::<String>(field)?.parse();
+        id.map(Motion::Id).map_err(|error| format!("the field {field:?} is not the id of one: {error}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::HistoryQuery;
+
+    fn reference(line: &str) -> Option<String> {
+        Request::parse(line).wishes.reference.map(|reference| reference.get().to_owned())
+    }
+
+    #[test]
+    fn each_command_is_read_with_its_fields() {
+        let say = |text: &str| Command::Say { text: text.into() };
+        for (line, command) in [
+            (r#"{"do":"say","text":"Hi"}"#, say("Hi")),
+            (r#" {"text":"","do":"say"} "#, say("")),
+            (r#"{"do":"say","text":"a\nb\u00e4","later":[1]}"#, say("a\nbä")),
+            (r#"{"do":"msg","to":"bob","text":"Hi"}"#, Command::Msg { to: "bob".into(), text: "Hi".into() }),
+            (r#"{"do":"members"}"#, Command::Members),
+            (r#"{"do":"leader"}"#, Command::Leader),
+            (r#"{"do":"status"}"#, Command::Status),
+            (r#"{"do":"leave"}"#, Command::Leave),
+            (r#"{"do":"events"}"#, Command::Events),
+            (r#"{"do":"history"}"#, Command::History(HistoryQuery::Last(20))),
+            (r#"{"do":"history","last":3}"#, Command::History(HistoryQuery::Last(3))),
+            (r#"{"do":"history","last":18446744073709551615}"#, Command::History(HistoryQuery::Last(10_000))),
+            (r#"{"do":"history","from":7}"#, Command::History(HistoryQuery::From(Index::new(7).unwrap(), 10_000))),
+            (r#"{"do":"search","words":"a b"}"#, Command::Search { words: "a b".into(), last: 20 }),
+            (r#"{"do":"search","words":"","last":1}"#, Command::Search { words: String::new(), last: 1 }),
+            (r#"{"do":"calc","expression":"1"}"#, Command::Calc { expression: "1".into() }),
+            (r#"{"do":"propose","text":"tea?"}"#, Command::Propose { text: "tea?".into() }),
+            (
+                r#"{"do":"consent","proposal":"00000000-0000-0000-0000-0000000000ab:7"}"#,
+                Command::Vote {
+                    on: Motion::Id("00000000-0000-0000-0000-0000000000ab:7".parse().unwrap()),
+                    consent: true,
+                },
+            ),
+            (
+                r#"{"do":"reject","proposal":"00000000-0000-0000-0000-0000000000ab:7"}"#,
+                Command::Vote {
+                    on: Motion::Id("00000000-0000-0000-0000-0000000000ab:7".parse().unwrap()),
+                    consent: false,
+                },
+            ),
+            (r#"{"do":"proposals"}"#, Command::Proposals),
+            (r#"{"do":"takeover","lost":["bob"]}"#, Command::Takeover { lost: vec!["bob".into()] }),
+            (r#"{"do":"invite"}"#, Command::Invite { seconds: 86_400 }),
+            (r#"{"do":"invite","seconds":60}"#, Command::Invite { seconds: 60 }),
+            (r#"{"do":"remove","name":"bob"}"#, Command::Remove { name: "bob".into() }),
+            (
+                r#"{"do":"allow","id":"00000000-0000-0000-0000-0000000000ab"}"#,
+                Command::Allow { peer: "00000000-0000-0000-0000-0000000000ab".parse().unwrap() },
+            ),
+        ] {
+            assert_eq!(Request::parse(line).command, Ok(command), "{line}");
+        }
+    }
+
+    #[test]
+    fn a_reference_comes_back_as_it_was_written() {
+        for value in ["1", "null", "\"x\\u0041\"", "[1, {\"a\":[]}]", "12345678901234567890123", "1.10", "false"] {
+            let line = format!(r#"{{"ref":{value},"do":"members"}}"#);
+            assert_eq!(reference(&line).as_deref(), Some(value));
+        }
+        assert_eq!(reference(r#"{"do":"members"}"#), None);
+    }
+
+    #[test]
+    fn the_text_of_the_console_is_for_those_who_ask_for_it() {
+        for (line, shown) in [
+            (r#"{"do":"members"}"#, false),
+            (r#"{"do":"members","shown":false}"#, false),
+            (r#"{"do":"members","shown":true}"#, true),
+        ] {
+            let request = Request::parse(line);
+            assert_eq!((request.wishes.shown, request.command), (shown, Ok(Command::Members)));
+        }
+    }
+
+    #[test]
+    fn what_is_no_command_is_refused_with_its_reference_where_it_has_one() {
+        for (line, says) in [
+            ("", "not a JSON object"),
+            ("x", "not a JSON object"),
+            ("[]", "not a JSON object"),
+            ("3", "not a JSON object"),
+            ("null", "not a JSON object"),
+            ("{}{}", "not a JSON object"),
+            (r#"{"do":"say","text":"Hi""#, "not a JSON object"),
+            (r#"{"ref":7}"#, "\"do\""),
+            (r#"{"ref":7,"do":5}"#, "\"do\""),
+            (r#"{"ref":7,"do":"dance"}"#, "\"dance\""),
+            (r#"{"ref":7,"do":"members","shown":1}"#, "\"shown\""),
+            (r#"{"ref":7,"do":"calc","expression":1}"#, "\"expression\""),
+            (r#"{"ref":7,"do":"consent","proposal":"1"}"#, "\"proposal\""),
+            (r#"{"ref":7,"do":"reject"}"#, "\"proposal\""),
+            (r#"{"ref":7,"do":"say"}"#, "\"text\""),
+            (r#"{"ref":7,"do":"say","text":null}"#, "\"text\""),
+            (r#"{"ref":7,"do":"say","text":"\ud800"}"#, "\"text\""),
+            (r#"{"ref":7,"do":"msg","text":"Hi"}"#, "\"to\""),
+            (r#"{"ref":7,"do":"history","last":-1}"#, "\"last\""),
+            (r#"{"ref":7,"do":"history","last":null}"#, "\"last\""),
+            (r#"{"ref":7,"do":"history","from":0}"#, "\"from\""),
+            (r#"{"ref":7,"do":"history","from":1,"last":1}"#, "exclude"),
+            (r#"{"ref":7,"do":"search"}"#, "\"words\""),
+            (r#"{"ref":7,"do":"search","words":"a","last":"all"}"#, "\"last\""),
+            (r#"{"ref":7,"do":"invite","seconds":0}"#, "lasts for 1 to"),
+            (r#"{"ref":7,"do":"remove"}"#, "\"name\""),
+            (r#"{"ref":7,"do":"allow","id":"bob"}"#, "`bob` is not an id"),
+            (r#"{"ref":7,"do":"takeover"}"#, "\"lost\""),
+            (r#"{"ref":7,"do":"takeover","lost":"bob"}"#, "\"lost\""),
+        ] {
+            let message = Request::parse(line).command.unwrap_err();
+            assert!(message.contains(says), "{line}: {message}");
+            assert_eq!(reference(line).as_deref(), line.contains("ref").then_some("7"), "{line}");
+        }
+    }
+
+    #[test]
+    fn a_reference_as_deep_as_a_line_is_long_does_no_harm() {
+        let value = format!("{}1{}", "[".repeat(500_000), "]".repeat(500_000));
+        let line = format!(r#"{{"ref":{value},"do":"leave"}}"#);
+        assert_eq!(reference(&line).as_deref(), Some(&*value));
+        assert!(Request::parse(&format!(r#"{{"do":{value}}}"#)).command.is_err());
+    }
+}

@@ -1,0 +1,80 @@
+//! One log: the lines on their way to its disk, which may hang. Lines that find no room are lost.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::{Duration, SystemTime};
+
+use tracing::warn;
+
+use super::file::DailyFile;
+use crate::Timestamp;
+use crate::cli::queue::Queue;
+
+/// The most bytes that may wait for the disk: minutes of a lively chat, and little for any machine.
+const WAITING_BYTES: usize = 4 << 20;
+
+/// The time for writing the last lines.
+const LAST_LINES: Duration = Duration::from_secs(1);
+
+/// A log. A thread of its own writes the lines.
+#[derive(Debug)]
+pub(super) struct Log {
+    name: &'static str,
+    lines: Queue,
+    /// True from the first line that found no room, until all others are written.
+    is_full: AtomicBool,
+}
+
+impl Log {
+    /// Opens a log.
+    ///
+    /// # Errors
+    ///
+    /// The log is not writable, or the system could not start a thread.
+    pub(super) fn open(directory: &Path, name: &'static str) -> io::Result<Arc<Self>> {
+        let file = DailyFile::open(directory, name)?;
+        let log = Arc::new(Self { name, lines: Queue::new(WAITING_BYTES), is_full: AtomicBool::new(false) });
+        let writer = log.clone();
+        thread::Builder::new().name("logs".into()).spawn(move || writer.write_to(file))?;
+        Ok(log)
+    }
+
+    /// Appends the line that the function makes from the current time, if any.
+    pub(super) fn write(&self, line: impl FnOnce(Timestamp) -> Option<String>) {
+        let Some(line) = line(SystemTime::now().into()) else { return };
+        if !self.lines.push(&line) && !self.is_full.swap(true, Ordering::Relaxed) {
+            let name = self.name;
+            warn!("{name}.log takes nothing: lines are missing in it from here on, for {WAITING_BYTES} bytes wait");
+        }
+    }
+
+    /// Writes the lines. Warns once when the disk does not take them.
+    fn write_to(&self, mut file: DailyFile) {
+        let (name, mut is_failing) = (self.name, false);
+        self.lines.write_on(|lines| {
+            let written = file.append(lines);
+            match &written {
+                Err(error) if !is_failing => {
+                    warn!(%error, "{name}.log takes nothing: lines are missing in it from here on");
+                }
+                Ok(()) if is_failing => warn!("{name}.log takes lines again"),
+                _ => {}
+            }
+            is_failing = written.is_err();
+            let is_last = self.lines.bytes() == lines.len();
+            if is_last && self.is_full.swap(false, Ordering::Relaxed) {
+                warn!("{name}.log takes lines again");
+            }
+            // Some lost lines are no reason to stop.
+            Ok(())
+        });
+    }
+
+    /// Waits for the last lines, if the disk takes them.
+    pub(super) fn finish(&self) {
+        self.lines.finish(LAST_LINES);
+    }
+}

@@ -1,0 +1,91 @@
+//! The program `folkmoot`, also built as `node`: one member of a group chat that has no server.
+//!
+//! The program shows events and takes input; the library decides. The program holds no state of the group: everything
+//! that it prints comes from an event or from an answer of [`crate::Node`].
+
+mod admission;
+mod announcement;
+mod command;
+mod console;
+mod control;
+mod diagnostics;
+mod discovery;
+mod exit;
+mod headless;
+mod json;
+mod links;
+mod logs;
+mod options;
+mod paging;
+mod panics;
+mod program;
+mod qr;
+mod queue;
+mod session;
+mod signals;
+mod start;
+mod stderr;
+mod stdin;
+mod stdout;
+mod tasks;
+mod timer;
+mod web;
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+use exit::Failure;
+use options::{Mode, Parsed};
+use rustix::process::{Resource, Rlimit, setrlimit, umask};
+use signals::Signals;
+
+use crate::Shortage;
+
+/// The time for writing the last lines to stderr, which perhaps nobody reads.
+const LAST_LINES: Duration = Duration::from_millis(200);
+
+/// Runs the program with the arguments and environment of this process.
+pub fn main() -> ExitCode {
+    panics::end_the_process();
+    let code = match run() {
+        Ok(code) => ExitCode::from(code),
+        Err(failure) => failure.report(),
+    };
+    stderr::finish(LAST_LINES);
+    code
+}
+
+/// Runs the program, and returns its exit code.
+fn run() -> Result<u8, Failure> {
+    // The conversation is for the members' eyes only, whatever directory keeps it.
+    umask(rustix::fs::Mode::from_raw_mode(0o077));
+    // A core file would have the group's secret. A limit can always be lowered. It does not hold for dumps that the
+    // system passes to a program.
+    let _ = setrlimit(Resource::Core, Rlimit { current: Some(0), maximum: Some(0) });
+    let mut options = match options::parse(std::env::args_os(), std::env::vars_os())? {
+        Parsed::Told(text) => return stdout::print(&text).map(|()| 0).map_err(Failure::Output),
+        Parsed::Ask(asking) => return control::ask(asking),
+        Parsed::Secret(command) => return admission::secret::run(command).map(|()| 0),
+        Parsed::Invite(options) => return admission::invite::run(options).map(|()| 0),
+        Parsed::Run(options) => *options,
+    };
+    diagnostics::start(options.verbosity, options.wants_colours());
+    Shortage::check()?;
+    let _logs = options.log_dir.as_deref().map(logs::open).transpose()?;
+    let is_guest = options.invitation.is_some();
+    let ended = transport::runtime::block_on(async {
+        let signals = Signals::listen(!options.reads_on_hangup());
+        let mut signals = signals.map_err(|source| Failure::System { what: "listen for signals", source })?;
+        if let Some(at) = options.invitation.take() {
+            let Some(invitation) = at.read(&mut signals).await? else { return Ok(()) };
+            options.check_group(&invitation)?;
+            options.accept(invitation);
+        }
+        match options.mode {
+            Mode::Console => console::run(options, signals).await,
+            Mode::Json { events_only } => json::run(options, events_only, signals).await,
+            Mode::Headless => headless::run(options, signals).await,
+        }
+    });
+    ended.map(|()| 0).map_err(|failure| if is_guest { failure.of_guest() } else { failure })
+}

@@ -1,0 +1,255 @@
+//! The command line. Only this file and its folder name structopt.
+
+mod arguments;
+mod asking;
+mod environment;
+mod help;
+mod invite;
+mod page;
+mod secret;
+mod values;
+
+use std::env;
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use secure::{Invitation, is_confidential};
+use structopt::StructOpt;
+use structopt::clap::{Error, ErrorKind};
+
+use self::arguments::Arguments;
+pub(crate) use self::asking::{Asking, Question};
+use self::help::{HELP_WIDTH, grouped, one_line, without_title};
+pub(crate) use self::invite::InviteOptions;
+pub(crate) use self::secret::SecretCommand;
+use self::values::path;
+use crate::cli::admission::invitation::InvitationAt;
+use crate::cli::admission::joining::{Guest, tell_that_it_has_the_secret};
+use crate::cli::control::Place;
+use crate::cli::exit::Failure;
+use crate::cli::start::{Admission, Wanted};
+use crate::cli::{discovery, program, web};
+use crate::{AllowFile, Config, Name, Secrets};
+
+/// The outcome of parsing the command line.
+pub(crate) enum Parsed {
+    /// The text of the help or the version, to print.
+    Told(String),
+    /// The options of a member, to run.
+    Run(Box<Options>),
+    /// A command for a running member.
+    Ask(Asking),
+    /// A question about a secret file, or a change of it.
+    Secret(SecretCommand),
+    /// The wishes for an invitation, to print.
+    Invite(InviteOptions),
+}
+
+/// The interface of the member.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Mode {
+    /// The console, for a person.
+    Console,
+    /// JSON, for a program.
+    Json {
+        /// True if the program reads no input.
+        events_only: bool,
+    },
+    /// No interface.
+    Headless,
+}
+
+/// The options of a member from the command line.
+#[derive(Clone, Debug)]
+pub(crate) struct Options {
+    /// The interface.
+    pub(crate) mode: Mode,
+    /// The directory for the logs.
+    pub(crate) log_dir: Option<PathBuf>,
+    /// The given name, which may be invalid.
+    pub(crate) name: Option<String>,
+    /// The number of `-v` options.
+    pub(crate) verbosity: u8,
+    /// The invitation by which the member joins. [`Options::accept`] takes its content.
+    pub(crate) invitation: Option<InvitationAt>,
+    /// The file for the secret of that invitation.
+    new_secret_file: Option<PathBuf>,
+    admission: Admission,
+    /// The list of allowed members, if there is one.
+    allow_file: Option<AllowFile>,
+    /// True if the command line has `--no-color`.
+    no_color: bool,
+    /// The place of the control socket.
+    control: Place,
+    /// The settings of the page, if the member has one.
+    page: Option<web::Settings>,
+    /// The search on the local network, if the person wants it.
+    discovery: Option<discovery::Settings>,
+    /// All other settings, with a stand-in for the name.
+    settings: Config,
+}
+
+impl Options {
+    /// Returns the settings of a member with the name from the command line.
+    ///
+    /// # Errors
+    ///
+    /// The name is missing or invalid.
+    pub(crate) fn wanted(&self) -> Result<Wanted, Failure> {
+        let Some(given) = &self.name else {
+            let what = "--name is missing: say who you are, for example --name alice, or";
+            return Err(Failure::Arguments(format!("{what} see {} --help", program::name())));
+        };
+        let name = Name::from_str(given).map_err(|reason| Failure::Name { given: given.clone(), reason })?;
+        Ok(self.wanted_as(name))
+    }
+
+    /// Returns the settings of a member with this name.
+    pub(crate) fn wanted_as(&self, name: Name) -> Wanted {
+        let config = Config { name, ..self.settings.clone() };
+        let (admission, allow_file, control) = (self.admission.clone(), self.allow_file.clone(), self.control.clone());
+        let (page, discovery) = (self.page.clone(), self.discovery.clone());
+        Wanted { config, admission, allow_file, control, page, discovery }
+    }
+
+    /// Checks that an invitation is to the wanted group.
+    ///
+    /// # Errors
+    ///
+    /// The command line names another group.
+    pub(crate) fn check_group(&self, invitation: &Invitation) -> Result<(), Failure> {
+        let (asked, group) = (&self.settings.group, invitation.group());
+        if ![Config::DEFAULT_GROUP, group].contains(&asked.as_str()) {
+            return Err(Failure::Arguments(format!(
+                "the invitation is to the group `{group}`: leave out --group {asked}"
+            )));
+        }
+        Ok(())
+    }
+
+    /// Takes over the group and the addresses of an invitation, and its secret unless a file has one.
+    pub(crate) fn accept(&mut self, invitation: Invitation) {
+        self.settings.group = invitation.group().to_owned();
+        self.settings.leaders.extend_from_slice(invitation.addresses());
+        if let Admission::SecretFile(file) = &self.admission {
+            tell_that_it_has_the_secret(file.path(), &self.settings.group);
+        } else {
+            self.settings.secrets = Secrets::new(invitation.secret().clone());
+            self.admission = Admission::Invitation(Guest::new(invitation, self.new_secret_file.take()));
+        }
+    }
+
+    /// Returns true if SIGHUP makes the member read its secret file again. It ends a member that a person uses, since a
+    /// closed terminal sends it.
+    pub(crate) fn reads_on_hangup(&self) -> bool {
+        let is_headless = matches!(self.mode, Mode::Headless | Mode::Json { events_only: true });
+        is_headless && (self.new_secret_file.is_some() || matches!(self.admission, Admission::SecretFile(_)))
+    }
+
+    /// Returns true if a terminal shows more than plain text. `--no-color` and `NO_COLOR` prevent it: see
+    /// <https://no-color.org>.
+    pub(crate) fn wants_colours(&self) -> bool {
+        !self.no_color && env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+    }
+}
+
+/// Parses the command line, which begins with the program's own name. The environment has the options that it lacks.
+///
+/// # Errors
+///
+/// The arguments are unusable, or a variable has an invalid value.
+pub(crate) fn parse(
+    arguments: impl IntoIterator<Item = OsString>,
+    environment: impl IntoIterator<Item = (OsString, OsString)>,
+) -> Result<Parsed, Failure> {
+    let mut arguments: Vec<_> = arguments.into_iter().collect();
+    if arguments.iter().any(|argument| tells_a_secret(&argument.to_string_lossy())) {
+        let what = "an argument is a secret or an invitation, and all users of this machine can see arguments";
+        return Err(Failure::Arguments(format!(
+            "{what}: give a file, or paste an invitation when `folkmoot join` asks"
+        )));
+    }
+    let program = arguments.first().map_or_else(program::name, |path| program::name_in(path));
+    let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default().to_owned();
+    let help = format!("{program} {word} --help");
+    if ["secret", "invite", "join"].contains(&&*word) {
+        arguments.remove(1);
+        arguments[0] = format!("{program} {word}").into();
+    }
+    match &*word {
+        "secret" => parse_command(arguments, environment, &help, Parsed::Secret),
+        "invite" => {
+            // Without --once it asks no member, so the variables for one do not concern it. With --once the member that
+            // it asks knows its own directory.
+            let asks = arguments.iter().any(|argument| argument == "--once");
+            let concerning = environment.into_iter().filter(|(name, _)| asks && name != "FOLKMOOT_DATA_DIR");
+            parse_command(arguments, concerning, &help, Parsed::Invite)
+        }
+        "join" => parse_member(&program, arguments, environment, Some(InvitationAt::Stdin)),
+        option if option.is_empty() || option.starts_with('-') && !asking::has_command(&arguments) => {
+            parse_member(&program, arguments, environment, None)
+        }
+        _ => {
+            let ask = |asked: asking::Arguments| Parsed::Ask(asked.into());
+            parse_command(arguments, environment, &format!("{program} help"), ask)
+        }
+    }
+}
+
+/// Returns true for an argument, or the value in one, that begins like a secret. An error must not quote it.
+fn tells_a_secret(argument: &str) -> bool {
+    is_confidential(argument.split_once('=').map_or(argument, |(_, value)| value))
+}
+
+/// Parses a command other than that of a member. `help` is the command that says more.
+fn parse_command<C: StructOpt>(
+    arguments: Vec<OsString>,
+    environment: impl IntoIterator<Item = (OsString, OsString)>,
+    help: &str,
+    parsed: fn(C) -> Parsed,
+) -> Result<Parsed, Failure> {
+    match parse_both(arguments, environment) {
+        Ok(command) => Ok(parsed(command)),
+        Err(error) if error.kind == ErrorKind::HelpDisplayed => Ok(Parsed::Told(without_title(&error.message))),
+        Err(error) => Err(Failure::Arguments(one_line(&error, help))),
+    }
+}
+
+fn parse_member(
+    program: &str,
+    arguments: Vec<OsString>,
+    environment: impl IntoIterator<Item = (OsString, OsString)>,
+    invitation: Option<InvitationAt>,
+) -> Result<Parsed, Failure> {
+    let version = format!("{program} {}", env!("CARGO_PKG_VERSION"));
+    match parse_both::<Arguments>(arguments, environment) {
+        Ok(Arguments { version: true, .. }) => Ok(Parsed::Told(version)),
+        Ok(arguments) => {
+            let options = arguments.into_options(invitation)?;
+            options.settings.validate().map_err(|error| Failure::Start(error.into()))?;
+            Ok(Parsed::Run(Box::new(options)))
+        }
+        Err(error) => match error.kind {
+            ErrorKind::HelpDisplayed => {
+                Ok(Parsed::Told(format!("{version}{}", grouped(&error.message).trim_start_matches(CLAPS_VERSION))))
+            }
+            _ => Err(Failure::Arguments(one_line(&error, &format!("{program} --help")))),
+        },
+    }
+}
+
+/// Parses a command line, with the options of the environment that it lacks.
+fn parse_both<C: StructOpt>(
+    arguments: Vec<OsString>,
+    environment: impl IntoIterator<Item = (OsString, OsString)>,
+) -> Result<C, Error> {
+    C::from_iter_safe(environment::complete::<C>(arguments, environment)?)
+}
+
+/// The first line of clap's help.
+const CLAPS_VERSION: &str = concat!("node ", env!("CARGO_PKG_VERSION"));
+
+#[cfg(test)]
+#[path = "options_tests.rs"]
+mod tests;

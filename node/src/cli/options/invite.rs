@@ -1,0 +1,64 @@
+//! The command line of `folkmoot invite`.
+
+use std::path::PathBuf;
+
+use structopt::StructOpt;
+use structopt::clap::AppSettings;
+
+use super::values::lifetime;
+use super::{HELP_WIDTH, path};
+use crate::Address;
+use crate::cli::control::Place;
+
+const ABOUT: &str = "Prints an invitation: one line with which a newcomer joins, by `folkmoot join`. Anybody who \
+                     reads that line can join until the group changes its secret. With --once, only the first one can.";
+
+/// The wishes for an invitation.
+#[derive(StructOpt, Debug)]
+#[structopt(
+    name = "invite",
+    about = ABOUT,
+    global_setting = AppSettings::DeriveDisplayOrder,
+    global_setting = AppSettings::UnifiedHelpMessage,
+    global_setting = AppSettings::StrictUtf8,
+    global_setting = AppSettings::DisableVersion,
+    help_message = "Print this help",
+    set_term_width = HELP_WIDTH,
+)]
+pub(crate) struct InviteOptions {
+    /// The file with the group's secrets. The invitation has the first one
+    #[structopt(long, value_name = "PATH", parse(try_from_str = path), required_unless = "once")]
+    pub(crate) secret_file: Option<PathBuf>,
+
+    /// Ask a running member of this user for an invitation that only one newcomer can use
+    #[structopt(long)]
+    pub(crate) once: bool,
+
+    /// The time in which the newcomer must use it, such as 30m, 24h or 7d [default: 24h]
+    #[structopt(long = "for", value_name = "TIME", parse(try_from_str = lifetime), requires = "once")]
+    pub(crate) lifetime: Option<u64>,
+
+    /// The name of the member to ask, if several run on this machine
+    #[structopt(long, value_name = "NAME", requires = "once")]
+    pub(crate) member: Option<String>,
+
+    /// The control socket of the member to ask, if it has a --control
+    #[structopt(long, value_name = "PATH", requires = "once")]
+    pub(crate) control: Option<Place>,
+
+    /// An address at which the newcomer finds a member, up to 4 [default with --once: that of the member]
+    #[structopt(long, value_name = "HOST:PORT", number_of_values = 1, required_unless = "once")]
+    pub(crate) advertise: Vec<Address>,
+
+    /// The data directory of the member at these addresses. The newcomer then checks that no other member answers there
+    #[structopt(long, value_name = "PATH", parse(try_from_str = path), conflicts_with = "once")]
+    pub(crate) data_dir: Option<PathBuf>,
+
+    /// The group's name [default: default; with --once, the group of the member]
+    #[structopt(long, value_name = "NAME")]
+    pub(crate) group: Option<String>,
+
+    /// Show the line as a QR code too
+    #[structopt(long)]
+    pub(crate) qr: bool,
+}

@@ -1,0 +1,50 @@
+//! The options of the page for browsers.
+
+use std::net::{IpAddr, Ipv4Addr};
+use std::path::Path;
+
+use structopt::StructOpt;
+
+use super::values::{ip, port};
+use crate::Address;
+use crate::cli::exit::Failure;
+use crate::cli::web::Settings;
+
+#[derive(StructOpt)]
+pub(super) struct PageOptions {
+    /// The port of the page for browsers, of health checks and metrics; 0 takes any free port [default: off]
+    #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
+    web: Option<u16>,
+
+    /// The address for browsers, whatever --bind says. Anything but loopback needs --insecure-web [default: 127.0.0.1]
+    #[structopt(long, value_name = "IP", parse(try_from_str = ip))]
+    web_bind: Option<IpAddr>,
+
+    /// Allow browsers on other machines, although nothing between them and this member is encrypted
+    #[structopt(long)]
+    insecure_web: bool,
+}
+
+impl PageOptions {
+    /// Returns the settings of the page, if there is one.
+    ///
+    /// # Errors
+    ///
+    /// Others could read the traffic of the page, and the owner has not accepted that.
+    pub(super) fn settings(
+        &self,
+        advertise: Option<&Address>,
+        data_dir: Option<&Path>,
+    ) -> Result<Option<Settings>, Failure> {
+        let Some(port) = self.web else { return Ok(None) };
+        let ip = self.web_bind.unwrap_or(Ipv4Addr::LOCALHOST.into());
+        if !ip.is_loopback() && !self.insecure_web {
+            let what = "everybody on the way between it and a browser could read and say anything";
+            let remedy = "add --insecure-web if that is meant";
+            return Err(Failure::Arguments(format!("the page would listen on {ip}, and {what}: {remedy}")));
+        }
+        let host = |address: &Address| address.as_str().rsplit_once(':').map(|(host, _)| host.to_owned());
+        let (advertised, data_dir) = (advertise.and_then(host), data_dir.map(Path::to_owned));
+        Ok(Some(Settings { address: (ip, port).into(), advertised, data_dir }))
+    }
+}

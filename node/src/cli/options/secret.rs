@@ -1,0 +1,79 @@
+//! The command line of `folkmoot secret`.
+
+use std::path::PathBuf;
+
+use structopt::StructOpt;
+use structopt::clap::AppSettings;
+
+use super::{HELP_WIDTH, path};
+use crate::SecretId;
+
+const ROTATION: &str = "\
+TO CHANGE THE SECRET of a running group, nobody has to leave:
+    1. folkmoot secret add PATH      on one machine; then copy the file to all
+                                     other members, but to no removed one
+    2. folkmoot secret promote PATH  everywhere, once @status shows that all
+                                     members accept the new secret
+    3. folkmoot secret drop PATH ID  everywhere, with the id of the old secret
+
+Members notice a changed file within 5 seconds.";
+
+/// A question about a secret file, or a change of it.
+#[derive(StructOpt, Debug)]
+#[structopt(
+    name = "secret",
+    about = "Makes and changes the file with a group's secrets. Members use the first one and accept all, 4 at most.",
+    after_help = ROTATION,
+    global_setting = AppSettings::DeriveDisplayOrder,
+    global_setting = AppSettings::UnifiedHelpMessage,
+    global_setting = AppSettings::StrictUtf8,
+    global_setting = AppSettings::DisableVersion,
+    global_setting = AppSettings::DisableHelpSubcommand,
+    setting = AppSettings::SubcommandRequired,
+    help_message = "Print this help",
+    set_term_width = HELP_WIDTH,
+)]
+pub(crate) enum SecretCommand {
+    /// Writes a new file with a new secret, and prints its id
+    New {
+        /// Read the secret from its 24 words, which `words` prints elsewhere
+        #[structopt(long)]
+        words: bool,
+        /// The file, which must not exist
+        #[structopt(value_name = "PATH", parse(try_from_str = path))]
+        path: PathBuf,
+    },
+    /// Prints the ids of the secrets, the first one first. Ids are no secrets
+    Id {
+        /// The file
+        #[structopt(value_name = "PATH", parse(try_from_str = path))]
+        path: PathBuf,
+    },
+    /// Adds a new secret behind the others, and prints its id
+    Add {
+        /// The file
+        #[structopt(value_name = "PATH", parse(try_from_str = path))]
+        path: PathBuf,
+    },
+    /// Makes the last secret the first
+    Promote {
+        /// The file
+        #[structopt(value_name = "PATH", parse(try_from_str = path))]
+        path: PathBuf,
+    },
+    /// Removes a secret
+    Drop {
+        /// The file
+        #[structopt(value_name = "PATH", parse(try_from_str = path))]
+        path: PathBuf,
+        /// The id of the secret, such as k7m2-a5xq
+        #[structopt(value_name = "ID")]
+        id: SecretId,
+    },
+    /// Prints the first secret as 24 words, to dictate it. Anybody who hears them can join
+    Words {
+        /// The file
+        #[structopt(value_name = "PATH", parse(try_from_str = path))]
+        path: PathBuf,
+    },
+}

@@ -1,0 +1,84 @@
+//! Pages of the history, cut to a size that fits the output (pure).
+
+use crate::{Line, Page};
+
+/// The usual number of lines on a page.
+pub(crate) const USUAL_LINES: usize = 20;
+
+/// The most lines on a page.
+pub(crate) const MAX_LINES: usize = 10_000;
+
+/// The most text on one page, in bytes. With every character escaped, and the other fields of 10,000 lines, the output
+/// is less than ten times as long. So it fits the output's buffer.
+pub(crate) const MAX_PAGE_BYTES: usize = 1 << 20;
+
+/// The most bytes that may wait in the output when a page follows them.
+pub(crate) const MAX_BEFORE_PAGE_BYTES: usize = 4 << 20;
+
+/// Keeps the first lines of a page, as many as fit. A reader goes on behind them.
+pub(crate) fn keep_first(mut page: Page) -> Page {
+    let fitting = fitting(page.lines.iter());
+    page.more |= fitting < page.lines.len();
+    page.lines.truncate(fitting);
+    page
+}
+
+/// Keeps the last lines of a page, as many as fit.
+pub(crate) fn keep_last(mut page: Page) -> Page {
+    let cut = page.lines.len() - fitting(page.lines.iter().rev());
+    page.more |= cut > 0;
+    page.lines.drain(..cut);
+    page
+}
+
+/// Counts the lines that fit on one page.
+fn fitting<'a>(lines: impl Iterator<Item = &'a Line>) -> usize {
+    let bytes = lines.scan(0, |bytes, line| {
+        *bytes += line.message.text.len();
+        Some(*bytes)
+    });
+    bytes.take_while(|bytes| *bytes <= MAX_PAGE_BYTES).count()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Message, PeerId, Timestamp};
+
+    fn page(texts: &[&str]) -> Page {
+        let (id, from_id) = (PeerId::random(), PeerId::random());
+        let line = |(number, text): (usize, &&str)| Line {
+            index: None,
+            message: Message {
+                id: format!("{id}:{number}").parse().unwrap(),
+                from: "al".parse().unwrap(),
+                from_id,
+                text: (*text).into(),
+                sent_at: Timestamp::from_millis(0),
+                earlier: false,
+            },
+        };
+        Page { lines: texts.iter().enumerate().map(line).collect(), more: false }
+    }
+
+    fn lengths(page: &Page) -> Vec<usize> {
+        page.lines.iter().map(|line| line.message.text.len()).collect()
+    }
+
+    #[test]
+    fn a_page_that_is_too_long_is_cut_where_it_is_not_missed_and_says_so() {
+        let half = "x".repeat(MAX_PAGE_BYTES / 2);
+        let long = page(&["a", &half, "bc", &half, "def"]);
+        let first = keep_first(long.clone());
+        assert_eq!((lengths(&first), first.more), (vec![1, half.len(), 2], true));
+        let last = keep_last(long);
+        assert_eq!((lengths(&last), last.more), (vec![2, half.len(), 3], true));
+    }
+
+    #[test]
+    fn a_page_that_fits_is_left_as_it_is() {
+        let short = page(&["a", "b"]);
+        assert_eq!(keep_first(short.clone()), short);
+        assert_eq!(keep_last(short.clone()), short);
+    }
+}

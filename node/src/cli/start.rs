@@ -1,0 +1,152 @@
+//! The start of a member, and the notices about its port.
+
+use std::net::SocketAddr;
+
+use tracing::warn;
+
+use crate::cli::admission::following::{follow, follow_list};
+use crate::cli::admission::joining::{self, Guest};
+use crate::cli::admission::knock;
+use crate::cli::control::{self, Control};
+use crate::cli::diagnostics;
+use crate::cli::discovery::{self, Discovery, Search};
+use crate::cli::exit::Failure;
+use crate::cli::signals::hangups;
+use crate::cli::web::{self, Page};
+use crate::{AllowFile, Config, Events, Node, SecretFile, StartError, runtime};
+
+/// The port of a member without `--port`.
+pub(crate) const USUAL_PORT: u16 = 8000;
+
+/// The member that the command line asks for.
+#[derive(Clone, Debug)]
+pub(crate) struct Wanted {
+    pub(crate) config: Config,
+    pub(crate) admission: Admission,
+    /// The list of allowed members, which the member follows.
+    pub(crate) allow_file: Option<AllowFile>,
+    /// The place of its control socket.
+    pub(crate) control: control::Place,
+    /// The settings of its page, if it has one.
+    pub(crate) page: Option<web::Settings>,
+    /// The search on the local network, if the person wants it.
+    pub(crate) discovery: Option<discovery::Settings>,
+}
+
+/// The source of a member's secrets.
+#[derive(Clone, Debug)]
+pub(crate) enum Admission {
+    /// The group has no secret.
+    Open,
+    /// A file, which the member follows.
+    SecretFile(SecretFile),
+    /// An invitation.
+    Invitation(Guest),
+}
+
+/// A member that the group admitted.
+pub(crate) struct Member {
+    pub(crate) node: Node,
+    pub(crate) events: Events,
+    /// The control socket, which lasts as long as this value.
+    pub(crate) control: Option<Control>,
+    /// The announcement on the local network, which lasts as long as this value.
+    pub(crate) discovery: Option<Discovery>,
+}
+
+/// Starts a member with the secrets that it was given, and with its control socket and its page.
+///
+/// # Errors
+///
+/// The member did not start, or the one that invited it did not answer. It is also an error if the control socket, the
+/// page or the search on the local network cannot start.
+pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
+    let Wanted { mut config, admission, allow_file, control: place, page, discovery } = wanted;
+    if config.insecure && config.has_secret() {
+        warn!("--insecure does nothing beside a secret: leave it out");
+    }
+    let socket = control::open(&place)?;
+    let page = page.map(Page::listen).transpose()?;
+    // A one-time invitation is used up here, after all that may fail before.
+    if let Admission::Invitation(guest) = &admission {
+        guest.enter(&mut config).await?;
+    }
+    let mut search = discovery.map(|settings| Search::begin(&settings, &config)).transpose()?;
+    if let Some(search) = &mut search {
+        search.find(&mut config).await?;
+    }
+    // During the start a hangup must not end the process either.
+    let hangups = hangups().map_err(|source| Failure::System { what: "listen for signals", source })?;
+    let (node, events) = start_member(config.clone()).await?;
+    let file = match admission {
+        Admission::Open => None,
+        Admission::SecretFile(file) => Some(file),
+        Admission::Invitation(guest) => joining::keep(guest.secret_file, &config),
+    };
+    if let Some(file) = file {
+        runtime::spawn(follow(file, hangups, node.clone()));
+    }
+    if let Some(file) = allow_file {
+        runtime::spawn(follow_list(file, node.clone()));
+    }
+    page.map(|page| page.serve(&node)).transpose()?;
+    let control = Control::start(socket, &place, &node);
+    let discovery = search.map(|search| search.announce(&node, config));
+    Ok(Member { node, events, control, discovery })
+}
+
+/// Starts a member, and reports its port if nobody could expect it.
+///
+/// # Errors
+///
+/// The member did not start. If a member of the same group holds a founder's port, the error names that member. Perhaps
+/// the person meant to join it.
+async fn start_member(config: Config) -> Result<(Node, Events), Failure> {
+    match Node::start(config.clone()).await {
+        Ok((node, events)) => {
+            let address = node.address();
+            // A member without a data directory has no port of last time, so a person expects the usual one.
+            let is_usual = config.data_dir.is_none() && address.as_str().ends_with(&format!(":{USUAL_PORT}"));
+            if config.any_port && !is_usual {
+                diagnostics::tell(&format!("listening on {address}: --port chooses another port"));
+            }
+            Ok((node, events))
+        }
+        Err(StartError::Listen(error)) => match error.taken() {
+            Some(address) if config.leaders.is_empty() => {
+                let by = who_listens(address, &config).await;
+                Err(Failure::PortTaken { address, by })
+            }
+            _ => Err(StartError::Listen(error).into()),
+        },
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Returns the name of the member of this group that listens on a port, if there is one.
+async fn who_listens(address: SocketAddr, config: &Config) -> Option<String> {
+    knock::who_is_at(&reachable(address).into(), config).await.ok().map(|peer| peer.name)
+}
+
+/// Returns an address that reaches a listener on this one.
+fn reachable(listening: SocketAddr) -> SocketAddr {
+    match listening {
+        SocketAddr::V4(address) if address.ip().is_unspecified() => ([127, 0, 0, 1], address.port()).into(),
+        SocketAddr::V6(address) if address.ip().is_unspecified() => ([0, 0, 0, 0, 0, 0, 0, 1], address.port()).into(),
+        address => address,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn who_listens_everywhere_is_found_on_loopback() {
+        for (listening, found) in
+            [("0.0.0.0:8000", "127.0.0.1:8000"), ("[::]:8", "[::1]:8"), ("192.0.2.1:8000", "192.0.2.1:8000")]
+        {
+            assert_eq!(reachable(listening.parse().unwrap()), found.parse().unwrap());
+        }
+    }
+}

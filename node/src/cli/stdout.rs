@@ -1,0 +1,229 @@
+//! The lines of output: a queue, and a thread that writes them. The output ends when its reader has gone, or reads
+//! nothing.
+
+use std::future::Future;
+use std::os::fd::AsFd;
+use std::sync::{Arc, OnceLock};
+use std::task::Poll;
+use std::{fmt, io, thread};
+
+use futures::FutureExt as _;
+use futures::future::{Fuse, poll_fn, select};
+use futures::task::AtomicWaker;
+use rustix::event::{PollFd, PollFlags, poll};
+use rustix::io::Errno;
+
+use crate::cli::queue::Queue;
+
+/// The most bytes that may wait for the reader. A reader that is merely slow never leaves so many, and a small machine
+/// has room for them.
+pub(crate) const MAX_WAITING_BYTES: usize = 16 << 20;
+
+/// The reasons why the output takes no more lines.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum OutputError {
+    /// A reader that has gone.
+    Closed,
+    /// A reader that does not read: more than [`MAX_WAITING_BYTES`] wait.
+    Overflow,
+    /// An error of the operating system, with its reason.
+    Failed(String),
+}
+
+impl fmt::Display for OutputError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Closed => write!(f, "stdout is closed"),
+            Self::Overflow => {
+                let waiting = MAX_WAITING_BYTES >> 20;
+                write!(f, "stdout is not read: more than {waiting} MiB wait to be: read it, or use --headless")
+            }
+            Self::Failed(reason) => write!(f, "cannot write to stdout: {reason}: send it somewhere else"),
+        }
+    }
+}
+
+/// An output for lines. Clones are the same output.
+#[derive(Clone)]
+pub(crate) struct Output(Arc<Shared>);
+
+struct Shared {
+    lines: Queue,
+    /// The first trouble, after which the output takes no more lines.
+    trouble: OnceLock<OutputError>,
+    /// The one task that waits for trouble.
+    troubled: AtomicWaker,
+}
+
+impl Output {
+    /// Opens stdout. The output notices a closed pipe at once, and not only at the next line.
+    ///
+    /// # Errors
+    ///
+    /// The system could not start a thread.
+    pub(crate) fn stdout() -> io::Result<Self> {
+        let output = Self::start("stdout", |lines| write_all(rustix::stdio::stdout(), lines))?;
+        let watched = output.clone();
+        thread::Builder::new().name("stdout-watch".into()).spawn(move || {
+            if wait_until_closed(rustix::stdio::stdout()) {
+                watched.0.fail(OutputError::Closed);
+            }
+        })?;
+        Ok(output)
+    }
+
+    /// Creates an output without a writer.
+    pub(crate) fn nowhere() -> Self {
+        let lines = Queue::new(MAX_WAITING_BYTES);
+        Self(Arc::new(Shared { lines, trouble: OnceLock::new(), troubled: AtomicWaker::new() }))
+    }
+
+    /// Starts a thread of the given name, which passes whole lines to `write` until that fails.
+    ///
+    /// # Errors
+    ///
+    /// The system could not start a thread.
+    pub(crate) fn start(name: &str, write: impl FnMut(&[u8]) -> io::Result<()> + Send + 'static) -> io::Result<Self> {
+        let output = Self::nowhere();
+        let shared = output.0.clone();
+        thread::Builder::new().name(name.into()).spawn(move || {
+            let error = shared.lines.write_on(write);
+            shared.fail(match error.kind() {
+                io::ErrorKind::BrokenPipe => OutputError::Closed,
+                _ => OutputError::Failed(error.to_string()),
+            });
+        })?;
+        Ok(output)
+    }
+
+    /// Queues one line, or several with newlines between them. Returns false if it is lost: see [`Output::trouble`].
+    pub(crate) fn line(&self, text: &str) -> bool {
+        if self.0.trouble.get().is_some() {
+            return false;
+        }
+        let fits = self.0.lines.push(text);
+        if !fits {
+            self.0.fail(OutputError::Overflow);
+        }
+        fits
+    }
+
+    /// Returns the number of bytes that wait for the reader.
+    pub(crate) fn waiting(&self) -> usize {
+        self.0.lines.bytes()
+    }
+
+    /// Resolves when the output takes no more lines. One task at a time may wait for it.
+    pub(crate) fn trouble(&self) -> Fuse<impl Future<Output = OutputError> + Unpin> {
+        poll_fn(|context| {
+            self.0.troubled.register(context.waker());
+            self.0.trouble.get().cloned().map_or(Poll::Pending, Poll::Ready)
+        })
+        .fuse()
+    }
+
+    /// Resolves when everything is written, or after a failure. One task at a time may wait for it.
+    pub(crate) async fn written(&self) {
+        select(self.0.lines.written(), self.trouble()).await;
+    }
+}
+
+impl Shared {
+    /// Stops the output. Only the first trouble counts.
+    fn fail(&self, trouble: OutputError) {
+        let _ = self.trouble.set(trouble);
+        self.troubled.wake();
+    }
+}
+
+/// Writes everything, even to a file that somebody made non-blocking.
+pub(crate) fn write_all(file: impl AsFd, mut bytes: &[u8]) -> io::Result<()> {
+    while !bytes.is_empty() {
+        match rustix::io::write(&file, bytes) {
+            Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
+            Ok(written) => bytes = &bytes[written..],
+            Err(Errno::INTR) => {}
+            Err(Errno::AGAIN) => {
+                poll(&mut [PollFd::new(&file, PollFlags::OUT)], None)?;
+            }
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(())
+}
+
+/// Waits until somebody closes the other end of a pipe or socket. Returns false if the system cannot report that.
+fn wait_until_closed(file: impl AsFd) -> bool {
+    loop {
+        let mut watched = [PollFd::new(&file, PollFlags::empty())];
+        match poll(&mut watched, None) {
+            Ok(_) if watched[0].revents().intersects(PollFlags::ERR | PollFlags::HUP) => return true,
+            Ok(_) | Err(Errno::INTR) if !watched[0].revents().contains(PollFlags::NVAL) => {}
+            _ => return false,
+        }
+    }
+}
+
+/// Prints a text at once.
+///
+/// # Errors
+///
+/// The text cannot be written. A reader who has seen enough is no failure.
+pub(crate) fn print(text: &str) -> Result<(), OutputError> {
+    print_on(text).map(drop)
+}
+
+/// Prints a text at once. Returns false if the reader has seen enough, and closed stdout.
+///
+/// # Errors
+///
+/// The text cannot be written.
+pub(crate) fn print_on(text: &str) -> Result<bool, OutputError> {
+    match write_all(rustix::stdio::stdout(), format!("{text}\n").as_bytes()) {
+        Ok(()) => Ok(true),
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(false),
+        Err(error) => Err(OutputError::Failed(error.to_string())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc;
+
+    use transport::runtime::block_on;
+
+    use super::*;
+
+    #[test]
+    fn what_nobody_reads_is_bounded_and_never_waited_for() {
+        let (go, wait) = mpsc::channel::<()>();
+        let output = Output::start("test", move |_| {
+            let _ = wait.recv();
+            Ok(())
+        })
+        .unwrap();
+        let line = "x".repeat((1 << 20) - 1);
+        let taken = (0..32).take_while(|_| output.line(&line)).count();
+        assert_eq!(taken, 16);
+        assert_eq!(block_on(output.trouble()), OutputError::Overflow);
+        assert!(!output.line("more"));
+        drop(go);
+    }
+
+    #[test]
+    fn a_reader_that_has_gone_is_told_apart_from_a_disk_that_is_full() {
+        for (kind, closed) in [(io::ErrorKind::BrokenPipe, true), (io::ErrorKind::StorageFull, false)] {
+            let output = Output::start("test", move |_| Err(kind.into())).unwrap();
+            output.line("x");
+            assert_eq!(block_on(output.trouble()) == OutputError::Closed, closed);
+            block_on(output.written());
+        }
+    }
+
+    #[test]
+    fn a_closed_pipe_is_noticed_without_a_write() {
+        let (reader, writer) = io::pipe().unwrap();
+        drop(reader);
+        assert!(wait_until_closed(&writer));
+    }
+}

@@ -1,0 +1,170 @@
+//! The last events as JSON, numbered (pure). A stream that broke goes on behind the last event that it carried.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::task::Waker;
+
+use crate::PeerId;
+
+/// The most bytes of events that wait for slow or broken streams. A stream that is further behind begins anew.
+const MAX_BYTES: usize = 4 * 1024 * 1024;
+
+/// The memory of an event beside its text.
+const OVERHEAD: usize = 64;
+
+/// The size of one part of a stream, in bytes: more follows once that is written.
+const PART: usize = 16 * 1024;
+
+/// A person who reads events.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Reader {
+    /// The member itself.
+    Owner,
+    /// A user of this member.
+    User(PeerId),
+}
+
+#[derive(Debug)]
+struct Entry {
+    /// The only reader; `None`: everybody reads it.
+    only: Option<Reader>,
+    line: String,
+}
+
+/// The events, and the streams that wait for more.
+#[derive(Debug)]
+pub(super) struct Journal {
+    /// This run of the member, so that nobody goes on in another.
+    run: u64,
+    /// The number of the first event that is still here.
+    first: u64,
+    entries: VecDeque<Entry>,
+    bytes: usize,
+    waiting: BTreeMap<u64, Waker>,
+    has_ended: bool,
+}
+
+impl Journal {
+    pub(super) fn new(run: u64) -> Self {
+        Self { run, first: 0, entries: VecDeque::new(), bytes: 0, waiting: BTreeMap::new(), has_ended: false }
+    }
+
+    /// Returns the number of the next event.
+    pub(super) fn end(&self) -> u64 {
+        self.first + self.entries.len() as u64
+    }
+
+    /// Adds an event. Streams go on after [`Journal::wake`].
+    pub(super) fn push(&mut self, only: Option<Reader>, line: String) {
+        self.bytes += line.len() + OVERHEAD;
+        self.entries.push_back(Entry { only, line });
+        while self.bytes > MAX_BYTES {
+            let Some(oldest) = self.entries.pop_front() else { return };
+            self.bytes -= oldest.line.len() + OVERHEAD;
+            self.first += 1;
+        }
+    }
+
+    /// Returns the events for one reader alone that are still here.
+    pub(super) fn of(&self, reader: Reader) -> impl Iterator<Item = &str> {
+        self.entries.iter().filter(move |entry| entry.only == Some(reader)).map(|entry| entry.line.as_str())
+    }
+
+    /// Wakes the streams that wait.
+    pub(super) fn wake(&mut self) {
+        std::mem::take(&mut self.waiting).into_values().for_each(Waker::wake);
+    }
+
+    /// Notes that no more events come.
+    pub(super) fn close(&mut self) {
+        self.has_ended = true;
+        self.wake();
+    }
+
+    /// Returns the next events for a reader from a number on, in the form of a stream, and the number to go on with.
+    /// `None`: the stream ends, because the member has left or the next event is gone.
+    pub(super) fn read(&self, reader: Reader, from: u64) -> Option<(String, u64)> {
+        let skipped = usize::try_from(from.checked_sub(self.first)?).ok()?;
+        let (mut part, mut next) = (String::new(), from);
+        for entry in self.entries.iter().skip(skipped) {
+            if part.len() >= PART {
+                break;
+            }
+            next += 1;
+            if entry.only.is_none_or(|only| only == reader) {
+                part.push_str(&self.event(next, &entry.line));
+            }
+        }
+        (!self.has_ended || !part.is_empty()).then_some((part, next))
+    }
+
+    /// Wakes a stream at the next event.
+    pub(super) fn wait(&mut self, stream: u64, waker: &Waker) {
+        self.waiting.insert(stream, waker.clone());
+    }
+
+    /// Forgets a stream.
+    pub(super) fn forget(&mut self, stream: u64) {
+        self.waiting.remove(&stream);
+    }
+
+    /// Returns a line in the form of a stream. Its id has the number of the event behind it. A browser repeats the last
+    /// id when it comes back.
+    pub(super) fn event(&self, next: u64, line: &str) -> String {
+        format!("id: {:x}-{next}\ndata: {line}\n\n", self.run)
+    }
+
+    /// Returns the number of the next event for a stream that broke. `None`: it must begin anew.
+    pub(super) fn resume(&self, last_id: &str) -> Option<u64> {
+        let (run, next) = last_id.split_once('-')?;
+        let next = next.parse().ok()?;
+        (run == format!("{:x}", self.run) && (self.first..=self.end()).contains(&next)).then_some(next)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_reader_gets_what_is_for_all_and_its_own() {
+        let mut journal = Journal::new(0xab);
+        let dora = Reader::User(PeerId::random());
+        journal.push(None, "one".into());
+        journal.push(Some(dora), "two".into());
+        journal.push(Some(Reader::Owner), "three".into());
+        let owners = "id: ab-1\ndata: one\n\nid: ab-3\ndata: three\n\n";
+        assert_eq!(journal.read(Reader::Owner, 0), Some((owners.into(), 3)));
+        assert_eq!(journal.read(dora, 1), Some(("id: ab-2\ndata: two\n\n".into(), 3)));
+        assert_eq!(journal.read(dora, 2), Some((String::new(), 3)));
+        journal.close();
+        assert_eq!((journal.read(dora, 2), journal.read(dora, 1).map(|(_, next)| next)), (None, Some(3)));
+    }
+
+    #[test]
+    fn a_broken_stream_goes_on_behind_its_last_event_and_in_another_run_anew() {
+        let mut journal = Journal::new(7);
+        (0..3).for_each(|n| journal.push(None, n.to_string()));
+        assert_eq!((journal.resume("7-0"), journal.resume("7-3")), (Some(0), Some(3)));
+        for unknown in ["8-0", "7-4", "7-18446744073709551615", "7-18446744073709551616", "7", "", "7--1", "x-0"] {
+            assert_eq!(journal.resume(unknown), None, "{unknown}");
+        }
+    }
+
+    #[test]
+    fn a_stream_too_far_behind_ends_and_begins_anew() {
+        let mut journal = Journal::new(7);
+        let line = "x".repeat(1024 * 1024);
+        (0..9).for_each(|_| journal.push(None, line.clone()));
+        assert!(journal.bytes <= MAX_BYTES && journal.end() == 9);
+        assert_eq!((journal.read(Reader::Owner, 0), journal.resume("7-0")), (None, None));
+        assert_eq!(journal.read(Reader::Owner, 8).unwrap().1, 9);
+    }
+
+    #[test]
+    fn a_long_backlog_comes_in_parts() {
+        let mut journal = Journal::new(7);
+        (0..100).for_each(|_| journal.push(None, "x".repeat(1000)));
+        let (part, next) = journal.read(Reader::Owner, 0).unwrap();
+        assert!(part.len() < 2 * PART && next < 20, "{} bytes, {next}", part.len());
+    }
+}

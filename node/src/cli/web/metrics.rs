@@ -1,0 +1,317 @@
+//! Metrics for Prometheus. This is the only file that names prometheus_client.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::atomic::AtomicU64;
+use std::time::Instant;
+
+use prometheus_client::encoding::prometheus_text::{CONTENT_TYPE, encode};
+use prometheus_client::encoding::{EncodeMetric, MetricEncoder, NoLabelSet};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::metrics::histogram::Histogram;
+use prometheus_client::registry::{Registry, Unit};
+
+use super::health::Question;
+use super::process;
+use crate::{Event, Link, Member, MessageId, Name, Node, PeerId, Status, Syncs, Traffic};
+
+/// The most of this member's lines whose confirmation is timed at once. One more takes the place of the oldest: that may
+/// have been confirmed in an event that came too fast, or in a snapshot.
+const MAX_TIMED: usize = 1_000;
+
+/// The upper bounds of the histograms, in seconds.
+const SECONDS: [f64; 12] = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
+
+type Labels = Vec<(&'static str, String)>;
+type Number = Gauge<f64, AtomicU64>;
+
+/// The sums over the run of a member. All other values come from its status.
+#[derive(Debug)]
+pub(super) struct Metrics {
+    sums: Registry,
+    me: PeerId,
+    leader: Option<PeerId>,
+    /// The beginning of the time without a leader, and the moment up to which the sum has it.
+    leaderless_since: Option<(Instant, Instant)>,
+    leader_changes: Counter,
+    leaderless: Counter<f64, AtomicU64>,
+    elections: Histogram,
+    confirmations: Histogram,
+    lines: Family<Labels, Counter>,
+    lagged: Counter,
+    disk_fits: bool,
+    /// The unconfirmed lines of this member, and when they were said.
+    said: BTreeMap<MessageId, Instant>,
+}
+
+/// The times of the disk, which the store has counted already.
+#[derive(Debug)]
+struct DiskTimes(Syncs);
+
+impl EncodeMetric for DiskTimes {
+    fn encode(&self, mut encoder: MetricEncoder<'_>) -> fmt::Result {
+        let bounds = Syncs::BOUNDS.iter().map(|ms| *ms as f64 / 1000.0).chain([f64::INFINITY]);
+        let buckets: Vec<_> = bounds.zip(self.0.counts).collect();
+        encoder.encode_histogram::<NoLabelSet>(self.0.sum.as_secs_f64(), self.0.counts.iter().sum(), &buckets, None)
+    }
+
+    fn metric_type(&self) -> MetricType {
+        MetricType::Histogram
+    }
+}
+
+/// The values at the moment of a scrape.
+pub(super) struct Scrape<'a> {
+    pub(super) node: &'a Node,
+    pub(super) status: &'a Status,
+    pub(super) members: &'a [Member],
+    pub(super) streams: usize,
+    /// True if the caller may know names. Otherwise ids take their place.
+    pub(super) names: bool,
+}
+
+impl Metrics {
+    pub(super) const KIND: &'static str = CONTENT_TYPE;
+
+    /// Begins with the present leader.
+    pub(super) fn new(group: &str, me: PeerId, leader: Option<PeerId>, now: Instant) -> Self {
+        let metrics = Self {
+            sums: registry(group),
+            me,
+            leader,
+            leaderless_since: leader.is_none().then_some((now, now)),
+            leader_changes: Counter::default(),
+            leaderless: Counter::default(),
+            elections: Histogram::new(SECONDS),
+            confirmations: Histogram::new(SECONDS),
+            lines: Family::default(),
+            lagged: Counter::default(),
+            disk_fits: true,
+            said: BTreeMap::new(),
+        };
+        metrics.registered()
+    }
+
+    fn registered(mut self) -> Self {
+        let sums = &mut self.sums;
+        sums.register("leader_changes", "Changes of the leader that this member saw", self.leader_changes.clone());
+        let leaderless = self.leaderless.clone();
+        sums.register_with_unit("leaderless", "Time without a leader", Unit::Seconds, leaderless);
+        let elections = self.elections.clone();
+        sums.register_with_unit("election_duration", "Time from a leader's end to the next", Unit::Seconds, elections);
+        let confirmations = self.confirmations.clone();
+        let what = "Time from a line of this member to its place in the history";
+        sums.register_with_unit("confirm_duration", what, Unit::Seconds, confirmations);
+        sums.register("lines", "Lines of chat that this member said or heard", self.lines.clone());
+        sums.register("events_lagged", "Events that the page missed, because they came too fast", self.lagged.clone());
+        self
+    }
+
+    /// Counts an event.
+    pub(super) fn handle_event(&mut self, event: &Event, now: Instant) {
+        match event {
+            Event::Leader(leader) => self.handle_leader(leader.as_ref().map(|leader| leader.id), now),
+            Event::Message(message) if !message.earlier => {
+                let is_own = message.from_id == self.me;
+                let way = if is_own { "said" } else { "heard" };
+                self.lines.get_or_create(&vec![("way", way.to_owned())]).inc();
+                if is_own {
+                    self.said.insert(message.id, now);
+                    if self.said.len() > MAX_TIMED {
+                        self.said.pop_first();
+                    }
+                }
+            }
+            Event::Confirmed { id, .. } => {
+                if let Some(said) = self.said.remove(id) {
+                    self.confirmations.observe((now - said).as_secs_f64());
+                }
+            }
+            Event::Lagged { events } => _ = self.lagged.inc_by(*events),
+            Event::Disk { trouble } => self.disk_fits = trouble.is_none(),
+            _ => {}
+        }
+    }
+
+    fn handle_leader(&mut self, leader: Option<PeerId>, now: Instant) {
+        self.count_leaderless(now);
+        match (self.leaderless_since, leader) {
+            (Some((since, _)), Some(_)) => {
+                self.elections.observe((now - since).as_secs_f64());
+                self.leaderless_since = None;
+            }
+            (None, None) => self.leaderless_since = Some((now, now)),
+            _ => {}
+        }
+        if leader.is_some() && leader != self.leader {
+            self.leader_changes.inc();
+            self.leader = leader;
+        }
+    }
+
+    fn count_leaderless(&mut self, now: Instant) {
+        if let Some((_, counted)) = &mut self.leaderless_since {
+            self.leaderless.inc_by((now - *counted).as_secs_f64());
+            *counted = now;
+        }
+    }
+
+    /// Returns all metrics in the text format of Prometheus.
+    pub(super) fn text(&mut self, scrape: &Scrape<'_>, now: Instant) -> String {
+        self.count_leaderless(now);
+        let mut process = Registry::default();
+        process::numbers().for_each(|(name, help, value)| number(&mut process, name, help, value));
+        let mut present = registry(scrape.node.group());
+        scrape.fill(&mut present);
+        number(&mut present, "disk_fit", "1 if the data directory takes what it gets", f64::from(self.disk_fits));
+        let mut text = String::new();
+        for registry in [&present, &self.sums, &process] {
+            encode(&mut text, registry).expect("a text takes every character");
+        }
+        text
+    }
+}
+
+impl Scrape<'_> {
+    fn fill(&self, registry: &mut Registry) {
+        let Self { status, members, .. } = self;
+        let mut one = |name, help, value| number(registry, name, help, value);
+        let leads = Question::Leader.answer(status);
+        one("is_leader", "1 if this member leads with a quorum", f64::from(leads));
+        one("has_leader", "1 if this member knows a leader", f64::from(status.leader.is_some()));
+        one("epoch", "The greatest epoch that this member knows", status.epoch as f64);
+        one("quorum_held", "1 if the group can confirm lines", f64::from(status.quorum));
+        one("voters", "Members that vote on confirmations, lost ones included", status.voters as f64);
+        one("voters_missing", "Voters that this member cannot reach", status.missing.len() as f64);
+        one("confirmed_index", "The last confirmed place in the history", status.confirmed as f64);
+        one("unconfirmed_lines", "Lines that wait to be confirmed", status.unconfirmed as f64);
+        let member = self.label(&status.name, status.id);
+        let info =
+            vec![("version", env!("CARGO_PKG_VERSION").to_owned()), ("member", member), ("id", status.id.to_string())];
+        several(registry, "info", "This member", [(info, 1.0)]);
+        let of_kind = |via: &str| members.iter().filter(|member| member.via.as_str() == via).count() as f64;
+        let kinds = ["peer", "gateway"].map(|via| (vec![("via", via.to_owned())], of_kind(via)));
+        several(registry, "members", "Members in reach, by the way in which they take part", kinds);
+        let links = |relayed| status.links.iter().filter(|link| link.through.is_some() == relayed).count() as f64;
+        let states = [("direct", links(false)), ("relayed", links(true))];
+        let states = states.map(|(state, count)| (vec![("state", state.to_owned())], count));
+        several(registry, "links", "Links to other members: relayed ones are the first sign of trouble", states);
+        let trip =
+            |link: &Link| Some((vec![("peer", self.label(&link.name, link.id))], link.round_trip?.as_secs_f64()));
+        let trips = status.links.iter().filter_map(trip);
+        several(registry, "link_rtt_seconds", "The last round trip over a link", trips);
+        self.fill_links(registry);
+        if let Some(syncs) = &status.syncs {
+            let help = "Time until the data directory has a write on disk";
+            registry.register_with_unit("disk_sync_duration", help, Unit::Seconds, DiskTimes(syncs.clone()));
+        }
+        let streams = [(vec![("kind", "web".to_owned())], self.streams as f64)];
+        several(registry, "clients", "Open streams of events", streams);
+    }
+
+    fn fill_links(&self, registry: &mut Registry) {
+        let Traffic { sent, received, ended, queued } = &self.status.traffic;
+        let ways = [("sent", sent), ("received", received)];
+        let ways = ways.map(|(way, bytes)| (vec![("way", way.to_owned())], *bytes));
+        sums(registry, "link_bytes", "Bytes on all links", ways);
+        let ended = ended.iter().map(|(reason, count)| (vec![("reason", reason.to_string())], *count));
+        sums(registry, "link_ended", "Links that ended, by the reason in connections.log", ended);
+        let queued = self.status.links.iter().filter_map(|link| {
+            let (_, bytes) = queued.iter().find(|(id, _)| *id == link.id)?;
+            Some((vec![("peer", self.label(&link.name, link.id))], *bytes as f64))
+        });
+        several(registry, "queue_bytes", "Bytes that wait for a member", queued);
+    }
+
+    fn label(&self, name: &Name, id: PeerId) -> String {
+        if self.names { name.to_string() } else { id.to_string() }
+    }
+}
+
+/// Returns a registry whose metrics have the group as a label, so that one server can watch several groups.
+fn registry(group: &str) -> Registry {
+    Registry::with_prefix_and_labels("folkmoot", [("group".into(), group.to_owned().into())].into_iter())
+}
+
+fn number(registry: &mut Registry, name: &str, help: &str, value: f64) {
+    if let Some(name) = name.strip_suffix("_total") {
+        let counter = Counter::<f64, AtomicU64>::default();
+        counter.inc_by(value);
+        registry.register(name, help, counter);
+    } else {
+        let gauge = Number::default();
+        gauge.set(value);
+        registry.register(name, help, gauge);
+    }
+}
+
+fn sums(registry: &mut Registry, name: &str, help: &str, values: impl IntoIterator<Item = (Labels, u64)>) {
+    let family = Family::<Labels, Counter>::default();
+    values.into_iter().for_each(|(labels, value)| _ = family.get_or_create(&labels).inc_by(value));
+    registry.register(name, help, family);
+}
+
+fn several(registry: &mut Registry, name: &str, help: &str, values: impl IntoIterator<Item = (Labels, f64)>) {
+    let family = Family::<Labels, Number>::default();
+    values.into_iter().for_each(|(labels, value)| _ = family.get_or_create(&labels).set(value));
+    registry.register(name, help, family);
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::{Index, Leader, Message, Timestamp};
+
+    #[track_caller]
+    fn has(metrics: &Metrics, lines: [&str; 3]) {
+        let mut text = String::new();
+        encode(&mut text, &metrics.sums).unwrap();
+        for line in lines {
+            let line = format!("\nfolkmoot_{}\n", line.replace('{', "{group=\"x\""));
+            assert!(text.contains(&line), "{line}: {text}");
+        }
+    }
+
+    #[test]
+    fn the_time_without_a_leader_counts_once() {
+        let (start, [alice, bob]) = (Instant::now(), [PeerId::random(), PeerId::random()]);
+        let leader = |id| {
+            let (name, since) = ("x".parse().unwrap(), Timestamp::from_millis(0));
+            Event::Leader(Some(Leader { id, name, epoch: 1, me: false, reason: String::new(), since }))
+        };
+        let mut metrics = Metrics::new("x", alice, Some(alice), start);
+        for (second, event) in [(0, leader(alice)), (1, Event::Leader(None)), (3, leader(bob)), (9, leader(alice))] {
+            metrics.handle_event(&event, start + Duration::from_secs(second));
+        }
+        has(
+            &metrics,
+            ["leader_changes_total{} 2", "leaderless_seconds_total{} 2.0", "election_duration_seconds_count{} 1"],
+        );
+    }
+
+    #[test]
+    fn a_members_own_lines_are_timed_until_they_have_their_places() {
+        let (start, me) = (Instant::now(), PeerId::random());
+        let mut metrics = Metrics::new("x", me, Some(me), start);
+        // Nobody hears that the first lines are confirmed.
+        let lost = vec![me; MAX_TIMED];
+        for (number, from_id) in lost.into_iter().chain([me, PeerId::random()]).enumerate() {
+            let id: MessageId = format!("{me}:{number}").parse().unwrap();
+            let (from, text, sent_at) = ("x".parse().unwrap(), "Hi".into(), Timestamp::from_millis(0));
+            metrics.handle_event(&Event::Message(Message { id, from, from_id, text, sent_at, earlier: false }), start);
+            if number >= MAX_TIMED {
+                let index = Index::new(1 + number as u64).unwrap();
+                metrics.handle_event(&Event::Confirmed { id, index }, start + Duration::from_millis(4));
+            }
+        }
+        has(
+            &metrics,
+            ["lines_total{,way=\"said\"} 1001", "lines_total{,way=\"heard\"} 1", "confirm_duration_seconds_count{} 1"],
+        );
+    }
+}

@@ -1,0 +1,93 @@
+//! The page of a member, for browsers: a front end beside the member's own, on a thread of its own.
+//!
+//! It uses the member as any program can, through [`Node`]. So however many browsers there are, the member's timers and
+//! links do not wait for them. All tasks of the page share its thread, and none of them needs a lock.
+//!
+//! `GET /` returns the page and `GET /events` a stream of what happens, in the lines of [`json`](crate::cli::json).
+//! `POST /do` takes the commands of [`command`](crate::cli::command). `docs/guide/web.md` describes them for authors of
+//! clients, and [`guard`] explains who may ask.
+
+mod address;
+mod answer;
+mod callers;
+mod commands;
+mod connection;
+mod doors;
+mod files;
+mod guard;
+mod health;
+mod journal;
+mod latest;
+mod metrics;
+mod news;
+mod process;
+mod seats;
+mod server;
+mod serving;
+mod stream;
+mod tally;
+mod token;
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::thread;
+
+use futures::executor::LocalPool;
+use transport::PlainListener;
+
+use self::address::Tokens;
+use crate::Node;
+use crate::cli::exit::Failure;
+use crate::cli::links::set_links;
+
+/// The settings of the page.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Settings {
+    /// The address to listen on.
+    pub(crate) address: SocketAddr,
+    /// The host that others dial, if the owner named one.
+    pub(crate) advertised: Option<String>,
+    /// The directory that keeps the links.
+    pub(crate) data_dir: Option<PathBuf>,
+}
+
+/// The socket of a page whose member may not have started yet.
+pub(crate) struct Page {
+    listener: PlainListener,
+    settings: Settings,
+}
+
+impl Page {
+    /// Takes the port, so that a member whose page cannot be served does not start.
+    ///
+    /// # Errors
+    ///
+    /// The operating system refuses the address.
+    pub(crate) fn listen(settings: Settings) -> Result<Self, Failure> {
+        let listener = PlainListener::bind(settings.address).map_err(Failure::Page)?;
+        Ok(Self { listener, settings })
+    }
+
+    /// Serves the page of a member until it leaves.
+    ///
+    /// # Errors
+    ///
+    /// The system gives no thread.
+    pub(crate) fn serve(self, node: &Node) -> Result<(), Failure> {
+        let Settings { advertised, data_dir, .. } = self.settings;
+        let tokens = Tokens::of(data_dir.as_deref());
+        let links = tokens.links(self.listener.local(), advertised.as_deref());
+        if let Some(data_dir) = &data_dir {
+            address::keep(&links, data_dir);
+        }
+        set_links(links);
+        let (node, listener) = (node.clone(), self.listener);
+        let serve = move || {
+            let mut pool = LocalPool::new();
+            let spawner = pool.spawner();
+            // After an error the member has left already.
+            let _ = pool.run_until(serving::run(listener, node, tokens, advertised, spawner));
+        };
+        thread::Builder::new().name("web".into()).spawn(serve).map(drop).map_err(Failure::no_thread)
+    }
+}

@@ -1,0 +1,85 @@
+//! Events as lines for the page, and the lines with which a new stream begins (pure).
+
+use std::collections::VecDeque;
+
+use super::journal::Reader;
+use crate::cli::json::EventLines;
+use crate::{Event, Leader};
+
+/// The most changes of the leader that a newly opened page shows.
+const MAX_LEADERS: usize = 50;
+
+/// The present state of the group, in the form of events.
+#[derive(Debug, Default)]
+pub(super) struct News {
+    form: EventLines,
+    leader: Option<Leader>,
+    /// The last changes of the leader.
+    leaders: VecDeque<String>,
+    /// The last event about the quorum.
+    quorum: Option<String>,
+}
+
+impl News {
+    /// Returns the lines about an event, and their only reader if they are not for all.
+    pub(super) fn handle_event(&mut self, event: &Event) -> (Option<Reader>, Vec<String>) {
+        if let Event::Leader(leader) = event {
+            // The first such event may repeat what this value began with.
+            if leader.is_some() && *leader == self.leader {
+                return (None, Vec::new());
+            }
+            self.leader.clone_from(leader);
+        }
+        let lines: Vec<_> = self.form.of(event).collect();
+        match event {
+            Event::Leader(_) => {
+                self.leaders.extend(lines.iter().cloned());
+                if self.leaders.len() > MAX_LEADERS {
+                    self.leaders.pop_front();
+                }
+            }
+            Event::Quorum { .. } => self.quorum = lines.first().cloned(),
+            _ => {}
+        }
+        let is_private = matches!(event, Event::Private(_) | Event::Disk { .. } | Event::Alarm(_) | Event::Entry(_));
+        (is_private.then_some(Reader::Owner), lines)
+    }
+
+    /// Returns the lines about the present state.
+    pub(super) fn lines(&self) -> impl Iterator<Item = &str> {
+        self.leaders.iter().chain(&self.quorum).map(String::as_str)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{PeerId, Timestamp};
+
+    fn leader(epoch: u64) -> Event {
+        let (id, since) = (PeerId::random(), Timestamp::from_millis(0));
+        Event::Leader(Some(Leader { id, name: "al".parse().unwrap(), epoch, me: false, reason: "x".into(), since }))
+    }
+
+    #[test]
+    fn a_new_stream_begins_with_the_last_leaders_and_the_quorum() {
+        let mut news = News::default();
+        let first = leader(1);
+        assert_eq!(news.handle_event(&first).1.len(), 1);
+        assert_eq!(news.handle_event(&first).1.len(), 0, "it is known already");
+        (2..100).for_each(|epoch| _ = news.handle_event(&leader(epoch)));
+        news.handle_event(&Event::Quorum { held: true, missing: Vec::new() });
+        news.handle_event(&Event::Quorum { held: false, missing: Vec::new() });
+        let lines: Vec<_> = news.lines().collect();
+        assert_eq!(lines.len(), MAX_LEADERS + 1);
+        assert!(lines[MAX_LEADERS - 1].contains("\"epoch\":99") && lines[MAX_LEADERS].contains("\"held\":false"));
+    }
+
+    #[test]
+    fn troubles_of_the_member_are_for_its_owner() {
+        let mut news = News::default();
+        let (only, lines) = news.handle_event(&Event::Disk { trouble: Some("full".into()) });
+        assert_eq!((only, lines.len()), (Some(Reader::Owner), 2));
+        assert_eq!(news.handle_event(&Event::Lagged { events: 7 }).0, None);
+    }
+}

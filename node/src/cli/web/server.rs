@@ -1,0 +1,244 @@
+//! The answers to requests, from the first check to the content.
+
+use std::cell::RefCell;
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use http_body_util::{BodyExt as _, Limited};
+use hyper::body::Incoming;
+use hyper::header::{HeaderMap, IF_NONE_MATCH};
+use hyper::{Method, Request, Response, StatusCode};
+use transport::runtime;
+
+use super::answer::{self, Content};
+use super::callers::{Caller, Callers};
+use super::commands::Commands;
+use super::files;
+use super::guard::{self, Guard, Refusal};
+use super::health::{Question, Reign, facts};
+use super::journal::{Journal, Reader};
+use super::latest::Latest;
+use super::metrics::{Metrics, Scrape};
+use super::news::News;
+use super::stream::{EventStream, Opening};
+use super::tally::Tally;
+use crate::cli::json::{Ways, ready};
+use crate::cli::paging::MAX_PAGE_BYTES;
+use crate::{Ended, Event, Node, Status};
+
+/// The longest command, in bytes: as on stdin.
+const MAX_BODY_BYTES: usize = 1024 * 1024;
+
+/// The longest time from the head of a request to the end of its body.
+const BODY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The longest time that a healthy member needs for an answer about itself.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The most bytes of beginnings of streams that users have not taken yet. A class that opens the page at once has room.
+const MAX_OPENING_BYTES: usize = 64 << 20;
+
+/// The questions whose replies begin a stream, so that a page shows everything at once.
+const OPENING: [&str; 4] = [
+    r#"{"do":"history","last":100,"ref":"history"}"#,
+    r#"{"do":"proposals","ref":"proposals"}"#,
+    r#"{"do":"leaders","ref":"leaders"}"#,
+    r#"{"do":"status","ref":"status"}"#,
+];
+
+/// The beginning of the event for a private line.
+const PRIVATE: &str = r#"{"event":"private","#;
+
+const NO_TOKEN: Refusal =
+    Refusal(StatusCode::UNAUTHORIZED, "this needs the token of a link: open the page by its link");
+const NO_NAME: Refusal = Refusal(StatusCode::FORBIDDEN, "say first who you are: join");
+const CROWDED: Refusal =
+    Refusal(StatusCode::SERVICE_UNAVAILABLE, "too many browsers open the page at once: try again in a moment");
+const GONE: Refusal = Refusal(StatusCode::SERVICE_UNAVAILABLE, "this member does not answer, or has left");
+
+/// The two ends of a connection.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Ends {
+    /// The number of the connection.
+    pub(super) number: u64,
+    pub(super) local: SocketAddr,
+    pub(super) remote: SocketAddr,
+}
+
+impl Ends {
+    /// Returns true if both ends are on this machine. It may also call itself by its outer address.
+    fn is_here(&self) -> bool {
+        let (local, remote) = (self.local.ip().to_canonical(), self.remote.ip().to_canonical());
+        remote.is_loopback() || remote == local
+    }
+}
+
+/// The page of one member.
+pub(super) struct Server {
+    pub(super) node: Node,
+    pub(super) guard: Guard,
+    pub(super) callers: Rc<Callers>,
+    pub(super) commands: Commands,
+    pub(super) journal: Rc<RefCell<Journal>>,
+    pub(super) news: RefCell<News>,
+    pub(super) latest: Rc<Latest>,
+    pub(super) reign: RefCell<Reign>,
+    pub(super) metrics: RefCell<Metrics>,
+    /// The open streams of events.
+    pub(super) streams: Tally,
+    /// The bytes of their beginnings that users have not taken yet.
+    pub(super) openings: Tally,
+}
+
+impl Server {
+    /// Answers a request. Calls `recognize` if it has a token.
+    pub(super) async fn answer(
+        &self,
+        request: Request<Incoming>,
+        ends: Ends,
+        recognize: impl FnOnce(),
+    ) -> Response<Content> {
+        let (head, body) = request.into_parts();
+        let caller = guard::token(&head.headers).and_then(|token| self.callers.find(token, ends.is_here()));
+        if caller.is_some() {
+            recognize();
+        }
+        let (path, is_read) = (head.uri.path(), matches!(head.method, Method::GET | Method::HEAD));
+        let checked = self.guard.check(&head, ends.local.ip());
+        // Load balancers and Prometheus call this member by any name. Only who is invited, or on this machine, learns
+        // names.
+        let names = caller.is_some() || (checked.is_ok() && ends.is_here());
+        match Question::of(path) {
+            Some(_) if !is_read => return answer::other_method("GET, HEAD"),
+            Some(question) => return self.health(question, names).await,
+            None if path == "/metrics" && is_read => return self.measure(names).await,
+            None => {}
+        }
+        if let Err(refusal) = checked {
+            return answer::refusal(refusal);
+        }
+        match (path, files::find(path)) {
+            (_, Some(file)) if is_read => answer::file(file, head.headers.get(IF_NONE_MATCH)),
+            ("/metrics", _) | (_, Some(_)) => answer::other_method("GET, HEAD"),
+            ("/events", _) if head.method != Method::GET => answer::other_method("GET"),
+            ("/events", _) => self.stream(caller, &head.headers, ends).await.unwrap_or_else(answer::refusal),
+            ("/do", _) if head.method != Method::POST => answer::other_method("POST"),
+            ("/do", _) => self.act(caller, body, ends).await.unwrap_or_else(answer::refusal),
+            _ => answer::refusal(Refusal(StatusCode::NOT_FOUND, "there is nothing here: the page is at /")),
+        }
+    }
+
+    /// Takes down an event. Streams go on when the journal wakes them.
+    pub(super) fn handle_event(&self, event: &Event) {
+        let now = Instant::now();
+        self.metrics.borrow_mut().handle_event(event, now);
+        self.reign.borrow_mut().handle_event(event, now);
+        let (only, lines) = self.news.borrow_mut().handle_event(event);
+        let mut journal = self.journal.borrow_mut();
+        lines.into_iter().for_each(|line| journal.push(only, line));
+    }
+
+    async fn health(&self, question: Question, names: bool) -> Response<Content> {
+        let Some(status) = self.status().await else { return answer::refusal(GONE) };
+        let is_early = question == Question::Leader && !self.reign.borrow().is_settled(&status, Instant::now());
+        let code = if question.answer(&status) && !is_early { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+        answer::json(code, facts(&status, names), None)
+    }
+
+    async fn measure(&self, names: bool) -> Response<Content> {
+        let Some(status) = self.status().await else { return answer::refusal(GONE) };
+        let Ok(members) = self.node.present().await else { return answer::refusal(GONE) };
+        let scrape =
+            Scrape { node: &self.node, status: &status, members: &members, streams: self.streams.sum(), names };
+        let text = self.metrics.borrow_mut().text(&scrape, Instant::now());
+        answer::text(StatusCode::OK, Metrics::KIND, text, None)
+    }
+
+    /// Returns the member's status, unless the member hangs or has left.
+    async fn status(&self) -> Option<Rc<Status>> {
+        runtime::timeout(ANSWER_TIMEOUT, self.latest.status()).await?.ok()
+    }
+
+    /// Opens a stream of events. It goes on where the reader's last one broke, or begins with the present state.
+    async fn stream(
+        &self,
+        caller: Option<Caller>,
+        headers: &HeaderMap,
+        ends: Ends,
+    ) -> Result<Response<Content>, Refusal> {
+        let caller = caller.ok_or(NO_TOKEN)?;
+        let reader = caller.reader().ok_or(NO_NAME)?;
+        let last_id = headers.get("last-event-id").and_then(|id| id.to_str().ok());
+        let next = last_id.and_then(|id| self.journal.borrow().resume(id));
+        let (opening, next) = match next {
+            Some(next) => (Opening::default(), next),
+            None if reader != Reader::Owner && self.openings.sum() > MAX_OPENING_BYTES => return Err(CROWDED),
+            None => {
+                // The others must notice it while the text is made.
+                let _coming = (reader != Reader::Owner).then(|| self.openings.add(MAX_PAGE_BYTES));
+                let (text, next) = self.opening(&caller, reader, ends.remote).await.map_err(|_| GONE)?;
+                let unread = (reader != Reader::Owner).then(|| self.openings.add(text.len()));
+                (Opening { text, unread }, next)
+            }
+        };
+        let shares = (self.streams.add(1), caller.attend());
+        Ok(answer::events(EventStream::new(self.journal.clone(), ends.number, reader, (opening, next), shares)))
+    }
+
+    /// Returns the first lines of a new stream, and the number of the event behind them.
+    async fn opening(&self, caller: &Caller, reader: Reader, from: SocketAddr) -> Result<(String, u64), Ended> {
+        // What changes from here on is in the stream as well. To read of a change twice does no harm.
+        let next = self.journal.borrow().end();
+        // No history has private lines, and they may have come while nobody read them.
+        let is_private = |line: &&str| line.starts_with(PRIVATE);
+        let private: Vec<_> = self.journal.borrow().of(reader).filter(is_private).map(str::to_owned).collect();
+        let mut lines = vec![ready(&self.node, &self.node.present().await?, Ways::default())];
+        lines.extend(self.news.borrow().lines().map(str::to_owned));
+        lines.extend(private);
+        for question in OPENING {
+            lines.push(self.commands.act(caller, from, question).await);
+        }
+        let journal = self.journal.borrow();
+        Ok((lines.iter().map(|line| journal.event(next, line)).collect(), next))
+    }
+
+    async fn act(&self, caller: Option<Caller>, body: Incoming, ends: Ends) -> Result<Response<Content>, Refusal> {
+        let caller = caller.ok_or(NO_TOKEN)?;
+        let command = read(body).await?;
+        let Caller::User(user) = &caller else {
+            return Ok(answer::json(StatusCode::OK, self.commands.act(&caller, ends.remote, &command).await, None));
+        };
+        user.pay(command.len()).await;
+        let line = self.commands.act(&caller, ends.remote, &command).await;
+        let unread = self.commands.unread.add(line.len());
+        Ok(answer::json(StatusCode::OK, line, Some(unread)))
+    }
+}
+
+/// Reads a command.
+async fn read(body: Incoming) -> Result<String, Refusal> {
+    let late = Refusal(StatusCode::REQUEST_TIMEOUT, "the command did not arrive in time");
+    let whole = runtime::timeout(BODY_TIMEOUT, Limited::new(body, MAX_BODY_BYTES).collect()).await.ok_or(late)?;
+    let too_long = |_| Refusal(StatusCode::PAYLOAD_TOO_LARGE, "a command has at most 1 MiB");
+    let bytes = whole.map_err(too_long)?.to_bytes();
+    String::from_utf8(bytes.into()).map_err(|_| Refusal(StatusCode::BAD_REQUEST, "a command is UTF-8"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn this_machine_may_call_itself_by_any_of_its_addresses() {
+        for (local, remote, is_here) in [
+            ("127.0.0.1:80", "127.0.0.1:5", true),
+            ("[::ffff:127.0.0.1]:80", "[::ffff:127.0.0.1]:5", true),
+            ("192.168.1.5:80", "192.168.1.5:5", true),
+            ("192.168.1.5:80", "192.168.1.7:5", false),
+        ] {
+            let ends = Ends { number: 0, local: local.parse().unwrap(), remote: remote.parse().unwrap() };
+            assert_eq!(ends.is_here(), is_here, "{remote}");
+        }
+    }
+}

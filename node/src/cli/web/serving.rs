@@ -1,0 +1,163 @@
+//! The thread of the page: its socket, its connections, and the events of its member.
+
+use std::cell::RefCell;
+use std::convert::Infallible;
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use futures::StreamExt as _;
+use futures::executor::LocalSpawner;
+use futures::task::LocalSpawnExt as _;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use transport::{OtherEnd, PlainListener, PlainStream, runtime};
+
+use super::address::Tokens;
+use super::callers::Callers;
+use super::commands::Commands;
+use super::connection::{Clock, Connection};
+use super::doors::Doors;
+use super::guard::Guard;
+use super::health::Reign;
+use super::journal::Journal;
+use super::latest::Latest;
+use super::metrics::Metrics;
+use super::news::News;
+use super::seats::Seats;
+use super::server::{Ends, Server};
+use super::tally::Tally;
+use crate::{Ended, Event, Events, Node};
+
+/// The longest time for the head of a request, the silence before it included.
+const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The longest head of a request, in bytes. As much of an answer waits in the program, and the rest in the journal.
+const MAX_HEAD_BYTES: usize = 16 * 1024;
+
+/// The most events of one turn. The journal holds more, however long they are.
+const EVENTS_AT_ONCE: usize = 16;
+
+/// The pause when the operating system has no file descriptor left, instead of another try at once.
+const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
+
+/// The time between looks for users who have been away for too long.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The time that browsers have for the last events, once the member has left.
+const PARTING: Duration = Duration::from_millis(100);
+
+/// The time that a client has to read the end of its last answer.
+const LINGER: Duration = Duration::from_secs(1);
+
+/// Serves the page until the member leaves.
+pub(super) async fn run(
+    listener: PlainListener,
+    node: Node,
+    tokens: Tokens,
+    advertised: Option<String>,
+    spawner: LocalSpawner,
+) -> Result<(), Ended> {
+    let events = node.subscribe().await?;
+    let server = Rc::new(server(node, tokens, advertised, spawner.clone()).await?);
+    // The pool ends with this function, and takes all its tasks along.
+    let _ = spawner.spawn_local(accept(listener, server.clone(), spawner.clone()));
+    let _ = spawner.spawn_local(sweep(server.clone()));
+    follow(events, &server).await;
+    runtime::sleep(PARTING).await;
+    Ok(())
+}
+
+async fn server(
+    node: Node,
+    tokens: Tokens,
+    advertised: Option<String>,
+    spawner: LocalSpawner,
+) -> Result<Server, Ended> {
+    let status = node.status().await?;
+    let leader = status.leader.as_ref().map(|leader| leader.id);
+    let reign = RefCell::new(Reign::new(&status, Instant::now()));
+    let mut news = News::default();
+    news.handle_event(&Event::Leader(status.leader.clone()));
+    news.handle_event(&Event::Quorum { held: status.quorum, missing: status.missing });
+    let journal = Rc::new(RefCell::new(Journal::new(rand::random())));
+    let latest = Rc::new(Latest::new(node.clone()));
+    let callers = Rc::new(Callers { owner: tokens.owner, newcomers: tokens.users, seats: Seats::default() });
+    let metrics = Metrics::new(node.group(), node.id(), leader, Instant::now());
+    let commands = Commands {
+        node: node.clone(),
+        callers: callers.clone(),
+        latest: latest.clone(),
+        journal: journal.clone(),
+        spawner,
+        open: Tally::default(),
+        unread: Tally::default(),
+    };
+    let guard = Guard::new(advertised.map(|host| host.to_lowercase()).into_iter().collect());
+    let (news, metrics) = (RefCell::new(news), RefCell::new(metrics));
+    let (streams, openings) = (Tally::default(), Tally::default());
+    Ok(Server { node, guard, callers, commands, journal, news, latest, reign, metrics, streams, openings })
+}
+
+/// Puts all events into the journal, until the member leaves.
+async fn follow(mut events: Events, server: &Server) {
+    while let Some(event) = events.next().await {
+        server.handle_event(&event);
+        events.all_ready().take(EVENTS_AT_ONCE).for_each(|event| server.handle_event(&event));
+        server.journal.borrow_mut().wake();
+        // All connections share this thread. Without a turn during a flood, they would lose their place in the journal.
+        runtime::yield_now().await;
+    }
+    server.journal.borrow_mut().close();
+}
+
+async fn accept(listener: PlainListener, server: Rc<Server>, spawner: LocalSpawner) {
+    let doors = Rc::new(RefCell::new(Doors::new()));
+    loop {
+        match listener.accept().await {
+            Ok((stream, remote)) => {
+                let Ok(local) = stream.local() else { continue };
+                let Ok((number, ended)) = doors.borrow_mut().open(remote.ip(), stream.clone()) else { continue };
+                ended.iter().for_each(PlainStream::abort);
+                let ends = Ends { number, local, remote };
+                let _ = spawner.spawn_local(attend(stream, ends, server.clone(), doors.clone()));
+            }
+            Err(error) => {
+                tracing::warn!(%error, "cannot accept a browser: if too many files are open, raise the limit (ulimit -n)");
+                runtime::sleep(EXHAUSTED_PAUSE).await;
+            }
+        }
+    }
+}
+
+/// Serves one connection, request by request.
+async fn attend(stream: PlainStream, ends: Ends, server: Rc<Server>, doors: Rc<RefCell<Doors<PlainStream>>>) {
+    let answer = service_fn(|request| {
+        let recognize = || doors.borrow_mut().recognize(ends.number);
+        let answer = server.answer(request, ends, recognize);
+        async { Ok::<_, Infallible>(answer.await) }
+    });
+    let connection = http1::Builder::new()
+        .timer(Clock)
+        .header_read_timeout(HEAD_TIMEOUT)
+        .max_buf_size(MAX_HEAD_BYTES)
+        .serve_connection(Connection::new(stream.clone()), answer);
+    if let Err(error) = connection.await {
+        tracing::debug!(from = %ends.remote, %error, "a browser's connection ended");
+    }
+    // If a connection closes with unread bytes, its client loses the last answer.
+    let mut rest = vec![0; MAX_HEAD_BYTES];
+    let discard = async { while stream.read(&mut rest).await.is_ok_and(|read| read > 0) {} };
+    let _ = runtime::timeout(LINGER, discard).await;
+    doors.borrow_mut().close(ends.number);
+}
+
+/// Takes users out of the chat whose browsers do not come back.
+async fn sweep(server: Rc<Server>) {
+    loop {
+        runtime::sleep(SWEEP_INTERVAL).await;
+        for seat in server.callers.seats.handle_timeout(Instant::now()) {
+            let name = seat.user.name().as_str();
+            OtherEnd { kind: "web", address: Some(seat.from), name }.closed("its browser is gone");
+        }
+    }
+}
