@@ -1,0 +1,8 @@
+//! Whole groups through faults, simulated: see [`simulator::sim`].
+
+mod basics;
+mod hostile;
+mod large;
+mod mutations;
+mod random;
+mod schedules;

@@ -1,0 +1,122 @@
+//! Random schedules: whatever happens to a group, it comes to rest as one.
+//!
+//! Some seeds are the same each time, some come from the clock and were never played before. `SIM_SEEDS` is how many of
+//! the former are played, and `SIM_FRESH` how many of the latter. `SIM_SEED` is the first of the only ones that are
+//! played, by itself the only one. `SIM_TRACE=1` writes out what happens as it does, `SIM_TRACE=2` what each message
+//! says, too.
+
+use std::collections::BTreeMap;
+use std::panic::catch_unwind;
+use std::time::Duration;
+
+use simulator::invariants::{Coverage, rest};
+use simulator::sim::{Act, Place, Plan, Start, Whom, World};
+
+/// The default number of seeds that are the same in each run.
+const SEEDS: u64 = 300;
+
+/// The default number of fresh seeds, which nobody has played before.
+const FRESH: u64 = 100;
+
+/// The least number of seeds among which each kind of event must happen.
+const ENOUGH: usize = 2000;
+
+/// The longest time for which a line waits for the one before it, and some more for it to arrive.
+const HOLD: Duration = Duration::from_secs(6);
+
+/// The longest time for which a member asks for the removal of another, and some more.
+const REQUEST: Duration = Duration::from_secs(6);
+
+const REPLAY: &str = "cargo test --workspace --test simulation random -- --nocapture";
+
+#[test]
+fn whatever_happens_a_group_comes_to_rest_as_one() {
+    let seeds = testkit::seeds("SIM", SEEDS, FRESH);
+    let outcomes = testkit::play(&seeds, |seed| {
+        // At once: a campaign may take hours.
+        played(seed).inspect_err(|story| print!("{}", in_short(seed, story)))
+    });
+    let (mut coverage, mut failures) = (Coverage::default(), BTreeMap::new());
+    for (seed, outcome) in seeds.iter().zip(outcomes) {
+        match outcome {
+            Ok(covered) => coverage += covered,
+            Err(story) => _ = failures.insert(*seed, story),
+        }
+    }
+    if let Some((seed, story)) = failures.first_key_value() {
+        let all: String = failures.iter().map(|(seed, story)| in_short(*seed, story)).collect();
+        let count = (failures.len(), seeds.len());
+        panic!("{story}\n{} of {} seeds failed:\n{all}\nto replay: SIM_SEED={seed} {REPLAY}", count.0, count.1);
+    }
+    println!("{} seeds: {coverage:?}", seeds.len());
+    if seeds.len() >= ENOUGH {
+        coverage.check().unwrap();
+    }
+}
+
+/// A failure in a line.
+fn in_short(seed: u64, story: &str) -> String {
+    format!("SIM_SEED={seed}: {}\n", story.trim_end().lines().last().unwrap_or_default())
+}
+
+/// Plays a seed. What it covered, or the story of its failure.
+fn played(seed: u64) -> Result<Coverage, String> {
+    catch_unwind(|| play(seed)).map_err(|panic| match panic.downcast::<String>() {
+        Ok(story) => *story,
+        Err(_) => "it panicked as printed above".into(),
+    })
+}
+
+fn play(seed: u64) -> Coverage {
+    let plan = Plan::random(seed);
+    let mut world = World::new(seed);
+    world.fail_quietly();
+    world.play(&plan);
+    world.peace();
+    if plan.steps.iter().any(|(_, act)| matches!(act, Act::Remove(..))) {
+        world.run(REQUEST);
+    }
+    world.must_settle();
+    newcomer(&mut world, &plan);
+    world.forget_counts();
+    let everybody = world.running();
+    for place in &everybody {
+        world.say(*place, 10);
+        world.ask(*place);
+    }
+    let unanswered = world.invariants().requests.answers.1;
+    let undelivered = world.invariants().privates.undelivered;
+    world.users_talk();
+    let seconds = world.must_settle().as_secs() + 5;
+    let sent = world.counters().messages.values().sum();
+    must(&world, rest::check(sent, everybody.len(), seconds));
+    if world.invariants().requests.answers.1 != unanswered {
+        world.fail("a request without an answer in peace");
+    }
+    if world.invariants().privates.undelivered != undelivered {
+        world.fail("a private message that is not delivered in peace");
+    }
+    // A line that follows one which nobody has any more is held for five seconds, wherever it came last.
+    world.run_until(HOLD, Duration::from_millis(100), |world| world.all_heard().is_ok());
+    must(&world, world.all_heard());
+    world.coverage()
+}
+
+/// Somebody joins through any one member, under a name that nobody has.
+fn newcomer(world: &mut World, plan: &Plan) {
+    let member = world.running().into_iter().find(|place| world.mind(*place).is_some_and(|mind| mind.is_member()));
+    let Some(member) = member else { return };
+    let place = Place::at(plan.places - 1);
+    world.perform(&Act::Start(Start { name: Some("newcomer".into()), ..Start::joining(place, &[member]) }));
+    world.run(Duration::from_secs(3));
+    if !world.mind(place).is_some_and(|mind| mind.is_member()) {
+        world.fail("a newcomer is not admitted within seconds");
+    }
+    world.perform(&Act::Say(Whom::At(place), 10));
+}
+
+fn must(world: &World, holds: Result<(), String>) {
+    if let Err(what) = holds {
+        world.fail(&what);
+    }
+}

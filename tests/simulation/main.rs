@@ -1,8 +1,0 @@
-//! Whole groups through faults, simulated: see [`mesh_tests::sim`].
-
-mod basics;
-mod hostile;
-mod large;
-mod mutations;
-mod random;
-mod schedules;
