@@ -7,7 +7,7 @@ use mesh_tests::client::{Client, DIRECT, ERROR, LEAVE, MESSAGE, frame};
 use mesh_tests::{Bell, Launch, PATIENCE, Process, unique_group};
 use serde_json::json;
 
-use crate::{mesh, users_are};
+use super::{mesh, users_are};
 
 #[test]
 fn a_user_is_in_every_list_and_announced_and_heard_everywhere() {

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use mesh_tests::client::{Client, ERROR, JOIN, MESSAGE};
 use mesh_tests::{Cluster, ports};
 
-use crate::{mesh, users_are};
+use super::{mesh, users_are};
 
 #[test]
 fn users_are_gone_with_their_peer_and_come_back_elsewhere_with_the_same_name_at_once() {

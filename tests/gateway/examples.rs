@@ -9,8 +9,8 @@ use std::time::Duration;
 use mesh_tests::client::{Client, DIRECT};
 use mesh_tests::{Bell, Cluster, Outcome, PATIENCE, Peer, Process, program};
 
-use crate::tokens::token_file;
-use crate::{mesh, users_are};
+use super::tokens::token_file;
+use super::{mesh, users_are};
 
 /// A client of the examples, as a process.
 struct Chat {

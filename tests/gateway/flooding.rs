@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use mesh_tests::Heartbeats;
 use mesh_tests::client::{DIRECT, JOIN, LIST, MESSAGE, frame};
 
-use crate::mesh;
+use super::mesh;
 
 const CLIENTS: usize = 1_000;
 

@@ -10,7 +10,7 @@ use mesh_tests::client::{Client, ERROR, MESSAGE, frame};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
-use crate::{mesh, users_are};
+use super::{mesh, users_are};
 
 /// More than a queue and the buffers of both kernels hold.
 const LINES: usize = 400;

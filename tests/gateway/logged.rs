@@ -7,7 +7,7 @@ use mesh_tests::client::{Client, ERROR, LEAVE, MESSAGE};
 use serde_json::json;
 use tempfile::TempDir;
 
-use crate::users_are;
+use super::users_are;
 
 #[test]
 fn the_connections_log_has_each_client_by_the_names_that_it_asked_for() {

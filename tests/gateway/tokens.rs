@@ -8,7 +8,7 @@ use mesh_tests::client::{AUTH, Client, ERROR, JOIN};
 use mesh_tests::{Cluster, PATIENCE, ports, write_private};
 use tempfile::TempDir;
 
-use crate::{mesh, users_are};
+use super::{mesh, users_are};
 
 const TOKEN: &str = "a token that nobody guesses";
 

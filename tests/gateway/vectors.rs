@@ -6,7 +6,7 @@ use mesh_tests::client::Client;
 use mesh_tests::{Peer, program};
 use serde_json::json;
 
-use crate::{mesh, users_are};
+use super::{mesh, users_are};
 
 #[test]
 fn every_conversation_of_the_document_is_as_it_stands_there() {

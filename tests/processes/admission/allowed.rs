@@ -4,7 +4,7 @@ use std::fs;
 
 use mesh_tests::{Cluster, Launch, unique_group};
 
-use crate::{Folder, text};
+use super::{Folder, text};
 
 #[test]
 fn only_members_on_the_list_are_linked_and_a_changed_list_counts_at_once() {

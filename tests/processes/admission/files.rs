@@ -8,7 +8,7 @@ use mesh_tests::{Cluster, Launch, Outcome, unique_group, write_private};
 use node::{Secret, SecretFile};
 use rustix::process::Signal;
 
-use crate::{Folder, code, node, text};
+use super::{Folder, code, node, text};
 
 #[test]
 fn a_secret_file_that_is_not_usable_ends_the_program_with_2_and_is_not_quoted() {

@@ -7,7 +7,7 @@ use mesh_tests::{Cluster, Launch, PATIENCE, program, unique_group, write_private
 use node::SecretFile;
 use rexpect::session::spawn_command;
 
-use crate::{Folder, node, text};
+use super::{Folder, node, text};
 
 /// A group of one member with a secret, and its file.
 fn alice(folder: &Folder) -> (Cluster, SecretFile) {

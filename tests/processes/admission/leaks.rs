@@ -5,7 +5,7 @@ use std::path::Path;
 
 use mesh_tests::Cluster;
 
-use crate::{Folder, code};
+use super::{Folder, code};
 
 #[test]
 fn nothing_that_a_process_writes_or_shows_has_its_secret() {

@@ -9,7 +9,7 @@ use mesh_tests::{Cluster, Launch, Peer};
 use node::{Secret, SecretFile, Secrets};
 use serde_json::json;
 
-use crate::Folder;
+use super::Folder;
 
 /// The exit code of a member that somebody removed.
 const REMOVED: i32 = 7;

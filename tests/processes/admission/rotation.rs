@@ -7,7 +7,7 @@ use mesh_tests::{Cluster, PATIENCE, Peer};
 use node::{SecretFile, SecretId, Secrets};
 use serde_json::{Value, json};
 
-use crate::Folder;
+use super::Folder;
 
 const NAMES: [&str; 5] = ["alice", "bob", "carol", "dave", "erin"];
 

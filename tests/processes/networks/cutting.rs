@@ -1,6 +1,6 @@
 //! Pairs that cannot reach each other, while others reach both: nobody but their own transport notices.
 
-use crate::site::{NAMES, Site};
+use super::site::{NAMES, Site};
 
 #[test]
 fn a_member_that_is_cut_off_from_the_leader_follows_it_through_another() {

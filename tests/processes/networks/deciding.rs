@@ -5,7 +5,7 @@ use mesh_tests::places::{eventually, until_voters};
 use mesh_tests::votes::{is, is_put_to, list, propose, vote};
 use serde_json::json;
 
-use crate::site::{NAMES, Site};
+use super::site::{NAMES, Site};
 
 const FEW: [&str; 2] = ["alice", "bob"];
 const MANY: [&str; 3] = ["carol", "dave", "erin"];

@@ -9,7 +9,7 @@ use mesh_tests::watch::{Watch, contradictions};
 use mesh_tests::{Cluster, Network, Outcome};
 use serde_json::json;
 
-use crate::site::NAMES;
+use super::site::NAMES;
 
 /// The port of each page. Each member has a host of its own.
 const PAGE: u16 = 8080;

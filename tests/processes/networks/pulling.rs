@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use mesh_tests::Event;
 
-use crate::site::{NAMES, Site};
+use super::site::{NAMES, Site};
 
 /// The default `--timeout`, the 300 ms after it in which a silent leader is replaced, and what a busy machine adds.
 const REPLACED: Duration = Duration::from_millis(3_000);

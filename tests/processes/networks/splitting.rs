@@ -2,7 +2,7 @@
 
 use std::thread;
 
-use crate::site::{BETWEEN_ROUNDS, NAMES, Site};
+use super::site::{BETWEEN_ROUNDS, NAMES, Site};
 
 const FEW: [&str; 2] = ["alice", "bob"];
 const MANY: [&str; 3] = ["carol", "dave", "erin"];

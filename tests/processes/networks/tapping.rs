@@ -8,7 +8,7 @@ use mesh_tests::{Cluster, Launch, Network, Process};
 use rustix::process::Signal;
 use serde_json::json;
 
-use crate::site::BETWEEN_ROUNDS;
+use super::site::BETWEEN_ROUNDS;
 
 /// Writes every packet that crosses the switch into a file.
 const TAP: &str = "

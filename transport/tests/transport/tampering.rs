@@ -2,19 +2,18 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod harness;
-
 use std::io::{Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 
-use harness::chat::Chat;
-use harness::raw::{Raw, RawListener};
-use harness::wire::{self, Hello};
-use harness::{Member, exchange, id, identity, link};
 use overlay::{Address, DialError, Incarnation, Refusal, Unreachable};
 use secure::{ANSWER_BYTES, RunKey};
 use transport::Event;
+
+use crate::harness::chat::Chat;
+use crate::harness::raw::{Raw, RawListener};
+use crate::harness::wire::{self, Hello};
+use crate::harness::{Member, exchange, id, identity, link};
 
 const STRANGER: u128 = 0xbad;
 

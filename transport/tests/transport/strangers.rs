@@ -2,8 +2,6 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod harness;
-
 use std::io::Read as _;
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
@@ -11,14 +9,15 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use harness::chat::Chat;
-use harness::raw::Raw;
-use harness::wire::{self, Hello};
-use harness::{Member, config, eventually, id, identity};
 use overlay::{Address, PROTOCOL_VERSION};
 use secure::{PlainRefusal, Secret, Secrets};
 use socket2::{Domain, Socket, Type};
 use transport::Config;
+
+use crate::harness::chat::Chat;
+use crate::harness::raw::Raw;
+use crate::harness::wire::{self, Hello};
+use crate::harness::{self, Member, config, eventually, id, identity};
 
 const STRANGER: u128 = 0xbad;
 

@@ -2,16 +2,15 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod harness;
-
 use std::time::{Duration, Instant};
 
-use harness::raw::Raw;
-use harness::wire::{self, Hello};
-use harness::{DEADLINE, Member, config, eventually, id, link, pair};
 use overlay::{Class, Farewell, MAX_MESSAGE_BYTES, Unreachable};
 use transport::runtime::{block_on, timeout};
 use transport::{Batch, Config, Event, Mesh, PIECE_BYTES, SendError};
+
+use crate::harness::raw::Raw;
+use crate::harness::wire::{self, Hello};
+use crate::harness::{self, DEADLINE, Member, config, eventually, id, link, pair};
 
 const KIB: usize = 1024;
 

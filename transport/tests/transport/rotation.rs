@@ -2,12 +2,11 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod harness;
-
-use harness::{Member, config, eventually, exchange, id, link};
 use overlay::{DialError, Unreachable};
 use secure::{Secret, SecretId, Secrets};
 use transport::{Config, Event};
+
+use crate::harness::{Member, config, eventually, exchange, id, link};
 
 fn start(n: u128, secrets: &Secrets) -> Member {
     Member::start(Config { secrets: secrets.clone(), ..config(n) })

@@ -2,13 +2,12 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod harness;
-
-use harness::raw::Raw;
-use harness::wire::Hello;
-use harness::{Member, config, eventually, exchange, id, link, number, run};
 use overlay::{Class, MAX_MESSAGE_BYTES, Unreachable};
 use transport::{Batch, Config, Event, MAX_URGENT_BYTES, PIECE_BYTES, SendError};
+
+use crate::harness::raw::Raw;
+use crate::harness::wire::Hello;
+use crate::harness::{self, Member, config, eventually, exchange, id, link, number, run};
 
 /// Members in a row, each linked to the next alone.
 fn chain(length: u128) -> Vec<Member> {

@@ -2,22 +2,21 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod harness;
-
 use std::cell::RefCell;
 use std::io::Write as _;
 use std::time::{Duration, Instant};
 
-use harness::chat::Chat;
-use harness::raw::Raw;
-use harness::wire::{self, Hello};
-use harness::{Member, id, link};
 use overlay::{MAX_MESSAGE_BYTES, Unreachable};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::{Config as Cases, TestRunner};
 use secure::ANSWER_BYTES;
 use transport::PIECE_BYTES;
+
+use crate::harness::chat::Chat;
+use crate::harness::raw::Raw;
+use crate::harness::wire::{self, Hello};
+use crate::harness::{self, Member, id, link};
 
 /// How long a stranger may take for its hello.
 const HELLO_LIMIT: Duration = Duration::from_secs(5);

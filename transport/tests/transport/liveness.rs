@@ -2,19 +2,18 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod harness;
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
-use harness::chat::Chat;
-use harness::raw::{Raw, RawListener};
-use harness::wire::{self, Hello};
-use harness::{BRISK, DEADLINE, HEARTBEAT, Member, PATIENT, eventually, exchange, id, link};
 use overlay::{MAX_MESSAGE_BYTES, Unreachable};
 use transport::Event;
 use transport::runtime::{self, block_on, timeout};
+
+use crate::harness::chat::Chat;
+use crate::harness::raw::{Raw, RawListener};
+use crate::harness::wire::{self, Hello};
+use crate::harness::{self, BRISK, DEADLINE, HEARTBEAT, Member, PATIENT, eventually, exchange, id, link};
 
 /// The time that a noisy machine may add to a limit.
 const SLACK: Duration = Duration::from_secs(4);

@@ -1,13 +1,12 @@
 //! The links of a mesh: one a pair, of the latest run, and none with strangers.
 
-mod harness;
-
-use harness::raw::Raw;
-use harness::wire::{self, Hello};
-use harness::{Member, config, eventually, exchange, id, link, pair, run};
 use overlay::{DialError, Refusal, Unreachable};
 use secure::{Certificate, Secret, Secrets};
 use transport::{Config, Event};
+
+use crate::harness::raw::Raw;
+use crate::harness::wire::{self, Hello};
+use crate::harness::{self, Member, config, eventually, exchange, id, link, pair, run};
 
 /// Why a seed cannot be joined.
 fn failure(member: &mut Member) -> DialError {

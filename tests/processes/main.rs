@@ -1,0 +1,14 @@
+//! Tests of real processes, in one binary so that they link once and wait side by side.
+
+mod admission;
+mod bench;
+#[path = "../documents/mod.rs"]
+mod documents;
+mod faults;
+mod fronts;
+#[path = "../gateway/mod.rs"]
+mod gateway;
+mod members;
+mod networks;
+mod requirements;
+mod together;
