@@ -69,6 +69,9 @@ fn run() -> Result<u8, Failure> {
         Parsed::Invite(options) => return admission::invite::run(options).map(|()| 0),
         Parsed::Run(options) => *options,
     };
+    if options.mode == Mode::Console && console::terminal::is_present() {
+        signals::prepare_for_editor().map_err(|source| Failure::System { what: "block signals", source })?;
+    }
     diagnostics::start(options.verbosity, options.wants_colours());
     Shortage::check()?;
     let _logs = options.log_dir.as_deref().map(logs::open).transpose()?;

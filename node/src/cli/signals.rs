@@ -1,10 +1,11 @@
 //! The signals that ask the program to end, as a stream.
 
-use std::io;
+use std::{io, thread};
 
 use async_signal::Signal;
 use futures::StreamExt;
-use futures::stream::{BoxStream, Fuse};
+use futures::stream::{BoxStream, Fuse, select};
+use nix::sys::signal::{SIGINT, SIGWINCH, SigSet};
 
 /// The requests to end: SIGINT, SIGTERM, SIGQUIT, and SIGHUP, which a closed terminal sends.
 pub(crate) struct Signals(Fuse<BoxStream<'static, ()>>);
@@ -19,7 +20,7 @@ impl Signals {
         let hangup = Some(Signal::Hup).filter(|_| heeds_hangup && !ignores_hangup());
         let caught = async_signal::Signals::new([Signal::Int, Signal::Term, Signal::Quit].into_iter().chain(hangup))?;
         let each = caught.filter_map(|signal| async move { signal.ok().map(|_| ()) });
-        Ok(Self(each.boxed().fuse()))
+        Ok(Self(select(each, blocked_interrupts()?).boxed().fuse()))
     }
 
     /// Resolves at the next signal.
@@ -31,6 +32,29 @@ impl Signals {
     pub(crate) fn stream(&mut self) -> &mut Fuse<BoxStream<'static, ()>> {
         &mut self.0
     }
+}
+
+/// Blocks SIGINT and SIGWINCH in this thread and in all that it starts, so it must run before the first of them.
+///
+/// The line editor installs its own handlers for both, but reacts only when they interrupt its own thread.
+pub(crate) fn prepare_for_editor() -> io::Result<()> {
+    Ok((SIGINT | SIGWINCH).thread_block()?)
+}
+
+/// Makes the calling thread the one that a resized terminal interrupts.
+pub(crate) fn receive_resizes() {
+    // Without the signal, the editor learns the width at its next prompt.
+    let _ = SigSet::from(SIGWINCH).thread_unblock();
+}
+
+/// Returns a stream of SIGINT if it is blocked and so reaches no handler. Otherwise the stream is empty.
+fn blocked_interrupts() -> io::Result<async_channel::Receiver<()>> {
+    let (sender, interrupts) = async_channel::bounded(1);
+    if SigSet::thread_get_mask()?.contains(SIGINT) {
+        let forward = move || while SigSet::from(SIGINT).wait().is_ok() && sender.send_blocking(()).is_ok() {};
+        thread::Builder::new().name("interrupts".into()).spawn(forward)?;
+    }
+    Ok(interrupts)
 }
 
 /// Returns a stream of SIGHUP, which does not end the process from now on.

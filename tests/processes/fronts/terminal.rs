@@ -49,6 +49,15 @@ fn ctrl_c_and_ctrl_d_leave() {
 }
 
 #[test]
+fn sigint_from_another_process_leaves_while_the_editor_waits() {
+    let mesh = Cluster::of(["Alice"]);
+    let mut bob = terminal(&mesh.through_first("Bob"));
+    bob.exp_string("Bob> ").unwrap();
+    bob.process.signal(rexpect::process::signal::SIGINT).unwrap();
+    assert_eq!(mesh.peer("Alice").wait("left", |event| event.is("left")).text("reason"), "left");
+}
+
+#[test]
 fn a_name_that_is_refused_is_asked_for_again() {
     let mesh = Cluster::of(["Alice"]);
     let mut bob = terminal(&mesh.through_first("alice"));

@@ -3,8 +3,8 @@
 use std::time::SystemTime;
 
 use super::paint::Paint;
+use super::screen;
 use super::shown::Shown;
-use super::terminal;
 use crate::Timestamp;
 use crate::cli::stderr;
 use crate::cli::stdout::Output;
@@ -38,7 +38,7 @@ impl Printer {
     /// Prints lines. If the output fails, the session sees it and ends.
     pub(super) fn show(&self, shown: &Shown) {
         let text = match &self.paint {
-            Some(paint) => paint.lines(shown, terminal::columns(), now()),
+            Some(paint) => paint.lines(shown, screen::columns(), now()),
             None => shown.to_string(),
         };
         if self.complains_on_stderr && matches!(shown, Shown::Complaint(_)) {

@@ -1,6 +1,6 @@
 //! The turns of the line editor and the printer on the terminal.
 //!
-//! While a person edits a line, the printer writes through the editor, which draws the text above the line. While
+//! While a person edits a line, the printer erases it, writes its text, and draws the line again. While
 //! nobody edits, the printer writes straight to the terminal. Between the two it waits. Its text would otherwise stand
 //! behind the line just typed, or in the place of the new prompt.
 
@@ -60,12 +60,10 @@ impl Gate {
         *self.lock()
     }
 
-    /// Waits for a moment to print in, which lasts as long as the returned guard. `None`: a person edits a line, so the
-    /// text must go through the editor.
-    pub(super) fn wait(&self) -> Option<MutexGuard<'_, Turn>> {
+    /// Waits for a moment to print in, which lasts as long as the returned guard.
+    pub(super) fn wait(&self) -> MutexGuard<'_, Turn> {
         let between = |turn: &mut Turn| matches!(turn, Turn::Opening | Turn::Closing);
-        let turn = self.changed.wait_while(self.lock(), between).unwrap_or_else(PoisonError::into_inner);
-        (*turn == Turn::Printer).then_some(turn)
+        self.changed.wait_while(self.lock(), between).unwrap_or_else(PoisonError::into_inner)
     }
 
     fn to(&self, turn: Turn) {
@@ -92,12 +90,12 @@ mod tests {
         gate.closing();
         assert_eq!(gate.turn(), Turn::Opening);
         gate.opened();
-        assert!(gate.wait().is_none());
+        assert_eq!(*gate.wait(), Turn::Editor);
         gate.closing();
         gate.opened();
         assert_eq!(gate.turn(), Turn::Closing);
         gate.closed();
-        assert!(gate.wait().is_some());
+        assert_eq!(*gate.wait(), Turn::Printer);
     }
 
     #[test]
@@ -105,7 +103,7 @@ mod tests {
         let gate = Gate::new();
         gate.opening();
         std::thread::scope(|scope| {
-            let printing = scope.spawn(|| gate.wait().is_none());
+            let printing = scope.spawn(|| *gate.wait() == Turn::Editor);
             gate.opened();
             assert!(printing.join().unwrap());
         });
