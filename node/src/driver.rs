@@ -44,6 +44,10 @@ use crate::user::UserInputs;
 /// The longest time for a goodbye. With a leader's handover, it is well below the two seconds for leaving.
 const GOODBYE: Duration = Duration::from_secs(1);
 
+/// How long a removed member holds back its goodbye. If that overtook the leader's announcement, the others would report
+/// that the member left of its own accord.
+const REMOVAL_NOTICE: Duration = Duration::from_millis(250);
+
 /// The driver's ends of everything that it connects to the group.
 pub(crate) struct Channels {
     pub(crate) mesh: Mesh,
@@ -307,6 +311,9 @@ impl Driver {
     async fn finish(self, Exit { bye, failure }: Exit) {
         let Self { mut inputs, outputs, gateway, .. } = self;
         inputs.close_users();
+        if bye == ByeReason::Removed {
+            runtime::sleep(REMOVAL_NOTICE).await;
+        }
         join(outputs.say_goodbye(GOODBYE), runtime::timeout(GOODBYE, gateway)).await;
         let Outputs { storage, mut readers, mut replies, .. } = outputs;
         if let Some(storage) = storage {
