@@ -21,12 +21,13 @@ readonly FAREWELL=22
 readonly TRIES=50
 # More would be too many for one machine.
 readonly MOST_PEERS=200
-readonly NAMES=(alice bob carol dave erin frank grace heidi ivan judy kim leo mia nina oscar peggy quinn rupert sybil
+# The name alice stays free for the reader of the README.
+readonly NAMES=(ada bob carol dave erin frank grace heidi ivan judy kim leo mia nina oscar peggy quinn rupert sybil
   trent uma victor wendy xena yuri zoe)
 
 usage() {
   cat <<'EOF'
-usage: scripts/spawn_mesh.sh N [--base-port PORT] [--kill-leader SECONDS] [--group NAME]
+usage: scripts/spawn_mesh.sh N [--base-port PORT] [--kill-leader SECONDS] [--group NAME] [--release]
 
 Starts N peers on free ports of this machine, waits until all agree on a leader, prints who they are and how to join
 with a terminal, and then tells of each change of leader and each loss. Ctrl-C ends the peers, and nothing else. The
@@ -35,9 +36,10 @@ group has a secret of its own, in a temporary file that goes with the script.
   --base-port PORT       the first port to try (8000); ports that are taken are passed over
   --kill-leader SECONDS  kill the leader each so many seconds, and start a replacement
   --group NAME           the name of the group (mesh-<process id>, so that two meshes never meet)
+  --release              use an optimised build, which takes several times longer to compile
   --help                 this text
 
-The program is built first (cargo build --release). MESH_NODE=PATH runs that one instead.
+The program is built first (cargo build). MESH_NODE=PATH runs that one instead.
 EOF
 }
 
@@ -48,7 +50,7 @@ declare -A presence=() name_of=() lists=()
 peers=()
 # The leader that was told of last: its epoch and its id.
 told_epoch=-1 told_id=''
-count='' base_port=8000 kill_every='' group="mesh-$$"
+count='' base_port=8000 kill_every='' group="mesh-$$" profile=dev
 program='' directory='' staying='' REPLY=''
 
 main() {
@@ -92,6 +94,8 @@ parse() {
   while (($#)); do
     case $1 in
       --help) usage && exit 0 ;;
+      --release) profile=release ;;
+      --release=*) misuse '--release takes no value' ;;
       --*=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
       --base-port | --kill-leader | --group)
         (($# >= 2)) || misuse "$1 needs a value"
@@ -142,7 +146,7 @@ find_program() {
   root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
   command -v cargo >/dev/null || fail 'cargo is missing: install Rust (https://rustup.rs), or set MESH_NODE'
   # Cargo knows whether there is something to do, and where the program ends up (CARGO_TARGET_DIR, configuration).
-  messages=$(cargo build --release --package node --bin node --manifest-path "$root/Cargo.toml" \
+  messages=$(cargo build --profile "$profile" --package node --bin node --manifest-path "$root/Cargo.toml" \
     --message-format json-render-diagnostics) || fail 'the program could not be built: see above'
   [[ $messages =~ \"executable\":\"([^\"]+)\" ]] || fail 'cargo did not say where it put the program'
   program=${BASH_REMATCH[1]}

@@ -1,12 +1,16 @@
 //! The kernel of all simulators: the events to come in simulated time, and the seeds of the runs. Also replays what a
 //! fuzzer has found.
 
+mod harness;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Instant, SystemTime};
 use std::{env, fs};
+
+pub use harness::{isolated, rounds, skip, timing};
 
 /// The events to come, in the order of their moments. Those of one moment come in the order in which they were added.
 #[derive(Clone, Debug)]
@@ -55,6 +59,7 @@ pub fn start() -> Instant {
 
 /// Returns the seeds to play: `usual` ones that are the same each time, and `fresh` ones from the clock. The variables
 /// `NAME_SEEDS` and `NAME_FRESH` change these numbers. `NAME_SEED` is the first of the only ones, or the only one.
+/// Outside a campaign the defaults shrink: see [`rounds`].
 pub fn seeds(name: &str, usual: u64, fresh: u64) -> Vec<u64> {
     let number = |what: &str| env::var(format!("{name}_{what}")).ok()?.parse::<u64>().ok();
     let count = number("SEEDS");
@@ -62,11 +67,12 @@ pub fn seeds(name: &str, usual: u64, fresh: u64) -> Vec<u64> {
         return (first..first + count.unwrap_or(1)).collect();
     }
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    let (first, fresh) = (u64::try_from(since.as_millis()).unwrap_or_default(), number("FRESH").unwrap_or(fresh));
+    let (first, fresh) =
+        (u64::try_from(since.as_millis()).unwrap_or_default(), number("FRESH").unwrap_or(rounds(fresh)));
     if fresh > 0 {
         println!("fresh seeds, to replay: {name}_SEED={first} {name}_SEEDS={fresh}");
     }
-    (0..count.unwrap_or(usual)).chain(first..first + fresh).collect()
+    (0..count.unwrap_or(rounds(usual))).chain(first..first + fresh).collect()
 }
 
 /// Plays seeds on all processors at once, and returns the outcomes in the order of the seeds.

@@ -1,6 +1,5 @@
 //! The clients of `examples/gateway`, in a real mesh.
 
-use std::env;
 use std::fs;
 use std::process::Command;
 use std::sync::Arc;
@@ -22,8 +21,7 @@ impl Chat {
     /// Returns the command that runs a client, unless its interpreter is missing.
     fn command(interpreter: &str, script: &str) -> Option<Command> {
         if Command::new(interpreter).arg("--version").output().is_err() {
-            assert!(env::var("MESH_REQUIRE_TOOLS").as_deref() != Ok("1"), "{interpreter} is missing");
-            eprintln!("SKIPPED: {interpreter} is missing");
+            testkit::skip(format!("{interpreter} is missing"));
             return None;
         }
         let mut command = Command::new(interpreter);

@@ -33,8 +33,7 @@ fn a_slow_reader_is_disconnected_with_an_error_and_nobody_waits() {
             break;
         }
     }
-    eprintln!("the longest that one line took to somebody who reads: {longest:?}");
-    assert!(longest < Duration::from_secs(5), "somebody waited: {longest:?}");
+    testkit::timing("slowest delivery beside a slow reader", longest, Duration::from_secs(5));
     users_are(&mesh, &["quick"]);
     // It reads on in time: the last that it finds is why.
     let mut last = None;

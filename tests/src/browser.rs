@@ -1,6 +1,5 @@
 //! A real browser without a window, driven over WebDriver: <https://www.w3.org/TR/webdriver2/>.
 
-use std::env;
 use std::process::Command;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
@@ -40,8 +39,7 @@ impl Browser {
     /// The browser does not start, or it is missing and `MESH_REQUIRE_TOOLS=1` asks that nothing be skipped.
     pub fn open(url: &str, (width, height): (u32, u32)) -> Option<Self> {
         if Command::new(DRIVER).arg("--version").output().is_err() {
-            assert!(env::var("MESH_REQUIRE_TOOLS").as_deref() != Ok("1"), "{DRIVER} is missing");
-            eprintln!("SKIPPED: {DRIVER} is missing (apt-get install chromium chromium-driver)");
+            testkit::skip(format!("{DRIVER} is missing (apt-get install chromium chromium-driver)"));
             return None;
         }
         // Several that start at once, and read hundreds of megabytes for the first time, would each take very long.

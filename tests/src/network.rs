@@ -7,12 +7,10 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{self, Write as _};
 use std::path::Path;
 use std::process::{self, Command, Stdio};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::{env, thread};
 
 use crate::launch::Launch;
 
@@ -56,8 +54,7 @@ impl Network {
     /// If none may be made, and `MESH_REQUIRE_TOOLS=1` asks that nothing be skipped.
     pub fn of<'a>(hosts: impl IntoIterator<Item = &'a str>) -> Option<Self> {
         if let Some(reason) = forbidden() {
-            assert!(env::var("MESH_REQUIRE_TOOLS").as_deref() != Ok("1"), "no network may be made here: {reason}");
-            skip(reason);
+            testkit::skip(format!("network namespaces are not available: {reason}"));
             return None;
         }
         let mut network = Self::empty();
@@ -210,13 +207,6 @@ fn remove(like: impl Fn(&str) -> bool) {
     }
 }
 
-/// Says on the real stderr that the running test is skipped.
-fn skip(reason: &str) {
-    let test = thread::current().name().unwrap_or("a test").to_owned();
-    // Nobody is there to be told that nobody can be told.
-    let _ = writeln!(io::stderr(), "SKIPPED: {test}: no network may be made here: {reason}");
-}
-
 /// Runs a command of the system, whose words have no blanks in them.
 fn run(command: &str) -> Result<(), String> {
     let mut words = command.split_whitespace();
@@ -234,8 +224,8 @@ mod tests {
     use std::fs::File;
     use std::net::UdpSocket;
     use std::os::fd::AsFd as _;
-    use std::panic;
     use std::time::{Duration, Instant};
+    use std::{panic, thread};
 
     use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 

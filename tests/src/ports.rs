@@ -16,10 +16,7 @@ static NEXT: AtomicU16 = AtomicU16::new(0);
 ///
 /// If every port of the range is taken.
 pub fn free() -> u16 {
-    // Test programs that run at the same time begin at different places.
-    let start = (process::id() as u16).wrapping_mul(211) % COUNT;
-    let candidates = (0..COUNT).map(|_| FIRST + (start + NEXT.fetch_add(1, Ordering::Relaxed) % COUNT) % COUNT);
-    candidates.into_iter().find(|port| is_free(*port)).expect("some port of loopback is free")
+    free_row(1)
 }
 
 /// The first of `count` neighbouring ports on which nobody listens.
@@ -28,8 +25,10 @@ pub fn free() -> u16 {
 ///
 /// If there is no such row.
 pub fn free_row(count: u16) -> u16 {
-    let rows = (0..COUNT).map(|_| free()).filter(|first| *first < FIRST + COUNT - count);
-    rows.into_iter().find(|first| (1..count).all(|next| is_free(first + next))).expect("some row of ports is free")
+    // Test programs that run at the same time begin at different places.
+    let start = (process::id() as u16).wrapping_mul(211) % COUNT;
+    let mut rows = (0..COUNT).map(|_| FIRST + (start + NEXT.fetch_add(count, Ordering::Relaxed) % COUNT) % COUNT);
+    rows.find(|first| (*first..first + count).all(is_free)).expect("some row of ports is free")
 }
 
 fn is_free(port: u16) -> bool {

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::Value;
 
 /// Returns the path of the `node` of this working tree.
@@ -54,6 +55,9 @@ fn built(name: &str) -> &'static Path {
 /// Builds the program and all examples. `cargo test --workspace` has built them with the same features, so cargo then
 /// finds nothing to do: without the examples, or for one package, it would build most crates again.
 fn build() -> BTreeMap<String, PathBuf> {
+    // Some tests open a thousand connections, and most systems start a process with room for 1,024 files.
+    let files = getrlimit(Resource::Nofile);
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files });
     let (target, profile) = place();
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(cargo);

@@ -10,7 +10,6 @@ mod measuring;
 mod streaming;
 mod taking_part;
 
-use std::env;
 use std::process::Command;
 
 use mesh_tests::Cluster;
@@ -31,8 +30,7 @@ fn mesh(names: &[&str]) -> Cluster {
 fn has(program: &str, package: &str) -> bool {
     let is_there = Command::new(program).arg("--version").output().is_ok();
     if !is_there {
-        assert!(env::var("MESH_REQUIRE_TOOLS").as_deref() != Ok("1"), "{program} is missing");
-        eprintln!("SKIPPED: {program} is missing (apt-get install {package})");
+        testkit::skip(format!("{program} is missing (apt-get install {package})"));
     }
     is_there
 }

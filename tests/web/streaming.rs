@@ -94,5 +94,6 @@ fn two_hundred_users_on_the_leader_hold_up_nobody() {
     delays.sort_unstable();
     eprintln!("{USERS} streams: {grown} KiB each, a line after {:?} in the middle", delays[delays.len() / 2]);
     eprintln!("the longest time between two heartbeats: {quiet:?} without them, {busy:?} with them");
-    assert!(grown < MAX_KIB && busy < TIMEOUT);
+    assert!(grown < MAX_KIB);
+    testkit::timing("longest gap between heartbeats with 200 browsers", busy, TIMEOUT);
 }

@@ -43,6 +43,7 @@ fn a_claim_of_an_epoch_that_another_has_is_noticed() {
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn a_peer_that_comes_back_without_its_memory_is_noticed() {
     let group = Group { forgets: true, ..Group::new(Start::Settled, BOUNDS) };
     find(group.clone(), NEVER_BACK);
@@ -63,6 +64,7 @@ fn a_beat_in_an_epoch_that_nobody_claimed_is_noticed() {
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn a_storm_is_noticed() {
     let repeat: Tamper = |transmits, _| *transmits = vec![transmits.clone(); 17].concat();
     find(tampered(Start::Settled, repeat), BOUNDED);

@@ -2,7 +2,7 @@
 //!
 //! The numbers of states are those of docs/internals/election.md: a run that sees fewer fails, so that neither can
 //! shrink unseen.
-//! `MODEL_LARGE=1` adds the long runs, of some minutes; `--nocapture` shows the exact numbers.
+//! `--include-ignored` adds the long runs, of some minutes; `--nocapture` shows the exact numbers.
 
 use std::num::NonZero;
 use std::thread::available_parallelism;
@@ -64,16 +64,14 @@ fn settling(start: Start, bounds: Bounds) -> Group {
     Group { settles: true, ..group(start, bounds) }
 }
 
-fn is_large() -> bool {
-    std::env::var_os("MODEL_LARGE").is_some()
-}
-
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn three_peers_that_follow_the_highest_ranked() {
     explore(group(Start::Settled, THREE), &ANYWHERE, 490_000);
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn three_peers_of_which_the_highest_ranked_has_just_arrived() {
     explore(group(Start::Outranked, THREE), &[TOOK_OVER], 580_000);
 }
@@ -84,16 +82,19 @@ fn three_peers_that_nobody_leads() {
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn two_groups_of_three_peers_that_meet() {
     explore(group(Start::Apart, Bounds { faults: 0, ..THREE }), &[RIVALS, GAVE_WAY], 130_000);
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn three_peers_through_three_deadlines() {
     explore(group(Start::Settled, Bounds { moments: 3, mends: 0, ..THREE }), &[DECLINED, SLEPT], 450_000);
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn three_peers_settle_whatever_happened_to_them() {
     let bounds = Bounds { moments: 1, ..THREE };
     explore(settling(Start::Settled, Bounds { flapping: true, ..bounds }), &[RIVALS], 100_000);
@@ -102,6 +103,7 @@ fn three_peers_settle_whatever_happened_to_them() {
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn four_peers() {
     explore(group(Start::Settled, FOUR), &[SUCCEEDED, HANDED_OVER], 88_000);
     explore(group(Start::Outranked, FOUR), &[SUCCEEDED, TOOK_OVER], 99_000);
@@ -109,16 +111,15 @@ fn four_peers() {
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn four_peers_that_meet() {
     explore(group(Start::Settled, Bounds { moments: 0, mends: 1, ..FOUR }), &[RIVALS, GAVE_WAY], 50_000);
     explore(group(Start::Apart, Bounds { faults: 0, mends: 1, ..FOUR }), &[RIVALS, GAVE_WAY], 210_000);
 }
 
 #[test]
+#[ignore = "needs many minutes and gigabytes: see CONTRIBUTING.md"]
 fn the_large_campaign() {
-    if !is_large() {
-        return;
-    }
     explore(group(Start::Outranked, Bounds { moments: 3, mends: 0, ..THREE }), &[TOOK_OVER], 810_000);
     explore(group(Start::Settled, Bounds { faults: 2, mends: 0, ..THREE }), &[], 2_800_000);
     explore(group(Start::Outranked, Bounds { faults: 2, mends: 0, ..THREE }), &[TOOK_OVER], 3_500_000);

@@ -1,6 +1,6 @@
 //! Groups through random faults, from a seed.
 //!
-//! Some seeds are the same each time, some come from the clock. `LOG_SEEDS=5000 cargo test -p history faults` runs more
+//! Some seeds are the same each time, some come from the clock. `LOG_SEEDS=5000 cargo test --workspace faults` runs more
 //! of the former; `LOG_SEED=17` runs one again, and with `LOG_SEEDS` so many from there on.
 
 use std::time::Duration;

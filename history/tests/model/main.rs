@@ -17,7 +17,7 @@
 //! peers that follow different leaders are left to the simulator, as are snapshots. Takeovers and foundations are in
 //! `regimes`.
 //!
-//! `MODEL_LARGE=1 cargo test --release -p history --test model` goes through millions of states.
+//! `cargo test --profile campaign -p history --test model -- --ignored` goes through millions of states.
 
 mod broken;
 mod facts;
@@ -76,29 +76,23 @@ fn explore(bounds: &Bounds, states: usize, possible: &[&'static str]) {
     assert!(checker.unique_state_count() >= states / 2, "{} states", checker.unique_state_count());
 }
 
-fn is_large() -> bool {
-    std::env::var_os("MODEL_LARGE").is_some()
-}
-
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn two_peers_agree_through_crashes_and_a_change_of_leader() {
     let two = Bounds { size: 2, crashes: 1, elections: 1, lines: 2, deadlines: 0 };
     explore(&two, 284_366, &[LINE_UNDER_ANOTHER, LINES_OF_TWO, CUT]);
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn three_peers_agree_while_one_is_removed_and_comes_back() {
     let three = Bounds { size: 3, crashes: 1, elections: 0, lines: 0, deadlines: 2 };
     explore(&three, 179_721, &[VOTERS]);
 }
 
-/// This takes a minute or two, so only `scripts/check` does it each time.
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn more_crashes_lines_and_deadlines_change_nothing() {
-    if !is_large() {
-        println!("skipped: set MODEL_LARGE=1");
-        return;
-    }
     let two = Bounds { size: 2, crashes: 1, elections: 1, lines: 1, deadlines: 2 };
     explore(&two, 921_468, &[LINE_UNDER_ANOTHER, CUT, VOTERS]);
     explore(&Bounds { crashes: 2, deadlines: 0, ..two }, 757_568, &[LINE_UNDER_ANOTHER, CUT]);
@@ -109,11 +103,8 @@ fn more_crashes_lines_and_deadlines_change_nothing() {
 
 /// These take more than 10 GiB of memory.
 #[test]
+#[ignore = "needs many minutes and gigabytes: see CONTRIBUTING.md"]
 fn the_large_campaign() {
-    if !is_large() {
-        println!("skipped: set MODEL_LARGE=1");
-        return;
-    }
     let two = Bounds { size: 2, crashes: 2, elections: 1, lines: 2, deadlines: 0 };
     explore(&two, 1_023_706, &[LINE_UNDER_ANOTHER, LINES_OF_TWO, CUT]);
     explore(&Bounds { crashes: 1, elections: 2, ..two }, 1_122_246, &[LINE_UNDER_ANOTHER, LINES_OF_TWO, CUT]);

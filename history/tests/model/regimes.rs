@@ -96,9 +96,10 @@ fn ways(space: Meeting) -> [Meeting; 3] {
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn walks_through_larger_groups_break_nothing() {
     let seeds = std::env::var("MODEL_WALKS").ok().and_then(|seeds| seeds.parse().ok());
-    let seeds = seeds.unwrap_or(if crate::is_large() { 1_000 } else { 30 });
+    let seeds = seeds.unwrap_or(30);
     let mut seen = BTreeMap::new();
     for space in spaces().into_iter().flat_map(ways) {
         let Meeting { name, is_diskless, is_fine, .. } = space;
@@ -188,43 +189,59 @@ fn a_history_taught_from_its_start_is_noticed() {
     is_caught(Rule::TeachesFromStart, ("three and two", WITH_DISKS), "N5");
 }
 
-#[test]
-fn all_that_may_happen_where_foundations_meet_breaks_nothing() {
-    let one = Meeting { lines: 1, ..Meeting::default() };
-    let met = Often { cuts: 1, elections: 1, waits: 3, lines: 1, ..Often::default() };
-    let three = Meeting { name: "three foundations", groups: &[&[0], &[1], &[2]], most: met, ..one };
-    explore(&Meeting { most: Often { cuts: 2, ..met }, ..three }, 18_339, &[]);
-    let two = Meeting { name: "two and one", groups: &[&[0, 1], &[2]], most: met, ..one };
-    let crash = Often { crashes: 1, ..met };
-    explore(&Meeting { is_diskless: true, most: crash, ..two }, 26_264, &[]);
-    if crate::is_large() {
-        explore(&Meeting { most: crash, ..two }, 109_900, &[]);
-        let given_up = [Seen::GivenUp, Seen::TakenBack, Seen::HandedOver, Seen::LeftCounted];
-        let most = Often { cuts: 2, sleeps: 1, ..met };
-        explore(&Meeting { most, ..three }, 140_709, &given_up);
-        explore(&Meeting { most, ..two }, 361_635, &given_up);
+fn three_foundations() -> Meeting {
+    let most = Often { cuts: 2, elections: 1, waits: 3, lines: 1, ..Often::default() };
+    Meeting { name: "three foundations", groups: &[&[0], &[1], &[2]], lines: 1, most, ..Meeting::default() }
+}
+
+fn two_and_one() -> Meeting {
+    let three = three_foundations();
+    Meeting {
+        name: "two and one",
+        groups: &[&[0, 1], &[2]],
+        most: Often { cuts: 1, crashes: 1, ..three.most },
+        ..three
     }
 }
 
-#[test]
-fn all_that_may_happen_around_a_takeover_breaks_nothing() {
+fn takeover() -> Meeting {
     let most = Often { cuts: 2, elections: 1, takeovers: 1, waits: 1, lines: 1, ..Often::default() };
-    let three = Meeting { name: "a takeover of three", groups: &[&[0, 1, 2]], lines: 1, most, ..Meeting::default() };
-    explore(&three, 10_000, &[Seen::TakenOver]);
-    if crate::is_large() {
-        let most = Often { waits: 3, sleeps: 1, ..most };
-        let possible = [Seen::TakenOver, Seen::GivenUp, Seen::TakenBack, Seen::LeftCounted, Seen::OldAgain];
-        explore(&Meeting { most, ..three }, 783_660, &possible);
-    }
+    Meeting { name: "a takeover of three", groups: &[&[0, 1, 2]], lines: 1, most, ..Meeting::default() }
+}
+
+fn sleeper() -> Meeting {
+    let most = Often { cuts: 1, elections: 1, waits: 1, lines: 1, ..Often::default() };
+    Meeting { name: "a sleeper", groups: &[&[0, 1], &[2, 3, 4]], gone: &[3, 4], lines: 1, most, ..Meeting::default() }
+}
+
+#[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
+fn all_that_may_happen_where_foundations_meet_breaks_nothing() {
+    explore(&three_foundations(), 18_339, &[]);
+    explore(&Meeting { is_diskless: true, ..two_and_one() }, 26_264, &[]);
+}
+
+#[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
+fn all_that_may_happen_around_a_takeover_breaks_nothing() {
+    explore(&takeover(), 10_000, &[Seen::TakenOver]);
 }
 
 #[test]
 fn all_that_may_happen_to_a_sleeper_and_a_healthy_pair_breaks_nothing() {
-    let most = Often { cuts: 1, elections: 1, waits: 1, lines: 1, ..Often::default() };
-    let groups: &[&[u8]] = &[&[0, 1], &[2, 3, 4]];
-    let sleeper = Meeting { name: "a sleeper", groups, gone: &[3, 4], lines: 1, most, ..Meeting::default() };
-    explore(&sleeper, 1_000, &[]);
-    if crate::is_large() {
-        explore(&Meeting { most: Often { waits: 2, crashes: 1, ..most }, ..sleeper }, 1_000, &[]);
-    }
+    explore(&sleeper(), 1_000, &[]);
+}
+
+#[test]
+#[ignore = "needs many minutes and gigabytes: see CONTRIBUTING.md"]
+fn the_large_campaign() {
+    explore(&two_and_one(), 109_900, &[]);
+    let given_up = [Seen::GivenUp, Seen::TakenBack, Seen::HandedOver, Seen::LeftCounted];
+    let most = Often { sleeps: 1, ..three_foundations().most };
+    explore(&Meeting { most, ..three_foundations() }, 140_709, &given_up);
+    explore(&Meeting { most, ..two_and_one() }, 361_635, &given_up);
+    let most = Often { waits: 3, sleeps: 1, ..takeover().most };
+    let possible = [Seen::TakenOver, Seen::GivenUp, Seen::TakenBack, Seen::LeftCounted, Seen::OldAgain];
+    explore(&Meeting { most, ..takeover() }, 783_660, &possible);
+    explore(&Meeting { most: Often { waits: 2, crashes: 1, ..sleeper().most }, ..sleeper() }, 1_000, &[]);
 }

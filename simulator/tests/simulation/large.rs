@@ -8,6 +8,7 @@ use simulator::sim::Scale;
 const MEMBERS: usize = 100;
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn a_crowd_joins_at_once_and_agrees_on_the_next_leader_within_a_second() {
     let members = std::env::var("SIM_LARGE").map_or(MEMBERS, |count| count.parse().expect("SIM_LARGE is a number"));
     let scale = Scale::run(members, 1);

@@ -9,11 +9,11 @@ use super::*;
 
 const DIRECTORY: &str = "STORE_TEST_DIRECTORY";
 
-/// The role of the second process: it writes line after line, and prints the number of answered ones. Without the
-/// variable, this test does nothing.
+/// The role of the second process: it writes line after line, and prints the number of answered ones.
 #[test]
+#[ignore = "the other tests here run this as their second process"]
 fn other_process() {
-    let Some(directory) = std::env::var_os(DIRECTORY) else { return };
+    let directory = std::env::var_os(DIRECTORY).expect("the parent test names the directory");
     let opened = Store::open(Path::new(&directory)).unwrap();
     println!("opened {}", opened.found.durable.len());
     for place in opened.found.durable.len() + 1.. {
@@ -28,7 +28,7 @@ struct Other(Child, BufReader<ChildStdout>);
 impl Other {
     fn start(directory: &Path) -> Self {
         let mut child = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "tests::process::other_process", "--nocapture"])
+            .args(["--exact", "tests::process::other_process", "--ignored", "--nocapture"])
             .env(DIRECTORY, directory)
             .stdout(Stdio::piped())
             .spawn()

@@ -18,8 +18,7 @@ fn a_hung_leader_is_replaced_then_follows_and_shows_once_what_it_missed() {
         mesh.peer(name).wait("bob leads", |event| event.is("leader") && event["name"] == "bob");
     }
     let took = began.elapsed();
-    eprintln!("a stopped leader was replaced after {took:?}");
-    assert!(took < REPLACED, "it took {took:?}");
+    testkit::timing("replacing a stopped leader", took, REPLACED);
     for n in 0..50 {
         mesh.peer("carol").say(&format!("meanwhile {n}"));
     }

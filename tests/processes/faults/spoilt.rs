@@ -54,7 +54,7 @@ fn whatever_a_linked_stranger_sends_nobody_leaves_hangs_grows_or_believes_it() {
         said.insert(id);
     }
     println!("{} spoilt messages; of {} lines the longest waited {longest:?}", stranger.sent, said.len());
-    assert!(longest < LONGEST, "a line waited for {longest:?}");
+    testkit::timing("slowest confirmation amid corrupt messages", longest, LONGEST);
     assert_eq!(mesh.agree().name, before.name);
     for (peer, size) in mesh.peers().iter().zip(sizes) {
         believes_nothing(peer, &before.name, &said);

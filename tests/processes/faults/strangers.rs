@@ -64,7 +64,8 @@ fn nobody_waits(what_happens: impl FnOnce(&mut Strangers) + Send) {
     let history = one_history(&healthy, ONE_AGAIN);
     told_rightly(&healthy, &history);
     assert!(healthy.live().iter().all(|peer| taken_back(peer).is_empty()), "the history of the healthy stands");
-    assert!(waits[0].0 < LONGEST, "a line waited for {:?}", waits[0]);
+    assert!(waits[0].0 < NO_VOTER, "a line waited for as long as a stranger hung: {:?}", waits[0]);
+    testkit::timing("slowest confirmation while strangers come and go", waits[0].0, LONGEST);
 }
 
 /// One says lines all the time while something happens: how long each waited for its place, the longest first, and when

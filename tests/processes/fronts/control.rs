@@ -63,18 +63,15 @@ fn alice_and_bob(here: &Here) -> Cluster {
 }
 
 #[test]
-fn a_question_is_answered_at_once_and_nobody_is_told_that_somebody_joined() {
+fn a_question_is_answered_and_nobody_is_told_that_somebody_joined() {
     let here = Here::new();
     let mesh = alice_and_bob(&here);
     mesh.peer("alice").ask(json!({"do": "propose", "text": "tea?"}));
     mesh.peer("bob").wait("the proposal", |event| event.is("proposal"));
     let joined = mesh.peer("bob").count(|event| event.is("joined"));
-    // Other tests run at the same time, so not every answer is as quick.
-    eventually("an answer is quick", || {
-        let began = Instant::now();
-        assert!(here.answer("status").contains("links      1 of 1"));
-        began.elapsed() < QUICK
-    });
+    let began = Instant::now();
+    assert!(here.answer("status").contains("links      1 of 1"));
+    testkit::timing("folkmoot status", began.elapsed(), QUICK);
     mesh.say_to_all("alice", "still two");
     assert_eq!(mesh.peer("bob").count(|event| event.is("joined")), joined);
     assert_eq!(mesh.peer("bob").count(|event| event.is("left")), 0);

@@ -15,13 +15,13 @@ fn it_starts_a_mesh_and_a_signal_to_it_alone_ends_all() {
         let mesh = spawn_mesh(&["3", "--base-port", &base.to_string()]);
         mesh.line("how to join", |line| line.contains("--leader"));
         let peers = table(&mesh);
-        assert_eq!(peers.iter().map(|peer| &*peer.name).collect::<Vec<_>>(), ["alice", "bob", "carol"]);
+        assert_eq!(peers.iter().map(|peer| &*peer.name).collect::<Vec<_>>(), ["ada", "bob", "carol"]);
         assert!(peers.iter().all(|peer| peer.port >= base) && peers.is_sorted_by_key(|peer| peer.port), "{peers:?}");
-        assert!(peers.iter().all(|peer| peer.leader == "alice" && is_node(peer.pid)), "{peers:?}");
+        assert!(peers.iter().all(|peer| peer.leader == "ada" && is_node(peer.pid)), "{peers:?}");
         let began = Instant::now();
         mesh.signal(signal);
         assert_eq!(mesh.exit_code(), 0);
-        assert!(began.elapsed() < Duration::from_secs(3), "it took {:?}", began.elapsed());
+        testkit::timing("stopping spawn_mesh.sh", began.elapsed(), Duration::from_secs(3));
         assert!(peers.iter().all(|peer| !is_node(peer.pid)), "some peer is left: {peers:?}");
         assert_eq!(mesh.stderr(), [""; 0]);
     }
@@ -32,9 +32,9 @@ fn the_line_it_prints_lets_somebody_join() {
     let mesh = spawn_mesh(&["2", "--base-port", &ports::free_row(2).to_string()]);
     let join = mesh.line("how to join", |line| line.contains("--leader"));
     let words = join.split_whitespace().skip_while(|word| !word.ends_with("/node"));
-    let words: Vec<_> = words.map(|word| if word == "YOU" { "zoe" } else { word }).collect();
-    let zoe = Process::start("zoe", Command::new(words[0]).args(&words[1..]).arg("--json"), Arc::default(), |_| ());
-    zoe.line("ready", |line| line.contains(r#""ready""#) && line.contains("alice") && line.contains("bob"));
+    let words: Vec<_> = words.map(|word| if word == "YOU" { "alice" } else { word }).collect();
+    let alice = Process::start("alice", Command::new(words[0]).args(&words[1..]).arg("--json"), Arc::default(), |_| ());
+    alice.line("ready", |line| line.contains(r#""ready""#) && line.contains("ada") && line.contains("bob"));
 }
 
 #[test]
@@ -54,7 +54,7 @@ fn a_peer_that_is_killed_is_told_of_and_the_rest_stays() {
     mesh.line("how to join", |line| line.contains("--leader"));
     let peers = table(&mesh);
     kill_process(Pid::from_raw(peers[0].pid).unwrap(), Signal::KILL).unwrap();
-    mesh.line("the loss", |line| line.contains("alice") && line.contains("lost"));
+    mesh.line("the loss", |line| line.contains("ada") && line.contains("lost"));
     mesh.line("the new leader", |line| line.contains("bob leads"));
     assert!(mesh.is_running() && is_node(peers[1].pid) && is_node(peers[2].pid));
     mesh.signal(Signal::TERM);
@@ -67,7 +67,7 @@ fn it_kills_the_leader_again_and_again_if_asked() {
     let base = ports::free_row(3).to_string();
     let mesh = spawn_mesh(&["3", "--base-port", &base, "--kill-leader", "1"]);
     mesh.line("bob's turn", |line| line.contains("bob leads"));
-    mesh.line("alice again", |line| line.contains("alice") && line.contains("replaced"));
+    mesh.line("ada again", |line| line.contains("ada") && line.contains("replaced"));
     mesh.line("carol's turn", |line| line.contains("carol leads"));
     mesh.signal(Signal::TERM);
     assert_eq!(mesh.exit_code(), 0);
@@ -79,7 +79,10 @@ fn it_says_how_it_is_used() {
     let outcome = run(&["--help"]);
     let text = outcome.stdout.join("\n");
     assert_eq!(outcome.code, 0);
-    assert!(["--base-port", "--kill-leader", "--group"].iter().all(|option| text.contains(option)), "{text}");
+    assert!(
+        ["--base-port", "--kill-leader", "--group", "--release"].iter().all(|option| text.contains(option)),
+        "{text}"
+    );
 }
 
 #[test]

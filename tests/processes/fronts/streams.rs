@@ -73,10 +73,11 @@ fn a_signal_ends_a_peer_that_is_still_looking_for_a_group() {
     // It can be signalled only once it handles signals, and says nothing before it is ready: so it is asked until it
     // goes.
     let began = Instant::now();
-    while bob.process().is_running() && began.elapsed() < Duration::from_secs(5) {
+    while bob.process().is_running() && began.elapsed() < mesh_tests::PATIENCE {
         bob.process().signal(Signal::TERM);
         std::thread::sleep(Duration::from_millis(100));
     }
-    assert!(began.elapsed() < Duration::from_secs(3), "it took {:?}", began.elapsed());
+    assert!(!bob.process().is_running(), "it waits out its join timeout");
+    testkit::timing("exit on a signal while joining", began.elapsed(), Duration::from_secs(3));
     assert!(bob.events().iter().all(|event| event.is("bye")), "nothing on stdout before `ready`");
 }

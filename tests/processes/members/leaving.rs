@@ -2,7 +2,9 @@
 
 use std::time::{Duration, Instant};
 
+use futures::StreamExt as _;
 use mesh_tests::{Cluster, Peer};
+use node::{Config, Event, Node, runtime};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -37,7 +39,7 @@ fn each_way_to_leave_says_bye_and_why() {
 }
 
 #[test]
-fn leaving_takes_two_seconds_at_most_though_others_hang() {
+fn a_member_can_leave_though_others_hang() {
     for leaver in ["alice", "carol"] {
         let mesh = Cluster::of(["alice", "bob", "carol"]);
         mesh.peer("bob").stop();
@@ -49,7 +51,7 @@ fn leaving_takes_two_seconds_at_most_though_others_hang() {
         let began = Instant::now();
         mesh.peer(leaver).process().signal(Signal::TERM);
         assert_eq!(mesh.peer(leaver).process().exit_code(), 0);
-        assert!(began.elapsed() < LEAVE, "{leaver} took {:?}", began.elapsed());
+        testkit::timing("leaving while another member hangs", began.elapsed(), LEAVE);
     }
 }
 
@@ -106,4 +108,26 @@ fn a_name_is_free_again_as_soon_as_its_holder_has_left() {
     mesh.peer("alice").wait("left", |event| event.is("left"));
     mesh.join("bob");
     assert_eq!(mesh.agree().name, "alice");
+}
+
+#[test]
+fn a_leader_whose_handle_is_dropped_hands_over_like_one_that_leaves() {
+    runtime::block_on(async {
+        let (alice, _) = Node::start(Config::new("alice".parse().unwrap())).await.unwrap();
+        let mut config = Config::new("bob".parse().unwrap());
+        config.leaders.push(alice.address().clone());
+        let (bob, mut events) = Node::start(config).await.unwrap();
+        drop(alice);
+        let dropped = Instant::now();
+        while let Some(event) = events.next().await {
+            if let Event::Leader(Some(leader)) = event
+                && leader.me
+            {
+                assert!(leader.reason.contains("handed over"), "{}", leader.reason);
+                break;
+            }
+        }
+        testkit::timing("handover by a dropped leader", dropped.elapsed(), Duration::from_millis(350));
+        bob.leave().await;
+    });
 }

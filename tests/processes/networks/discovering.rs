@@ -1,6 +1,5 @@
 //! Members that find each other on their network, without an address from a person.
 
-use std::env;
 use std::process::Command;
 use std::sync::Arc;
 
@@ -51,8 +50,7 @@ fn has_zeroconf() -> bool {
     let found = Command::new("/usr/bin/python3").args(["-c", "import zeroconf"]).status();
     let is_found = found.is_ok_and(|status| status.success());
     if !is_found {
-        assert!(env::var("MESH_REQUIRE_TOOLS").as_deref() != Ok("1"), "python3-zeroconf is missing");
-        eprintln!("SKIPPED: python3-zeroconf is missing");
+        testkit::skip("python3-zeroconf is missing");
     }
     is_found
 }

@@ -30,7 +30,7 @@ fn pulled(away: &[&str], successor: &str) {
     for name in &rest {
         let told = site.mesh.peer(name).wait("the successor", |event| leads(event, successor));
         let took = told.seen - began;
-        assert!(took < REPLACED, "{name} was told of {successor} after {took:?}");
+        testkit::timing("replacing an unplugged leader", took, REPLACED);
     }
     eprintln!("{successor} led after {:?}", began.elapsed());
     assert_eq!(site.mesh.agree_among(&rest).name, successor);

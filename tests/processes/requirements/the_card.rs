@@ -20,8 +20,8 @@ fn the_script_starts_five_others_join_and_all_five_are_killed_in_any_order() {
     let secret =
         join.split_whitespace().skip_while(|word| *word != "--secret-file").nth(1).expect("the group has a secret");
     let mut five = table(&script);
-    assert_eq!(five.iter().map(|row| &*row.name).collect::<Vec<_>>(), ["alice", "bob", "carol", "dave", "erin"]);
-    assert!(five.iter().all(|row| row.leader == "alice" && is_node(row.pid)), "{five:?}");
+    assert_eq!(five.iter().map(|row| &*row.name).collect::<Vec<_>>(), ["ada", "bob", "carol", "dave", "erin"]);
+    assert!(five.iter().all(|row| row.leader == "ada" && is_node(row.pid)), "{five:?}");
     // Any member serves, leader or not.
     for (name, through) in [("yan", 0), ("zoe", 3)] {
         let leader = format!("localhost:{}", five[through].port);

@@ -79,10 +79,12 @@ mod tests {
 
     #[test]
     fn memory_and_processor_time_of_a_process_grow_with_what_it_does() {
-        let pid = i32::try_from(process::id()).unwrap();
-        let (memory, processor) = (private_bytes(pid), processor_seconds(&[pid]));
-        let taken = black_box(vec![1_u8; 32 << 20]);
-        assert!(private_bytes(pid) > memory + 16e6, "{} bytes taken", taken.len());
-        assert!(processor_seconds(&[pid]) > processor && switches(&[pid]) > 0.0);
+        testkit::isolated(|| {
+            let pid = i32::try_from(process::id()).unwrap();
+            let (memory, processor) = (private_bytes(pid), processor_seconds(&[pid]));
+            let taken = black_box(vec![1_u8; 32 << 20]);
+            assert!(private_bytes(pid) > memory + 16e6, "{} bytes taken", taken.len());
+            assert!(processor_seconds(&[pid]) > processor && switches(&[pid]) > 0.0);
+        });
     }
 }

@@ -19,6 +19,7 @@ docs/internals/performance.md explains the rows.
   --clear            also measures ours without encryption, built for that
   --json             prints an object of JSON for each row
   --quick            two runs of shorter phases: to see that it works, not to compare
+  --scenarios        instead times the tests that have a speed goal, one by one, and fails if one misses it
   --help             this text
 ";
 

@@ -174,13 +174,15 @@ fn a_hello_that_claims_more_than_it_has_is_refused() {
 
 #[test]
 fn a_length_of_four_gibibytes_is_cut_before_and_after_the_handshake() {
-    let before = status_kib("VmPeak");
-    is_no_hello(&[0xff; 64]);
-    is_no_hello(&[0xff, 0xff, 0xff, 0xff, 0]);
-    is_malformed(&[0xff, 0xff, 0xff, 0xff, 2]);
-    is_malformed(&[wire::frame(wire::BULK, b"Hi"), vec![0xff; 4]].concat());
-    let grown = status_kib("VmPeak").saturating_sub(before);
-    assert!(grown < 3 * 1024 * 1024, "{grown} KiB of address space were taken");
+    testkit::isolated(|| {
+        let before = status_kib("VmPeak");
+        is_no_hello(&[0xff; 64]);
+        is_no_hello(&[0xff, 0xff, 0xff, 0xff, 0]);
+        is_malformed(&[0xff, 0xff, 0xff, 0xff, 2]);
+        is_malformed(&[wire::frame(wire::BULK, b"Hi"), vec![0xff; 4]].concat());
+        let grown = status_kib("VmPeak").saturating_sub(before);
+        assert!(grown < 3 * 1024 * 1024, "{grown} KiB of address space were taken");
+    });
 }
 
 #[test]
@@ -201,10 +203,12 @@ fn a_frame_of_an_unknown_kind_is_malformed() {
 
 #[test]
 fn pieces_without_end_are_malformed_and_are_not_kept() {
-    let before = status_kib("VmRSS");
-    is_malformed(&wire::frame(wire::PART, &vec![0; PIECE_BYTES]).repeat(1000));
-    let grown = status_kib("VmRSS").saturating_sub(before);
-    assert!(grown < 100 * 1024, "{grown} KiB were kept");
+    testkit::isolated(|| {
+        let before = status_kib("VmRSS");
+        is_malformed(&wire::frame(wire::PART, &vec![0; PIECE_BYTES]).repeat(1000));
+        let grown = status_kib("VmRSS").saturating_sub(before);
+        assert!(grown < 100 * 1024, "{grown} KiB were kept");
+    });
 }
 
 #[test]

@@ -176,7 +176,7 @@ fn flood(to: Address, secrets: Secrets, count: Arc<AtomicUsize>, stop: Arc<Atomi
 }
 
 #[test]
-fn a_member_joins_within_a_second_during_a_flood_of_junk() {
+fn a_member_joins_during_a_flood_of_junk() {
     let secrets = secrets();
     let mut a = Member::start(Config { secrets: secrets.clone(), ..config(1) });
     let (count, stop) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(false)));
@@ -191,7 +191,7 @@ fn a_member_joins_within_a_second_during_a_flood_of_junk() {
         times.push(begun.elapsed());
     }
     times.sort_unstable();
-    assert!(times[2] < JOIN_LIMIT, "half of them took longer: {times:?}");
+    testkit::timing("median join during a flood of junk", times[2], JOIN_LIMIT);
     stop.store(true, SeqCst);
     flooder.join().unwrap();
     assert_eq!(a.changes(id(STRANGER)), (0, 0));

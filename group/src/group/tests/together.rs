@@ -55,6 +55,7 @@ fn job(group: &mut Group, now: Now) {
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn a_proposal_without_an_outcome_expires_after_a_day_and_not_before() {
     let mut net = Net::new();
     let ids = net.founder_and(&["bob"]);

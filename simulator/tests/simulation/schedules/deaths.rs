@@ -7,7 +7,7 @@ use super::{for_, ms, must_end_well, secs, talk};
 
 #[test]
 fn kill_leader_until_one() {
-    for seed in 0..20 {
+    for seed in 0..testkit::rounds(20) {
         let mut world = World::new(seed);
         let mut places = world.group_of(9);
         while places.len() > 1 {
@@ -49,7 +49,7 @@ fn kill_two_of_three_at_once() {
 
 #[test]
 fn a_leader_that_leaves_hands_over_first() {
-    for seed in 0..20 {
+    for seed in 0..testkit::rounds(20) {
         let mut world = World::new(seed);
         let places = world.group_of(5);
         // The founder alone votes at first, and later all five.
@@ -70,7 +70,7 @@ fn a_leader_that_leaves_hands_over_first() {
 
 #[test]
 fn redis_sentinel_minority_primary() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         let places = world.group_of(5);
         world.rules(Rule::split(&places[..2], &places[2..], for_(secs(20))));

@@ -8,7 +8,7 @@ use super::{confirmed, for_, group_with_disks, has_quorum, ms, must_confirm_all,
 
 #[test]
 fn kill_two_of_three_at_once_with_disks() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let (mut world, places) = group_with_disks(seed, 3);
         world.restart(places[0], Identity::Kept, secs(8));
         world.restart(places[1], Identity::Kept, secs(8));
@@ -27,7 +27,7 @@ fn kill_two_of_three_at_once_with_disks() {
 
 #[test]
 fn juniors_first_one_by_one_confirm_to_the_last() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         let mut places = world.group_of(5);
         world.run(secs(20));
@@ -45,7 +45,7 @@ fn juniors_first_one_by_one_confirm_to_the_last() {
 
 #[test]
 fn leader_first_the_last_chats_unconfirmed_until_a_takeover() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         let mut places = world.group_of(4);
         world.run(secs(16));
@@ -69,7 +69,7 @@ fn leader_first_the_last_chats_unconfirmed_until_a_takeover() {
 
 #[test]
 fn takeover_on_both_sides() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         let places = world.group_of(4);
         world.run(secs(16));
@@ -89,7 +89,7 @@ fn takeover_on_both_sides() {
 
 #[test]
 fn robustirc_raft503_disk_hang() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let (mut world, places) = group_with_disks(seed, 3);
         world.hang_disk(places[0], secs(20));
         world.say(places[1], 10);
@@ -110,7 +110,7 @@ fn must_have_confirmed(world: &World, place: Place) {
 #[test]
 fn shrink_with_lines_in_flight() {
     // Half of two goes on by the tie-breaker; of four both dead ones may also be seen one after the other.
-    for (seed, size) in (0..20).flat_map(|seed| [(seed, 2), (seed, 4)]) {
+    for (seed, size) in (0..testkit::rounds(20)).flat_map(|seed| [(seed, 2), (seed, 4)]) {
         let mut world = World::new(seed);
         let places = world.group_of(size);
         world.run(secs(16));
@@ -132,7 +132,7 @@ fn shrink_with_lines_in_flight() {
 
 #[test]
 fn leaving_tie_breaker_of_two() {
-    for seed in 0..10 {
+    for seed in 0..testkit::rounds(10) {
         let mut world = World::new(seed);
         let places = world.group_of(2);
         world.run(secs(3));
@@ -148,7 +148,7 @@ fn leaving_tie_breaker_of_two() {
 
 #[test]
 fn openraft_wiped_voter() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let (mut world, places) = group_with_disks(seed, 3);
         talk(&mut world, secs(4));
         // Without its disk it is somebody else: it has promised nothing, and votes when it was made a voter.

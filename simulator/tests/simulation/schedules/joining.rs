@@ -36,7 +36,9 @@ fn a_rejoiner_that_reaches_nobody_gives_up() {
 
 #[test]
 fn jgroups_1032_restart_before_loss_is_noticed() {
-    for (seed, identity) in (0..10).flat_map(|seed| [Identity::Kept, Identity::Lost].map(|identity| (seed, identity))) {
+    for (seed, identity) in
+        (0..testkit::rounds(10)).flat_map(|seed| [Identity::Kept, Identity::Lost].map(|identity| (seed, identity)))
+    {
         let mut world = World::new(seed);
         world.give_disks(1.0);
         let places = world.group_of(4);
@@ -57,7 +59,7 @@ fn jgroups_1032_restart_before_loss_is_noticed() {
 
 #[test]
 fn a_member_that_slept_through_a_restart_and_leads_leaves_everybody_their_name() {
-    for seed in 0..40 {
+    for seed in 0..testkit::rounds(40) {
         let mut world = World::new(seed);
         let places = world.group_of(5);
         world.admit_user_as(places[0], "gus");
@@ -86,7 +88,7 @@ fn a_member_that_slept_through_a_restart_and_leads_leaves_everybody_their_name()
 
 #[test]
 fn leader_dies_while_members_join() {
-    for seed in 0..20 {
+    for seed in 0..testkit::rounds(20) {
         let mut world = World::new(seed);
         let places = world.group_of(3);
         let joiners: Vec<_> = (0..6).map(|_| world.place()).collect();
@@ -104,7 +106,7 @@ fn leader_dies_while_members_join() {
 
 #[test]
 fn everyone_restarts_pointing_at_everyone() {
-    for seed in 0..20 {
+    for seed in 0..testkit::rounds(20) {
         let mut world = World::new(seed);
         let places = world.group_of(7);
         places.iter().for_each(|place| world.crash(*place));
@@ -127,7 +129,7 @@ fn everyone_restarts_pointing_at_everyone() {
 
 #[test]
 fn two_groups_that_a_newcomer_reaches_become_one() {
-    for seed in 0..10 {
+    for seed in 0..testkit::rounds(10) {
         let mut world = World::new(seed);
         let ours = world.group_of(3);
         let theirs = [0; 3].map(|_| world.place());

@@ -58,7 +58,7 @@ fn hazelcast_16732_freeze() {
 
 #[test]
 fn three_foundations() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         // The second is the largest even if the newcomer between them is counted with the third.
         let groups = founded(&mut world, &[3, 4, 2]);
@@ -104,7 +104,7 @@ fn loser_quorum_returns() {
 
 #[test]
 fn both_halves_meet_a_third() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         let groups = founded(&mut world, &[4, 3]);
         let (first, second) = groups[0].split_at(2);
@@ -128,7 +128,7 @@ fn both_halves_meet_a_third() {
 
 #[test]
 fn minority_meets_minority_then_heals() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         let groups = founded(&mut world, &[3, 3]);
         groups[0][1..].iter().for_each(|place| world.crash(*place));
@@ -152,7 +152,7 @@ fn minority_meets_minority_then_heals() {
 
 #[test]
 fn roamer_between_two_quorums() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         let groups = founded(&mut world, &[3, 3]);
         let roamer = world.place();
@@ -178,7 +178,7 @@ fn roamer_between_two_quorums() {
 
 #[test]
 fn session_half_in_the_loser() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         world.set_memory(Memory { entries: 2, snapshot: 3 });
         let groups = founded(&mut world, &[2, 4]);
@@ -201,7 +201,7 @@ fn session_half_in_the_loser() {
 
 #[test]
 fn consent_decided_in_the_loser() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         let groups = founded(&mut world, &[2, 3]);
         world.propose(groups[0][0]);

@@ -121,7 +121,7 @@ fn cloudflare_2020_half_dead_switch() {
 
 #[test]
 fn hazelcast_majorities_ring() {
-    for seed in 0..3 {
+    for seed in 0..testkit::rounds(3) {
         let mut world = World::new(seed);
         let places = world.group_of(5);
         let calm = Calm::of(&world);
@@ -137,7 +137,7 @@ fn hazelcast_majorities_ring() {
 
 #[test]
 fn jgroups_merge4_asymmetric_views() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         let places = world.group_of(3);
         // Each hears one of the others, and is heard by the third.
@@ -170,7 +170,7 @@ fn a_pair_that_comes_and_goes_is_noticed_by_nobody() {
 
 #[test]
 fn whatever_links_are_cut_at_once_nobody_notices() {
-    let seeds: Vec<_> = (0..60).collect();
+    let seeds: Vec<_> = (0..testkit::rounds(60)).collect();
     testkit::play(&seeds, |seed| {
         for (peers, share) in [(5, 0.3), (5, 0.6), (9, 0.3), (9, 0.6), (9, 0.8)] {
             let mut world = World::new(seed);

@@ -8,7 +8,7 @@ use super::{confirmed, for_, group_with_disks, has_quorum, ms, must_confirm_all,
 fn dlv_4_to_3_disjoint_quorums() {
     // The leader shrinks four voters to three while the other half elects a leader of its own. That both halves
     // confirm, or that what one has confirmed is missing where the other is established, is for the invariants to see.
-    for seed in 0..10 {
+    for seed in 0..testkit::rounds(10) {
         let (mut world, places) = group_with_disks(seed, 4);
         world.crash(places[1]);
         world.say(places[2], 10);
@@ -30,7 +30,7 @@ fn dlv_4_to_3_disjoint_quorums() {
 
 #[test]
 fn rethinkdb_remove_wipe_readd() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let (mut world, places) = group_with_disks(seed, 3);
         for round in 0..3 {
             // It is removed, comes back without what it promised, and is made a voter again, while another is out of
@@ -49,7 +49,7 @@ fn rethinkdb_remove_wipe_readd() {
 
 #[test]
 fn kafka_kip966_last_replica_power_loss() {
-    for seed in 0..10 {
+    for seed in 0..testkit::rounds(10) {
         let (mut world, places) = group_with_disks(seed, 3);
         world.restart(places[2], Identity::Kept, secs(30));
         world.run(secs(12));
@@ -71,7 +71,7 @@ fn kafka_kip966_last_replica_power_loss() {
 
 #[test]
 fn mongodb_priority_takeover_stale_log() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let (mut world, places) = group_with_disks(seed, 3);
         let first = world.place();
         world.start(&Start { priority: 9, ..Start::joining(first, &places[..1]) });
@@ -92,6 +92,7 @@ fn mongodb_priority_takeover_stale_log() {
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn skeen_last_to_fail() {
     // Whoever failed last knows what was confirmed; the others wait for enough of those that voted to the end.
     for (seed, order) in orders(5).into_iter().enumerate() {
@@ -130,7 +131,7 @@ fn orders(count: usize) -> Vec<Vec<usize>> {
 
 #[test]
 fn a_learner_leads_after_a_tie_breaker_that_left_while_the_other_voters_disk_hung() {
-    for seed in 0..10 {
+    for seed in 0..testkit::rounds(10) {
         let mut world = World::new(seed);
         world.give_disks(1.0);
         let places: Vec<Place> = world.group_of(2);

@@ -35,7 +35,7 @@ fn tables(world: &World) -> Vec<history::Applied> {
 
 #[test]
 fn a_newcomer_is_given_a_snapshot_with_proposals_and_the_exactly_once_table() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let (mut world, places) = forgetful(seed, 3, 0.0);
         world.propose(places[1]);
         world.run(secs(1));
@@ -56,7 +56,7 @@ fn a_newcomer_is_given_a_snapshot_with_proposals_and_the_exactly_once_table() {
 
 #[test]
 fn whoever_was_away_finds_in_a_snapshot_what_became_of_a_proposal() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let (mut world, places) = forgetful(seed, 5, 0.0);
         world.propose(places[1]);
         world.run(secs(1));
@@ -81,7 +81,7 @@ fn whoever_was_away_finds_in_a_snapshot_what_became_of_a_proposal() {
 
 #[test]
 fn a_newcomer_of_members_whose_disks_began_with_a_snapshot_is_given_one() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let (mut world, places) = forgetful(seed, 2, 0.0);
         talk(&mut world, secs(6));
         world.give_disks(1.0);
@@ -101,7 +101,7 @@ fn a_newcomer_of_members_whose_disks_began_with_a_snapshot_is_given_one() {
 
 #[test]
 fn two_groups_that_were_founded_apart_and_have_forgotten_how_they_began_become_one() {
-    for (seed, disks) in (0..10).flat_map(|seed| [(seed, 0.0), (seed, 1.0)]) {
+    for (seed, disks) in (0..testkit::rounds(10)).flat_map(|seed| [(seed, 0.0), (seed, 1.0)]) {
         let mut world = World::new(seed);
         world.give_disks(disks);
         world.set_memory(Memory { entries: 2, snapshot: 3 });

@@ -47,7 +47,7 @@ fn dead_takeover(world: &mut World, others: &[Place], [taker, promiser]: [Place;
 #[test]
 fn raise_leader_cut_after_promises() {
     type Moment = fn(&World, Place) -> Ballot;
-    for (seed, moment) in (0..5).flat_map(|seed| [(seed, promised as Moment), (seed, established)]) {
+    for (seed, moment) in (0..testkit::rounds(5)).flat_map(|seed| [(seed, promised as Moment), (seed, established)]) {
         let (mut world, places) = voters(seed, 5);
         let stands = history_of(&world, places[0]);
         let dead = dead_takeover(&mut world, &places[..3], [places[3], places[4]]);
@@ -69,7 +69,7 @@ fn raise_leader_cut_after_promises() {
 
 #[test]
 fn sync_lost_status_arrives() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let (mut world, places) = voters(seed, 4);
         let stands = history_of(&world, places[0]);
         let dead = dead_takeover(&mut world, &places[..2], [places[2], places[3]]);
@@ -90,7 +90,7 @@ fn sync_lost_status_arrives() {
 
 #[test]
 fn takeover_then_old_quorum() {
-    for (seed, dies) in (0..5).flat_map(|seed| [(seed, false), (seed, true)]) {
+    for (seed, dies) in (0..testkit::rounds(5)).flat_map(|seed| [(seed, false), (seed, true)]) {
         let (mut world, places) = voters(seed, 5);
         let (old, taken) = places.split_at(3);
         let before = history_of(&world, places[0]);
@@ -117,7 +117,7 @@ fn takeover_then_old_quorum() {
 
 #[test]
 fn two_leaders_raise_at_once() {
-    for seed in 0..10 {
+    for seed in 0..testkit::rounds(10) {
         let (mut world, places) = voters(seed, 4);
         let sides = [&places[..2], &places[2..]];
         let before = history_of(&world, places[0]);
@@ -140,7 +140,7 @@ fn two_leaders_raise_at_once() {
 #[test]
 fn snapshot_older_than_the_fork() {
     let mut snapshots = 0;
-    for (seed, long) in (0..5).flat_map(|seed| [(seed, 1), (seed, 12)]) {
+    for (seed, long) in (0..testkit::rounds(5)).flat_map(|seed| [(seed, 1), (seed, 12)]) {
         let mut world = World::new(seed);
         world.set_memory(Memory { entries: 2, snapshot: 8 });
         let places = world.group_of(4);
@@ -167,7 +167,7 @@ fn snapshot_older_than_the_fork() {
 
 #[test]
 fn welcome_just_before_a_raise() {
-    for (seed, before) in (0..5).flat_map(|seed| [0, 2, 5, 20, 100].map(|before| (seed, before))) {
+    for (seed, before) in (0..testkit::rounds(5)).flat_map(|seed| [0, 2, 5, 20, 100].map(|before| (seed, before))) {
         let (mut world, places) = voters(seed, 4);
         let next = world.place();
         world.rules(Rule::split(&places[..2], &[places[2], places[3], next], for_(secs(20))));

@@ -6,7 +6,7 @@ use super::{Calm, for_, ms, must_end_well, secs, talk};
 
 #[test]
 fn stop_leader_then_continue() {
-    for seed in 0..20 {
+    for seed in 0..testkit::rounds(20) {
         let mut world = World::new(seed);
         let places = world.group_of(5);
         world.pause(places[0]);
@@ -29,7 +29,7 @@ fn stop_leader_then_continue() {
 
 #[test]
 fn leader_stopped_beside_killed_bystander() {
-    for seed in 0..10 {
+    for seed in 0..testkit::rounds(10) {
         let mut world = World::new(seed);
         let places = world.group_of(5);
         world.pause(places[0]);
@@ -45,7 +45,7 @@ fn leader_stopped_beside_killed_bystander() {
 
 #[test]
 fn consul_916_overloaded_observer() {
-    for seed in 0..5 {
+    for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         let places = world.group_of(5);
         let (calm, epoch) = (Calm::of(&world), world.epoch(places[0]));
