@@ -70,3 +70,16 @@ fn a_user_may_leave_together_with_its_member() {
     });
     runtime::block_on(all).expect("it ends in time");
 }
+
+/// Programs spawn these futures on threaded runtimes, and rustdoc does not show whether they may.
+const _: fn(Node, node::User, Config) = |node, user, config| {
+    fn send(_: impl Send) {}
+    let (name, bytes, id) = (|| node.name().clone(), bytes::Bytes::new, "".parse().expect("this never runs"));
+    send((Node::start(config), node.say(""), node.say_all(Vec::new()), node.msg("", ""), node.cast(bytes())));
+    send((node.append(0, bytes()), node.entries(Index::FIRST, 0), node.applied(Index::FIRST)));
+    send((node.history(HistoryQuery::Last(0)), node.takeover(Vec::new()), node.rename(name()), node.remove(name())));
+    send((node.allow(node.id()), node.members(), node.calc(""), node.request("", bytes()), node.propose("")));
+    send((node.vote(id, true), node.proposals(), node.leader(), node.leaders(), node.status(), node.present()));
+    send((node.handle_requests("", |job| async { Ok(job.bytes) }), node.subscribe(), node.leave()));
+    send((node.add_user(name()), user.say(""), user.msg("", ""), user.rename(name()), user.leave()));
+};

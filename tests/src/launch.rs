@@ -1,5 +1,6 @@
 //! A command line of `node`, put together.
 
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
@@ -10,6 +11,7 @@ use crate::program;
 /// The command line of a peer. Options that it lacks have the program's own defaults, but for the port: any free one.
 #[derive(Clone, Debug)]
 pub struct Launch {
+    program: PathBuf,
     name: String,
     group: String,
     /// `None`: none is asked for.
@@ -36,6 +38,7 @@ impl Launch {
     pub fn new(name: &str, group: &str) -> Self {
         let (name, group) = (name.into(), group.into());
         Self {
+            program: program::node().into(),
             name,
             group,
             port: Some(0),
@@ -44,6 +47,13 @@ impl Launch {
             more: Vec::new(),
             variables: Vec::new(),
         }
+    }
+
+    /// Runs another build of the program, such as a release.
+    #[must_use]
+    pub fn using(mut self, program: &Path) -> Self {
+        self.program = program.into();
+        self
     }
 
     /// Joins through a member at this address; may be said again.
@@ -115,10 +125,10 @@ impl Launch {
     }
 
     fn program(&self) -> Command {
-        let Some(namespace) = &self.namespace else { return program::clean(program::node()) };
+        let Some(namespace) = &self.namespace else { return program::clean(&self.program) };
         // `ip` starts no process but becomes the program: its process id is the peer's.
         let mut command = program::clean("ip");
-        command.args(["netns", "exec", namespace]).arg(program::node());
+        command.args(["netns", "exec", namespace]).arg(&self.program);
         command
     }
 

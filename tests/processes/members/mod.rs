@@ -8,5 +8,6 @@ mod data_dir;
 mod joining;
 mod leaving;
 mod meeting;
+mod released_stores;
 mod taking_over;
 mod talking;

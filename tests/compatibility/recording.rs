@@ -1,0 +1,84 @@
+//! Records what a program shows of itself in a scenario, as facts that later versions must keep.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+/// The fields whose text is the same in every run. Of other text, only the format counts.
+const LITERAL: [&str; 9] = ["code", "event", "from", "name", "ref", "state", "text", "to", "via"];
+
+/// The fields that are null until something has been measured.
+const MEASURED: [&str; 1] = ["rtt_us"];
+
+#[derive(Default)]
+pub(crate) struct Recording(BTreeSet<String>);
+
+/// Plays a scenario with both versions. The current one may add facts, but must not lose or change any.
+pub(crate) fn assert_compatible(scenario: fn(&Path, &mut Recording)) {
+    let [released, current] = crate::versions().map(|version| {
+        let mut recording = Recording::default();
+        scenario(&version, &mut recording);
+        recording.0
+    });
+    assert!(released.len() > 10, "too little was recorded: {released:#?}");
+    let lost: Vec<_> = released.difference(&current).collect();
+    let added: Vec<_> = current.difference(&released).collect();
+    assert!(lost.is_empty(), "only in the release: {lost:#?}\nonly in this version: {added:#?}");
+}
+
+impl Recording {
+    pub(crate) fn note(&mut self, fact: String) {
+        self.0.insert(fact);
+    }
+
+    /// Notes the path and type of everything in a JSON value.
+    pub(crate) fn shape(&mut self, path: &str, value: &Value) {
+        let field = path.rsplit('.').next().unwrap_or_default();
+        let kind = match value {
+            Value::Object(fields) => {
+                fields.iter().for_each(|(name, value)| self.shape(&format!("{path}.{name}"), value));
+                "object".into()
+            }
+            Value::Array(items) => {
+                items.iter().for_each(|item| self.shape(&format!("{path}[]"), item));
+                "array".into()
+            }
+            Value::Number(number) if number.is_f64() => "float".into(),
+            Value::Number(_) => "integer".into(),
+            Value::Null if MEASURED.contains(&field) => "integer".into(),
+            Value::String(text) if !LITERAL.contains(&field) => format_of(text).into(),
+            literal => literal.to_string(),
+        };
+        self.note(format!("{path}: {kind}"));
+    }
+}
+
+fn format_of(text: &str) -> &'static str {
+    const UUID: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+    match &*text.replace(|c| matches!(c, '0'..='9' | 'a'..='f'), "x") {
+        UUID => "UUID",
+        "xxxx-xx-xxTxx:xx:xx.xxxZ" => "timestamp",
+        pattern if pattern.trim_end_matches('x').strip_suffix(':') == Some(UUID) => "message id",
+        pattern if pattern == "x".repeat(96) => "fencing token",
+        _ => "text",
+    }
+}
+
+#[test]
+fn only_additions_keep_all_facts() {
+    let facts = |value| {
+        let mut recording = Recording::default();
+        recording.shape("", &value);
+        recording.0
+    };
+    let released = facts(json!({"code": "busy", "list": [{"n": 1}]}));
+    assert!(released.is_subset(&facts(json!({"code": "busy", "list": [{"n": 2, "more": true}]}))));
+    for broken in [
+        json!({"code": "full", "list": [{"n": 1}]}),
+        json!({"code": "busy", "list": [{"m": 1}]}),
+        json!({"code": "busy", "list": [{"n": "1"}]}),
+    ] {
+        assert!(!released.is_subset(&facts(broken)));
+    }
+}

@@ -1,0 +1,111 @@
+//! Three members are upgraded one at a time and downgraded again, while they chat.
+
+use std::path::Path;
+
+use mesh_tests::places::{history, place_of, until_nobody_misses, until_voters};
+use mesh_tests::{Cluster, Launch};
+use rustix::process::Signal;
+use serde_json::json;
+use tempfile::TempDir;
+
+/// The members, from the lowest priority to the highest.
+const NAMES: [&str; 3] = ["carol", "bob", "alice"];
+
+#[test]
+fn the_leader_changes_version_first() {
+    roll(["alice", "bob", "carol"], Signal::TERM);
+}
+
+#[test]
+fn the_leader_changes_version_last() {
+    roll(NAMES, Signal::TERM);
+}
+
+#[test]
+fn killed_members_come_back_as_the_other_version() {
+    roll(["bob", "alice", "carol"], Signal::KILL);
+}
+
+fn roll(order: [&str; 3], stop: Signal) {
+    let [released, current] = crate::versions();
+    let mut group = Group::start(&released);
+    for version in [&current, &released] {
+        for name in order {
+            group.restart(name, version, stop);
+        }
+    }
+    for peer in group.mesh.peers() {
+        assert_eq!(peer.count(|event| event.is("unconfirmed") || event.is("error")), 0, "{}", peer.name());
+    }
+}
+
+struct Group {
+    mesh: Cluster,
+    directory: TempDir,
+    /// The id and text of every message sent.
+    sent: Vec<(String, String)>,
+}
+
+impl Group {
+    fn start(version: &Path) -> Self {
+        let directory = tempfile::tempdir().expect("a temporary directory can be created");
+        let mut group = Self { mesh: Cluster::empty(), directory, sent: Vec::new() };
+        for name in NAMES.into_iter().rev() {
+            group.mesh.start(group.launch(name, version)).ready();
+        }
+        group.settle();
+        group
+    }
+
+    fn launch(&self, name: &str, version: &Path) -> Launch {
+        let priority = NAMES.iter().position(|other| *other == name).expect("it is one of the names");
+        let launch = self.mesh.through_first(name).using(version).with("--priority", priority);
+        launch.with("--data-dir", self.directory.path().join(name).display())
+    }
+
+    /// Restarts a member, with messages in flight as it stops, while it is away, and as it returns.
+    fn restart(&mut self, name: &str, version: &Path, stop: Signal) {
+        let id = self.mesh.peer(name).id();
+        let others: Vec<_> = NAMES.into_iter().filter(|other| *other != name).collect();
+        self.chat(&others);
+        self.mesh.peer(name).process().signal(stop);
+        self.chat(&others);
+        self.mesh.peer(name).process().exit_code();
+        let last = self.chat(&others);
+        place_of(self.mesh.peer(others[0]), &last);
+        self.mesh.start(self.launch(name, version));
+        self.chat(&others);
+        assert_eq!(self.mesh.peer(name).id(), id, "{name} keeps its identity");
+        self.settle();
+    }
+
+    /// Sends a few messages without waiting for their confirmation, and returns the id of the last.
+    fn chat(&mut self, names: &[&str]) -> String {
+        for name in names.repeat(5) {
+            let text = format!("message {} from {name}", self.sent.len());
+            self.sent.push((self.mesh.peer(name).say(&text), text));
+        }
+        self.sent.last().expect("somebody sent something").0.clone()
+    }
+
+    /// Checks that alice leads, that all three vote and are heard, and that they have every message once.
+    fn settle(&mut self) {
+        self.mesh.all("alice leads", |peer| peer.view().leader.is_some_and(|leader| leader.name == "alice"));
+        self.mesh.agree();
+        until_voters(&self.mesh, 3);
+        until_nobody_misses(&self.mesh);
+        for (name, next) in NAMES.into_iter().zip(NAMES.into_iter().cycle().skip(1)) {
+            let last = self.chat(&[name]);
+            self.mesh.live().into_iter().for_each(|peer| _ = place_of(peer, &last));
+            let peer = self.mesh.peer(name);
+            assert_eq!(peer.ask(json!({"do": "msg", "to": next, "text": "psst"}))["delivered"], true);
+            assert_eq!(peer.ask(json!({"do": "calc", "expression": "1/4"}))["value"], 0.25);
+        }
+        let [first, second, third] = NAMES.map(|name| history(self.mesh.peer(name)));
+        assert!(first == second && second == third, "the histories differ");
+        assert_eq!(first.len(), self.sent.len());
+        for (id, text) in &self.sent {
+            assert!(first.iter().any(|entry| entry["id"] == *id && entry["text"] == *text), "`{text}` is lost");
+        }
+    }
+}

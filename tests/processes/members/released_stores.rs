@@ -1,0 +1,55 @@
+//! The data directories in `tests/stores`, which the releases wrote under `scripts/record_store.py`, open whole.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt as _;
+
+use mesh_tests::places::{history, place_of};
+use mesh_tests::{Cluster, program};
+use serde_json::{Value, json};
+
+#[test]
+fn a_store_of_687c3bb_opens_whole() {
+    opens_whole("687c3bb").unwrap();
+}
+
+#[test]
+fn a_store_of_ccda346_opens_whole_and_keeps_its_identity() {
+    let (released_id, id) = opens_whole("ccda346").unwrap();
+    assert_eq!(released_id, id);
+}
+
+/// Returns the member's id under the release, and its id now.
+fn opens_whole(release: &str) -> std::io::Result<(Value, String)> {
+    let recorded = program::root().join("tests/stores").join(release);
+    let directory = tempfile::tempdir()?;
+    for file in fs::read_dir(recorded.join("data"))? {
+        let (from, to) = file.map(|file| (file.path(), directory.path().join(file.file_name())))?;
+        fs::copy(from, &to)?;
+        fs::set_permissions(to, Permissions::from_mode(0o600))?;
+    }
+    let expected: Value = serde_json::from_slice(&fs::read(recorded.join("expected.json"))?)?;
+    let mut mesh = Cluster::empty();
+    // The second run reads what the first one migrated.
+    for run in 1..=2 {
+        let alice = mesh.start(mesh.launch("alice").with("--data-dir", directory.path().display()));
+        place_of(alice, &alice.say("after the upgrade"));
+        let history = history(alice);
+        assert_has(&json!(history[..history.len() - run]), &expected["history"]);
+        assert_has(&alice.ask(json!({"do": "proposals"}))["proposals"], &expected["proposals"]);
+        let found = alice.ask(json!({"do": "search", "words": "grüße"}));
+        assert_has(&found["entries"], &json!([expected["history"][2], expected["history"][7]]));
+        alice.kill();
+    }
+    Ok((expected["history"][0]["from_id"].clone(), mesh.peer("alice").id()))
+}
+
+/// Checks that two lists have the same objects, apart from fields added since the release.
+fn assert_has(actual: &Value, expected: &Value) {
+    let [actual, expected] = [actual, expected].map(|list| list.as_array().expect("it is a list"));
+    assert_eq!(actual.len(), expected.len());
+    for (actual, expected) in actual.iter().zip(expected) {
+        for (field, value) in expected.as_object().expect("it is an object") {
+            assert_eq!(actual[field], *value, "{field}");
+        }
+    }
+}
