@@ -1,5 +1,8 @@
 //! The documents: their lines fit, their links lead somewhere, and the limits that they state are those of the code.
 
+mod limits;
+mod options;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -44,72 +47,6 @@ fn every_relative_link_leads_to_a_file_and_a_heading_that_exist() {
     }
     assert_none(&faults);
     assert!(followed > 50, "only {followed} links were found: look at how this test finds them");
-}
-
-#[test]
-fn every_limit_has_the_value_of_its_constant() {
-    let limits = Document::read(program::root().join("docs/limits.md"));
-    let (mut faults, mut compared) = (Vec::new(), 0);
-    for line in limits.lines().filter(|line| line.text.starts_with('|')) {
-        let cells: Vec<_> = line.text.trim_matches('|').split('|').map(str::trim).collect();
-        if cells[0] == "what" || cells[0].starts_with("---") {
-            continue;
-        }
-        compared += 1;
-        let place = limits.place(&line);
-        if let Err(fault) = compare(&cells) {
-            faults.push(format!("{place}: {fault}"));
-        }
-    }
-    assert_none(&faults);
-    assert!(compared > 50, "only {compared} limits were found: look at how this test finds them");
-}
-
-#[test]
-fn the_value_of_a_constant_is_read_as_the_source_has_it() {
-    let source = "/// The most.\npub(crate) const MAX_LINES: usize = 4 << 10;\nconst LINES: usize = 7;\n\
-                  fn default() -> Self {\n    Self { lines: 1_000, max_lines: 9 }\n}\n";
-    assert_eq!(value(source, "MAX_LINES"), Some("4 << 10"));
-    assert_eq!(value(source, "LINES"), Some("7"));
-    assert_eq!(value(source, "lines"), Some("1_000"));
-    assert_eq!(value(source, "max_lines"), Some("9"));
-    assert_eq!(value(source, "MAX"), None);
-}
-
-/// Compares one row of the table, `what | bound | at the bound | constant`, with the source.
-fn compare(cells: &[&str]) -> Result<(), String> {
-    let &[what, bound, _, constant] = cells else {
-        return Err(format!("the row has {} cells: write `what | bound | at the bound | constant`", cells.len()));
-    };
-    let written = quoted(bound).ok_or_else(|| format!("`{what}` has no value: write that of the code in backticks"))?;
-    let constant = quoted(constant).and_then(|constant| constant.split_once(": "));
-    let (file, name) = constant.ok_or_else(|| format!("`{what}` has no constant: write `FILE: NAME` in backticks"))?;
-    let source = fs::read_to_string(program::root().join(file))
-        .map_err(|error| format!("`{what}` names {file}, which cannot be read ({error}): correct the path"))?;
-    match value(&source, name) {
-        Some(value) if value == written => Ok(()),
-        Some(value) => {
-            Err(format!("`{what}` is `{written}` here and `{value}` in {file}: write the value of the code"))
-        }
-        None => Err(format!("`{what}` names {name}, which {file} does not have: correct the name or the file")),
-    }
-}
-
-/// Returns the value of a constant as the source has it. A name in lower case is that of a setting with a default.
-fn value<'a>(source: &'a str, name: &str) -> Option<&'a str> {
-    if name.contains(char::is_lowercase) {
-        let defaults = source.find("fn default()").or_else(|| source.find("fn new("))?;
-        let (_, rest) = source[defaults..].split_once(&format!(" {name}: "))?;
-        return rest.split([',', '}']).next().map(str::trim);
-    }
-    let (_, rest) = source.split_once(&format!("const {name}: "))?;
-    let (_, rest) = rest.split_once(" = ")?;
-    rest.split(';').next()
-}
-
-/// Returns the first text in backticks.
-fn quoted(text: &str) -> Option<&str> {
-    text.split('`').nth(1)
 }
 
 /// Returns the targets of the links in a line of Markdown, code aside.
