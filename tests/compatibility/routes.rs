@@ -26,7 +26,7 @@ fn routes_keep_their_statuses_and_content() {
             anonymous(recording, name, owner.port());
         }
         let owner = Visitor::owner(mesh.peer("alice"));
-        let has_round_trip = |line: &str| !line.starts_with('#') && line.contains("round_trip");
+        let has_round_trip = |line: &str| !line.starts_with('#') && line.contains("link_rtt_seconds");
         eventually("the link is measured", || owner.get("/metrics").body.lines().any(has_round_trip));
         metrics(recording, &owner.get("/metrics").body);
         let mut stream = owner.follow("");
