@@ -153,6 +153,11 @@ impl Peer {
         self.wait(text, |event| event.is("message") && event["text"] == text)
     }
 
+    /// Waits until it knows of a member or a user. A user's join returns before the other members have heard of it.
+    pub fn meets(&self, name: &str) {
+        self.wait(name, |event| event.is("joined") && event["name"] == name);
+    }
+
     /// Returns the number of times that it has reported a line.
     pub fn times_heard(&self, text: &str) -> usize {
         self.count(|event| event.is("message") && event["text"] == text)

@@ -18,7 +18,7 @@ fn a_user_of_the_page_is_in_the_chat_like_everybody() {
     let (bob, owner) = (mesh.peer("bob"), Visitor::owner(mesh.peer("alice")));
     let dora = owner.user("dora");
     let mut events = dora.follow("");
-    bob.wait("dora", |event| event.is("joined") && event["name"] == "dora");
+    bob.meets("dora");
     dora.act(r#"{"do":"say","text":"Hi all"}"#);
     assert_eq!(bob.hears("Hi all").text("from"), "dora");
     events.hears("Hi all");
@@ -42,6 +42,8 @@ fn private_lines_are_for_their_readers_alone() {
     let [dora, emil] = ["dora", "emil"].map(|name| owner.user(name));
     let mut streams = [owner.follow(""), emil.follow("")];
     let _dora = dora.follow("");
+    bob.meets("dora");
+    bob.meets("emil");
     for to in ["dora", "alice", "emil"] {
         bob.ask(json!({"do": "msg", "to": to, "text": format!("for {to}")}));
     }
@@ -65,6 +67,7 @@ fn a_private_line_waits_for_a_browser_that_begins_anew() {
     let mesh = mesh(&["alice", "bob"]);
     let (bob, owner) = (mesh.peer("bob"), Visitor::owner(mesh.peer("alice")));
     let dora = owner.user("dora");
+    bob.meets("dora");
     for to in ["dora", "alice"] {
         assert_eq!(bob.ask(json!({"do": "msg", "to": to, "text": "psst"}))["delivered"], true);
     }
