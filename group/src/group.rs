@@ -13,6 +13,7 @@ mod outbox;
 mod outgoing;
 mod output;
 mod peers;
+mod recovery;
 mod requests;
 mod settings;
 mod takeover;
@@ -20,12 +21,13 @@ mod takeover;
 mod tests;
 mod timeline;
 mod users;
+mod versions;
 mod voting;
 
 use std::time::Instant;
 
 use bytes::Bytes;
-use history::{Entries, MessageId, Read};
+use history::{DisplacedRead, Entries, MessageId, Read, Say};
 use overlay::{Address, DialError, PeerId, PeerInfo, Unreachable};
 
 use self::engine::Engine;
@@ -33,6 +35,7 @@ pub use self::inspect::{Listed, Sizes};
 pub use self::now::Now;
 pub use self::outgoing::Outgoing;
 pub use self::output::{Direct, Output, Task};
+pub use self::recovery::Recovered;
 pub use self::requests::Done;
 pub use self::settings::Settings;
 pub use self::timeline::{HistoryQuery, Memory, Restored, Searchable, own_entry};
@@ -105,6 +108,29 @@ impl Group {
     /// Notes if the disk keeps up. A leader with a slow disk lets another member lead.
     pub fn handle_disk(&mut self, fit: bool, now: Now) {
         self.at(now).handle_disk(fit);
+    }
+
+    /// Notes that the disk has failed or hangs, or that it works again. Meanwhile this member counts towards no quorum.
+    pub fn handle_disk_failure(&mut self, has_failed: bool, now: Now) {
+        self.at(now).handle_history(|history| history.handle_disk_failure(has_failed, now.instant));
+    }
+
+    /// Takes the rest of what the disk kept, before any other input. The driver must then serve
+    /// [`poll_displaced`](Self::poll_displaced).
+    pub fn recover(&mut self, recovered: Recovered, now: Now) {
+        self.at(now).recover(recovered);
+    }
+
+    /// Returns a read of the lines that the disk saved when it cut decided entries. Poll it after the last output, and
+    /// serve it after all writes so far.
+    pub fn poll_displaced(&mut self) -> Option<DisplacedRead> {
+        self.engine.recovery.poll_read()
+    }
+
+    /// Takes the result of such a read: see [`history::Salvage::handle_read`].
+    pub fn handle_displaced(&mut self, read: DisplacedRead, page: Option<Vec<Say>>, now: Now) {
+        self.engine.recovery.handle_read(read, page, now.instant);
+        self.at(now).settle();
     }
 
     /// Takes the outcome of an [`Output::Execute`], and sends it to the peer that asked.

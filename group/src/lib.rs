@@ -95,6 +95,7 @@ pub mod body;
 mod calc;
 #[cfg(test)]
 mod clock;
+mod envelope;
 mod error;
 mod event;
 mod fold;
@@ -125,8 +126,8 @@ pub use crate::error::{
 };
 pub use crate::event::{ByeReason, Entry, Event, Leader, LeftReason, Member, Message, Private, Via};
 pub use crate::group::{
-    Direct, Done, Group, HistoryQuery, Listed, Memory, Now, Outgoing, Output, Restored, Searchable, Settings, Sizes,
-    Task, own_entry,
+    Direct, Done, Group, HistoryQuery, Listed, Memory, Now, Outgoing, Output, Recovered, Restored, Searchable,
+    Settings, Sizes, Task, own_entry,
 };
 pub use crate::limits::{
     MAX_CAST_BYTES, MAX_ENTRY_BYTES, MAX_OPEN_PROPOSALS, MAX_REQUEST_BYTES, MAX_REQUEST_NAME_BYTES, MAX_REQUEST_NAMES,

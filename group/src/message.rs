@@ -11,6 +11,7 @@ use overlay::{Class, DecodeError, PeerId, Unreachable};
 use serde::{Deserialize, Serialize};
 
 use crate::calc::ExpressionError;
+use crate::envelope::{ENVELOPE, Envelope};
 use crate::error::{NameRefusal, RemoveRefusal};
 use crate::name::Name;
 use crate::register::Decision;
@@ -65,6 +66,9 @@ pub(crate) enum Message {
     Compact(Box<CompactAccept<PeerId>>),
     /// The decisions about removed peers that the leader's roster lacks. A member reminds the leader once a second.
     Decisions(Vec<Decision>),
+    /// A later addition to the protocol, which travels in a frame of its own kind.
+    #[serde(skip)]
+    Envelope(Envelope),
 }
 
 /// The claim of a home about a user of its gateway.
@@ -177,7 +181,10 @@ pub(crate) enum Incoming {
 impl Message {
     /// Encodes the message as a frame.
     pub(crate) fn to_frame(&self) -> Result<Vec<u8>, DecodeError> {
-        overlay::encode(&(MESSAGE, self))
+        match self {
+            Self::Envelope(envelope) => envelope.to_frame(),
+            _ => overlay::encode(&(MESSAGE, self)),
+        }
     }
 
     /// Returns the name of the message in one word.
@@ -209,6 +216,7 @@ impl Message {
             Self::Claims(_) => "Claims",
             Self::Compact(_) => "Compact",
             Self::Decisions(_) => "Decisions",
+            Self::Envelope(_) => "Envelope",
         }
     }
 
@@ -219,6 +227,7 @@ impl Message {
             Self::Pool(message) => matches!(message, history::Message::Lines(_)),
             Self::Log(_) | Self::Compact(_) | Self::Private(_) | Self::Claims(_) | Self::Request(..) => true,
             Self::Decisions(_) => true,
+            Self::Envelope(envelope) => matches!(envelope, Envelope::Offers(_)),
             Self::Have(_) | Self::Pull | Self::Roster(_) | Self::Change(_) | Self::Join(_) | Self::Welcome(_) => false,
             Self::Refused { .. } | Self::Election(_) | Self::PrivateAck(_) | Self::Response(..) => false,
         }
@@ -241,6 +250,7 @@ pub(crate) fn read_frame(mut frame: Bytes) -> Result<Incoming, DecodeError> {
             Ok(Incoming::Cast(frame))
         }
         Some(&MESSAGE) => Ok(Incoming::Message(Box::new(overlay::decode(&frame[1..])?))),
+        Some(&ENVELOPE) => Ok(Incoming::Message(Box::new(Message::Envelope(Envelope::read(&frame[1..])?)))),
         Some(other) => Err(DecodeError::FrameKind(*other)),
         None => Err(DecodeError::FrameLength(0)),
     }

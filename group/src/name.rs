@@ -6,7 +6,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use overlay::PeerId;
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use thiserror::Error;
 
 use crate::key::key;
@@ -15,13 +15,18 @@ use crate::text;
 /// A member's name, as given.
 ///
 /// Two names are the same if their [`Name::key`]s are equal; `Eq` compares the text as given.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Deserialize)]
-#[serde(try_from = "String")]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Name(Arc<str>);
 
 impl Serialize for Name {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&self.0)
+    }
+}
+
+impl<'de> Deserialize<'de> for Name {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Self::from_stored(&String::deserialize(deserializer)?).map_err(serde::de::Error::custom)
     }
 }
 
@@ -48,6 +53,18 @@ pub enum NameError {
 impl Name {
     /// The longest name, in characters.
     pub const MAX_CHARS: usize = 32;
+
+    /// Reads a stored or relayed name. Unlike a new one it may begin with `/`, which the first release allowed.
+    ///
+    /// # Errors
+    ///
+    /// No release has accepted the name.
+    pub fn from_stored(stored: &str) -> Result<Self, NameError> {
+        match stored.parse() {
+            Err(NameError::At) if stored.starts_with('/') => Ok(Self(stored.into())),
+            parsed => parsed,
+        }
+    }
 
     /// Returns the name as it was given.
     pub fn as_str(&self) -> &str {

@@ -159,7 +159,7 @@ impl Messages {
         let EncodedLine { name, sent_at, text } = overlay::decode(Body::line(body)?).ok()?;
         text::check(text).ok()?;
         let known = self.from.take().filter(|from| from.as_str() == name);
-        let from = self.from.insert(known.or_else(|| name.parse().ok())?).clone();
+        let from = self.from.insert(known.or_else(|| Name::from_stored(name).ok())?).clone();
         Some(Message { id, from, from_id: self.from_id, text: text.to_owned(), sent_at, earlier: false })
     }
 }

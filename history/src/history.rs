@@ -12,7 +12,7 @@ use crate::event::HistoryEvent;
 use crate::log::{Alarm, Durable, Entry, Log, LogConfig, LogEvent, LogMessage, Loss, Peer, Piece, Write};
 use crate::pool::{Baseline, Event, Limits, MAX_BODY_BYTES, Message, Pool, Range, SayError, To, Transmit, Want};
 use crate::queue::Queue;
-use crate::{Author, Batch, CompactAccept, Index, LogTransmit, MessageId, Say, Session};
+use crate::{Author, Batch, CompactAccept, DiskState, Holes, Index, LogTransmit, MessageId, Offer, Say, Session};
 
 /// The most sessions that one message brings back into a full pool. Each costs a scan of the pool's table. The next
 /// digest brings back others.
@@ -170,6 +170,30 @@ impl<P: Peer> History<P> {
         self.pool.handle_unreachable(peer, now);
         self.log.handle_unreachable(peer, loss, now);
         self.pump(now);
+    }
+
+    /// Notes the state of a peer's disk: see [`Log::handle_disk`].
+    pub fn handle_disk(&mut self, peer: P, disk: DiskState, now: Instant) {
+        self.log.handle_disk(peer, disk, now);
+        self.pump(now);
+    }
+
+    /// Notes that this member's own disk has failed or hangs, or that it works again.
+    pub fn handle_disk_failure(&mut self, has_failed: bool, now: Instant) {
+        self.handle_disk(self.log.me(), DiskState { has_failed, ..DiskState::default() }, now);
+    }
+
+    /// Proposes what a member's [`Salvage`](crate::Salvage) offers, if this peer leads.
+    pub fn handle_offers(&mut self, offers: Vec<Offer>, now: Instant) {
+        self.pump(now);
+        offers.into_iter().for_each(|offer| self.queue.take(offer, &mut self.pool, &mut self.log, now));
+        self.pump(now);
+    }
+
+    /// Keeps a leader from skipping lines that a reachable disk holds: any while a salvage runs (`None`), and afterwards
+    /// those that follow its holes.
+    pub fn limit_skips(&mut self, holes: Option<Holes>) {
+        self.queue.limit_skips(holes);
     }
 
     /// Compares the log with that of a peer: see [`Log::compare`].

@@ -62,6 +62,7 @@ mod id;
 mod log;
 mod pool;
 mod queue;
+mod salvage;
 
 pub use apply::{Applied, MAX_APPLIED_SESSIONS, SessionRow, Verdict};
 pub use author::Author;
@@ -71,10 +72,11 @@ pub use event::HistoryEvent;
 pub use history::History;
 pub use id::{Ballot, Index, MessageId, ParseMessageIdError, Regime, Session};
 pub use log::{
-    Alarm, Beat, Config, Durable, Entries, Entry, Fork, Lesson, Lineage, Log, LogConfig, LogEvent, LogMessage,
-    LogTransmit, Loss, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MAX_STATE_BYTES, MAX_VOTERS, Op, Peer, Piece, Prepare,
-    Promise, Read, RunningHash, Snapshot, SnapshotPiece, Standing, SyncPiece, Write, hand_over,
+    Alarm, Beat, Config, DiskState, Durable, Entries, Entry, Fork, Lesson, Lineage, Log, LogConfig, LogEvent,
+    LogMessage, LogTransmit, Loss, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MAX_STATE_BYTES, MAX_VOTERS, Op, Peer,
+    Piece, Prepare, Promise, Read, RunningHash, Snapshot, SnapshotPiece, Standing, SyncPiece, Write, hand_over,
 };
 pub use pool::{
     Baseline, Counts, Event, Limits, MAX_BODY_BYTES, MAX_HEADS, Message, Pool, Range, Say, SayError, To, Transmit, Want,
 };
+pub use salvage::{DisplacedRead, Holes, Offer, Salvage};

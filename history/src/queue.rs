@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use crate::Session;
-use crate::log::{Log, Peer};
+use crate::log::{Log, MAX_MESSAGE_ENTRIES, Peer};
 use crate::pool::{Lost, Pool};
+use crate::{Holes, Offer, Session};
 
 /// The lines that the leader may propose. Other peers have none.
 #[derive(Clone, Debug, Default)]
@@ -15,6 +15,10 @@ pub(crate) struct Queue {
     leads: bool,
     /// True while the first lines of this lead wait for the application's notes.
     waits: bool,
+    /// True while a reachable disk may still offer lines, so that none may be skipped.
+    awaits_disks: bool,
+    /// The numbers at which skips must end, because a disk holds the lines from there on.
+    holes: Holes,
 }
 
 impl Queue {
@@ -26,6 +30,33 @@ impl Queue {
     /// Ends the wait for the application's notes.
     pub(crate) fn go_on(&mut self) {
         self.waits = false;
+    }
+
+    pub(crate) fn limit_skips(&mut self, holes: Option<Holes>) {
+        (self.awaits_disks, self.holes) = (holes.is_none(), holes.unwrap_or_default());
+    }
+
+    /// Proposes the part of an offer that the log needs next. Its sender repeats the rest.
+    pub(crate) fn take<P: Peer>(&mut self, offer: Offer, pool: &mut Pool<P>, log: &mut Log<P>, now: Instant) {
+        if !self.leads || self.waits {
+            return;
+        }
+        let (session, is_taken) = match offer {
+            Offer::Lines(lines) => {
+                let needed = lines.numbered(log.next_proposed(lines.session())..u64::MAX);
+                (lines.session(), needed.is_some_and(|lines| pool.is_plausible(&lines) && log.propose(lines)))
+            }
+            Offer::Withheld(session, numbers) => {
+                let (next, kept) =
+                    (log.next_proposed(session), pool.oldest(session).map(|lines| lines.numbers().start));
+                let end = kept.filter(|kept| next < *kept).map_or(numbers.end, |kept| kept.min(numbers.end));
+                let is_needed = numbers.contains(&next) && pool.delivered_lines(session, next).is_none();
+                (session, is_needed && end - next <= MAX_MESSAGE_ENTRIES as u64 && log.skip(session, end))
+            }
+        };
+        if is_taken {
+            self.make_ready(session, pool, log, now);
+        }
     }
 
     /// Proposes the lines that the leader's pool has shown, the earliest first. Returns true if a lead has begun, and
@@ -93,12 +124,18 @@ impl Queue {
     /// Skips lines that were confirmed in a history given up since, and that no peer has kept. Otherwise their authors'
     /// later lines would wait for ever.
     fn skip_what_nobody_has<P: Peer>(&mut self, pool: &mut Pool<P>, log: &mut Log<P>, now: Instant) {
-        if log.meets_others() {
+        if log.meets_others() || self.awaits_disks {
             return;
+        }
+        for (session, _) in self.holes.iter().filter(|(session, held)| log.next_proposed(**session) < **held) {
+            pool.want_below(*session, log.next_proposed(*session), now);
         }
         while let Some(Lost { session, number, next }) = pool.lost(now) {
             let proposed = log.next_proposed(session);
-            match next {
+            let held = self.holes.get(&session).copied();
+            match next.into_iter().chain(held).min() {
+                // A disk is about to offer the line.
+                _ if held.is_some_and(|held| held <= number) => pool.close_gap(session),
                 // The leader proposes the lines before the lost one first.
                 Some(_) if proposed < number => return self.make_ready(session, pool, log, now),
                 Some(next) if proposed < next && !log.skip(session, next) => return,

@@ -19,13 +19,16 @@ use super::now::Now;
 use super::outbox::Outbox;
 use super::output::Output;
 use super::peers::run_of;
+use super::recovery::{Recovered, Recovery};
 use super::requests::{self, Done, Replies, Requests};
 use super::settings::Settings;
 use super::timeline::{Timeline, TimelineEvent};
 use super::users::Users;
+use super::versions::Versions;
 use super::voting::Voting;
 use super::{admission, takeover};
 use crate::body::Body;
+use crate::envelope::Envelope;
 use crate::error::{BacklogFull, MsgError, TakeoverError};
 use crate::message::{self, Claim, Incoming, Message, Request, Response};
 use crate::name::Name;
@@ -51,6 +54,8 @@ pub(super) struct Engine {
     /// Proposals and votes.
     pub(super) voting: Voting,
     pub(super) forgers: Forgers,
+    pub(super) versions: Versions,
+    pub(super) recovery: Recovery,
 }
 
 impl Engine {
@@ -64,8 +69,9 @@ impl Engine {
         let cx = Context { now, timeline, outbox };
         let (requests, replies) = (Requests::default(), Replies::default());
         let (users, voting) = (Users::default(), Voting::new(fold));
-        let forgers = Forgers::default();
-        let mut engine = Self { cx, members, membership, requests, replies, users, direct, voting, forgers };
+        let (forgers, versions, recovery) = Default::default();
+        let mut engine =
+            Self { cx, members, membership, requests, replies, users, direct, voting, forgers, versions, recovery };
         if founds {
             membership::found(&mut engine.members, &engine.cx);
             engine.drain();
@@ -74,6 +80,13 @@ impl Engine {
     }
 
     // Inputs of the driver.
+
+    pub(super) fn recover(&mut self, recovered: Recovered) {
+        self.members.remember_names(recovered.names);
+        self.cx.timeline.note_shown(recovered.displaced);
+        self.recovery.start(recovered.former_id, self.cx.now.instant);
+        self.settle();
+    }
 
     pub(super) fn handle_frames(&mut self, from: PeerId, frames: Vec<Bytes>) {
         let mut casts = Vec::new();
@@ -142,6 +155,14 @@ impl Engine {
             Message::PrivateAck(id) => self.direct.handle_ack(from, id, &mut cx.outbox),
             Message::Request(id, request) => self.serve(from, id, &request),
             Message::Response(id, response) => self.requests.handle_response(from, id, response, cx),
+            Message::Envelope(Envelope::Hello(hello)) => {
+                if self.versions.handle_hello(from, &hello) {
+                    self.greet(from);
+                }
+            }
+            Message::Envelope(Envelope::Disk(report)) => self.recovery.handle_report(from, report, cx),
+            Message::Envelope(Envelope::Voters(names)) => members.remember_names(names),
+            Message::Envelope(Envelope::Offers(offers)) => cx.timeline.history_mut().handle_offers(offers, now),
             Message::Claims(claims) => self.follow_claims(from, claims),
             Message::Decisions(decisions) => {
                 members.learn_decisions(&decisions);
@@ -152,8 +173,14 @@ impl Engine {
         }
     }
 
+    fn greet(&mut self, peer: PeerId) {
+        Versions::greet(peer, &mut self.cx.outbox);
+        self.recovery.greet(peer, &self.members, &mut self.cx);
+    }
+
     pub(super) fn handle_reachable(&mut self, peer: PeerInfo, direct: bool) {
         let id = peer.id;
+        self.greet(id);
         self.members.handle_reachable(peer, direct, &mut self.cx);
         self.follow_members();
         self.direct.handle_path(id, &self.members, &mut self.cx);
@@ -162,6 +189,7 @@ impl Engine {
     }
 
     pub(super) fn handle_path(&mut self, peer: PeerId, direct: bool) {
+        self.greet(peer);
         self.members.handle_path(peer, direct, &mut self.cx);
         if !direct {
             // Messages on the link that ended may be lost.
@@ -175,7 +203,9 @@ impl Engine {
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, why: Unreachable) {
         self.membership.handle_unreachable(peer, self.cx.now.instant);
         self.forgers.handle_unreachable(peer);
+        self.versions.handle_unreachable(peer);
         self.members.handle_unreachable(peer, why, &mut self.cx);
+        self.recovery.handle_unreachable(peer, &mut self.cx);
         self.follow_members();
         self.requests.handle_lost(peer);
         self.settle();
@@ -247,6 +277,7 @@ impl Engine {
             self.users.poll_timeout(),
             self.direct.poll_timeout(),
             self.voting.poll_timeout(),
+            self.recovery.poll_timeout(),
         ];
         parts.into_iter().flatten().min()
     }
@@ -321,12 +352,13 @@ impl Engine {
     // The ways between the parts.
 
     /// Carries the effects of an input from one part to the others. Runs after every input.
-    fn settle(&mut self) {
+    pub(super) fn settle(&mut self) {
         if self.membership.is_member() && self.members.is_unwanted() {
             return self.membership.end(Output::Expelled, &mut self.members, &mut self.cx);
         }
         self.pursue_membership();
         self.drain();
+        self.recovery.review(&self.versions, &self.members, &mut self.cx);
         self.voting.review(&self.members, &mut self.cx);
         self.voting.put_notes(&self.members, &mut self.cx);
         self.drain();

@@ -7,6 +7,7 @@ use overlay::{Address, Incarnation, PeerId, PeerInfo};
 use super::Group;
 use super::engine::Engine;
 use super::timeline::{HistoryQuery, Lookup, Searchable};
+use super::versions::VERSION;
 use crate::error::HistoryError;
 use crate::event::{self, Leader, Member};
 use crate::name::Name;
@@ -164,7 +165,29 @@ impl Group {
         self.engine.members.presence().hosted().iter().copied()
     }
 
+    /// Returns the version that this peer or a reachable one runs.
+    pub fn version_of(&self, peer: PeerId) -> Option<&str> {
+        let theirs = || self.engine.members.peers().reaches(peer).then(|| self.engine.versions.of(peer));
+        if peer == self.me().id { Some(VERSION) } else { theirs() }
+    }
+
+    /// Returns the names of the members and voters, for a disk to keep.
+    pub fn names(&self) -> Vec<(PeerId, Name)> {
+        let peers = self.history().log().voters().into_iter().chain(self.roster().map(|member| member.rank.peer));
+        peers.filter_map(|peer| Some((peer, self.engine.members.peers().known_name(peer)?))).collect()
+    }
+
     // The history.
+
+    /// Returns true while the disk may have displaced lines that the group can still confirm.
+    pub fn is_salvaging(&self) -> bool {
+        self.engine.recovery.is_salvaging()
+    }
+
+    /// Returns the last index up to which this run got a snapshot instead of the entries.
+    pub fn missed_through(&self) -> Option<Index> {
+        self.engine.cx.timeline.missed_through()
+    }
 
     /// Returns its history: the lines said, and the log of the confirmed ones.
     pub fn history(&self) -> &History<PeerId> {

@@ -30,6 +30,8 @@ pub(super) struct Peers {
     reachable: BTreeMap<PeerId, Reached>,
     /// The names of the members and the voters, also of voters that are members no more.
     names: BTreeMap<PeerId, Name>,
+    /// Names from the disk and from other members, for voters that this run has never met.
+    remembered: BTreeMap<PeerId, Name>,
 }
 
 impl Peers {
@@ -52,7 +54,20 @@ impl Peers {
     /// Updates the names. A dropped member keeps its name here while it is a voter.
     pub(super) fn note_names(&mut self, roster: &Roster, voters: &[PeerId]) {
         self.names.retain(|peer, _| voters.contains(peer));
+        if self.remembered.len() > MAX_NAMES / 2 {
+            self.remembered.retain(|peer, _| voters.contains(peer));
+        }
         self.names.extend(roster.members().map(|(peer, home)| (peer, home.own.name.clone())));
+    }
+
+    pub(super) fn remember(&mut self, names: Vec<(PeerId, Name)>) {
+        let room = MAX_NAMES - self.remembered.len();
+        self.remembered.extend(names.into_iter().take(room));
+    }
+
+    /// Returns true if a reachable peer has a disk, and so may have a history.
+    pub(super) fn reaches_a_disk(&self) -> bool {
+        self.reachable.values().any(|Reached { info, .. }| info.incarnation != Incarnation::only(info.id))
     }
 
     pub(super) fn reaches(&self, peer: PeerId) -> bool {
@@ -87,7 +102,7 @@ impl Peers {
     /// Returns the name of a member or voter, or else the name for which the peer asked.
     pub(super) fn known_name(&self, peer: PeerId) -> Option<Name> {
         let asked = || self.reachable.get(&peer)?.info.name.parse().ok();
-        self.names.get(&peer).cloned().or_else(asked)
+        self.names.get(&peer).cloned().or_else(asked).or_else(|| self.remembered.get(&peer).cloned())
     }
 
     /// Returns the name of a peer, or the beginning of its id if the name is unknown.

@@ -3,7 +3,7 @@
 //!
 //! A log gives up decided entries in one way only. Its elected leader shows in a [`Beat`](LogMessage::Beat) that it is
 //! sure of another history, and then sends the entries decided there. No status, answer or snapshot of any other peer
-//! does that.
+//! does that, except to a founder whose log nobody has used.
 
 use std::time::Instant;
 
@@ -19,6 +19,7 @@ use super::message::{Beat, Lesson, LogMessage, Snapshot, SnapshotPiece, Standing
 use super::output::{Alarm, LogEvent, Read};
 use super::peers::Peers;
 use super::replica::Replica;
+use super::sources::Sources;
 use crate::apply::{MAX_APPLIED_SESSIONS, SessionRow};
 use crate::{Applied, Regime};
 
@@ -28,6 +29,7 @@ pub(super) struct CatchUp<P> {
     fetching: Option<Fetching<P>>,
     giving_way: Option<GivingWay<P>>,
     gathering: Option<Gathering<P>>,
+    sources: Option<Sources<P>>,
 }
 
 /// The fetch under way; there is one at a time. If no answer comes in time, the log may ask another peer.
@@ -61,7 +63,7 @@ pub(super) struct Learner<'a, P> {
 
 impl<P: Peer> CatchUp<P> {
     pub(super) fn new() -> Self {
-        Self { fetching: None, giving_way: None, gathering: None }
+        Self { fetching: None, giving_way: None, gathering: None, sources: None }
     }
 
     /// Ends a fetch from `peer`, because it has answered or is gone. The next fetch may go to another.
@@ -134,7 +136,7 @@ impl<P: Peer> Learner<'_, P> {
         } else if is_elsewhere && !is_synced {
             self.peers.report(from, self.replica, self.effects);
             if self.peers.leader() == Some(from) {
-                self.pursue_giving_way(from);
+                self.pursue_giving_way();
             }
         } else if self.replica.decided() < beat.decided && (!is_synced || self.replica.len() < beat.decided) {
             self.fetch(from, regime);
@@ -222,6 +224,12 @@ impl<P: Peer> Learner<'_, P> {
         if !is_same && !self.peers.may_enter(regime, self.replica) {
             return None;
         }
+        if entries.is_empty()
+            && decided <= before
+            && let Some(sources) = &mut self.catch_up.sources
+        {
+            sources.rule_out(from);
+        }
         if after > before {
             self.fetch(from, regime);
             return None;
@@ -261,10 +269,11 @@ impl<P: Peer> Learner<'_, P> {
         (way.left() == self.replica.regime() && (way.regime(), way.peer()) == (regime, peer)).then_some(way)
     }
 
-    /// Starts or continues the change to the history of the elected leader, if this log may give up its own for it.
-    fn pursue_giving_way(&mut self, leader: P) {
-        let may_give_way = |regime: &Regime<P>| self.peers.may_give_way(*regime, self.replica, self.clock.now);
-        let Some(regime) = self.peers.shown_regime().filter(may_give_way) else {
+    /// Starts or continues the change to the history of [its guide](Peers::guide), if this log may give up its own.
+    pub(super) fn pursue_giving_way(&mut self) {
+        let may_give_way =
+            |(_, regime): &(P, Regime<P>)| self.peers.may_give_way(*regime, self.replica, self.clock.now);
+        let Some((leader, regime)) = self.peers.guide(self.replica).filter(may_give_way) else {
             return self.catch_up.stop_giving_way();
         };
         if self.way_to(regime, leader).is_none() {
@@ -288,7 +297,7 @@ impl<P: Peer> Learner<'_, P> {
         let leads_on = way.take(lesson, self.replica.chain());
         let (peer, is_ready) = (way.peer(), way.is_ready());
         if is_ready
-            && self.peers.leader() == Some(peer)
+            && self.peers.guide(self.replica) == Some((peer, regime))
             && self.peers.may_give_way(regime, self.replica, self.clock.now)
         {
             self.replica.give_way(way.finish(), self.peers.shown_ballot(), self.effects);
@@ -311,6 +320,9 @@ impl<P: Peer> Learner<'_, P> {
             && lineage.at(index).is_some()
             && state.len() <= MAX_STATE_BYTES;
         if !is_sound || !self.is_taught_by(from) || !self.may_skip_to(from, regime, index) {
+            return false;
+        }
+        if self.has_store && at == 0 && self.way_to(regime, from).is_none() && self.asks_elsewhere(from, regime) {
             return false;
         }
         let known = self.catch_up.gathering.take();
@@ -337,6 +349,21 @@ impl<P: Peer> Learner<'_, P> {
         self.catch_up.fetching = None;
         self.fetch(from, regime);
         is_jump
+    }
+
+    /// Asks another peer for the entries that `from` has only as a snapshot. Returns false if nobody has them.
+    fn asks_elsewhere(&mut self, from: P, regime: Regime<P>) -> bool {
+        let (after, now) = (self.replica.decided(), self.clock.now);
+        self.catch_up.sources.take_if(|sources| sources.after != after);
+        let sources = self.catch_up.sources.get_or_insert_with(|| Sources::new(after, now));
+        sources.rule_out(from);
+        if sources.is_exhausted(regime, self.peers, now) {
+            return false;
+        }
+        let next = sources.next(regime, self.peers);
+        self.catch_up.end_fetch(from);
+        next.into_iter().for_each(|peer| self.fetch(peer, regime));
+        true
     }
 
     /// Returns true if a snapshot of this history may replace the log here.

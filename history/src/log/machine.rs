@@ -17,7 +17,8 @@ use super::proposer::{Lead, Proposer};
 use super::replica::Replica;
 use super::voters::Voters;
 use super::{
-    Durable, Entries, Entry, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Peer, Piece, Read, Write,
+    DiskState, Durable, Entries, Entry, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Peer, Piece, Read,
+    Write,
 };
 use crate::{Batch, Index, Regime, Session};
 
@@ -105,6 +106,14 @@ impl<P: Peer> Log<P> {
             log.catch_up.end_fetch(peer);
             log.effects.review(Review::Voters);
             log.effects.review(Review::Histories);
+        });
+    }
+
+    /// Notes the [state of another peer's disk](Self::disk_state), or the default once that peer is out of reach.
+    pub fn handle_disk(&mut self, peer: P, disk: DiskState, now: Instant) {
+        self.step(now, |log| {
+            log.peers.note_disk(peer, disk);
+            log.effects.review(Review::Quorum);
         });
     }
 
@@ -312,6 +321,12 @@ impl<P: Peer> Log<P> {
         if self.begins_at().is_some_and(|at| at <= now) {
             self.replica.begin(self.peers.me(), &mut self.effects);
         }
+        if self.peers.must_adopt(&self.replica) {
+            self.lead.elect(false, now);
+            self.learner().pursue_giving_way();
+        } else if self.peers.is_elected() && self.lead.elected_at().is_none() {
+            self.lead.elect(true, now);
+        }
         self.proposer().outbid();
         let leads = self.lead.leading().is_some();
         self.histories.review(leads, &self.replica, &self.peers, self.clock, &mut self.effects);
@@ -333,7 +348,9 @@ impl<P: Peer> Log<P> {
     /// Returns the time at which a leader that finds no log anywhere begins one. An earlier log may exist at a member
     /// that died before it could share it. If that member comes back, two groups meet.
     pub(super) fn begins_at(&self) -> Option<Instant> {
-        let may_begin = self.replica.is_blank() && !self.peers.standings().any_elsewhere(None);
+        let may_begin = self.replica.is_blank()
+            && !self.peers.standings().any_elsewhere(None)
+            && !self.peers.reaches_stored_history();
         self.lead.elected_at().filter(|_| may_begin).map(|since| since + TAKEOVER_TIMEOUT)
     }
 

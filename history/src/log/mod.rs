@@ -52,6 +52,7 @@
 mod acceptor;
 mod chain;
 mod clock;
+mod disks;
 mod durable;
 mod effects;
 mod entries;
@@ -74,6 +75,7 @@ mod proposer;
 mod quorum;
 mod replica;
 mod snapshots;
+mod sources;
 mod standings;
 mod succession;
 mod view;
@@ -91,6 +93,7 @@ use replica::Replica;
 use voters::Voters;
 
 pub(crate) use chain::within_message;
+pub use disks::DiskState;
 pub use durable::{Durable, Op, Write};
 pub use entries::Entries;
 pub use entry::{Config, Entry, Fork, Peer, RunningHash};

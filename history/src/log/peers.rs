@@ -1,8 +1,10 @@
 //! The other peers, as this one knows them: who is reachable, who leads, and the state of their logs.
 
+use std::collections::BTreeMap;
 use std::time::Instant;
 
 use super::clock::Clock;
+use super::disks::DiskState;
 use super::effects::{Effects, Review};
 use super::entry::Peer;
 use super::limits::TAKEOVER_TIMEOUT;
@@ -22,6 +24,8 @@ pub(super) struct Peers<P> {
     members: Members<P>,
     /// The standings of the reachable peers.
     standings: Standings<P>,
+    /// The disks of this peer and of those in reach, members or not.
+    disks: BTreeMap<P, DiskState>,
     /// The elected leader.
     leader: Option<P>,
     /// The content of the elected leader's last heartbeat.
@@ -40,7 +44,15 @@ pub(super) struct Shown<P> {
 
 impl<P: Peer> Peers<P> {
     pub(super) fn new(me: P, now: Instant) -> Self {
-        Self { me, started: now, members: Members::new(now), standings: Standings::new(), leader: None, shown: None }
+        Self {
+            me,
+            started: now,
+            members: Members::new(now),
+            standings: Standings::new(),
+            disks: BTreeMap::new(),
+            leader: None,
+            shown: None,
+        }
     }
 
     pub(super) fn me(&self) -> P {
@@ -101,6 +113,49 @@ impl<P: Peer> Peers<P> {
     pub(super) fn lose(&mut self, peer: P, loss: Loss, now: Instant) {
         self.members.lose(peer, loss, now);
         self.standings.forget(peer);
+    }
+
+    pub(super) fn note_disk(&mut self, peer: P, disk: DiskState) {
+        self.disks.insert(peer, disk);
+        self.disks.retain(|_, disk| *disk != DiskState::default());
+    }
+
+    pub(super) fn has_failed_disk(&self, peer: P) -> bool {
+        self.disks.get(&peer).is_some_and(|disk| disk.has_failed)
+    }
+
+    /// Returns true if a peer in reach has a log on its disk, even if it is not a member yet.
+    pub(super) fn reaches_stored_history(&self) -> bool {
+        self.disks.values().any(|disk| disk.has_history)
+    }
+
+    /// Returns true if this peer has founded a log that nobody has used, and a peer in reach has a used one on its disk.
+    /// It then leads nothing until it has adopted that history, which would otherwise lose for want of a quorum.
+    pub(super) fn must_adopt(&self, replica: &Replica<P>) -> bool {
+        replica.is_unused_foundation_of(self.me) && self.disks.values().any(|disk| disk.is_used)
+    }
+
+    /// Returns the history that this peer [must adopt](Self::must_adopt) and a member to get it from, once one is known.
+    pub(super) fn to_adopt(&self, replica: &Replica<P>) -> Option<(P, Regime<P>)> {
+        if !self.must_adopt(replica) {
+            return None;
+        }
+        let used = self
+            .disks
+            .iter()
+            .filter(|(peer, disk)| disk.is_used && self.standings.is_elsewhere(**peer, replica.regime()));
+        let histories = used.filter_map(|(peer, _)| Some((*peer, self.standings.get(*peer)?.regime()?)));
+        histories.max_by_key(|(peer, regime)| (self.leader == Some(*peer), self.standings.members(*regime).count()))
+    }
+
+    /// Returns the peer whose history may replace this one: the elected leader, unless there is one to adopt.
+    pub(super) fn guide(&self, replica: &Replica<P>) -> Option<(P, Regime<P>)> {
+        self.to_adopt(replica).or(self.leader.zip(self.shown_regime()))
+    }
+
+    /// Returns true if a voter is present and can write.
+    pub(super) fn can_vote(&self, voter: P, replica: &Replica<P>) -> bool {
+        self.is_present(voter, replica) && !self.has_failed_disk(voter)
     }
 
     /// Notes that a reachable peer wants to leave.
@@ -191,9 +246,10 @@ impl<P: Peer> Peers<P> {
     }
 
     /// Returns true if this peer may give up its history for `regime`. The elected leader must have shown that it is
-    /// sure of that one.
+    /// sure of that one, unless this peer has only an unused log to lose.
     pub(super) fn may_give_way(&self, regime: Regime<P>, replica: &Replica<P>, now: Instant) -> bool {
         self.shown.is_some_and(|shown| shown.sure && shown.regime == Some(regime)) && self.may_leave(replica, now)
+            || self.to_adopt(replica).is_some_and(|(_, stored)| stored == regime)
     }
 
     /// Returns true if this peer may give up its history at all, for one of three reasons. The history confirms no

@@ -128,7 +128,7 @@ impl<P: Peer> Proposer<'_, P> {
     pub(super) fn go_on(&mut self) -> Option<(P, Regime<P>)> {
         let is_due = |at: Instant| at <= self.clock.now;
         match &mut self.lead.role {
-            Role::Following if self.peers.is_elected() && !self.lead.is_stopped => {
+            Role::Following if self.lead.elected_at.is_some() && !self.lead.is_stopped => {
                 if self.lead.retry_at.is_none_or(is_due) {
                     self.prepare(false);
                 }

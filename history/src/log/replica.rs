@@ -93,6 +93,20 @@ impl<P: Peer> Replica<P> {
         self.chain.decided() == 0 && self.acceptor.len() == 0
     }
 
+    /// Returns true if the decided entries include one of a user, or a change of the voters.
+    pub(super) fn is_used(&self) -> bool {
+        !self.chain.applied().is_empty() || self.chain.config_index() > 1
+    }
+
+    /// Returns true if `founder` began this log and has accepted nothing but notes since. As its only voter ever, the
+    /// founder knows that nothing else can have been decided.
+    pub(super) fn is_unused_foundation_of(&self, founder: P) -> bool {
+        !self.is_used()
+            && self.chain.config().is_some_and(|(_, config)| config.voters == [founder])
+            && self.acceptor.left().is_none()
+            && self.acceptor.tail().iter().all(|entry| matches!(*entry, Entry::Note { .. }))
+    }
+
     /// Returns the history of the accepted log, or that of the decided entries if nothing else is accepted.
     pub(super) fn accepted_regime(&self) -> Option<Regime<P>> {
         self.acceptor.begins().or_else(|| self.chain.regime())
@@ -355,6 +369,7 @@ impl<P: Peer> Replica<P> {
     /// Replaces this history with the other, in one transaction.
     pub(super) fn give_way(&mut self, way: Way<P>, shown: Option<Ballot<P>>, effects: &mut Effects<P>) {
         let Way { start, common, entries } = way;
+        self.mark_decided(effects);
         match start {
             Some(snapshot) => {
                 self.begin_anew(Some(&snapshot), effects);
@@ -380,12 +395,18 @@ impl<P: Peer> Replica<P> {
         if self.acceptor.is_aligned() || fork < self.chain.base() || decided <= fork {
             return false;
         }
+        self.mark_decided(effects);
         emit_undecided(fork, &self.chain.cut(fork), effects);
         self.acceptor.bring_back(effects);
         self.snapshots.replace(None);
         self.decide_to(decided.min(self.len()), effects);
         effects.review(Review::Histories);
         true
+    }
+
+    /// Brings the decided length on disk up to date before a cut, since a store saves only what it knows was decided.
+    fn mark_decided(&self, effects: &mut Effects<P>) {
+        effects.disk.write(Op::Decided(self.chain.decided()));
     }
 
     /// Gives up the entries decided here after `common`.

@@ -7,7 +7,7 @@ use super::entry::{Config, Entry, Peer, RunningHash};
 use super::leader::Leading;
 use super::limits::TAKEOVER_TIMEOUT;
 use super::quorum::Weight;
-use super::{Lineage, Log, Standing};
+use super::{DiskState, Lineage, Log, Standing};
 use crate::{Applied, Ballot, Batch, Index, Regime, Session, Verdict};
 
 impl<P: Peer> Log<P> {
@@ -35,16 +35,23 @@ impl<P: Peer> Log<P> {
         self.histories.stands()
     }
 
+    /// Returns what other members should know about this member's disk: see [`handle_disk`](Self::handle_disk).
+    pub fn disk_state(&self) -> DiskState {
+        let has_history = self.config.has_store && !self.replica.is_blank();
+        let has_failed = self.peers.has_failed_disk(self.me());
+        DiskState { has_history, is_used: has_history && self.replica.is_used(), has_failed }
+    }
+
     /// Returns the voters of every configuration that may be in force.
     pub fn voters(&self) -> Vec<P> {
         self.replica.live_voters().into_iter().collect()
     }
 
-    /// Returns the missing voters, in order: unreachable, moved to another history, or with a promise that does not
-    /// count.
+    /// Returns the missing voters, in order: unreachable, moved to another history, with a failed disk, or with a
+    /// promise that does not count.
     pub fn missing_voters(&self) -> Vec<P> {
         let mut missing = self.voters();
-        missing.retain(|voter| !self.peers.is_present(*voter, &self.replica));
+        missing.retain(|voter| !self.peers.can_vote(*voter, &self.replica));
         missing
     }
 

@@ -191,7 +191,7 @@ impl<P: Peer> Voters<P> {
         let Some(config) = replica.chain().config().map(|(_, config)| config).or_else(proposed) else {
             return;
         };
-        let is_missing = |voter: &P| !peers.is_present(*voter, replica);
+        let is_missing = |voter: &P| !peers.can_vote(*voter, replica);
         let held = config.carries(Weight::Strict, |voter| !is_missing(&voter));
         let missing: Vec<P> = config.voters.iter().copied().filter(|voter| !held && is_missing(voter)).collect();
         if self.quorum.as_ref() != Some(&(held, missing.clone())) {

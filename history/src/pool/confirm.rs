@@ -37,6 +37,11 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         is_said && kept.chain(self.gaps.lines(session).cloned()).all(is_same)
     }
 
+    /// Returns true if lines that bypass the pool would have passed its checks.
+    pub(crate) fn is_plausible(&self, lines: &Batch) -> bool {
+        super::exchange::is_sound(lines, self.horizon()) && self.agrees(lines)
+    }
+
     /// Confirms lines. Shows those that the pool has not, and drops them with all earlier lines of their session.
     /// `last` is the place of the last one.
     pub(crate) fn confirm(&mut self, lines: &Batch, last: Index, now: Instant) {

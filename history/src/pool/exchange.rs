@@ -288,7 +288,7 @@ impl<P: Copy + Ord> Pool<P> {
 }
 
 /// Returns true if an honest pool could have sent these lines. `horizon` is the greatest Lamport time to believe.
-fn is_sound(lines: &Batch, horizon: u64) -> bool {
+pub(super) fn is_sound(lines: &Batch, horizon: u64) -> bool {
     let (first, last) = lines.lamports();
     lines.numbers().start < first
         && last <= horizon

@@ -1,8 +1,9 @@
-//! A history is given up only for one that has a quorum (N6): the dead never outrank the living.
+//! A history is given up only for one that has a quorum (N6): the dead never outrank the living. The one
+//! exception is a founder whose log has never had a line or a second voter.
 //!
 //! A leader may act on something that it saw a while ago. So a quorum counts for a while after it was last there.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use history::{Config, Regime};
@@ -32,6 +33,8 @@ pub struct Eligible {
     /// The stopped processes.
     asleep: BTreeMap<u32, Member>,
     woke: BTreeMap<u32, Instant>,
+    /// The processes whose log was an unused foundation of their own at the last look.
+    unused: BTreeSet<u32>,
 }
 
 impl Eligible {
@@ -56,6 +59,11 @@ impl Eligible {
         }
         self.members.insert(run, member);
         self.count(now);
+    }
+
+    /// Notes whether a process is the founder and only voter ever of a log without lines.
+    pub fn note_unused(&mut self, run: u32, is_unused: bool) {
+        _ = if is_unused { self.unused.insert(run) } else { self.unused.remove(&run) };
     }
 
     /// A process is stopped, or goes on.
@@ -87,7 +95,7 @@ impl Eligible {
         let is_old = |at: &Instant| now.saturating_duration_since(*at) > STALE;
         // Whoever was stopped acts on what came before.
         let was_awake = self.woke.get(&run).is_none_or(is_old);
-        if was_awake && self.had.get(&to).is_none_or(is_old) {
+        if was_awake && !self.unused.contains(&run) && self.had.get(&to).is_none_or(is_old) {
             return Err(format!("it gives its history up for {to:?}, which has no quorum"));
         }
         Ok(())

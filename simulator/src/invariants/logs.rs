@@ -102,6 +102,8 @@ impl Logs {
             coverage.given_up += 1;
             self.eligible.note_given_up(run, regime, at)?;
         }
+        let is_founder = log.config().is_some_and(|(at, config)| at == 1 && config.voters == [log.me()]);
+        self.eligible.note_unused(run, is_founder && log.applied().is_empty());
         Ok(())
     }
 

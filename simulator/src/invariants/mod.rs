@@ -2,7 +2,7 @@
 //!
 //! A simulator checks the cheap rules after every step of a process, and the others now and then and at the end.
 //!
-//! I1 to I16 and N1 to N8 are the numbers that comments use. N1 to N8 are about histories that meet, and
+//! I1 to I16 and N1 to N9 are the numbers that comments use. N1 to N9 are about histories that meet, and
 //! about takeovers.
 //!
 //! | | | file |
@@ -18,6 +18,7 @@
 //! | N7 | there are no more histories than foundations and takeovers | [`histories`] |
 //! | | after the faults there is one, if any can have a quorum | [`convergence`] |
 //! | N8 | a fence is no less than any that a member in reach had seen | [`fences`] |
+//! | N9 | confirmed chat on a present member's disk ends up in the history | [`salvaged`] |
 //! | I5 | nothing leaves before what it says is on disk | [`durable`] |
 //! | I6 | a line is shown at most once, each author's in the order said | [`owners`] |
 //! | | and is confirmed once, in the same order | [`once`] |
@@ -70,6 +71,7 @@ pub mod proposals;
 pub mod requests;
 pub mod rest;
 pub mod rosters;
+pub mod salvaged;
 pub mod spread;
 pub mod tables;
 
@@ -104,6 +106,8 @@ pub struct Look<'a> {
 /// All that must hold of one world.
 #[derive(Debug, Default)]
 pub struct Invariants {
+    /// N9.
+    pub salvaged: salvaged::Salvaged,
     /// Epochs never go back.
     pub epochs: epochs::Epochs,
     /// One leader per epoch.

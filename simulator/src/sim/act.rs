@@ -16,6 +16,8 @@ pub enum Act {
     PowerOff(Whom),
     /// It crashes, and starts again so much later.
     Restart(Whom, Identity, Duration),
+    /// Its machine loses its power, and boots so much later with its disk intact or wiped.
+    Reboot(Whom, Identity, Duration),
     /// It is stopped: its timers will be late.
     Pause(Whom),
     /// It goes on.

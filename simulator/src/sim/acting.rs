@@ -38,6 +38,7 @@ impl World {
             Act::Crash(whom)
             | Act::PowerOff(whom)
             | Act::Restart(whom, ..)
+            | Act::Reboot(whom, ..)
             | Act::Pause(whom)
             | Act::Resume(whom)
             | Act::Leave(whom)
@@ -69,6 +70,7 @@ impl World {
             Act::Crash(_) => self.crash(place),
             Act::PowerOff(_) => self.power_off(place),
             Act::Restart(_, identity, after) => self.restart(place, *identity, *after),
+            Act::Reboot(_, identity, after) => self.restart_after_power_cut(place, *identity, *after),
             Act::Pause(_) => self.pause(place),
             Act::Resume(_) => self.resume(place),
             Act::Leave(_) => self.leave(place),

@@ -5,7 +5,7 @@ use std::fmt;
 use super::trace::Entry;
 use super::world::World;
 use super::{HEARTBEAT, Place};
-use crate::invariants::equivalence;
+use crate::invariants::{equivalence, salvaged};
 
 /// The number of entries of the trace that a failure prints.
 const STORY: usize = 120;
@@ -29,6 +29,26 @@ impl World {
             let reach = self.reach();
             self.must_all(equivalence::check(&reach));
         }
+    }
+
+    /// Checks a skip that a leader has just proposed against the disks in its reach.
+    pub(super) fn check_skip(&self, leader: Place, skip: &salvaged::Skip) {
+        let Some(group) = self.mind(leader) else { return };
+        let reached = self
+            .peers
+            .iter()
+            .flatten()
+            .filter(|peer| peer.info.id == group.me().id || group.partners().contains(&peer.info.id));
+        let displaced = reached.flat_map(|peer| &peer.disk).flat_map(|disk| disk.displaced.values());
+        self.must(leader, salvaged::check_skip(skip, displaced));
+    }
+
+    /// Checks that no member with a quorum still holds chat that its history lacks.
+    pub(super) fn all_salvaged(&self) -> Result<(), String> {
+        self.peers.iter().flatten().filter(|peer| peer.group.has_quorum()).try_for_each(|peer| {
+            let displaced = peer.disk.iter().flat_map(|disk| disk.displaced.values());
+            salvaged::check_at_rest(peer.group.history().log(), displaced)
+        })
     }
 
     pub(super) fn must(&self, place: Place, holds: Result<(), String>) {

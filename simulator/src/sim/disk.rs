@@ -8,14 +8,18 @@ use std::ops::Range;
 use std::time::Instant;
 
 use election::Epoch;
-use group::{Register, Restored};
+use group::{Name, Recovered, Register, Restored};
 use history::{
-    Batch, Durable, Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Read, Say, Session, Write,
+    Batch, DisplacedRead, Durable, Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op, Read,
+    Say, Session, Write,
 };
 use overlay::PeerId;
 
 /// The number of last lines that a process gets when it starts again.
 const RECENT: usize = 100;
+
+/// The number of displaced lines in one read: few, so that a salvage takes several.
+const PAGE: usize = 16;
 
 /// The most that an entry weighs beside its body.
 const OVERHEAD: usize = 512;
@@ -25,6 +29,7 @@ const OVERHEAD: usize = 512;
 pub(super) enum Job {
     Write(Write<PeerId>),
     Read(Read<PeerId>),
+    ReadDisplaced(DisplacedRead),
     Keep(Batch),
     Forget(Session, Range<u64>),
 }
@@ -37,7 +42,10 @@ pub(super) struct Disk {
     pub(super) epoch: Option<Epoch<PeerId>>,
     /// The decisions about removed peers that it knew.
     pub(super) register: Register,
+    pub(super) names: Vec<(PeerId, Name)>,
     pool: BTreeMap<MessageId, Say>,
+    /// The decided lines that were cut from the log and are not back in it.
+    pub(super) displaced: BTreeMap<(u64, Session), Say>,
     /// The tasks, each with the time since which it waits.
     pub(super) jobs: VecDeque<(Instant, Job)>,
     /// The time until which it does nothing.
@@ -76,13 +84,49 @@ impl Disk {
 
     pub(super) fn perform(&mut self, job: &Job) {
         match job {
-            Job::Write(write) => self.log.apply(write),
+            Job::Write(write) => write.ops.iter().for_each(|op| self.apply(op)),
             Job::Keep(lines) => self.pool.extend(lines.lines().map(|say| (say.id, say))),
             Job::Forget(session, numbers) => {
                 self.pool.retain(|id, _| id.session != *session || !numbers.contains(&id.number));
             }
-            Job::Read(_) => {}
+            Job::Read(_) | Job::ReadDisplaced(_) => {}
         }
+    }
+
+    pub(super) fn recovered(&self) -> Recovered {
+        let mut recovered = Recovered::default();
+        recovered.names.clone_from(&self.names);
+        for MessageId { session, number } in self.displaced.values().map(|say| say.id) {
+            recovered.displaced.entry(session).or_insert(number..number).end = number + 1;
+        }
+        recovered
+    }
+
+    pub(super) fn read_displaced(&self, read: DisplacedRead) -> Vec<Say> {
+        let later = self.displaced.iter().filter(|(key, _)| Some(**key) > read.after);
+        later.take(PAGE).map(|(_, say)| say.clone()).collect()
+    }
+
+    fn apply(&mut self, op: &Op<PeerId>) {
+        let before = self.log.decided;
+        match op {
+            Op::Truncate(kept) if *kept < before => self.displaced.extend(self.decided_after(*kept)),
+            Op::Restart(_) => self.displaced.extend(self.decided_after(0)),
+            _ => {}
+        }
+        self.log.apply(&Write { ticket: 0, ops: vec![op.clone()] });
+        if before < self.log.decided && !self.displaced.is_empty() {
+            self.decided_after(before).iter().for_each(|(key, _)| _ = self.displaced.remove(key));
+        }
+    }
+
+    fn decided_after(&self, index: u64) -> Vec<((u64, Session), Say)> {
+        let entries = (self.log.base + 1..=self.log.decided).zip(self.log.entries.iter());
+        let lines = entries.filter_map(|(at, entry)| match &*entry {
+            Entry::Line(say) if index < at => Some(((say.lamport, say.id.session), say.clone())),
+            _ => None,
+        });
+        lines.collect()
     }
 
     pub(super) fn read(&self, read: &Read<PeerId>) -> Entries<PeerId> {

@@ -59,11 +59,13 @@ impl World {
         let now = Now { instant: self.now(), wall: self.clock.wall(0) };
         let mut peering = Peering::new(&me, TIMEOUT, self.number());
         settings.seeds.iter().for_each(|seed| peering.add_seed(seed.clone(), now.instant));
+        let mut group = Group::new(settings, now);
+        disk.iter().for_each(|disk| group.recover(disk.recovered(), now));
         let peer = Peer {
             run,
             overlay: Overlay::new(me.clone()),
             info: Rc::new(me),
-            group: Group::new(settings, now),
+            group,
             links: Default::default(),
             connections: Default::default(),
             peering,
@@ -134,6 +136,7 @@ impl World {
         self.invariants.ended(peer.run, self.clock.now);
         if let Some(disk) = &mut peer.disk {
             disk.epoch = peer.group.newest_epoch();
+            disk.names = peer.group.names();
             disk.register = peer.group.register().clone();
         }
         self.put_away(peer.info.id, peer.disk.take());
@@ -173,7 +176,7 @@ impl World {
         let (info, name) = (peer.info.clone(), peer.info.name.clone());
         let mut via = self.running();
         via.retain(|other| *other != place);
-        if via.is_empty() {
+        if via.is_empty() || after >= TIMEOUT {
             via = (0..self.sites.len()).map(Place::at).filter(|other| *other != place).collect();
         }
         let id = info.id;

@@ -21,4 +21,6 @@ pub enum Mutation {
     Unacknowledged,
     /// A process is told that its disk has what was only handed to it.
     NoFsync,
+    /// Disks do not offer the lines that they saved when a history gave way.
+    NoSalvage,
 }

@@ -26,6 +26,8 @@ pub(super) enum Input {
     Read(Read<PeerId>, Entries<PeerId>),
     /// The disk keeps up, or no longer does.
     DiskFit(bool),
+    /// A page of the lines that its disk saved from a cut.
+    Displaced(history::DisplacedRead, Vec<history::Say>),
     /// The outcome of a request that it served as the leader.
     Done(PeerId, u64, Done),
 }

@@ -45,7 +45,14 @@ impl World {
             Input::Written(ticket) => self.hand(place, |group, now| group.handle_written(ticket, now)),
             Input::Read(read, entries) => self.hand(place, |group, now| group.handle_read(read, entries, now)),
             Input::Done(from, id, done) => self.hand(place, |group, now| group.handle_done(from, id, done, now)),
-            Input::DiskFit(fit) => self.hand(place, |group, now| group.handle_disk(fit, now)),
+            Input::DiskFit(fit) => self.hand(place, |group, now| {
+                group.handle_disk(fit, now);
+                group.handle_disk_failure(!fit, now);
+            }),
+            Input::Displaced(read, mut page) => {
+                page.retain(|_| !self.is_mutated(&Mutation::NoSalvage));
+                self.hand(place, |group, now| group.handle_displaced(read, Some(page), now));
+            }
         }
     }
 
@@ -140,6 +147,8 @@ impl World {
                 self.dial(place, action);
             } else if let Some(output) = peer.group.poll_output() {
                 self.carry_out_one(place, output);
+            } else if let Some(read) = peer.group.poll_displaced() {
+                self.put_to_disk(place, Job::ReadDisplaced(read));
             } else {
                 break;
             }
@@ -149,6 +158,8 @@ impl World {
             return self.wake_when_due(place);
         }
         let Some(peer) = self.peers[place.index()].as_deref() else { return };
+        let skips = self.invariants.salvaged.look(peer.run, peer.group.history().log());
+        skips.into_iter().for_each(|skip| self.check_skip(place, &skip));
         let look = Look { run: peer.run, group: &peer.group, overlay: &peer.overlay };
         let seen = self.invariants.look(&look, self.clock.now);
         self.must(place, seen);

@@ -1,5 +1,5 @@
 //! Stories that single faults seldom tell: foundations that meet, sleepers whose group forgets itself, roamers between
-//! groups, takeovers that die.
+//! groups, takeovers that die, power cuts.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ struct Teller {
     steps: Steps,
 }
 
-/// A story for one plan of three, in which so many peers are.
+/// A story for one plan of two, in which so many peers are.
 pub(super) fn story(seed: u64, peers: usize) -> Option<Steps> {
     let mut random = SmallRng::seed_from_u64(seed ^ 28);
     let which = random.random_range(0..12);
@@ -30,6 +30,7 @@ pub(super) fn story(seed: u64, peers: usize) -> Option<Steps> {
         1 => teller.sleeper(),
         2 => teller.roamer(),
         3 => teller.dead_takeover(),
+        4 | 5 => teller.power_cut(),
         _ => return None,
     }
     Some(teller.steps)
@@ -103,6 +104,35 @@ impl Teller {
         let returns = go[self.random.random_range(0..go.len())];
         let soon = self.ms(0, 500);
         self.after(0, 12_000, Act::Restart(Whom::At(returns), Identity::Lost, soon));
+    }
+
+    /// Everybody loses power and boots at their own pace. Some disks are wiped or hang, and a newcomer is there early.
+    fn power_cut(&mut self) {
+        for _ in 0..self.random.random_range(1..16) {
+            self.talk();
+        }
+        self.after(0, 1_000, Act::ResumeAny);
+        let mut others = self.places.clone();
+        let newcomer = others.remove(self.random.random_range(0..others.len()));
+        self.now(Act::PowerOff(Whom::At(newcomer)));
+        for place in &others {
+            let identity = if self.random.random_bool(0.15) { Identity::Lost } else { Identity::Kept };
+            let boot = self.ms(1_000, 14_000);
+            self.now(Act::Reboot(Whom::At(*place), identity, boot));
+        }
+        let via = if self.random.random_bool(0.5) { others } else { Vec::new() };
+        let priority = self.random.random_range(0..2);
+        self.after(0, 4_000, Act::Start(Start { place: newcomer, via, priority, name: None }));
+        for _ in 0..5 {
+            let (whom, time) = (Whom::Any(self.random.random_range(0..9)), self.ms(0, 3_000));
+            match self.random.random_range(0..5) {
+                0 => self.now(Act::HangDisk(whom, time)),
+                1 => self.now(Act::Restart(whom, Identity::Kept, time / 8)),
+                2 | 3 => self.talk(),
+                _ => {}
+            }
+            self.after(2_800, 4_000, Act::ResumeAny);
+        }
     }
 
     /// One sleeps while all others end and begin anew without what they knew.

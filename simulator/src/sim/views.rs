@@ -186,7 +186,7 @@ impl World {
             convergence::check(&part)?;
             self.invariants.told_what_is(&part)?;
         }
-        Ok(())
+        self.all_salvaged()
     }
 
     /// Returns true if somebody is going to dial an address at which somebody answers.

@@ -147,6 +147,10 @@ impl Members {
         peer == self.me.id || self.peers.reaches(peer)
     }
 
+    pub(super) fn remember_names(&mut self, names: Vec<(PeerId, Name)>) {
+        self.peers.remember(names);
+    }
+
     pub(super) fn peers(&self) -> &Peers {
         &self.peers
     }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use overlay::{Address, DialError, PeerId, Refusal};
-use tracing::info;
+use tracing::{info, warn};
 
 use crate::group::settings::Settings;
 use crate::roster::{Change, Roster, RosterVersion};
@@ -148,6 +148,11 @@ impl Joining {
     pub(super) fn next_step(&mut self, now: Instant) -> Option<Step> {
         if self.goes_on_alone(now) {
             info!("nobody answers: this member goes on alone");
+            for (address, error) in &self.attempts {
+                if let Some(error) = error.as_ref().filter(|error| error.is_final()) {
+                    warn!("going on without the member at {address}: {error}");
+                }
+            }
             Some(Step::Found)
         } else if self.has_failed(now) {
             Some(Step::GiveUp(self.attempts.clone().into_iter().collect()))

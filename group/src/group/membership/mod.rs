@@ -330,7 +330,10 @@ impl Membership {
             admission::admit_oneself(members, cx);
             if founds {
                 self.become_member(members, cx);
-                cx.timeline.history_mut().begin(cx.now.instant);
+                // Otherwise the log begins by itself, once it knows that none of those disks has a history.
+                if !members.peers().reaches_a_disk() {
+                    cx.timeline.history_mut().begin(cx.now.instant);
+                }
             }
             members.refresh(&[], cx);
             if founds {

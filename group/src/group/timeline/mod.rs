@@ -11,13 +11,14 @@ mod restore;
 mod retention;
 mod tail;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Instant;
 
 use bytes::Bytes;
 use history::{
     Alarm, Author, Ballot, Baseline, Batch, History, HistoryEvent, Index, Lineage, LogConfig, LogEvent, MessageId, Say,
-    SayError, To,
+    SayError, Session, To,
 };
 use overlay::PeerId;
 use tracing::error;
@@ -77,6 +78,10 @@ pub(super) struct Timeline {
     quorum: Quorum,
     /// The entries after the welcome's that were decided along with some of those.
     later: Option<Decided>,
+    /// The voters that are back under another id, so that nobody misses them.
+    excused: Vec<PeerId>,
+    /// The index of the last snapshot that took the place of entries.
+    missed_through: Option<Index>,
 }
 
 impl Timeline {
@@ -94,7 +99,18 @@ impl Timeline {
         stale.for_each(|id| outbox.push(Output::Forget(id.session, id.number..id.number + 1)));
         // Lines that the log has accepted wait too. The disk keeps them apart, in case the log is cut.
         history.log().undecided_lines().for_each(|lines| delivery.keep(lines.clone(), outbox));
-        (Self { run, history, delivery, quorum: Quorum::default(), later: None }, fold)
+        (
+            Self {
+                run,
+                history,
+                delivery,
+                quorum: Quorum::default(),
+                later: None,
+                excused: Vec::new(),
+                missed_through: None,
+            },
+            fold,
+        )
     }
 
     /// Returns this run of the peer, as the author of its lines.
@@ -130,8 +146,25 @@ impl Timeline {
     /// moment, but nobody misses it.
     pub(super) fn missing_voters(&self) -> Vec<PeerId> {
         let mut missing = self.history.log().missing_voters();
-        missing.retain(|voter| *voter != self.history.log().me());
+        missing.retain(|voter| *voter != self.history.log().me() && !self.excused.contains(voter));
         missing
+    }
+
+    /// Stops reporting these voters as missing.
+    pub(super) fn excuse(&mut self, voters: Vec<PeerId>, peers: &Peers, outbox: &mut Outbox) {
+        if self.excused != voters {
+            self.excused = voters;
+            self.report_quorum(peers, outbox);
+        }
+    }
+
+    /// Notes the lines that an earlier run has shown, and that may be confirmed again.
+    pub(super) fn note_shown(&mut self, lines: BTreeMap<Session, Range<u64>>) {
+        self.delivery.recent_mut().note_shown(lines);
+    }
+
+    pub(super) fn missed_through(&self) -> Option<Index> {
+        self.missed_through
     }
 
     /// Returns true if a place of the log is from before this peer was a member, or from before its last end.
@@ -309,12 +342,13 @@ impl Timeline {
             // A snapshot replaces single entries. The application gets `Skipped` for the lines that it missed, and no
             // `Confirmed` for those that the snapshot covers.
             LogEvent::Skipped { index, state } => {
+                self.missed_through = Some(index);
                 self.delivery.review(index.number(), &mut self.history, outbox, now);
                 return Some(TimelineEvent::Skipped { index, state });
             }
             LogEvent::SnapshotDue { index } => return Some(TimelineEvent::SnapshotDue(index)),
             LogEvent::Quorum { held, mut missing } => {
-                missing.retain(|voter| *voter != self.history.log().me());
+                missing.retain(|voter| *voter != self.history.log().me() && !self.excused.contains(voter));
                 self.quorum.handle_news(held, missing, peers, outbox);
             }
             LogEvent::Alarm(alarm) => {

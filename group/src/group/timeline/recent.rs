@@ -2,10 +2,11 @@
 //!
 //! It holds the last lines. A newcomer gets them with the leader's welcome, before its own log has learnt them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use history::{Batch, Index, Lineage, MessageId, Say};
+use history::{Batch, Index, Lineage, MessageId, Say, Session};
 use overlay::PeerId;
 
 use super::tail::{Confirmed, Tail};
@@ -27,6 +28,8 @@ pub(super) struct Recent {
     /// The lines that the application got as earlier ones before the log had them. It does not get them again from
     /// anywhere. The group may have given up their places before this member learnt them.
     delivered: BTreeSet<MessageId>,
+    /// The lines that an earlier run showed before they were displaced.
+    shown_before: BTreeMap<Session, Range<u64>>,
     /// The time at which the lines that the log still lacks go to the pool. The others get them from there.
     offer_at: Option<Instant>,
     /// The number of places that the log had decided before this run. Of these, the application knows those from
@@ -45,6 +48,7 @@ impl Recent {
             decided_in: lineage,
             jumps: 0,
             delivered: BTreeSet::new(),
+            shown_before: BTreeMap::new(),
             offer_at: None,
             restored: decided,
             shown_from: None,
@@ -141,6 +145,11 @@ impl Recent {
     /// Returns true if the application got this line as an earlier one. It does not get the line again from a pool.
     pub(super) fn was_delivered(&self, id: MessageId) -> bool {
         self.delivered.contains(&id)
+            || self.shown_before.get(&id.session).is_some_and(|shown| shown.contains(&id.number))
+    }
+
+    pub(super) fn note_shown(&mut self, lines: BTreeMap<Session, Range<u64>>) {
+        self.shown_before = lines;
     }
 
     /// Returns the lines of the welcome that the log still lacks when its time is over: the peers that had them may be

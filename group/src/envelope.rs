@@ -1,0 +1,99 @@
+//! The messages added since protocol 9 was frozen.
+//!
+//! Each is a frame of its own: the byte [`ENVELOPE`], a `u16` tag, and the content. Members of version 0.1.0 drop all
+//! such frames, and later ones drop the tags they do not know. The content of a tag never changes.
+
+use history::{DiskState, Holes, Offer, Regime};
+use overlay::{DecodeError, PeerId, decode, encode};
+use serde::{Deserialize, Serialize};
+
+use crate::name::Name;
+
+/// The first byte of a frame that holds an [`Envelope`].
+pub(crate) const ENVELOPE: u8 = 2;
+
+/// The bit of [`Hello::features`] for a peer that sends and understands tags 1 to 3.
+pub(crate) const RECOVERY: u64 = 1;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Envelope {
+    /// Tag 0, the first message on each new contact, even before admission. A peer answers the first one it gets.
+    Hello(Hello),
+    /// Tag 1, from a peer with a disk: after its hello, and whenever the report changes.
+    Disk(DiskReport),
+    /// Tag 2, in answer to a hello: the names of the voters, whom the receiver may never meet.
+    Voters(Vec<(PeerId, Name)>),
+    /// Tag 3, to the leader: displaced lines. The sender repeats them until its log has them.
+    Offers(Vec<Offer>),
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Hello {
+    pub(crate) version: String,
+    pub(crate) features: u64,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct DiskReport {
+    pub(crate) state: DiskState,
+    /// The history to which the sender has offered all the displaced lines it can, and those that still wait.
+    pub(crate) salvaged: Option<(Regime<PeerId>, Holes)>,
+    /// The id under which the sender voted before members had keys.
+    pub(crate) former_id: Option<PeerId>,
+}
+
+impl Envelope {
+    pub(crate) fn to_frame(&self) -> Result<Vec<u8>, DecodeError> {
+        match self {
+            Self::Hello(hello) => encode(&(ENVELOPE, 0_u16, hello)),
+            Self::Disk(report) => encode(&(ENVELOPE, 1_u16, report)),
+            Self::Voters(names) => encode(&(ENVELOPE, 2_u16, names)),
+            Self::Offers(offers) => encode(&(ENVELOPE, 3_u16, offers)),
+        }
+    }
+
+    /// Decodes what follows the first byte of a frame.
+    pub(crate) fn read(bytes: &[u8]) -> Result<Self, DecodeError> {
+        match bytes {
+            [0, 0, content @ ..] => decode(content).map(Self::Hello),
+            [0, 1, content @ ..] => decode(content).map(Self::Disk),
+            [0, 2, content @ ..] => decode(content).map(Self::Voters),
+            [0, 3, content @ ..] => decode(content).map(Self::Offers),
+            _ => Err(DecodeError::FrameKind(ENVELOPE)),
+        }
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use history::Session;
+    use uuid::Uuid;
+
+    use super::*;
+
+    /// One envelope of each tag, with its bytes.
+    pub(crate) fn golden() -> [(Envelope, String); 4] {
+        let (uuid, id) = (Uuid::from_bytes([7; 16]), "07".repeat(16));
+        let mut state = DiskState::default();
+        state.has_history = true;
+        let disk = DiskReport { state, salvaged: None, former_id: Some(PeerId::new(uuid)) };
+        let (voter, offer) = ((PeerId::new(uuid), "a".parse().unwrap()), Offer::Withheld(Session::new(uuid), 1..2));
+        let (one, two) = ("0000000000000001", "0000000000000002");
+        [
+            (Envelope::Hello(Hello { version: "1".into(), features: RECOVERY }), format!("020000{one}31{one}")),
+            (Envelope::Disk(disk), format!("0200010100000001{id}")),
+            (Envelope::Voters(vec![voter]), format!("020002{one}{id}{one}61")),
+            (Envelope::Offers(vec![offer]), format!("020003{one}00000001{id}{one}{two}")),
+        ]
+    }
+
+    #[test]
+    fn envelopes_keep_their_bytes_and_unknown_tags_are_dropped() {
+        for (envelope, hex) in golden() {
+            let frame = envelope.to_frame().unwrap();
+            assert_eq!(frame.iter().map(|byte| format!("{byte:02x}")).collect::<String>(), hex);
+            assert_eq!(Envelope::read(&frame[1..]).unwrap(), envelope);
+        }
+        assert!(Envelope::read(&[0xff, 0xff, 1]).is_err());
+    }
+}

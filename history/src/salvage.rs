@@ -1,0 +1,163 @@
+//! Offers a group the lines that this member's disk saved when its history lost to another.
+//!
+//! The pool offers again only what was still in memory. The disk has all of these *displaced* lines. A [`Salvage`] reads
+//! them one page at a time in Lamport order, offers the page to the leader, and reads the next once its own log has them.
+//! It records no progress: the log's exactly-once table says what is done, so after a crash it simply starts over.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Batch, Limits, Log, Peer, Pool, Regime, Say, Session, Verdict};
+
+/// The pause before an offer or a failed read is repeated.
+const RETRY: Duration = Duration::from_secs(1);
+
+/// How long the pools have to themselves after a merge. They offer every kind of line, and so lose less.
+const HEAD_START: Duration = Duration::from_secs(2);
+
+/// The sessions whose displaced lines wait for earlier ones, each with the first number that the disk holds.
+pub type Holes = BTreeMap<Session, u64>;
+
+/// A request for the next page of displaced lines, ordered by Lamport time and session.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct DisplacedRead {
+    /// The Lamport time and session of the last line read so far.
+    pub after: Option<(u64, Session)>,
+    pass: u64,
+}
+
+/// A part of a page, for [`History::handle_offers`](crate::History::handle_offers) at the leader.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Offer {
+    /// Lines to confirm again.
+    Lines(Batch),
+    /// Lines that must not be replayed. The log skips their numbers, so that the session can go on.
+    Withheld(Session, Range<u64>),
+}
+
+/// The progress of one member through its displaced lines.
+#[derive(Clone, Debug)]
+pub struct Salvage<P> {
+    /// The history that this pass is for, and the number of the log's leaps.
+    history: (Option<Regime<P>>, u64),
+    /// The earliest time for an offer to that history.
+    opens_at: Instant,
+    read: DisplacedRead,
+    stage: Stage,
+    holes: Holes,
+}
+
+#[derive(Clone, Debug)]
+enum Stage {
+    ReadDue,
+    Reading,
+    ReadFailed { retry_at: Instant },
+    Offering { page: VecDeque<Say>, due: Instant },
+    Finished,
+}
+
+impl<P: Peer> Salvage<P> {
+    /// Creates a salvage that starts once the log has a history.
+    pub fn new(now: Instant) -> Self {
+        let (read, holes) = Default::default();
+        Self { history: (None, 0), opens_at: now, read, stage: Stage::Finished, holes }
+    }
+
+    /// Follows the log. Call it after every input.
+    pub fn review(&mut self, log: &Log<P>, now: Instant) {
+        let (history, applied) = ((log.regime(), log.leaps()), log.applied());
+        if self.history != history {
+            (self.history, self.opens_at) = (history, now + HEAD_START);
+            return self.restart();
+        }
+        match &mut self.stage {
+            Stage::Offering { page, .. } => {
+                while let Some(say) = page.front() {
+                    match applied.verdict(say) {
+                        Verdict::Applied => return,
+                        Verdict::Early if self.holes.len() < Limits::default().sessions => {
+                            self.holes.entry(say.id.session).or_insert(say.id.number);
+                        }
+                        _ => {}
+                    }
+                    page.pop_front();
+                }
+                self.stage = Stage::ReadDue;
+            }
+            Stage::ReadFailed { retry_at } if *retry_at <= now => self.stage = Stage::ReadDue,
+            Stage::Finished if self.holes.iter().any(|(session, first)| *first <= applied.next(*session)) => {
+                self.restart();
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the next read, which must see every write that the log has asked for so far.
+    pub fn poll_read(&mut self) -> Option<DisplacedRead> {
+        matches!(self.stage, Stage::ReadDue).then(|| {
+            self.stage = Stage::Reading;
+            self.read
+        })
+    }
+
+    /// Takes a page that fits one message. It is empty at the end, and `None` if the disk could not be read.
+    pub fn handle_read(&mut self, read: DisplacedRead, page: Option<Vec<Say>>, now: Instant) {
+        if read != self.read {
+            return;
+        }
+        self.stage = match page {
+            None => Stage::ReadFailed { retry_at: now + RETRY },
+            Some(page) if page.is_empty() => Stage::Finished,
+            Some(page) => {
+                self.read.after = page.last().map(|say| (say.lamport, say.id.session));
+                Stage::Offering { page: page.into(), due: self.opens_at }
+            }
+        };
+    }
+
+    /// Returns what is due for the leader. A line is withheld unless its body `may_replay`, or the pool offers it anyway.
+    pub fn poll_offers(&mut self, pool: &Pool<P>, may_replay: fn(&[u8]) -> bool, now: Instant) -> Vec<Offer> {
+        let mut offers = Vec::new();
+        if let Stage::Offering { page, due } = &mut self.stage
+            && *due <= now
+        {
+            *due = now + RETRY;
+            let replays =
+                |say: &Say| may_replay(&say.body) || pool.delivered_lines(say.id.session, say.id.number).is_some();
+            let continues = |a: &Say, b: &Say| {
+                (a.id.session, a.id.number + 1, replays(a)) == (b.id.session, b.id.number, replays(b))
+            };
+            for run in page.make_contiguous().chunk_by(continues) {
+                let first = run[0].id;
+                if replays(&run[0]) {
+                    offers.extend(Batch::gather(run.iter().cloned()).into_iter().map(Offer::Lines));
+                } else {
+                    offers.push(Offer::Withheld(first.session, first.number..first.number + run.len() as u64));
+                }
+            }
+        }
+        offers
+    }
+
+    /// Returns the time at which something is due.
+    pub fn poll_timeout(&self) -> Option<Instant> {
+        match self.stage {
+            Stage::Offering { due, .. } | Stage::ReadFailed { retry_at: due } => Some(due),
+            _ => None,
+        }
+    }
+
+    /// Returns the history that has been offered all it can take, and what still waits. `None` during a pass.
+    pub fn finished(&self) -> Option<(Regime<P>, &Holes)> {
+        self.history.0.filter(|_| matches!(self.stage, Stage::Finished)).map(|regime| (regime, &self.holes))
+    }
+
+    fn restart(&mut self) {
+        self.read = DisplacedRead { after: None, pass: self.read.pass + 1 };
+        (self.stage, self.holes) = (Stage::ReadDue, Holes::new());
+    }
+}
