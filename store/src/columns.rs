@@ -9,8 +9,7 @@ use std::hash::Hasher as _;
 
 use bytes::Bytes;
 use fnv::FnvHasher;
-use group::Message;
-use group::Timestamp;
+use group::{Message, Name, Timestamp};
 use history::{Ballot, Entries, Index, MessageId, Regime, Say, Session, Snapshot};
 use overlay::{DecodeError, Incarnation, PeerId};
 use rusqlite::{Connection, OptionalExtension as _, Row as SqlRow, params};
@@ -183,7 +182,7 @@ pub(super) fn entry(row: &SqlRow<'_>) -> Result<Row> {
                 id: MessageId { session: Session::new(Uuid::from_bytes(session)), number: unsigned(row, 3)? },
                 sent_at: Timestamp::from_millis(unsigned(row, 4)?),
                 from_id: PeerId::new(Uuid::from_bytes(row.get(5)?)),
-                from: name.parse().map_err(|_| damaged("its author's name is not valid"))?,
+                from: Name::from_stored(&name).map_err(|_| damaged("its author's name is not valid"))?,
                 text: row.get(7)?,
                 earlier: false,
             })
@@ -274,8 +273,7 @@ pub(super) fn roster(connection: &Connection) -> Result<Option<Bytes>> {
 }
 
 pub(super) fn write_pool_line(connection: &Connection, say: &Say) -> rusqlite::Result<()> {
-    let (id, line) = (say.id, encode(say)?);
-    let sum = pool_sum(id, &line).finish();
+    let (id, (line, sum)) = (say.id, encode_line(say)?);
     let mut statement = connection
         .prepare_cached("INSERT OR REPLACE INTO pool (session, number, line, checksum) VALUES (?, ?, ?, ?)")?;
     statement.execute(params![id.session.uuid().as_bytes(), id.number.cast_signed(), line, sum])?;
@@ -287,13 +285,25 @@ pub(super) fn pool(connection: &Connection) -> Result<Vec<Say>> {
     let mut rows = statement.query([])?;
     let mut pool = Vec::new();
     while let Some(row) = rows.next()? {
-        let session = Session::new(Uuid::from_bytes(row.get(0)?));
-        let id = MessageId { session, number: unsigned(row, 1)? };
-        let line: Vec<u8> = row.get(2)?;
-        pool_sum(id, &line).check(row.get(3)?, || format!("the waiting line {id}"))?;
-        pool.push(decode_said(&line).map_err(|error| Unread::Damaged(format!("a waiting line: {error}")))?);
+        pool.push(line(row)?);
     }
     Ok(pool)
+}
+
+/// Encodes a line that is kept outside the log, and returns its checksum too.
+pub(super) fn encode_line(say: &Say) -> rusqlite::Result<(Vec<u8>, i64)> {
+    let line = encode(say)?;
+    let sum = pool_sum(say.id, &line).finish();
+    Ok((line, sum))
+}
+
+/// Reads such a line from the columns `session, number, line, checksum`.
+pub(super) fn line(row: &SqlRow<'_>) -> Result<Say> {
+    let session = Session::new(Uuid::from_bytes(row.get(0)?));
+    let id = MessageId { session, number: unsigned(row, 1)? };
+    let line: Vec<u8> = row.get(2)?;
+    pool_sum(id, &line).check(row.get(3)?, || format!("the waiting line {id}"))?;
+    decode_said(&line).map_err(|error| Unread::Damaged(format!("a waiting line: {error}")))
 }
 
 fn pool_sum(id: MessageId, line: &[u8]) -> Sum {

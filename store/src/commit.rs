@@ -1,12 +1,14 @@
 //! Commits: each writes a group of batches in one transaction.
 
+use group::Name;
 use history::Op;
 use overlay::{Incarnation, PeerId};
 use rusqlite::{Connection, Result, Transaction, TransactionBehavior, params};
 
 use super::batch::Batch;
 use super::columns::{self, Log};
-use super::schema;
+use super::displaced::Ledger;
+use super::{names, schema};
 
 /// The database, as its only writer uses it.
 #[derive(Debug)]
@@ -14,6 +16,9 @@ pub(super) struct Database {
     pub(super) connection: Connection,
     /// The row of the table `log`.
     pub(super) log: Log,
+    pub(super) displaced: Ledger,
+    /// The names to write with the next commit.
+    pub(super) names: Option<Vec<(PeerId, Name)>>,
     /// True if commits on this connection currently wait for the disk.
     synchronous: bool,
 }
@@ -21,7 +26,7 @@ pub(super) struct Database {
 impl Database {
     /// Takes over a connection whose commits wait for the disk.
     pub(super) fn new(connection: Connection, log: Log) -> Self {
-        Self { connection, log, synchronous: true }
+        Self { connection, log, displaced: Ledger::default(), names: None, synchronous: true }
     }
 
     /// Writes all batches or none. Returns true if they are on disk, and false if the system still has to write them
@@ -32,17 +37,18 @@ impl Database {
             schema::set_synchronous(&self.connection, synchronous)?;
             self.synchronous = synchronous;
         }
-        let mut log = self.log.clone();
+        let (mut log, mut displaced) = (self.log.clone(), self.displaced.clone());
         log.commits += u64::from(synchronous);
         let transaction = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         for batch in batches {
-            apply(&transaction, batch, &mut log)?;
+            apply(&transaction, batch, &mut log, &mut displaced)?;
         }
+        self.names.iter().try_for_each(|names| names::write(&transaction, names))?;
         if log != self.log {
             columns::write_log(&transaction, &log)?;
         }
         transaction.commit()?;
-        self.log = log;
+        (self.log, self.displaced, self.names) = (log, displaced, None);
         Ok(synchronous)
     }
 
@@ -51,20 +57,23 @@ impl Database {
         let mut log = self.log.clone();
         log.commits += 1;
         let transaction = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        apply(&transaction, &Batch { ops, ..Batch::default() }, &mut log)?;
+        apply(&transaction, &Batch { ops, ..Batch::default() }, &mut log, &mut self.displaced)?;
         columns::write_log(&transaction, &log)?;
         columns::write_identity(&transaction, to, run)?;
         let [from, to] = [from, to].map(|id| id.uuid().into_bytes());
         transaction.execute("UPDATE addresses SET peer = ? WHERE peer = ?", params![to, from])?;
+        transaction.execute("INSERT INTO former_identity VALUES (?)", [from])?;
         transaction.commit()?;
         self.log = log;
         Ok(())
     }
 
     /// Copies committed pages from the write-ahead log into the database, so that the log can start again from its
-    /// beginning.
-    pub(super) fn checkpoint(&self) -> Result<()> {
-        self.connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |_| Ok(()))
+    /// beginning. Returns the number of bytes that it could not copy because a reader still sees an older state.
+    pub(super) fn checkpoint(&self) -> Result<u64> {
+        let held = |row: &rusqlite::Row<'_>| Ok(row.get::<_, i64>(1)?.abs_diff(row.get(2)?));
+        let pages = self.connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], held)?;
+        Ok(pages * self.connection.pragma_query_value(None, "page_size", |row| row.get::<_, u64>(0))?)
     }
 
     /// Copies all committed pages, and empties the write-ahead log. Returns false if a reader still uses the log.
@@ -77,15 +86,19 @@ impl Database {
     }
 }
 
-fn apply(transaction: &Transaction<'_>, batch: &Batch, log: &mut Log) -> Result<()> {
+fn apply(transaction: &Transaction<'_>, batch: &Batch, log: &mut Log, displaced: &mut Ledger) -> Result<()> {
     for op in &batch.ops {
         let before = log.bounds;
         log.bounds.apply(op).expect("a batch is checked when it is handed in");
         if before.cuts < log.bounds.cuts {
             let kept = if matches!(op, Op::Restart(_)) { 0 } else { log.bounds.decided };
-            keep_former(transaction, kept, before.decided)?;
+            displaced.save(transaction, kept, before.decided)?;
         }
         apply_op(transaction, op, log)?;
+        if let Op::Append { entries, .. } = op {
+            displaced.watch(entries, log.bounds.last);
+        }
+        displaced.release(transaction, before.decided, log.bounds.decided)?;
     }
     apply_pool(transaction, batch)?;
     if let Some(roster) = &batch.roster {
@@ -139,18 +152,6 @@ fn apply_pool(transaction: &Transaction<'_>, batch: &Batch) -> Result<()> {
     for id in &batch.pool_remove {
         remove.execute(params![id.session.uuid().as_bytes(), id.number.cast_signed()])?;
     }
-    Ok(())
-}
-
-/// Copies the lines after `kept`, up to `decided`, into the table `former`. People can still read them there after the
-/// log has lost them.
-fn keep_former(transaction: &Transaction<'_>, kept: u64, decided: u64) -> Result<()> {
-    let mut keep = transaction.prepare_cached(
-        "INSERT OR REPLACE INTO former (session, number, idx, sent_at, from_id, from_name, text)
-         SELECT session, number, idx, sent_at, from_id, from_name, text FROM entries
-         WHERE idx > ? AND idx <= ? AND session IS NOT NULL",
-    )?;
-    keep.execute([kept.cast_signed(), decided.cast_signed()])?;
     Ok(())
 }
 

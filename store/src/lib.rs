@@ -30,10 +30,12 @@
 //! - `columns.rs` has the checksums;
 //! - `high_water.rs` finds the loss of commits that were already on disk.
 
+pub mod backup;
 mod batch;
 mod columns;
 mod commit;
 mod damage;
+mod displaced;
 mod error;
 pub mod file_id;
 mod files;
@@ -42,6 +44,7 @@ mod high_water;
 mod identity;
 pub mod lock;
 mod log_bounds;
+mod names;
 mod open;
 mod quarantine;
 mod queue;
@@ -66,11 +69,12 @@ use std::thread;
 use std::time::Instant;
 
 use async_channel::Receiver;
-use group::{HistoryError, Page};
-use history::{Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES};
+use group::{HistoryError, Name, Page, Recovered};
+use history::{Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Say, Session};
 use overlay::PeerId;
 
 pub use self::batch::{Batch, Refusal};
+pub use self::displaced::Displaced;
 pub use self::error::{Aside, OpenError, Unusable};
 pub use self::open::Found;
 pub use self::queue::Refused;
@@ -96,6 +100,7 @@ const MAX_EVENTS: usize = 1024;
 #[derive(Debug)]
 pub struct Store {
     queue: Arc<Queue>,
+    recovered: Recovered,
     reader: Worker<Reader>,
     searcher: Worker<Searcher>,
     ending: Arc<AtomicBool>,
@@ -140,7 +145,7 @@ impl Store {
     }
 
     fn begin(directory: &Path) -> Result<Opened, Unusable> {
-        let Unlocked { files, lock, database, mark, found } = open::open(directory)?;
+        let Unlocked { files, lock, database, mark, found, recovered } = open::open(directory)?;
         let footing = Footing::new(&files);
         let no_thread = |_| Unusable::Short(Shortage::Threads);
         let connect = || schema::connect_to_read(&files.history());
@@ -149,6 +154,7 @@ impl Store {
         let (open, readers) = async_channel::bounded(1);
         let damage = Damage { note: files.damaged(), events: sender.clone() };
         let queue = Arc::new(Queue::new(database.log.bounds));
+        queue.note_displaced(database.log.bounds.decided, database.displaced.counts);
         let ending = Arc::new(AtomicBool::new(false));
         let reader = Reader { connection: connect()?, damage: damage.clone() };
         let searcher = Searcher {
@@ -178,6 +184,7 @@ impl Store {
             reader: Worker::start("store-read", reader, ending.clone(), open.clone()).map_err(no_thread)?,
             searcher: Worker::start("store-search", searcher, ending.clone(), open).map_err(no_thread)?,
             queue,
+            recovered,
             ending,
             ended,
             #[cfg(test)]
@@ -202,6 +209,46 @@ impl Store {
     /// than `timeout` for a write.
     pub fn oldest_unwritten(&self) -> Option<Instant> {
         self.queue.oldest()
+    }
+
+    /// Returns what the store held when it was opened, beside what is in [`Found`].
+    pub fn recovered(&self) -> &Recovered {
+        &self.recovered
+    }
+
+    /// Replaces the stored names of members and voters, together with the next batch.
+    pub fn save_names(&self, names: Vec<(PeerId, Name)>) {
+        self.queue.put_names(names);
+    }
+
+    /// Returns the decided length on disk, and what had become of the displaced entries by then.
+    pub fn displaced(&self) -> (u64, Displaced) {
+        self.queue.displaced()
+    }
+
+    /// Returns the next page of displaced lines: see [`history::DisplacedRead`].
+    ///
+    /// # Errors
+    ///
+    /// The lines cannot be read, or too many requests wait.
+    pub fn displaced_after(
+        &self,
+        after: Option<(u64, Session)>,
+    ) -> impl Future<Output = Result<Vec<Say>, HistoryError>> + Send + use<> {
+        self.reader.ask(move |reader| reader.damage.note(displaced::page(&reader.connection, after)))
+    }
+
+    /// Searches the [stranded](Displaced::stranded) messages, within the limits of [`search`](Self::search).
+    ///
+    /// # Errors
+    ///
+    /// As for [`search`](Self::search).
+    pub fn search_stranded(
+        &self,
+        text: String,
+        limit: usize,
+    ) -> impl Future<Output = Result<Page, HistoryError>> + Send + use<> {
+        self.searcher.ask(move |searcher| displaced::search(&searcher.history, &text, limit))
     }
 
     /// Returns the times that the disk has taken since the start.

@@ -6,22 +6,24 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use bytes::Bytes;
+use group::Recovered;
 use history::{Durable, Entries, Say, Write, hand_over};
 use overlay::{Address, Incarnation, PeerId};
-use rusqlite::Connection;
 use rusqlite::config::DbConfig;
+use rusqlite::{Connection, OptionalExtension as _};
 use secure::Identity;
 use tracing::warn;
 
 use super::columns::{self, ENTRY, Log, Unread};
 use super::commit::Database;
+use super::displaced::Ledger;
 use super::error::{Aside, Unusable};
 use super::files::Files;
 use super::high_water::{HighWater, HighWaterFile};
-use super::identity;
 use super::log_bounds::LogBounds;
 use super::quarantine;
 use super::schema;
+use super::{backup, identity, names};
 use crate::lock::{DirectoryLock, LockError};
 
 /// The state that the store kept.
@@ -51,6 +53,7 @@ pub(super) struct Unlocked {
     pub(super) database: Database,
     pub(super) mark: HighWaterFile,
     pub(super) found: Found,
+    pub(super) recovered: Recovered,
 }
 
 /// Locks and checks a directory. Creates the directory and its files if they are missing.
@@ -65,10 +68,11 @@ pub(super) fn open(directory: &Path) -> Result<Unlocked, Unusable> {
         }
     }
     let (database, found) = load(&files).map_err(|trouble| trouble.explain(&files))?;
+    let recovered = recovered(&database).map_err(|trouble| trouble.explain(&files))?;
     let mark = HighWaterFile::open(&files.mark())?;
     mark.write(HighWater { id: found.identity.id(), commits: database.log.commits })?;
     sync_directory(directory)?;
-    Ok(Unlocked { files, lock, database, mark, found })
+    Ok(Unlocked { files, lock, database, mark, found, recovered })
 }
 
 /// Returns true if there is a database. Deletes an empty file, which SQLite would take for a new one.
@@ -171,30 +175,33 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
     if !is_new {
         check_structure(&connection)?;
     }
-    // A peer that lost its history must not return under its old id, so a new database always has a new one.
-    let new = is_new.then(|| identity::create(&files.identity())).transpose().map_err(unwritable)?;
-    schema::migrate(&mut connection, schema::STEPS, |connection| {
-        if let Some(new) = &new {
-            columns::write_identity(connection, new.id(), Incarnation(0))?;
-            columns::write_log(connection, &Log::default())?;
-        }
-        Ok(())
-    })?;
-    let mut log = columns::log(&connection)?;
-    let (id, incarnation) = columns::identity(&connection)?;
-    check_mark(mark.filter(|_| !is_new), id, log.commits)?;
-    let mut durable = load_log(&connection, &mut log)?;
-    let (pool, roster) = (columns::pool(&connection)?, columns::roster(&connection)?);
+    // The migration commits only after the checks, so that the earlier version can still read what they reject.
+    let (log, displaced, mut durable, (pool, roster), (id, incarnation), key) =
+        schema::migrate(&mut connection, schema::STEPS, |connection| {
+            connection.execute_batch(schema::ADDITIONS)?;
+            if is_new {
+                columns::write_log(connection, &Log::default())?;
+            }
+            // A peer that lost its history must not return under its old id, so a new or restored database has a new one.
+            let is_new = is_new || backup::claim(connection)?;
+            if is_new {
+                let new = identity::create(&files.identity()).map_err(unwritable)?;
+                columns::write_identity(connection, new.id(), Incarnation(0))?;
+            }
+            let (mut log, run) = (columns::log(connection)?, columns::identity(connection)?);
+            check_mark(mark.filter(|_| !is_new), run.0, log.commits)?;
+            let (durable, key) = (load_log(connection, &mut log)?, read_key(files, run.0)?);
+            let kept = (columns::pool(connection)?, columns::roster(connection)?);
+            let displaced = Ledger::open(connection, log.bounds.last)?;
+            Ok::<_, Trouble>((log, displaced, durable, kept, run, key))
+        })?;
     let mut database = Database::new(connection, log);
+    database.displaced = displaced;
     // The incarnation must be on disk before the first hello: if two runs claim this id, peers believe the later one.
     let incarnation = Incarnation::next(incarnation, SystemTime::now());
-    let identity = if has_key(id) {
-        let unreadable = |error| Trouble::Unusable(Unusable::Disk(format!("its file `identity`: {error}")));
-        let identity = identity::read(&files.identity(), id).map_err(unreadable)?.map_err(Trouble::Damaged)?;
-        columns::write_identity(&database.connection, id, incarnation)?;
-        identity
-    } else {
-        give_key(files, &mut database, &mut durable, (id, incarnation))?
+    let identity = match key {
+        Some(key) => columns::write_identity(&database.connection, id, incarnation).map(|()| key)?,
+        None => give_key(files, &mut database, &mut durable, (id, incarnation))?,
     };
     let addresses = addresses(&database.connection)?;
     database.connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, false)?;
@@ -202,9 +209,22 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
     Ok((database, Found { identity, incarnation, durable, first, pool, roster, addresses }))
 }
 
-/// Returns true if the id follows from a key. Earlier versions had random ids, which nobody can prove.
-fn has_key(id: PeerId) -> bool {
-    id.uuid().get_version_num() == 8
+/// Reads the key from which an id follows. Earlier versions had random ids, which have none.
+fn read_key(files: &Files, id: PeerId) -> Result<Option<Identity>, Trouble> {
+    if id.uuid().get_version_num() != 8 {
+        return Ok(None);
+    }
+    let unreadable = |error| Trouble::Unusable(Unusable::Disk(format!("its file `identity`: {error}")));
+    identity::read(&files.identity(), id).map_err(unreadable)?.map(Some).map_err(Trouble::Damaged)
+}
+
+fn recovered(Database { connection, displaced, .. }: &Database) -> Result<Recovered, Trouble> {
+    let former_id = connection.query_row("SELECT id FROM former_identity", [], |row| row.get(0)).optional()?;
+    let mut recovered = Recovered::default();
+    recovered.names = names::read(connection)?;
+    recovered.displaced.clone_from(&displaced.sessions);
+    recovered.former_id = former_id.map(|id| PeerId::new(uuid::Uuid::from_bytes(id)));
+    Ok(recovered)
 }
 
 /// Gives a key to the peer of an earlier version, and with it another id. The peer keeps its history.
@@ -220,7 +240,7 @@ fn give_key(
     if ops.is_empty() && !durable.is_empty() {
         warn!(
             %former, %id,
-            "members have other ids since this version: if the group confirms no lines when all are back, type @takeover"
+            "this upgrade gives members new ids: messages are confirmed again once all former voters are back"
         );
     }
     // The mark names the former id. After a crash before the next one, that would look like damage.

@@ -4,7 +4,11 @@ use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use group::Name;
+use overlay::PeerId;
+
 use super::batch::{Batch, Refusal};
+use super::displaced::Displaced;
 use super::log_bounds::LogBounds;
 use super::syncs::Syncs;
 
@@ -45,6 +49,10 @@ struct State {
     bounds: LogBounds,
     last_ticket: u64,
     syncs: Syncs,
+    /// The names that go with the next batch.
+    names: Option<Vec<(PeerId, Name)>>,
+    /// The decided length after the last commit, and the displaced entries then.
+    displaced: (u64, Displaced),
     /// True if the queue accepts no more batches. The writer still writes the earlier ones.
     closed: bool,
     /// True if the writer also skips the waiting batches. Tests use this to simulate the end of the process.
@@ -66,10 +74,28 @@ impl Queue {
             bounds,
             last_ticket: 0,
             syncs: Syncs::default(),
+            names: None,
+            displaced: Default::default(),
             closed: false,
             abandoned: false,
         };
         Self { state: Mutex::new(state), changed: Condvar::new() }
+    }
+
+    pub(super) fn put_names(&self, names: Vec<(PeerId, Name)>) {
+        self.lock().names = Some(names);
+    }
+
+    pub(super) fn take_names(&self) -> Option<Vec<(PeerId, Name)>> {
+        self.lock().names.take()
+    }
+
+    pub(super) fn note_displaced(&self, decided: u64, counts: Displaced) {
+        self.lock().displaced = (decided, counts);
+    }
+
+    pub(super) fn displaced(&self) -> (u64, Displaced) {
+        self.lock().displaced
     }
 
     /// Takes a batch, or hands it back. Never waits.

@@ -23,6 +23,12 @@ pub(super) const STEPS: &[&str] = &[
     include_str!("schema/4.sql"),
 ];
 
+/// The tables that need no new version.
+pub(super) const ADDITIONS: &str = include_str!("schema/additions.sql");
+
+/// The size to which the write-ahead log shrinks again, after a reader or a large transaction has made it grow.
+pub(super) const WAL_BYTES: u64 = 6 << 20;
+
 /// The time that a person with `sqlite3` may hold the write lock before a write counts as failed.
 const BUSY: Duration = Duration::from_secs(1);
 
@@ -54,6 +60,7 @@ fn connect_with(path: &Path, flags: OpenFlags) -> Result<Connection> {
 pub(super) fn use_write_ahead_log(connection: &Connection) -> Result<bool> {
     let mode: String = connection.pragma_update_and_check(None, "journal_mode", "wal", |row| row.get(0))?;
     set_synchronous(connection, true)?;
+    connection.pragma_update(None, "journal_size_limit", WAL_BYTES)?;
     Ok(mode == "wal")
 }
 
@@ -73,11 +80,11 @@ pub(super) fn application_id(connection: &Connection) -> Result<i32> {
 }
 
 /// Takes the missing steps, then calls `fill`, all in one transaction.
-pub(super) fn migrate<T>(
+pub(super) fn migrate<T, E: From<rusqlite::Error>>(
     connection: &mut Connection,
     steps: &[&str],
-    fill: impl FnOnce(&Connection) -> Result<T>,
-) -> Result<T> {
+    fill: impl FnOnce(&Connection) -> Result<T, E>,
+) -> Result<T, E> {
     let from = usize::try_from(version(connection)?).unwrap_or(usize::MAX);
     let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
     for step in steps.iter().skip(from) {
@@ -101,7 +108,7 @@ mod tests {
         migrate(&mut connection, &steps[..1], |c| c.execute("INSERT INTO a VALUES (1)", [])).unwrap();
         assert_eq!(version(&connection).unwrap(), 1);
         for _ in 0..2 {
-            migrate(&mut connection, &steps, |_| Ok(())).unwrap();
+            migrate(&mut connection, &steps, |_| Result::<()>::Ok(())).unwrap();
             assert_eq!(version(&connection).unwrap(), 2);
         }
         let kept = connection.query_row("SELECT x, y FROM a", [], |row| Ok((row.get(0)?, row.get(1)?)));
@@ -111,7 +118,7 @@ mod tests {
     #[test]
     fn a_step_that_fails_changes_nothing() {
         let mut connection = Connection::open_in_memory().unwrap();
-        migrate(&mut connection, &["CREATE TABLE a (x)", "nonsense"], |_| Ok(())).unwrap_err();
+        migrate(&mut connection, &["CREATE TABLE a (x)", "nonsense"], |_| Result::<()>::Ok(())).unwrap_err();
         assert_eq!(version(&connection).unwrap(), 0);
         connection.execute("SELECT x FROM a", []).unwrap_err();
     }

@@ -11,6 +11,7 @@ use super::commit::Database;
 use super::footing::Footing;
 use super::high_water::{HighWater, HighWaterFile};
 use super::queue::Queue;
+use super::schema::WAL_BYTES;
 use crate::lock::DirectoryLock;
 
 /// The pause before the first retry of a failed write. It is short, so that a person sees at once when the disk has
@@ -84,21 +85,28 @@ impl Writer {
     /// Writes until the queue is closed and empty.
     pub(super) fn run(mut self) {
         let _unless_ended = Panicked(self.events.clone());
-        let mut ahead = 0;
+        let (mut ahead, mut is_held) = (0, false);
         while let Some(batches) = self.queue.take() {
             let Some(last) = batches.last().map(|batch| batch.ticket) else { continue };
             let began = Instant::now();
+            self.database.names = self.queue.take_names();
             if !self.write(&batches) {
                 break;
             }
+            self.queue.note_displaced(self.database.log.bounds.decided, self.database.displaced.counts);
             self.queue.done(batches.len(), began.elapsed());
             self.tell(Event::Written { ticket: last });
             ahead += COMMIT_OVERHEAD + batches.iter().map(Batch::weight).sum::<usize>();
             if ahead >= CHECKPOINT_BYTES {
                 // The checkpoint comes after the answer, so nobody waits for it. If it fails, the next one makes up for
                 // it.
-                if let Err(error) = self.database.checkpoint() {
-                    tracing::debug!(%error, "the write-ahead log was not moved to its place");
+                match self.database.checkpoint() {
+                    Ok(held) if held > WAL_BYTES && !is_held => {
+                        is_held = true;
+                        tracing::warn!("history.db-wal keeps growing until the program that reads history.db finishes");
+                    }
+                    Ok(held) => is_held &= held > WAL_BYTES,
+                    Err(error) => tracing::debug!(%error, "the write-ahead log was not moved to its place"),
                 }
                 ahead = 0;
             }

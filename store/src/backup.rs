@@ -1,0 +1,130 @@
+//! Backups: the decided entries of a data directory, as of one moment, in a database of their own.
+//!
+//! A backup has no identity and no promises, because a voter must never go back in time. Opened as the `history.db` of
+//! a new directory, it becomes a new member.
+
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{Path, PathBuf};
+
+use rusqlite::types::Value;
+use rusqlite::{Connection, params_from_iter};
+use thiserror::Error;
+
+use super::columns::{self, ENTRY, Log, Unread};
+use super::files::Files;
+use super::log_bounds::LogBounds;
+use super::schema;
+
+/// The size of the pieces in which entries are copied.
+const PIECE_BYTES: usize = 1 << 20;
+
+/// The reasons why no backup was written. No partial file is left behind.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum BackupError {
+    /// There is a file at the path already.
+    #[error("{} already exists: choose another path", .0.display())]
+    Exists(PathBuf),
+    /// The file cannot be created.
+    #[error("cannot write {path}: {1}", path = .0.display())]
+    Write(PathBuf, #[source] io::Error),
+    /// The history cannot be read, is damaged, or does not fit on the disk.
+    #[error("cannot copy {path}: {1}", path = .0.display())]
+    Copy(PathBuf, String),
+}
+
+/// Returns the last index that a backup of a data directory would hold at this moment.
+///
+/// # Errors
+///
+/// The directory has no readable history.
+pub fn decided(directory: &Path) -> Result<u64, BackupError> {
+    reading(directory, |source| Ok(columns::log(source)?.bounds.decided))
+}
+
+/// Writes a backup of a data directory, which may be in use, and returns its last index. Every entry is checked on the
+/// way. `progress` gets the number of entries copied and their total.
+///
+/// # Errors
+///
+/// See [`BackupError`].
+pub fn write(directory: &Path, path: &Path, progress: impl FnMut(u64, u64)) -> Result<u64, BackupError> {
+    if path.symlink_metadata().is_ok() {
+        return Err(BackupError::Exists(path.into()));
+    }
+    let unwritable = |error| BackupError::Write(path.into(), error);
+    let mut partial = path.as_os_str().to_owned();
+    partial.push(format!(".{}.partial", std::process::id()));
+    let file = File::options().write(true).create_new(true).mode(0o600).open(&partial).map_err(unwritable)?;
+    let publish = || {
+        file.sync_all()?;
+        fs::rename(&partial, path)?;
+        File::open(std::path::absolute(path)?.with_file_name("."))?.sync_all()
+    };
+    let copied = reading(directory, |source| {
+        let mut target = schema::connect(partial.as_ref())?;
+        schema::migrate(&mut target, schema::STEPS, |target| copy(source, target, progress))
+    });
+    let written = copied.and_then(|decided| publish().map(|()| decided).map_err(unwritable));
+    written.inspect_err(|_| _ = fs::remove_file(&partial))
+}
+
+/// Returns true if a database is a backup, and turns it into an ordinary one that only lacks an identity.
+pub(super) fn claim(connection: &Connection) -> rusqlite::Result<bool> {
+    let is_backup = connection.table_exists(None, "backup")?;
+    connection.execute_batch("DROP TABLE IF EXISTS backup")?;
+    Ok(is_backup)
+}
+
+/// Reads a data directory in one transaction, which sees none of the writes made meanwhile.
+fn reading<T>(directory: &Path, read: impl FnOnce(&Connection) -> columns::Result<T>) -> Result<T, BackupError> {
+    let history = Files { directory: directory.into() }.history();
+    let attempt = || read(&*schema::connect_to_read(&history)?.transaction()?);
+    attempt().map_err(|error| BackupError::Copy(history.clone(), error.to_string()))
+}
+
+fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, u64)) -> columns::Result<u64> {
+    let Log { bounds: LogBounds { base, mut decided, .. }, regime, .. } = columns::log(source)?;
+    for snapshot in columns::snapshots(source, regime)? {
+        decided = decided.max(snapshot.index);
+        columns::write_snapshot(target, &snapshot)?;
+    }
+    let sql = format!("SELECT {ENTRY} FROM entries WHERE idx > ? AND idx <= {decided} ORDER BY idx");
+    let mut last = base;
+    while last < decided {
+        let mut bytes = 0;
+        let entries = columns::entries(source, &sql, last, |weight| {
+            bytes += weight;
+            bytes - weight < PIECE_BYTES
+        })?;
+        if entries.is_empty() {
+            return Err(Unread::Damaged(format!("entry {} is lost", last + 1)));
+        }
+        columns::write_entries(target, last, &entries)?;
+        last += entries.len();
+        progress(last - base, decided - base);
+    }
+    columns::write_log(
+        target,
+        &Log { bounds: LogBounds { last, decided, base, ..LogBounds::default() }, ..Log::default() },
+    )?;
+    target.execute_batch(schema::ADDITIONS)?;
+    target.execute_batch("CREATE TABLE backup AS SELECT datetime() AS taken_at")?;
+    for table in ["roster", "names", "former", "displaced"] {
+        if source.table_exists(None, table)? {
+            copy_table(source, target, table)?;
+        }
+    }
+    Ok(decided)
+}
+
+fn copy_table(source: &Connection, target: &Connection, table: &str) -> rusqlite::Result<()> {
+    let mut select = source.prepare(&format!("SELECT * FROM {table}"))?;
+    let width = select.column_count();
+    let mut insert = target.prepare(&format!("INSERT INTO {table} VALUES ({})", vec!["?"; width].join(",")))?;
+    let mut rows =
+        select.query_map([], |row| (0..width).map(|column| row.get(column)).collect::<Result<Vec<Value>, _>>())?;
+    rows.try_for_each(|row| insert.execute(params_from_iter(row?)).map(drop))
+}

@@ -1,0 +1,200 @@
+//! The confirmed entries that were cut from the log when its history gave way to another.
+//!
+//! The transaction that cuts them saves them whole in `displaced`, and their chat also as text in `former`. They leave
+//! both tables when they are decided again. Version 0.1.0 filled only `former`, whose rows cannot be offered again.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use group::{HistoryError, Line, Message, Name, Page, Timestamp, Words};
+use history::{Entries, Entry, MAX_MESSAGE_BYTES, MessageId, Say, Session};
+use overlay::PeerId;
+use rusqlite::{Connection, OptionalExtension as _, Result, params};
+use uuid::Uuid;
+
+use super::batch::ROW_OVERHEAD;
+use super::columns::{self, ENTRY, Unread};
+use super::reader::{MAX_ANSWER_BYTES, MAX_ROWS};
+use super::row::Row;
+
+/// What has become of the displaced entries.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
+#[non_exhaustive]
+pub struct Displaced {
+    /// The chat messages that were confirmed again at another index since the store was opened.
+    pub moved: u64,
+    /// The chat messages that are on this disk but not in its log. A search still finds them.
+    pub stranded: u64,
+    /// The application entries, proposals and votes that are on this disk but not in its log.
+    pub withheld: u64,
+}
+
+/// The writer's knowledge of the tables, which spares it a look at them for entries that cannot be there.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Ledger {
+    pub(super) counts: Displaced,
+    /// The numbers of each session in either table.
+    pub(super) sessions: BTreeMap<Session, Range<u64>>,
+    /// The last index of the log that may hold a displaced entry.
+    watched: u64,
+}
+
+impl Ledger {
+    /// Reads the tables, after dropping what version 0.1.0 has confirmed again without noting it.
+    pub(super) fn open(connection: &Connection, last: u64) -> Result<Self> {
+        connection.execute_batch(
+            "DELETE FROM former WHERE EXISTS (SELECT 1 FROM former) AND (session, number) IN
+               (SELECT session, number FROM entries WHERE idx <= (SELECT decided FROM log));
+             DELETE FROM displaced WHERE kind = 'line' AND NOT EXISTS
+               (SELECT 1 FROM former WHERE (former.session, former.number) = (displaced.session, displaced.number));",
+        )?;
+        let mut ledger = Self::default();
+        ledger.recount(connection, last)?;
+        Ok(ledger)
+    }
+
+    /// Saves the entries after `kept` up to `decided`, which are about to be cut.
+    pub(super) fn save(&mut self, connection: &Connection, kept: u64, decided: u64) -> Result<()> {
+        connection.execute(
+            "INSERT OR REPLACE INTO former (session, number, idx, sent_at, from_id, from_name, text)
+             SELECT session, number, idx, sent_at, from_id, from_name, text FROM entries
+             WHERE idx > ? AND idx <= ? AND session IS NOT NULL",
+            [kept.cast_signed(), decided.cast_signed()],
+        )?;
+        let mut insert = connection.prepare("INSERT OR REPLACE INTO displaced VALUES (?, ?, ?, ?, ?, ?)")?;
+        each_line(connection, kept, decided, |row, say| {
+            let (line, sum) = columns::encode_line(say)?;
+            let kind = if row.kind == "line" && row.line.is_none() { "unknown" } else { &row.kind };
+            let (session, number) = key(say.id);
+            insert.execute(params![say.lamport.cast_signed(), session, number, kind, line, sum]).map(drop)
+        })?;
+        self.recount(connection, decided)
+    }
+
+    /// Notes entries that were appended, the last of them at `last`.
+    pub(super) fn watch(&mut self, entries: &Entries<PeerId>, last: u64) {
+        let is_displaced = |entry: &Entry<PeerId>| matches!(entry, Entry::Line(say) if self.sessions.get(&say.id.session).is_some_and(|held| held.contains(&say.id.number)));
+        if !self.sessions.is_empty() && entries.iter().any(|entry| is_displaced(&entry)) {
+            self.watched = self.watched.max(last);
+        }
+    }
+
+    /// Drops the entries that are in the log again, now that it is decided from after `before` up to `decided`.
+    pub(super) fn release(&mut self, connection: &Connection, before: u64, decided: u64) -> Result<()> {
+        if self.sessions.is_empty() || self.watched.min(decided) <= before {
+            return Ok(());
+        }
+        let mut whole = connection.prepare_cached("DELETE FROM displaced WHERE lamport = ? AND session = ?")?;
+        let mut text =
+            connection.prepare_cached("DELETE FROM former WHERE session = ? AND number = ? RETURNING idx")?;
+        let counts = &mut self.counts;
+        each_line(connection, before, self.watched.min(decided), |row, say| {
+            let deleted = whole.execute(params![say.lamport.cast_signed(), key(say.id).0])?;
+            match text.query_row(key(say.id), |former| former.get::<_, u64>(0)).optional()? {
+                Some(was) => {
+                    counts.stranded = counts.stranded.saturating_sub(1);
+                    counts.moved += u64::from(was != row.index.number());
+                }
+                None => counts.withheld = counts.withheld.saturating_sub(deleted as u64),
+            }
+            Ok(())
+        })
+    }
+
+    fn recount(&mut self, connection: &Connection, watched: u64) -> Result<()> {
+        let count = |sql| connection.query_row(sql, [], |row| row.get(0));
+        self.counts.stranded = count("SELECT count(*) FROM former")?;
+        self.counts.withheld = count("SELECT count(*) FROM displaced WHERE kind != 'line'")?;
+        let mut sessions = connection.prepare(
+            "SELECT session, min(number), max(number) + 1 FROM
+             (SELECT session, number FROM former UNION ALL SELECT session, number FROM displaced WHERE kind != 'line')
+             GROUP BY session",
+        )?;
+        let sessions = sessions.query_map([], |row| Ok((session(row.get(0)?), row.get(1)?..row.get(2)?)))?;
+        (self.sessions, self.watched) = (sessions.collect::<Result<_>>()?, watched);
+        Ok(())
+    }
+}
+
+/// Returns as many displaced lines as fit one message, after a Lamport time and session.
+pub(super) fn page(connection: &Connection, after: Option<(u64, Session)>) -> columns::Result<Vec<Say>> {
+    let (lamport, session) =
+        after.map_or((-1, Uuid::nil()), |(lamport, session)| (lamport.cast_signed(), session.uuid()));
+    let mut statement = connection.prepare_cached(
+        "SELECT session, number, line, checksum FROM displaced WHERE (lamport, session) > (?, ?)
+         ORDER BY lamport, session",
+    )?;
+    let mut rows = statement.query(params![lamport, session.as_bytes()])?;
+    let (mut page, mut bytes) = (Vec::new(), 0);
+    while bytes < MAX_MESSAGE_BYTES
+        && let Some(row) = rows.next()?
+    {
+        let say = columns::line(row)?;
+        bytes += say.body.len() + 2 * ROW_OVERHEAD;
+        page.push(say);
+    }
+    Ok(page)
+}
+
+/// Returns the newest stranded messages that contain all words of `text`, the oldest first.
+pub(super) fn search(connection: &Connection, text: &str, limit: usize) -> Result<Page, HistoryError> {
+    let words = Words::of(text);
+    let wanted = words.wanted()?;
+    let scan = || -> Result<Page> {
+        let mut statement = connection.prepare(
+            "SELECT session, number, sent_at, from_id, from_name, text FROM former ORDER BY sent_at DESC, idx DESC",
+        )?;
+        let (mut rows, mut page, mut bytes) = (statement.query([])?, Page::default(), 0);
+        while !page.more
+            && let Some(row) = rows.next()?
+        {
+            let text: String = row.get(5)?;
+            let has = Words::of(&text);
+            if wanted.iter().all(|word| has.iter().any(|other| other == *word)) {
+                bytes += text.len();
+                page.more = page.lines.len() >= limit.min(MAX_ROWS) || bytes > MAX_ANSWER_BYTES;
+                let id = MessageId { session: session(row.get(0)?), number: row.get(1)? };
+                let sent_at = Timestamp::from_millis(row.get::<_, i64>(2)?.cast_unsigned());
+                let from_id = PeerId::new(Uuid::from_bytes(row.get(3)?));
+                let from = Name::from_stored(&row.get::<_, String>(4)?).unwrap_or_else(|_| Name::of_stranger(from_id));
+                let message = Message { id, from, from_id, text, sent_at, earlier: false };
+                page.lines.extend((!page.more).then_some(Line { index: None, message }));
+            }
+        }
+        page.lines.reverse();
+        Ok(page)
+    };
+    scan().map_err(|error| HistoryError::Disk(error.to_string()))
+}
+
+/// Visits the users' entries after one index up to another. A damaged one is left out, so that it is never offered.
+fn each_line(
+    connection: &Connection,
+    after: u64,
+    last: u64,
+    mut visit: impl FnMut(&Row, &Say) -> Result<()>,
+) -> Result<()> {
+    let mut statement =
+        connection.prepare_cached(&format!("SELECT {ENTRY} FROM entries WHERE idx > ? AND idx <= ?"))?;
+    let mut rows = statement.query([after.cast_signed(), last.cast_signed()])?;
+    while let Some(row) = rows.next()? {
+        match columns::entry(row) {
+            Ok(row) => {
+                if let Ok(Entry::Line(say)) = row.decode().as_deref() {
+                    visit(&row, say)?;
+                }
+            }
+            Err(Unread::Damaged(what)) => tracing::warn!(what, "a damaged entry cannot be offered again"),
+            Err(Unread::Sql(error)) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
+fn key(id: MessageId) -> ([u8; 16], i64) {
+    (id.session.uuid().into_bytes(), id.number.cast_signed())
+}
+
+fn session(bytes: [u8; 16]) -> Session {
+    Session::new(Uuid::from_bytes(bytes))
+}

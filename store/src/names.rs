@@ -1,0 +1,35 @@
+//! The names of members and voters, so that a restarted member can say who is missing. They are only hints.
+
+use group::Name;
+use overlay::PeerId;
+use rusqlite::{Connection, Result};
+use uuid::Uuid;
+
+pub(super) fn write(connection: &Connection, names: &[(PeerId, Name)]) -> Result<()> {
+    connection.prepare_cached("DELETE FROM names")?.execute([])?;
+    let mut insert = connection.prepare_cached("INSERT OR REPLACE INTO names VALUES (?, ?)")?;
+    names.iter().try_for_each(|(peer, name)| insert.execute((peer.uuid().as_bytes(), name.as_str())).map(drop))
+}
+
+/// Reads the names. Earlier versions stored none, so a member then goes by the name in its last message, or else by its
+/// address.
+pub(super) fn read(connection: &Connection) -> Result<Vec<(PeerId, Name)>> {
+    let stored = select(connection, "SELECT peer, name FROM names")?;
+    if !stored.is_empty() {
+        return Ok(stored);
+    }
+    select(
+        connection,
+        "SELECT peer, coalesce(from_name, address) FROM addresses LEFT JOIN
+         (SELECT from_id, from_name, max(idx) FROM entries GROUP BY from_id) ON from_id = peer",
+    )
+}
+
+fn select(connection: &Connection, sql: &str) -> Result<Vec<(PeerId, Name)>> {
+    let mut statement = connection.prepare(sql)?;
+    let rows = statement.query_map([], |row| {
+        let peer = PeerId::new(Uuid::from_bytes(row.get(0)?));
+        Ok(Name::from_stored(&row.get::<_, String>(1)?).ok().map(|name| (peer, name)))
+    })?;
+    rows.filter_map(Result::transpose).collect()
+}

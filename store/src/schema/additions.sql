@@ -1,0 +1,23 @@
+-- Tables added since version 4, which stays the version so that 0.1.0 can still open the database. It ignores them.
+
+-- Whole entries that were confirmed in a history that gave way, until they are confirmed again.
+CREATE TABLE IF NOT EXISTS displaced (
+  lamport INTEGER NOT NULL,
+  session BLOB NOT NULL,
+  number INTEGER NOT NULL,
+  kind TEXT NOT NULL,
+  line BLOB NOT NULL,
+  checksum INTEGER NOT NULL,
+  PRIMARY KEY (lamport, session)
+) STRICT;
+
+-- The names of members and voters.
+CREATE TABLE IF NOT EXISTS names (
+  peer BLOB PRIMARY KEY,
+  name TEXT NOT NULL
+) STRICT, WITHOUT ROWID;
+
+-- At most one row: the id that this peer had before peers had keys.
+CREATE TABLE IF NOT EXISTS former_identity (
+  id BLOB NOT NULL
+) STRICT;
