@@ -38,6 +38,7 @@ use crate::config::Config;
 use crate::error::StartError;
 use crate::handlers::Handlers;
 use crate::inbox::Notice;
+use crate::reports::{Report, Reporter};
 use crate::storage::{SavedMembers, Storage};
 use crate::user::UserInputs;
 
@@ -78,6 +79,7 @@ pub(crate) struct Driver {
     inputs: Inputs,
     outputs: Outputs,
     handlers: Handlers,
+    reporter: Reporter,
     name: Name,
     join_timeout: Duration,
     gateway: oneshot::Receiver<()>,
@@ -94,6 +96,7 @@ impl Driver {
             inputs: Inputs::new(storage_events, links, (calls, lines), users),
             outputs: Outputs::new((mesh, casts), storage, readers, Replies::new(started)),
             handlers: Handlers::default(),
+            reporter: Reporter::default(),
             name: config.name.clone(),
             join_timeout: config.join_timeout,
             gateway,
@@ -181,7 +184,7 @@ impl Driver {
                 command.run(&mut self.group, &mut self.outputs.replies, &mut self.handlers, now);
             }
             Input::Call(Call::Query(query)) => {
-                query.answer(&self.group, self.outputs.mesh(), self.outputs.storage.as_ref());
+                query.answer(&self.group, self.outputs.mesh(), self.outputs.storage.as_ref(), &mut self.reporter);
             }
             Input::Call(Call::Subscribe(reply)) => drop(reply.send(self.outputs.readers.subscribe())),
             Input::Call(Call::Msg(msg)) | Input::User(UserCommand::Msg(msg)) => {
@@ -211,6 +214,7 @@ impl Driver {
             }
             Input::Notice(Notice::Handed { sender, id, taken }) => self.group.handle_handed(sender, id, taken),
             Input::Read(read, entries) => self.group.handle_read(read, entries, now),
+            Input::Displaced(read, page) => self.group.handle_displaced(read, page, now),
             Input::Done(from, id, done) => self.group.handle_done(from, id, done, now),
             Input::HandleDropped => self.group.leave(now),
         }
@@ -242,10 +246,8 @@ impl Driver {
         }
         match event {
             store::Event::Written { ticket } => self.group.handle_written(ticket, now),
-            store::Event::WriteFailed { reason } => {
-                self.outputs.readers.push(Event::Disk { trouble: Some(reason) });
-            }
-            store::Event::Recovered => self.outputs.readers.push(Event::Disk { trouble: None }),
+            // These change the health of the disk, which `drive_storage` reports.
+            store::Event::WriteFailed { .. } | store::Event::Recovered => {}
             store::Event::Damaged { what } => {
                 tracing::error!(what, "this member leaves, because of its data directory");
                 self.outputs.readers.push(Event::Disk { trouble: Some(what) });
@@ -260,15 +262,28 @@ impl Driver {
         while let Some(read) = storage.next_read() {
             self.inputs.add(read.map(|(read, entries)| Input::Read(read, entries)));
         }
+        if let Some(read) = storage.next_displaced(self.group.poll_displaced()) {
+            self.inputs.add(read.map(|(read, page)| Input::Displaced(read, page)));
+        }
+        if let Some(displaced) = storage.salvaged(&self.group) {
+            self.reporter.report(Report::Merged(displaced));
+        }
         let version = self.group.roster_version();
         if self.group.is_member() && version != storage.members_version() {
             let addresses = self.group.roster().map(|member| (member.rank.peer, member.address.clone())).collect();
             let register = self.group.register().clone();
-            storage.save_members(SavedMembers { version, epoch: self.group.newest_epoch(), register, addresses });
+            storage.save_members(
+                SavedMembers { version, epoch: self.group.newest_epoch(), register, addresses },
+                self.group.names(),
+            );
         }
         let (change, refusal) = (storage.drive(self.group.confirmed(), Instant::now()), storage.refusal());
-        if let Some(keeps_up) = change {
-            self.group.handle_disk(keeps_up, now);
+        if let Some([before, health]) = change {
+            self.group.handle_disk(!health.is_behind, now);
+            if health.trouble != before.trouble {
+                self.group.handle_disk_failure(health.trouble.is_some(), now);
+                self.outputs.readers.push(Event::Disk { trouble: health.trouble });
+            }
             self.carry_out();
         }
         if let Some(damage) = refusal {
@@ -296,6 +311,9 @@ impl Driver {
                 Output::Depart => self.exit(ByeReason::Left, None),
                 output => self.outputs.carry_out(output),
             }
+        }
+        if let Some(index) = self.group.missed_through() {
+            self.reporter.report(Report::Missed(index));
         }
         // What has a place of its own has been answered by now.
         self.outputs.replies.handle_covered(|id| self.group.has_confirmed(id));

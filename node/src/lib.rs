@@ -31,7 +31,7 @@
 //!
 //! # Guarantees
 //!
-//! A member never waits for a slow one. The slow one's queue is bounded, and it catches up later. Without
+//! `say` and `cast` wait up to `timeout` when a peer's queue is full. A slow peer catches up later. Without
 //! [`Config::data_dir`] a member writes no file. It starts no thread beside the runtime's, except for a search, a host
 //! name and a gateway. With a data directory, SQLite has threads of its own. The library prints nothing.
 
@@ -55,6 +55,7 @@ mod inbox;
 mod node;
 mod ports;
 mod private_file;
+mod reports;
 mod secret_file;
 mod start;
 mod status;
@@ -73,6 +74,7 @@ pub use crate::handlers::{Fence, Job};
 pub use crate::inbox::{PrivateLine, PrivateLines};
 pub use crate::node::Node;
 pub use crate::private_file::{PrivateFile, PrivateFileError};
+pub use crate::reports::{Details, Disk, Report, Reports};
 pub use crate::secret_file::{SecretFile, SecretFileError};
 pub use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 pub use crate::tickets::InviteOnceError;
@@ -86,7 +88,7 @@ pub use group::{
 pub use history::{Index, MessageId};
 pub use overlay::{Address, PeerId};
 pub use secure::{Secret, SecretId, Secrets};
-pub use store::{Aside, OpenError, Shortage, Syncs, Unusable, file_id, lock};
+pub use store::{Aside, Displaced, OpenError, Shortage, Syncs, Unusable, backup, file_id, lock};
 pub use transport::{Traffic, runtime};
 
 /// The targets of a fuzzer.

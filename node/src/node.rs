@@ -23,6 +23,7 @@ use crate::error::StartError;
 use crate::events::Events;
 use crate::handlers::{Handler, Job};
 use crate::inbox::PrivateLines;
+use crate::reports::{Details, Reports};
 use crate::start::{Started, start};
 use crate::status::Status;
 use crate::user::{User, Users};
@@ -415,6 +416,25 @@ impl Node {
     /// This member has left.
     pub async fn status(&self) -> Result<Status, Ended> {
         self.ask(Query::Status).await
+    }
+
+    /// Returns the members' versions and the state of the data directory.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn details(&self) -> Result<Details, Ended> {
+        self.ask(Query::Details).await
+    }
+
+    /// Returns a stream of the news that [`Events`] has no variant for. A program that builds state from entries should
+    /// watch it for [`Report::Missed`](crate::Report::Missed).
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn reports(&self) -> Result<Reports, Ended> {
+        self.ask(Query::Reports).await
     }
 
     /// Brings a user into the chat: a person who takes part through this member, and has no peer of their own. A bridge

@@ -68,7 +68,10 @@ pub(crate) async fn start(config: Config) -> Result<Started, StartError> {
         runtime::spawn(tickets::keep(directory, mesh.clone()));
     }
     let me = mesh.me().clone();
-    let group = Group::new(settings(&config, &mesh, leaders.clone(), restored), now());
+    let mut group = Group::new(settings(&config, &mesh, leaders.clone(), restored), now());
+    if let Some((storage, _)) = &storage {
+        group.recover(storage.recovered(), now());
+    }
     for address in leaders {
         mesh.add_seed(address);
     }

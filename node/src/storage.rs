@@ -1,10 +1,11 @@
 //! A member's data on disk, beside its driver. Batches go out and answers come back, and the driver waits for neither.
 
+mod health;
 mod pages;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use async_channel::Receiver;
@@ -13,15 +14,21 @@ use election::Epoch;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use group::body::Body;
-use group::{FormerRegister, Group, HistoryError, HistoryQuery, Output, Page, Register, Restored, own_entry};
+use group::{
+    FormerRegister, Group, HistoryError, HistoryQuery, Name, Output, Page, Recovered, Register, Restored, own_entry,
+};
 use history::{
-    Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op, Read, Say, Session, Write,
+    DisplacedRead, Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op, Read, Say, Session,
+    Write,
 };
 use overlay::{Address, Incarnation, PeerId};
 use secure::Identity;
-use store::{Batch, Event, Found, OpenError, Opened, Refusal, Shortage, Store, Syncs, Unusable};
+use store::{Batch, Displaced, Event, Found, OpenError, Opened, Refusal, Shortage, Store, Syncs, Unusable};
 use tracing::warn;
 use transport::runtime;
+
+pub(crate) use self::health::Health;
+use crate::reports::Disk;
 
 /// The longest time before the disk keeps a line, or marks a confirmed one. The group confirms most lines sooner, and
 /// then the disk need not keep them. If more lines follow, the next write contains the mark.
@@ -40,6 +47,7 @@ const MAX_BEHIND_BYTES: usize = 512 << 20;
 #[derive(Debug)]
 pub(crate) struct Storage {
     store: Store,
+    path: PathBuf,
     /// The last ticket from the log.
     ticket: u64,
     /// The batches that did not fit into the store's queue, in order.
@@ -59,13 +67,17 @@ pub(crate) struct Storage {
     /// The reads for other members, each with a ticket. A read waits for that ticket, since a write before it may
     /// contain the entries.
     reads: VecDeque<(u64, Read<PeerId>)>,
+    /// The same for a read of displaced lines.
+    displaced_read: Option<(u64, DisplacedRead)>,
+    /// The confirmed length when the last salvage ended. Its counts are final once the disk has marked that.
+    salvaged_at: Option<u64>,
     written: u64,
     /// The reason why the store gets no more batches. None may follow a refused one, which would seem written.
     refused: Option<String>,
-    /// True if a write has failed and the store tries again.
-    failed: bool,
-    /// True if the disk keeps up, as far as the group knows.
-    fit: bool,
+    /// The error of a write that the store is trying again.
+    failed: Option<String>,
+    /// The health of the disk, as far as the group knows.
+    health: Health,
     timeout: Duration,
 }
 
@@ -122,6 +134,7 @@ impl Storage {
         let kept = pool.iter().map(|say| say.id).collect();
         let storage = Self {
             store,
+            path: std::path::absolute(path).unwrap_or_else(|_| path.into()),
             ticket: 0,
             waiting: VecDeque::new(),
             waiting_bytes: 0,
@@ -133,10 +146,12 @@ impl Storage {
             members_version: None,
             members: None,
             reads: VecDeque::new(),
+            displaced_read: None,
+            salvaged_at: None,
             written: 0,
             refused: None,
-            failed: false,
-            fit: true,
+            failed: None,
+            health: Health::default(),
             timeout,
         };
         let id = identity.id();
@@ -184,7 +199,7 @@ impl Storage {
 
     /// Returns the time for the next call of [`drive`](Self::drive).
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        let late = self.store.oldest_unwritten().filter(|_| self.fit).map(|oldest| oldest + self.timeout);
+        let late = self.store.oldest_unwritten().and_then(|oldest| self.health.worsens_at(oldest, self.timeout));
         self.keep_at.into_iter().chain(late).min()
     }
 
@@ -194,15 +209,15 @@ impl Storage {
     }
 
     /// Saves the members with the next write.
-    pub(crate) fn save_members(&mut self, members: SavedMembers) {
+    pub(crate) fn save_members(&mut self, members: SavedMembers, names: Vec<(PeerId, Name)>) {
+        self.store.save_names(names);
         self.members_version = members.version;
         self.members = Some(members);
     }
 
     /// Does the work that nobody waits for. It keeps lines that the group does not confirm soon, marks the last
-    /// `confirmed` place, and writes the members. Returns true if the disk keeps up again, false if it no longer does,
-    /// and `None` without a change.
-    pub(crate) fn drive(&mut self, confirmed: u64, now: Instant) -> Option<bool> {
+    /// `confirmed` place, and writes the members. If the health of the disk has changed, returns it before and after.
+    pub(crate) fn drive(&mut self, confirmed: u64, now: Instant) -> Option<[Health; 2]> {
         if confirmed != self.marked {
             self.keep_at.get_or_insert(now + KEEP_AFTER);
         }
@@ -218,11 +233,36 @@ impl Storage {
             self.marked = confirmed;
             self.submit(Batch { ticket: self.ticket, ops, pool_add, pool_remove, roster, addresses });
         }
-        let late = self.store.oldest_unwritten().is_some_and(|oldest| oldest + self.timeout <= now);
-        let fit = !self.failed && !late;
-        let changed = fit != self.fit;
-        self.fit = fit;
-        changed.then_some(fit)
+        let health = Health::of(self.failed.as_ref(), self.store.oldest_unwritten(), self.timeout, now);
+        (health != self.health).then(|| [std::mem::replace(&mut self.health, health.clone()), health])
+    }
+
+    pub(crate) fn recovered(&self) -> Recovered {
+        self.store.recovered().clone()
+    }
+
+    pub(crate) fn details(&self) -> Disk {
+        Disk { path: self.path.clone(), fit: self.health.trouble.is_none(), displaced: self.store.displaced().1 }
+    }
+
+    /// Reads the displaced lines that the group wants, once all earlier writes are done.
+    pub(crate) fn next_displaced(
+        &mut self,
+        wanted: Option<DisplacedRead>,
+    ) -> Option<impl Future<Output = (DisplacedRead, Option<Vec<Say>>)> + Send + use<>> {
+        self.displaced_read = wanted.map(|read| (self.ticket, read)).or(self.displaced_read);
+        let (_, read) = self.displaced_read.take_if(|(ticket, _)| *ticket <= self.written)?;
+        let page = self.store.displaced_after(read.after);
+        Some(
+            async move { (read, page.await.inspect_err(|error| warn!(%error, "cannot read displaced messages")).ok()) },
+        )
+    }
+
+    /// Returns what has become of the displaced entries, if there were any and the outcome is final.
+    pub(crate) fn salvaged(&mut self, group: &Group) -> Option<Displaced> {
+        self.salvaged_at = self.salvaged_at.or(Some(group.confirmed())).filter(|_| !group.is_salvaging());
+        let (marked, counts) = self.store.displaced();
+        (self.salvaged_at? <= marked && counts != Displaced::default()).then_some(counts)
     }
 
     /// Returns the reason why the member must leave, once the store has refused a batch or taken nothing for too long.
@@ -233,8 +273,8 @@ impl Storage {
     /// Notes a report of the disk, and hands in batches that did not fit before.
     pub(crate) fn handle_event(&mut self, event: &Event) {
         match event {
-            Event::WriteFailed { .. } => self.failed = true,
-            Event::Recovered => self.failed = false,
+            Event::WriteFailed { reason } => self.failed = Some(reason.clone()),
+            Event::Recovered => self.failed = None,
             Event::Written { ticket } => self.written = *ticket,
             Event::Damaged { .. } => {}
         }
@@ -272,10 +312,17 @@ impl Storage {
             HistoryQuery::From(from, most) => (Some(from), most),
             HistoryQuery::Search(ref words, most) => {
                 let (words, recent) = (words.clone(), group.searchable());
+                let stranded =
+                    (self.store.displaced().1.stranded > 0).then(|| self.store.search_stranded(words.clone(), most));
                 let found = self.store.search(words.clone(), recent.first(), most.max(1), move |older| {
                     Ok(pages::page(&query, recent.first(), recent.search(&words, most)?, older))
                 });
-                return async move { found.await? }.boxed();
+                return async move {
+                    let found = found.await?;
+                    let Some(stranded) = stranded else { return found };
+                    Ok(pages::with_stranded(found?, stranded.await?, most))
+                }
+                .boxed();
             }
         };
         let ((memory, last), older) = (group.lines_in_memory(&query), self.store.lines(from, most.max(1)));
@@ -324,7 +371,7 @@ impl Storage {
             self.waiting_bytes += batch.weight();
             self.waiting.push_back(batch);
         }
-        if self.failed && self.waiting_bytes > MAX_WAITING_BYTES {
+        if self.failed.is_some() && self.waiting_bytes > MAX_WAITING_BYTES {
             self.refuse("the disk has taken nothing for too long: make room and start again".into());
         } else if self.waiting_bytes > MAX_BEHIND_BYTES {
             self.refuse("the disk hangs, or is too slow for this group: choose another and start again".into());

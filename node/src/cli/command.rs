@@ -16,8 +16,8 @@ use crate::cli::links::links;
 use crate::cli::paging::{self, MAX_LINES, USUAL_LINES};
 use crate::cli::qr;
 use crate::{
-    Delivery, Fence, HistoryQuery, Index, Leader, Members, MessageId, Name, NameRefusal, Node, Page, PeerId, Proposal,
-    ProposalState, RemoveError, RemoveRefusal, Status, UserRefusal, text,
+    Delivery, Details, Fence, HistoryQuery, Index, Leader, Members, MessageId, Name, NameRefusal, Node, Page, PeerId,
+    Proposal, ProposalState, RemoveError, RemoveRefusal, Status, UserRefusal, text,
 };
 
 /// The definition of a command.
@@ -303,7 +303,11 @@ impl Command {
                 node.takeover(lost.clone()).await?;
                 Reply::TakenOver { lost }
             }
-            Self::Status => Reply::Status { group: node.group().to_owned(), status: node.status().await?.into() },
+            Self::Status => Reply::Status {
+                group: node.group().to_owned(),
+                status: node.status().await?.into(),
+                details: Some(node.details().await?),
+            },
             Self::Web => {
                 let link = &links().ok_or(CommandError::NoPage)?.users;
                 Reply::Web { link, qr: qr::rows(link).unwrap_or_default() }
@@ -417,6 +421,9 @@ pub(crate) enum Reply {
         group: String,
         #[serde(flatten)]
         status: Box<Status>,
+        /// Guests of the page do not get these.
+        #[serde(flatten)]
+        details: Option<Details>,
     },
     Web {
         link: &'static str,

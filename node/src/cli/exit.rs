@@ -92,6 +92,9 @@ pub(crate) enum Failure {
         /// Each address in the invitation, with the last error.
         attempts: Vec<(Address, Option<DialError>)>,
     },
+    /// A backup that was not written.
+    #[error(transparent)]
+    Backup(#[from] crate::backup::BackupError),
     /// Logs that the program cannot keep.
     #[error(transparent)]
     Logs(#[from] LogError),
@@ -161,7 +164,7 @@ impl Failure {
     /// Returns the exit code that scripts see.
     pub(crate) fn code(&self) -> u8 {
         match self {
-            Self::Output(_) | Self::Short(_) | Self::System { .. } | Self::Fault => 1,
+            Self::Backup(_) | Self::Output(_) | Self::Short(_) | Self::System { .. } | Self::Fault => 1,
             Self::Start(StartError::Interrupted | StartError::IdInUse) => 1,
             Self::Arguments(_) | Self::Logs(_) | Self::Start(StartError::Config(_)) => 2,
             Self::Secret(_) | Self::Allowed(_) | Self::InviteFile(_) | Self::Invitation(_) | Self::Token(_) => 2,

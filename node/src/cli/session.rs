@@ -17,7 +17,7 @@ use crate::cli::stdout::{Output, OutputError};
 use crate::cli::tasks::Tasks;
 use crate::cli::timer::Timer;
 use crate::cli::{diagnostics, logs};
-use crate::{Address, ByeReason, Event, Events, Node, StartError};
+use crate::{Address, ByeReason, Event, Events, Node, Report, StartError};
 
 /// The longest time for leaving, whatever the others do: 2 s, less the time for ending the process.
 const LEAVING: Duration = Duration::from_millis(1900);
@@ -39,6 +39,11 @@ const LAST_LINES: Duration = Duration::from_millis(100);
 pub(crate) trait FrontEnd {
     /// Shows an event.
     fn show(&mut self, event: Event);
+
+    /// Shows a report.
+    fn report(&mut self, report: &Report) {
+        tracing::warn!("{report}");
+    }
 
     /// Returns the time for the next call of [`FrontEnd::handle_timeout`]. An earlier call changes nothing.
     fn poll_timeout(&self) -> Option<Instant> {
@@ -135,6 +140,7 @@ impl Session {
             Either::Left(_) => {}
             Either::Right(_) => return ExitReason::Signal,
         }
+        let mut reports = futures::stream::iter(self.node.reports().await).flatten().fuse();
         loop {
             // Events that are there come first. Each command may add some, and the mailbox must not fill up.
             if let Some(why) = self.catch_up(face) {
@@ -144,6 +150,10 @@ impl Session {
             let input = select! {
                 () = self.timer.ring() => {
                     face.handle_timeout(Instant::now());
+                    continue;
+                }
+                report = reports.select_next_some() => {
+                    face.report(&report);
                     continue;
                 }
                 event = self.events.next() => match happen(event, face) {

@@ -37,6 +37,8 @@ pub(super) enum Input {
     Notice(Notice),
     /// The entries that a peer lacks, from the disk.
     Read(Read<PeerId>, Entries<PeerId>),
+    /// A page of displaced lines, from the disk.
+    Displaced(history::DisplacedRead, Option<Vec<history::Say>>),
     /// The outcome of a request that this member carried out as the leader.
     Done(PeerId, u64, Done),
     /// No input, but something may be due or possible that was not before.

@@ -13,6 +13,7 @@ use store::Shortage;
 use transport::{Mesh, runtime};
 
 use crate::handlers::Fence;
+use crate::reports::{Details, Reporter, Reports};
 use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 use crate::storage::Storage;
 
@@ -22,6 +23,8 @@ pub(crate) enum Query {
     Leader(oneshot::Sender<Option<Leader>>),
     Leaders(oneshot::Sender<Vec<Leader>>),
     Status(oneshot::Sender<Status>),
+    Details(oneshot::Sender<Details>),
+    Reports(oneshot::Sender<Reports>),
     Proposals(oneshot::Sender<Vec<Proposal>>),
     History { query: HistoryQuery, reply: oneshot::Sender<Result<Page, HistoryError>> },
     Entries { from: Index, most: usize, reply: oneshot::Sender<Result<Vec<Entry>, HistoryError>> },
@@ -29,11 +32,17 @@ pub(crate) enum Query {
 
 impl Query {
     /// Answers the question. The disk and searches take a while, and the driver does not wait for them.
-    pub(super) fn answer(self, group: &Group, mesh: &Mesh, storage: Option<&Storage>) {
+    pub(super) fn answer(self, group: &Group, mesh: &Mesh, storage: Option<&Storage>, reporter: &mut Reporter) {
         match self {
             Self::Leader(reply) => drop(reply.send(group.recorded_leader())),
             Self::Leaders(reply) => drop(reply.send(group.leaders())),
             Self::Status(reply) => drop(reply.send(status(group, mesh, storage))),
+            Self::Details(reply) => {
+                let version = |member: Member| Some((member.name, group.version_of(member.id)?.to_owned()));
+                let versions = group.members().into_iter().filter_map(version).collect();
+                drop(reply.send(Details { versions, disk: storage.map(Storage::details) }));
+            }
+            Self::Reports(reply) => drop(reply.send(reporter.subscribe())),
             Self::Proposals(reply) => drop(reply.send(group.proposals())),
             Self::History { query, reply } => {
                 // For a while, a newcomer's disk has none of the lines from the leader's welcome.

@@ -3,6 +3,8 @@
 //! The memory has the last places, from the place `memory` on. The disk may lack confirmed lines there, or have others
 //! that the group has overruled.
 
+use std::collections::BTreeSet;
+
 use group::{HistoryQuery, Line, Page};
 
 /// Returns a page with the lines on disk before the place `memory`, and the `last` ones from memory.
@@ -28,6 +30,18 @@ pub(super) fn page(query: &HistoryQuery, memory: u64, last: Page, found: Page) -
             Page { lines, more }
         }
     }
+}
+
+/// Merges stranded messages into the results of a search by their time, and keeps the last `most`.
+pub(super) fn with_stranded(mut page: Page, stranded: Page, most: usize) -> Page {
+    let found: BTreeSet<_> = page.lines.iter().map(|line| line.message.id).collect();
+    for line in stranded.lines.into_iter().filter(|line| !found.contains(&line.message.id)) {
+        let at = page.lines.partition_point(|other| other.message.sent_at <= line.message.sent_at);
+        page.lines.insert(at, line);
+    }
+    page.more |= stranded.more || page.lines.len() > most;
+    page.lines.drain(..page.lines.len().saturating_sub(most));
+    page
 }
 
 /// Joins programs' own entries: those `found` on disk up to the place `reached`, and the `last` ones from memory.

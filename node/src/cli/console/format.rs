@@ -1,5 +1,6 @@
 //! The text that a person reads: one event or answer goes in, lines come out.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -10,7 +11,9 @@ use super::shown::{Said, Shown};
 use super::{typed, wrap};
 use crate::cli::announcement;
 use crate::text::escape;
-use crate::{Address, Config, Event, Leader, Member, Members, Name, PeerId, Row, Status, Timestamp};
+use crate::{
+    Address, Config, Details, Displaced, Event, Leader, Member, Members, Name, PeerId, Report, Row, Status, Timestamp,
+};
 
 /// The length of a short id, in characters.
 const SHORT_ID: usize = 8;
@@ -113,7 +116,7 @@ pub(super) fn leaders(leaders: &[Leader]) -> String {
 }
 
 /// Formats the answer to `@status`.
-pub(super) fn status(status: &Status, group: &str, gateway: Option<SocketAddr>) -> String {
+pub(super) fn status(status: &Status, details: Option<&Details>, group: &str, gateway: Option<SocketAddr>) -> String {
     let leader = match &status.leader {
         Some(leader) if leader.me => "you".to_owned(),
         Some(leader) => leader.name.to_string(),
@@ -121,6 +124,7 @@ pub(super) fn status(status: &Status, group: &str, gateway: Option<SocketAddr>) 
     };
     let mut rows = vec![
         ["you".to_owned(), format!("{} at {}", status.name, escape(status.address.as_str()))],
+        ["id".to_owned(), status.id.to_string()],
         ["group".to_owned(), escape(group).into_owned()],
         ["leader".to_owned(), leader],
         ["epoch".to_owned(), status.epoch.to_string()],
@@ -131,6 +135,7 @@ pub(super) fn status(status: &Status, group: &str, gateway: Option<SocketAddr>) 
     rows.push(["waiting".to_owned(), count(status.unconfirmed as u64)]);
     rows.push(["voters".to_owned(), status.voters.to_string()]);
     rows.push(["quorum".to_owned(), quorum(status)]);
+    rows.extend(details.into_iter().flat_map(detail_rows));
     rows.extend(secrets(status));
     rows.extend(
         status.barred.iter().map(|barred| ["removed".to_owned(), format!("{}: @allow {}", barred.name, barred.id)]),
@@ -148,6 +153,21 @@ pub(super) fn status(status: &Status, group: &str, gateway: Option<SocketAddr>) 
     }
     let matrix: Vec<_> = status.mesh.iter().enumerate().map(matrix_row).collect();
     format!("{rows}\nwho is linked to whom\n{}", table(&matrix))
+}
+
+/// Lists who runs which version, and any trouble with the data directory.
+fn detail_rows(details: &Details) -> Vec<[String; 2]> {
+    let mut by_version = BTreeMap::<_, Vec<_>>::new();
+    details.versions.iter().for_each(|(name, version)| by_version.entry(version).or_default().push(name.as_str()));
+    let versions =
+        by_version.iter().map(|(version, names)| ["version".into(), format!("{version}: {}", names.join(", "))]);
+    let mut rows: Vec<_> = versions.collect();
+    if let Some(disk) = &details.disk {
+        rows.extend((!disk.fit).then(|| ["disk".into(), "writes fail or hang".into()]));
+        let merged = (disk.displaced != Displaced::default()).then_some(Report::Merged(disk.displaced));
+        rows.extend(merged.map(|report| ["history".into(), report.to_string()]));
+    }
+    rows
 }
 
 /// Says who accepts which secret. So people see when they can go on with the change of one.

@@ -169,6 +169,10 @@ impl FrontEnd for Console {
         shown.iter().for_each(|shown| self.printer.show(shown));
     }
 
+    fn report(&mut self, report: &crate::Report) {
+        self.printer.complain(report);
+    }
+
     fn poll_timeout(&self) -> Option<Instant> {
         self.conversation.poll_timeout()
     }

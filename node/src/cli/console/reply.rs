@@ -42,7 +42,7 @@ pub(super) fn shown(outcome: &Outcome, node: &Node, now: Timestamp) -> Option<Sh
         }
         Ok(Reply::Allowed { peer }) => format!("{peer} may join again"),
         Ok(Reply::TakenOver { lost }) => format!("going on without {}", lost.join(", ")),
-        Ok(Reply::Status { group, status }) => format::status(status, group, node.gateway()),
+        Ok(Reply::Status { group, status, details }) => format::status(status, details.as_ref(), group, node.gateway()),
         Err(error @ CommandError::NoProposal(_)) => return complaint(format!("{error}: @proposals lists them")),
         Err(error @ CommandError::Takeover(_)) => return complaint(format!("nothing was taken over: {error}")),
         Err(error) => return complaint(escape(&error.to_string()).into_owned()),

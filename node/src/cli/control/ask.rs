@@ -20,6 +20,9 @@ const NOBODY_LEADS: u8 = 3;
 ///
 /// No member answers, or it refuses the command.
 pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failure> {
+    if let Question::Backup { path, from } = &question {
+        return super::backup::run(&target, from.as_deref(), path, json).map(|()| 0);
+    }
     let mut member = find(&target)?;
     let answer = member.ask(&command(&question, !json))?;
     if matches!(question, Question::Events) {
@@ -56,7 +59,7 @@ pub(crate) fn invitation(target: &Target, seconds: u64) -> Result<Invitation, Fa
 /// Returns the command in JSON. With `shown`, the answer has a text for people.
 fn command(question: &Question, shown: bool) -> Value {
     let mut command = match question {
-        Question::Status => json!({ "do": "status" }),
+        Question::Status | Question::Backup { .. } => json!({ "do": "status" }),
         Question::Members => json!({ "do": "members" }),
         Question::Leader { .. } => json!({ "do": "leader" }),
         Question::Leaders => json!({ "do": "leaders" }),

@@ -4,6 +4,7 @@
 //! the group and announces nothing. The lines are those of [`json`](crate::cli::json). The commands in [`ask`] are clients.
 
 mod ask;
+mod backup;
 mod client;
 mod find;
 mod place;

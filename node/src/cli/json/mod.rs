@@ -18,7 +18,7 @@ use crate::cli::signals::Signals;
 use crate::cli::stdin::{self, Input};
 use crate::cli::stdout::Output;
 use crate::cli::tasks::Tasks;
-use crate::{Event, Node};
+use crate::{Event, Node, Report};
 
 /// Joins the group, speaks JSON, and leaves. With `events_only` it does not read stdin.
 ///
@@ -48,6 +48,13 @@ struct Json {
 impl FrontEnd for Json {
     fn show(&mut self, event: Event) {
         self.lines.of(&event).for_each(|line| _ = self.output.line(&line));
+    }
+
+    fn report(&mut self, report: &Report) {
+        self.output.line(&match report {
+            Report::Merged(displaced) => line("merged", displaced),
+            Report::Missed(index) => line("missed", Object([("through", index.number().into())])),
+        });
     }
 
     /// Carries out a command. Replies from other members appear when they arrive, all others in order.

@@ -1,12 +1,13 @@
 //! The command line of commands that ask a running member, such as `folkmoot status`.
 
 use std::ffi::OsString;
+use std::path::PathBuf;
 
 use structopt::StructOpt;
 use structopt::clap::AppSettings;
 
 use super::help::HELP_WIDTH;
-use super::values::count;
+use super::values::{count, path};
 use crate::cli::control::{Place, Target};
 
 const ABOUT: &str = "Asks a member that you run on this machine. The other members do not notice.";
@@ -113,6 +114,14 @@ pub(crate) enum Question {
     },
     /// Show what happens, until the member leaves
     Events,
+    /// Copy the confirmed history to a new file
+    Backup {
+        #[structopt(value_name = "PATH", parse(try_from_str = path))]
+        path: PathBuf,
+        /// The data directory, whose member need not be running [default: that of the running member]
+        #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
+        from: Option<PathBuf>,
+    },
 }
 
 /// The options that may stand before a command, and take a value.

@@ -107,7 +107,7 @@ impl Commands {
             | Command::Invite { .. } => Err(self.members_only().await),
             Command::Status => {
                 let (group, status) = (self.node.group().to_owned(), self.latest.status().await?);
-                Ok(Reply::Status { group, status: Box::new(status.as_ref().clone()) })
+                Ok(Reply::Status { group, status: Box::new(status.as_ref().clone()), details: None })
             }
             Command::Members
             | Command::Leader

@@ -1,0 +1,115 @@
+//! The kinds of events and status that were added after [`Event`](crate::Event) and [`Status`](crate::Status) were frozen.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::mem::discriminant;
+use std::path::PathBuf;
+use std::pin::Pin;
+use std::task::{Context, Poll};
+
+use async_channel::{Receiver, Sender};
+use futures::{Stream, StreamExt as _};
+use group::Name;
+use history::Index;
+use serde::Serialize;
+use store::Displaced;
+
+/// The most reports that wait for one reader. Beyond that, the oldest is dropped.
+const MAX_REPORTS: usize = 64;
+
+/// Something that happened to a member's history. A report includes all earlier ones of its kind.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Report {
+    /// This member's history gave way to another, and the group has taken what it can from this member's disk.
+    Merged(Displaced),
+    /// This member got a snapshot in place of entries up to this index, and has no events for them. State built from
+    /// [`Event::Entry`](crate::Event::Entry) is incomplete.
+    Missed(Index),
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Merged(Displaced { moved, stranded, withheld, .. }) => {
+                write!(f, "this member's history was merged into another; messages moved: {moved}")?;
+                if *stranded > 0 {
+                    write!(f, "; messages that only this member's search finds: {stranded}")?;
+                }
+                if *withheld > 0 {
+                    write!(f, "; entries, proposals and votes kept on disk but not replayed: {withheld}")?;
+                }
+                Ok(())
+            }
+            Self::Missed(index) => {
+                write!(f, "the history up to #{index} is incomplete here: only a snapshot of it was available")
+            }
+        }
+    }
+}
+
+/// A member's reports, beginning with the latest of each kind. The stream ends when the member has left.
+#[derive(Debug)]
+pub struct Reports(Pin<Box<Receiver<Report>>>);
+
+impl Stream for Reports {
+    type Item = Report;
+
+    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Report>> {
+        self.0.poll_next_unpin(cx)
+    }
+}
+
+/// The rest of a member's status.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Details {
+    /// The version of each reachable member, this one included.
+    pub versions: BTreeMap<Name, String>,
+    /// The state of the data directory, if there is one.
+    pub disk: Option<Disk>,
+}
+
+/// The state of a data directory.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Disk {
+    /// Its absolute path.
+    #[serde(serialize_with = "lossy")]
+    pub path: PathBuf,
+    /// False while writes fail or hang.
+    pub fit: bool,
+    /// What has become of the entries of histories that gave way.
+    #[serde(flatten)]
+    pub displaced: Displaced,
+}
+
+fn lossy<S: serde::Serializer>(path: &std::path::Path, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(&path.display())
+}
+
+/// The driver's end of all streams of reports.
+#[derive(Debug, Default)]
+pub(crate) struct Reporter {
+    latest: Vec<Report>,
+    readers: Vec<Sender<Report>>,
+}
+
+impl Reporter {
+    pub(crate) fn subscribe(&mut self) -> Reports {
+        let (sender, reports) = async_channel::bounded(MAX_REPORTS);
+        self.latest.iter().for_each(|report| _ = sender.force_send(report.clone()));
+        self.readers.retain(|reader| !reader.is_closed());
+        self.readers.push(sender);
+        Reports(Box::pin(reports))
+    }
+
+    /// Sends a report, unless it repeats the last of its kind.
+    pub(crate) fn report(&mut self, report: Report) {
+        if !self.latest.contains(&report) {
+            self.readers.retain(|reader| reader.force_send(report.clone()).is_ok());
+            self.latest.retain(|earlier| discriminant(earlier) != discriminant(&report));
+            self.latest.push(report);
+        }
+    }
+}
