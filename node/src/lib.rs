@@ -44,6 +44,7 @@ mod cast;
 pub mod cli;
 mod clock;
 mod config;
+mod descriptors;
 mod driver;
 mod error;
 mod events;

@@ -92,6 +92,9 @@ pub(crate) enum Failure {
         /// Each address in the invitation, with the last error.
         attempts: Vec<(Address, Option<DialError>)>,
     },
+    /// A history that could be read only in part.
+    #[error("cannot read the whole history: {0}")]
+    History(String),
     /// A backup that was not written.
     #[error(transparent)]
     Backup(#[from] crate::backup::BackupError),
@@ -164,7 +167,12 @@ impl Failure {
     /// Returns the exit code that scripts see.
     pub(crate) fn code(&self) -> u8 {
         match self {
-            Self::Backup(_) | Self::Output(_) | Self::Short(_) | Self::System { .. } | Self::Fault => 1,
+            Self::History(_)
+            | Self::Backup(_)
+            | Self::Output(_)
+            | Self::Short(_)
+            | Self::System { .. }
+            | Self::Fault => 1,
             Self::Start(StartError::Interrupted | StartError::IdInUse) => 1,
             Self::Arguments(_) | Self::Logs(_) | Self::Start(StartError::Config(_)) => 2,
             Self::Secret(_) | Self::Allowed(_) | Self::InviteFile(_) | Self::Invitation(_) | Self::Token(_) => 2,

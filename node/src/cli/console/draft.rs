@@ -6,8 +6,7 @@
 use rustyline::GraphemeClusterMode;
 use unicode_segmentation::UnicodeSegmentation as _;
 
-/// The distance between tab stops, in columns.
-const TAB_STOP: usize = 8;
+use super::layout::TAB_STOP;
 
 /// What the editor has drawn.
 #[derive(Default, Debug)]

@@ -50,13 +50,13 @@ pub(super) fn event(event: &Event, me: PeerId) -> Option<Shown> {
 }
 
 fn said(from: &Name, after: &'static str, text: &str, at: Timestamp) -> Shown {
-    let (name, text) = (from.to_string(), escape(text).into_owned());
+    let (name, text) = (from.to_string(), text.to_owned());
     Shown::Said(Said { before: "", name, after, text, at, calls: false })
 }
 
 /// Formats a private message that this member sent, after its delivery.
 pub(super) fn delivered(to: &str, text: &str, at: Timestamp) -> Shown {
-    let (name, text) = (escape(to).into_owned(), escape(text).into_owned());
+    let (name, text) = (escape(to).into_owned(), text.to_owned());
     Shown::Said(Said { before: "you -> ", name, after: "", text, at, calls: false })
 }
 
@@ -75,15 +75,22 @@ fn short(id: PeerId) -> String {
     id.get(id.len().saturating_sub(SHORT_ID)..).unwrap_or(&id).to_owned()
 }
 
+/// How a table shows ids. Scripts need them whole.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Ids {
+    Short,
+    Whole,
+}
+
 /// Formats the answer to `@members`.
-pub(super) fn members(list: &Members, me: PeerId, now: Timestamp) -> String {
+pub(super) fn members(list: &Members, me: PeerId, ids: Ids, now: Timestamp) -> String {
     let heads = ["name", "id", "address", "via", "priority", "leads", "member for", ""].map(String::from);
     let row = |member: &Member| {
         let leads = if member.leader { "leads" } else { "" };
         let this = if member.id == me { "(you)" } else { "" };
         [
             member.name.to_string(),
-            short(member.id),
+            if ids == Ids::Short { short(member.id) } else { member.id.to_string() },
             escape(member.address.as_str()).into_owned(),
             member.via.as_str().into(),
             member.priority.to_string(),

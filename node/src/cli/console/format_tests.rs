@@ -106,7 +106,7 @@ fn the_list_of_members_is_a_table() {
     let members_of = vec![member("Ann", '0', true, 0), member("Bartholomew", '1', false, 60_000), eve];
     let list = Members { epoch: 3, leader: id('0'), members: members_of };
     assert_eq!(
-        members(&list, id('1'), at(3_700_000)),
+        members(&list, id('1'), Ids::Short, at(3_700_000)),
         "\
 name         id        address         via      priority  leads  member for
 Ann          099a8050  localhost:8000  peer     0         leads  1 h 1 min

@@ -1,46 +1,67 @@
 //! Pages of the history as a person reads them (pure).
 
-use crate::text::escape;
+use serde::Deserialize;
+
+use super::shown::Shown;
 use crate::{Index, Line, Page};
 
 /// The mark before a line that has no place yet.
 const NO_PLACE: &str = "·";
 
+/// The fields of a message that the table shows, named as in JSON.
+#[derive(Debug, Deserialize)]
+pub(crate) struct Row {
+    pub(crate) index: Option<u64>,
+    sent_at: String,
+    from: String,
+    text: String,
+}
+
+pub(super) fn rows(page: &Page) -> Vec<Row> {
+    let row = |Line { index, message }: &Line| Row {
+        index: index.map(Index::number),
+        sent_at: message.sent_at.to_string(),
+        from: message.from.to_string(),
+        text: message.text.clone(),
+    };
+    page.lines.iter().map(row).collect()
+}
+
 /// Formats the answer to `@history`.
-pub(super) fn last(page: &Page) -> String {
-    if page.lines.is_empty() {
-        return "nothing has been said".into();
-    }
-    let more = if page.more { "earlier lines: @history N shows the last N\n" } else { "" };
-    format!("{more}{}", table(&page.lines))
+pub(crate) fn last(rows: Vec<Row>, more: bool) -> Shown {
+    let note = more.then_some("earlier lines: @history N shows the last N");
+    Shown::Messages(rows.is_empty().then_some("nothing has been said").or(note), table(rows))
 }
 
 /// Formats the answer to `@search`.
-pub(super) fn found(page: &Page) -> String {
-    if page.lines.is_empty() {
-        return "no confirmed line has all these words".into();
-    }
-    let more = if page.more { "the last of them:\n" } else { "" };
-    format!("{more}{}", table(&page.lines))
+pub(crate) fn found(rows: Vec<Row>, more: bool) -> Shown {
+    let note = more.then_some("the last of them:");
+    Shown::Messages(rows.is_empty().then_some("no confirmed line has all these words").or(note), table(rows))
 }
 
 /// Formats each line as a row: its place, its time by the author's clock, the author and the text.
-fn table(lines: &[Line]) -> String {
-    let place = |index: &Option<Index>| index.map_or_else(|| NO_PLACE.to_owned(), |index| format!("#{index}"));
-    let width = lines.iter().map(|line| place(&line.index).chars().count()).max().unwrap_or_default();
-    let row = |Line { index, message }: &Line| {
-        let (place, time) = (place(index), message.sent_at.to_string());
+fn table(rows: Vec<Row>) -> Vec<(String, String)> {
+    let place = |index: Option<u64>| index.map_or_else(|| NO_PLACE.to_owned(), |index| format!("#{index}"));
+    let width = rows.iter().map(|row| place(row.index).chars().count()).max().unwrap_or_default();
+    let row = |Row { index, sent_at, from, text }| {
         // The time ends with the seconds: nobody reads the rest.
-        let (day, second) = (&time[..10], &time[11..19]);
-        format!("{place:>width$}  {day} {second}Z  [{}] {}", message.from, escape(&message.text))
+        (format!("{:>width$}  {:.19}Z  [{from}]", place(index), sent_at.replace('T', " ")), text)
     };
-    lines.iter().map(row).collect::<Vec<_>>().join("\n")
+    rows.into_iter().map(row).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::{Message, PeerId, Timestamp};
+
+    fn last(page: &Page) -> String {
+        super::last(rows(page), page.more).to_string()
+    }
+
+    fn found(page: &Page) -> String {
+        super::found(rows(page), page.more).to_string()
+    }
 
     fn line(place: Option<u64>, text: &str) -> Line {
         let message = Message {

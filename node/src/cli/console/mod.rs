@@ -9,7 +9,8 @@ mod confirmations;
 mod conversation;
 mod draft;
 mod format;
-mod history;
+pub(crate) mod history;
+mod layout;
 mod mention;
 mod paint;
 pub(crate) mod plain;
@@ -26,11 +27,13 @@ pub(crate) mod terminal;
 mod typed;
 mod wrap;
 
+use std::io::{self, IsTerminal as _};
 use std::pin::pin;
 use std::time::Instant;
 
 use clock::Clock;
 use conversation::Conversation;
+use format::Ids;
 use futures::StreamExt as _;
 use futures::channel::mpsc;
 use futures::future::{Either, select};
@@ -136,7 +139,12 @@ fn not_a_name(given: &str, reason: &NameError) -> String {
 
 /// Returns the answer to a command as the console shows it, or `None` if a person needs none.
 pub(crate) fn answer_to(outcome: &Outcome, node: &Node) -> Option<String> {
-    reply::shown(outcome, node, now()).map(|shown| shown.to_string())
+    reply::shown(outcome, node, Ids::Short, now()).map(|shown| shown.to_string())
+}
+
+/// Returns lines for stdout outside a session: laid out for a terminal, and plain otherwise.
+pub(crate) fn for_stdout(shown: &Shown) -> String {
+    if io::stdout().is_terminal() { Paint::new(None).lines(shown, screen::columns(), now()) } else { shown.to_string() }
 }
 
 /// Returns an invitation with what a person must know about it. A newcomer needs none if the group has no secret.
@@ -158,6 +166,8 @@ struct Console {
     conversation: Conversation,
     /// The takeover that the person began, and must confirm.
     asked: Option<takeover::Asked>,
+    /// The unsent draft with which the next prompt begins.
+    kept: String,
 }
 
 impl FrontEnd for Console {
@@ -184,8 +194,7 @@ impl FrontEnd for Console {
 
     async fn act(&mut self, input: Input, tasks: &mut Tasks) -> Option<ExitReason> {
         let departure = match input {
-            // A paste may have many lines. Each counts as typed.
-            Input::Line(lines) => self.obey_each(&lines, tasks).await,
+            Input::Line(draft) => self.submit(draft, tasks).await,
             Input::TooLong => {
                 self.complain(&format!("the line is longer than {MAX_LINE_BYTES} bytes: nothing was sent"))
             }
@@ -210,7 +219,7 @@ impl Console {
     fn new(node: Node, printer: Printer, terminal: Option<Terminal>) -> Self {
         let me = node.id();
         let conversation = Conversation::new(me, node.name().clone());
-        Self { node, me, printer, terminal, conversation, asked: None }
+        Self { node, me, printer, terminal, conversation, asked: None, kept: String::new() }
     }
 
     /// Prints the gateway's address, since the system may have chosen the port. On a terminal, tells a person who is
@@ -234,9 +243,9 @@ impl Console {
     }
 
     /// Asks for the next line.
-    fn prompt(&self) {
+    fn prompt(&mut self) {
         if let Some(terminal) = &self.terminal {
-            terminal.ask(format!("{}> ", self.conversation.name()));
+            terminal.ask(format!("{}> ", self.conversation.name()), std::mem::take(&mut self.kept));
         }
     }
 
@@ -245,19 +254,21 @@ impl Console {
         None
     }
 
-    async fn obey_each(&mut self, lines: &str, tasks: &mut Tasks) -> Option<ExitReason> {
+    async fn submit(&mut self, draft: String, tasks: &mut Tasks) -> Option<ExitReason> {
         // An empty line counts too: it declines a takeover that the console asked about.
-        for line in lines.split('\n') {
-            let asked = self.asked.take();
-            let departure = match typed::parse(line.strip_suffix('\r').unwrap_or(line)) {
-                Ok(typed) => self.obey(typed, asked, tasks).await,
-                Err(error) => self.complain(&error),
-            };
-            if departure.is_some() {
-                return departure;
-            }
+        let asked = self.asked.take();
+        let typed = match typed::parse_draft(&draft, self.terminal.as_ref().is_some_and(Terminal::began_command)) {
+            Ok(typed) => typed,
+            Err(error) => return self.complain(&error),
+        };
+        if let Typed::Command(Command::Msg { to, .. }) = &typed
+            && self.terminal.as_ref().is_some_and(|terminal| terminal.moves_cursor)
+            && self.node.present().await.is_ok_and(|all| all.iter().all(|member| member.name.key() != Name::key_of(to)))
+        {
+            self.kept = draft;
+            return self.complain(&format!("there is no member `{}` here now: nothing was sent", text::quote(to)));
         }
-        None
+        self.obey(typed, asked, tasks).await
     }
 
     /// Carries out a typed line. Replies from other members appear when they arrive.
@@ -282,9 +293,10 @@ impl Console {
             Typed::Command(command) => command,
         };
         let (node, printer) = (self.node.clone(), self.printer.clone());
-        let unread = printer.waiting();
-        let answer =
-            move |outcome: &Outcome| reply::shown(outcome, &node, now()).iter().for_each(|shown| printer.show(shown));
+        let (unread, ids) = (printer.waiting(), if self.terminal.is_some() { Ids::Short } else { Ids::Whole });
+        let answer = move |outcome: &Outcome| {
+            reply::shown(outcome, &node, ids, now()).iter().for_each(|shown| printer.show(shown))
+        };
         tasks.carry_out(command, &self.node, unread, answer).await
     }
 

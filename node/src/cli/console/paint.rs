@@ -1,7 +1,7 @@
 //! The look of the conversation on a terminal (pure). Rows end between words. If the person wants them, there are
 //! colours, times at the right edge, and a bell.
 //!
-//! The text of others is already escaped, so every control character in a painted line comes from this module. Only a
+//! The text of others is escaped, so every control character in a painted line comes from this module. Only a
 //! real line begins in the first column, and the rows that continue it are indented. So a sender who knows the width
 //! cannot forge a line.
 
@@ -10,6 +10,7 @@ use std::hash::Hasher as _;
 use fnv::FnvHasher;
 
 use super::clock::Clock;
+use super::layout::Layout;
 use super::shown::{Said, Shown};
 use super::wrap;
 use crate::{Name, Timestamp};
@@ -46,7 +47,13 @@ impl Paint {
         let text = shown.to_string();
         match (shown, &self.clock) {
             (Shown::Command(_), _) => text,
-            (Shown::Said(said), Some(clock)) => Timed::new(columns, clock.at(said.at)).said(said, &text),
+            (Shown::Said(said), Some(clock)) => Timed::new(columns, clock.at(said.at)).said(said),
+            (Shown::Said(said), None) => message(&said.head(), &said.text, columns, INDENT),
+            (Shown::Messages(note, messages), _) => {
+                let rows =
+                    messages.iter().map(|(head, text)| message(head, text, columns, indent_below(head, columns)));
+                note.map(String::from).into_iter().chain(rows).collect::<Vec<_>>().join("\n")
+            }
             (Shown::News(_), Some(clock)) => Timed::new(columns, clock.at(now)).news(&text),
             (Shown::Heading(_), Some(_)) => format!("{DIM}{text}{PLAIN}"),
             _ => text.lines().map(|line| untimed(line, columns)).collect::<Vec<_>>().join("\n"),
@@ -54,11 +61,20 @@ impl Paint {
     }
 }
 
-/// Returns the rows of a line without a time. The rows that continue a row of a table begin below its second column.
-fn untimed(line: &str, columns: usize) -> String {
-    let second = line.find("  ").map_or(0, |gap| line.len() - line[gap..].trim_start().len());
+fn message(head: &str, text: &str, columns: usize, indent: usize) -> String {
+    Layout { columns, margin: 0, indent }.rows(head, text).join(&format!("\n{:indent$}", ""))
+}
+
+/// Returns the indent of the rows that continue a line. In a table they begin below its second column.
+fn indent_below(line: &str, columns: usize) -> usize {
+    let second = line.trim_start().split_once("  ").map_or(0, |(_, rest)| line.len() - rest.trim_start().len());
     let column = wrap::width(&line[..second]);
-    let indent = if (INDENT..=columns / 2).contains(&column) { column } else { INDENT };
+    if (INDENT..=columns / 2).contains(&column) { column } else { INDENT }
+}
+
+/// Returns the rows of a line without a time.
+fn untimed(line: &str, columns: usize) -> String {
+    let indent = indent_below(line, columns);
     wrap::rows(line, columns, columns.saturating_sub(indent), wrap::at_gap).join(&format!("\n{:indent$}", ""))
 }
 
@@ -80,13 +96,13 @@ impl Timed {
         text.lines().map(line).collect::<Vec<_>>().join("\n")
     }
 
-    /// Paints a line of the conversation. `line` is its whole text.
-    fn said(&self, said: &Said, line: &str) -> String {
-        let rows = self.rows(line);
+    /// Paints a line of the conversation.
+    fn said(&self, said: &Said) -> String {
+        let head = said.head();
+        let rows = Layout { columns: self.columns, margin: self.edge(), indent: INDENT }.rows(&head, &said.text);
         let words = |text: &str| if said.calls { format!("{BOLD}{text}{PLAIN}") } else { text.to_owned() };
         // The row may end at the blank between the name and the words.
-        let head = line.len() - said.text.len() - 1;
-        let first = rows.first().and_then(|row| row.split_at_checked(head));
+        let first = rows.first().and_then(|row| row.split_at_checked(head.len()));
         // On a terminal that is narrower than the name, there is no such row.
         let first = first.map(|(_, text)| format!("{}{}", coloured_head(said), words(text)));
         let whole = usize::from(first.is_some());
@@ -94,8 +110,12 @@ impl Timed {
         if said.calls { format!("{painted}{BELL}") } else { painted }
     }
 
+    fn edge(&self) -> usize {
+        self.time.as_ref().map_or(0, |_| Clock::WIDTH + 1)
+    }
+
     fn rows<'a>(&self, line: &'a str) -> Vec<&'a str> {
-        let edge = self.time.as_ref().map_or(0, |_| Clock::WIDTH + 1);
+        let edge = self.edge();
         wrap::rows(line, self.columns - edge, (self.columns - edge).saturating_sub(INDENT), wrap::at_blank)
     }
 

@@ -14,13 +14,20 @@ pub(crate) enum Typed {
     Command(Command),
 }
 
-/// Reads a typed line.
+/// Reads a draft: see [`typed::parse_draft`]. If the client does not say whether the person `began_command`, only the
+/// commands that take a text may span several lines.
 ///
 /// # Errors
 ///
 /// The line is no valid command. The error names the most similar one.
-pub(crate) fn read(line: &str) -> Result<Typed, String> {
-    Ok(match typed::parse(line)? {
+pub(crate) fn read(line: &str, began_command: Option<bool>) -> Result<Typed, String> {
+    let takes_text = || {
+        matches!(
+            typed::parse(line),
+            Ok(typed::Typed::Command(Command::Propose { .. } | Command::Search { .. } | Command::Calc { .. }))
+        )
+    };
+    Ok(match typed::parse_draft(line, began_command.unwrap_or_else(takes_text))? {
         typed::Typed::Nothing => Typed::Answer(String::new()),
         typed::Typed::Help => Typed::Answer(format::help()),
         typed::Typed::Invite => Typed::Invite,

@@ -9,7 +9,7 @@ use crate::text::escape;
 use crate::{Address, Node, Timestamp};
 
 /// Formats the outcome of a command. Returns `None` if the person needs no answer.
-pub(super) fn shown(outcome: &Outcome, node: &Node, now: Timestamp) -> Option<Shown> {
+pub(super) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Timestamp) -> Option<Shown> {
     let answer = match outcome {
         Ok(Reply::Said { .. } | Reply::Renamed { .. } | Reply::Proposed { .. }) => return None,
         Ok(Reply::Voted { .. } | Reply::Following {} | Reply::Leaving) => return None,
@@ -30,11 +30,11 @@ pub(super) fn shown(outcome: &Outcome, node: &Node, now: Timestamp) -> Option<Sh
             let notices: String = notices.map(|notice| format!("**{notice}**\n")).collect();
             return Some(Shown::Command(notices + &invitation.to_text()));
         }
-        Ok(Reply::Members(list)) => format::members(list, node.id(), now),
+        Ok(Reply::Members(list)) => format::members(list, node.id(), ids, now),
         Ok(Reply::Leader { leader, .. }) => format::leader(leader.as_ref(), now),
         Ok(Reply::Leaders { leaders }) => format::leaders(leaders),
-        Ok(Reply::History(page)) => history::last(page),
-        Ok(Reply::Found(page)) => history::found(page),
+        Ok(Reply::History(page)) => return Some(history::last(history::rows(page), page.more)),
+        Ok(Reply::Found(page)) => return Some(history::found(history::rows(page), page.more)),
         Ok(Reply::Calculated { value }) => value.to_string(),
         Ok(Reply::Proposals { proposals }) => proposals::all(proposals),
         Ok(Reply::Removed { id, notice, name }) => {

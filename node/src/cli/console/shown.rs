@@ -3,12 +3,15 @@
 use std::fmt;
 
 use crate::Timestamp;
+use crate::text::escape;
 
-/// One line, or several that belong together. Text from others is already escaped.
+/// One line, or several that belong together. The text of a message is raw; all other text is already escaped.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Shown {
+pub(crate) enum Shown {
     /// A line of the conversation.
     Said(Said),
+    /// Messages from the history below an optional note. Each is a head, which is a row of a table, and a text.
+    Messages(Option<&'static str>, Vec<(String, String)>),
     /// News of the chat: a line between asterisks.
     News(String),
     /// A heading above lines with times of their own.
@@ -23,7 +26,7 @@ pub(super) enum Shown {
 
 /// A line of the conversation.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Said {
+pub(crate) struct Said {
     /// The text before the name in brackets.
     pub(super) before: &'static str,
     /// The name of the other member.
@@ -41,16 +44,20 @@ pub(super) struct Said {
 impl fmt::Display for Shown {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Said(said) => said.fmt(f),
+            Self::Said(said) => write!(f, "{} {}", said.head(), escape(&said.text)),
+            Self::Messages(note, messages) => {
+                let rows = messages.iter().map(|(head, text)| format!("{head} {}", escape(text)));
+                f.write_str(&note.map(String::from).into_iter().chain(rows).collect::<Vec<_>>().join("\n"))
+            }
             Self::Heading(text) => f.write_str(text),
             Self::News(text) | Self::Answer(text) | Self::Command(text) | Self::Complaint(text) => f.write_str(text),
         }
     }
 }
 
-impl fmt::Display for Said {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { before, name, after, text, .. } = self;
-        write!(f, "[{before}{name}{after}] {text}")
+impl Said {
+    /// Returns the name in its brackets.
+    pub(super) fn head(&self) -> String {
+        format!("[{}{}{}]", self.before, self.name, self.after)
     }
 }

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::io::{self, IsTerminal as _};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc as std_mpsc};
 use std::thread;
 
@@ -36,8 +37,9 @@ pub(super) struct Terminal {
     pub(super) present: Present,
     /// True if the terminal can move its cursor, and not only print one line below the other.
     pub(super) moves_cursor: bool,
-    /// The prompts for the editor. `None` after the last one.
-    prompts: Option<std_mpsc::Sender<String>>,
+    /// The prompts for the editor, each with the draft to begin with. `None` after the last one.
+    prompts: Option<std_mpsc::Sender<(String, String)>>,
+    began_command: Arc<AtomicBool>,
     /// The terminal's settings from before the editor changed them.
     before: Option<Termios>,
 }
@@ -61,11 +63,13 @@ impl Terminal {
         editor.bind_sequence(KeyEvent::ctrl('Z'), Cmd::Noop);
         // For a terminal that cannot move its cursor there is no printer. The editor then reads plain lines.
         let (present, moves_cursor) = (Present::default(), editor.create_external_printer().is_ok());
+        let began_command = Arc::<AtomicBool>::default();
         if moves_cursor {
             editor.set_helper(Some(Watch {
                 screen: screen.clone(),
                 present: present.clone(),
                 prompt: RefCell::default(),
+                began_command: began_command.clone(),
             }));
         }
         let (prompts, asked) = std_mpsc::channel();
@@ -73,24 +77,29 @@ impl Terminal {
         thread::Builder::new().name("editor".into()).spawn(move || edit(editor, &asked, lines))?;
         let output = Output::start("terminal", move |lines| screen.print(lines))?;
         let before = tcgetattr(stdin()).ok();
-        Ok(Some((Self { present, moves_cursor, prompts: Some(prompts), before }, typed, output)))
+        Ok(Some((Self { present, moves_cursor, prompts: Some(prompts), began_command, before }, typed, output)))
     }
 
     /// Asks for one line behind a prompt. The answer is one [`Input`].
-    pub(super) fn ask(&self, prompt: String) {
+    pub(super) fn ask(&self, prompt: String, draft: String) {
         if let Some(prompts) = &self.prompts {
             // The editor ends only after it has sent its last input.
-            let _ = prompts.send(prompt);
+            let _ = prompts.send((prompt, draft));
         }
     }
 
     /// Asks for one line and waits for it. Returns `None` if the person wants to leave.
     pub(super) async fn answer(&self, prompt: &str, typed: &mut mpsc::Receiver<Input>) -> Option<String> {
-        self.ask(prompt.into());
+        self.ask(prompt.into(), String::new());
         match typed.next().await {
             Some(Input::Line(line)) => Some(line),
             _ => None,
         }
+    }
+
+    /// Returns true if the last draft began with `@` or `/` while it was still a single line.
+    pub(super) fn began_command(&self) -> bool {
+        self.began_command.load(Ordering::Relaxed)
     }
 
     /// Stops asking for lines.
@@ -127,18 +136,18 @@ pub(crate) fn end_bracketed_paste() {
 /// Edits one line for each prompt, until the person or the program ends that.
 fn edit(
     mut editor: Editor<Watch, DefaultHistory>,
-    prompts: &std_mpsc::Receiver<String>,
+    prompts: &std_mpsc::Receiver<(String, String)>,
     mut lines: mpsc::Sender<Input>,
 ) {
     signals::receive_resizes();
     // The text typed before a byte that is not UTF-8. The next prompt begins with it.
     let mut kept = String::new();
-    while let Ok(prompt) = prompts.recv() {
+    while let Ok((prompt, draft)) = prompts.recv() {
         let screen = editor.helper().map(|watch| watch.screen.clone());
         if let Some(screen) = &screen {
             screen.gate.opening();
         }
-        let typed = editor.readline_with_initial(&prompt, (&std::mem::take(&mut kept), ""));
+        let typed = editor.readline_with_initial(&prompt, (&(std::mem::take(&mut kept) + &draft), ""));
         if let Some(screen) = &screen {
             screen.gate.closed();
         }
@@ -171,6 +180,7 @@ struct Watch {
     present: Present,
     /// The prompt of the redraw under way. It changes during a search in the history.
     prompt: RefCell<String>,
+    began_command: Arc<AtomicBool>,
 }
 
 impl Hinter for Watch {
@@ -202,6 +212,9 @@ impl Highlighter for Watch {
     }
 
     fn highlight<'l>(&self, line: &'l str, cursor: usize) -> Cow<'l, str> {
+        if !line.contains('\n') {
+            self.began_command.store(line.starts_with(['@', '/']), Ordering::Relaxed);
+        }
         self.screen.draw(Draft { prompt: self.prompt.take(), text: line.into(), cursor });
         line.into()
     }

@@ -51,6 +51,35 @@ pub(super) fn usage(form: &Form) -> String {
     format!("@{} {}", form.name, form.arguments).trim_end().to_owned()
 }
 
+/// The names that other chats have for `@msg`.
+const PRIVATE_ELSEWHERE: [&str; 9] = ["dm", "pm", "w", "whisper", "tell", "query", "privmsg", "private", "message"];
+
+/// Parses a draft, which may span several lines. Such a draft is one message, unchanged, unless it looks private or the
+/// person `began_command` before adding the other lines.
+///
+/// # Errors
+///
+/// See [`parse`].
+pub(super) fn parse_draft(draft: &str, began_command: bool) -> Result<Typed, String> {
+    let trimmed = draft.trim_end_matches(['\r', '\n']);
+    if !trimmed.contains('\n') || trimmed.trim().is_empty() {
+        parse(trimmed)
+    } else if began_command || private_start(draft).is_some() {
+        parse(draft)
+    } else {
+        Ok(Typed::Command(Command::Say { text: draft.into() }))
+    }
+}
+
+/// Returns the text from its first word on, if that word is `@msg` or was probably meant to be.
+fn private_start(text: &str) -> Option<&str> {
+    let start = text.trim_start_matches(|c| text::is_blank(c) || text::is_unseen(c));
+    let name = first_word(start).0.strip_prefix(['@', '/']).filter(|name| !name.contains(['@', '/']))?.to_lowercase();
+    let letters: Vec<_> = name.chars().take(MAX_COMPARED).collect();
+    let is_typo = edits(&letters, "msg") <= 1 || ["mgs", "smg"].contains(&&*name);
+    (name.starts_with("msg") || is_typo || PRIVATE_ELSEWHERE.contains(&&*name)).then_some(start)
+}
+
 /// Parses one line.
 ///
 /// # Errors
@@ -60,6 +89,7 @@ pub(super) fn parse(line: &str) -> Result<Typed, String> {
     if line.trim().is_empty() {
         return Ok(Typed::Nothing);
     }
+    let line = private_start(line).unwrap_or(line);
     let say = |text: &str| Ok(Typed::Command(Command::Say { text: text.into() }));
     let Some(sign) = line.chars().next().filter(|first| matches!(first, '@' | '/')) else { return say(line) };
     if line[1..].starts_with(sign) {
@@ -67,8 +97,11 @@ pub(super) fn parse(line: &str) -> Result<Typed, String> {
     }
     let (word, rest) = first_word(line);
     let name = word[1..].to_lowercase();
+    if sign == '/' && name.contains('/') && !name.starts_with("msg/") {
+        return say(line);
+    }
     let Some(form) = forms().find(|form| form.name == name) else { return Err(unknown(word, sign)) };
-    let mut words = Words { rest, form };
+    let mut words = Words { rest: rest.trim_start(), form };
     let typed = match form.name {
         "help" => Typed::Help,
         "invite" if words.rest.is_empty() => Typed::Invite,
@@ -83,10 +116,11 @@ pub(super) fn parse(line: &str) -> Result<Typed, String> {
     if words.rest.is_empty() { Ok(typed) } else { Err(words.usage()) }
 }
 
-/// Splits a line into its first word and the text after the white space behind that word.
+/// Splits a line into its first word and the text after the white space behind that word. A text of several lines
+/// keeps its indentation.
 fn first_word(line: &str) -> (&str, &str) {
     let (word, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
-    (word, rest.trim_start())
+    (word, if rest.trim_end().contains('\n') { rest } else { rest.trim_start() })
 }
 
 /// The words behind a command. Each argument takes those that belong to it.
@@ -228,8 +262,35 @@ mod tests {
         assert_eq!(parse("/exit"), Ok(Typed::Command(Command::Leave)));
         assert_eq!((parse("//usr/bin"), parse("//")), (Ok(say("/usr/bin")), Ok(say("/"))));
         assert_eq!((parse("/@x").is_err(), parse("and/or")), (true, Ok(say("and/or"))));
-        let error = parse("/usr/bin/env").unwrap_err();
+        let error = parse("/usr").unwrap_err();
         assert!(error.ends_with("a text that begins with / is typed with //)"), "{error}");
+    }
+
+    #[test]
+    fn a_path_is_text() {
+        assert_eq!(parse("/var/log is full"), Ok(say("/var/log is full")));
+    }
+
+    #[test]
+    fn a_paste_is_one_unchanged_message_whatever_it_begins_with() {
+        for first in ["/exit", "@remove bob", "@@ -1 +1 @@", "// note", "@Override", "@propose tea", "  x", ""] {
+            let paste = format!("{first}\n/exit\n");
+            assert_eq!(parse_draft(&paste, false), Ok(say(&paste)));
+        }
+        assert_eq!(parse_draft("@propose a\nb", true), Ok(Typed::Command(Command::Propose { text: "a\nb".into() })));
+    }
+
+    #[test]
+    fn nothing_that_looks_private_is_said_to_everyone() {
+        for before in ["", " ", "\n", "\u{feff}", "\u{a0}"] {
+            for text in ["key", "  key:\n\tvalue\n"] {
+                assert_eq!(parse_draft(&format!("{before}/MSG bob {text}"), false), Ok(msg("bob", text)));
+                for miss in ["@mgs bob", "/msgbob", "/mesg bob", "/dm bob"] {
+                    parse_draft(&format!("{before}{miss} {text}"), false).unwrap_err();
+                }
+            }
+        }
+        parse_draft("@bob a\nb", true).unwrap_err();
     }
 
     #[test]
@@ -300,7 +361,7 @@ mod tests {
             let error = parse(line).unwrap_err();
             assert!(error.contains(&format!("nothing was sent: did you mean {nearest}? (")), "{line}: {error}");
         }
-        for line in ["@", "/usr/bin/env", "/etc/hosts is gone"] {
+        for line in ["@", "/vmlinuz is gone"] {
             let error = parse(line).unwrap_err();
             assert!(error.contains("nothing was sent (@help"), "{line}: {error}");
         }

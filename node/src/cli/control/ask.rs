@@ -4,6 +4,7 @@ use secure::Invitation;
 use serde_json::{Value, json};
 
 use super::find::{AskError, Member, Target, find};
+use super::pages;
 use crate::cli::exit::Failure;
 use crate::cli::options::{Asking, Question};
 use crate::cli::paging::USUAL_LINES;
@@ -24,10 +25,16 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
         return super::backup::run(&target, from.as_deref(), path, json).map(|()| 0);
     }
     let mut member = find(&target)?;
-    let answer = member.ask(&command(&question, !json))?;
+    let mut answer = member.ask(&command(&question, !json))?;
     if matches!(question, Question::Events) {
         answer.reply()?;
         return follow(member, json);
+    }
+    if let Question::History { lines } = question
+        && answer.reply().is_ok()
+    {
+        let wanted = lines.map_or(USUAL_LINES, |lines| lines.try_into().unwrap_or(usize::MAX));
+        answer.line = pages::complete(&mut member, &answer.line, wanted)?;
     }
     if json {
         stdout::print(&answer.line).map_err(Failure::Output)?;
@@ -39,6 +46,10 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
         (Question::Msg { name, .. }, _) if reply["delivered"] == false => {
             let lost = || format!("not known to be delivered to {name}");
             return Err(AskError::Undelivered(shown.map_or_else(lost, ToOwned::to_owned)).into());
+        }
+        (question @ (Question::History { .. } | Question::Search { .. }), _) if !json => {
+            let text = pages::shown(&answer.line, matches!(question, Question::Search { .. }))?;
+            stdout::print(&text).map_err(Failure::Output)?;
         }
         (_, Some(text)) => stdout::print(text).map_err(Failure::Output)?,
         (_, None) => {}

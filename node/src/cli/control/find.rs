@@ -187,11 +187,11 @@ impl Answer {
     /// # Errors
     ///
     /// The member refused the command.
-    pub(super) fn reply(self) -> Result<Value, AskError> {
+    pub(super) fn reply(&self) -> Result<Value, AskError> {
         let text = |field: &str| self.fields[field].as_str().unwrap_or_default().to_owned();
         if self.fields["event"] == "error" {
             return Err(AskError::Refused { code: text("code"), message: text("message") });
         }
-        Ok(self.fields)
+        Ok(self.fields.clone())
     }
 }

@@ -7,6 +7,7 @@ mod ask;
 mod backup;
 mod client;
 mod find;
+mod pages;
 mod place;
 mod server;
 mod socket;

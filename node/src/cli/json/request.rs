@@ -41,10 +41,17 @@ impl Request {
             }
         };
         let reference = fields.0.remove("ref");
-        let shown = fields.0.contains_key("shown").then(|| fields.get("shown")).transpose();
-        let command = fields.get::<String>("do").and_then(|name| command::read(&name, &mut fields));
-        let wishes = Wishes { reference, shown: matches!(shown, Ok(Some(true))) };
-        Self { wishes, command: shown.and(command) }
+        let wishes = Wishes { reference, shown: fields.get("shown") == Ok(true) };
+        let command = fields.get::<String>("do").and_then(|name| {
+            let has_recipient = fields.0.get("to").is_some_and(|to| to.get() != "null");
+            if has_recipient && ["say", "propose", "type"].contains(&&*name) {
+                return Err(format!(
+                    "nothing was sent: {name:?} goes to everyone, so use \"msg\" with the field \"to\""
+                ));
+            }
+            command::read(&name, &mut fields)
+        });
+        Self { wishes, command }
     }
 
     /// Carries out the command, and returns the line with its answer. A member that is asked to leave has left by then.

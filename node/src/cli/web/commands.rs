@@ -8,6 +8,7 @@ use futures::StreamExt as _;
 use futures::executor::LocalSpawner;
 use futures::task::LocalSpawnExt as _;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::json;
 use transport::OtherEnd;
 
@@ -32,7 +33,9 @@ enum Own {
     /// Brings somebody with the link for others into the chat.
     Join { name: String },
     /// Does what the console does with that line. The reply has the console's text as `shown`.
-    Type { line: String },
+    Type { line: String, command: Option<bool>, to: Option<IgnoredAny> },
+    /// Acknowledges a private message, for a client that has promised receipts.
+    Seen { message: String },
 }
 
 /// The way of the page's commands to the member.
@@ -55,10 +58,16 @@ impl Commands {
         match (caller, serde_json::from_str(command)) {
             (Caller::Newcomer, Ok(Own::Join { name })) => return self.join(&wishes, &name, from).await,
             (Caller::Newcomer, _) => return error(&wishes, "no_name", &"say first who you are: join"),
-            (_, Ok(Own::Type { line })) => {
+            (_, Ok(Own::Seen { message })) => {
+                if let (Some(reader), Ok(id)) = (caller.reader(), message.parse()) {
+                    self.journal.borrow_mut().acknowledge_message(reader, id);
+                }
+                return answer("reply", &wishes, Object([]));
+            }
+            (_, Ok(Own::Type { line, command, to: None })) => {
                 wishes.shown = true;
                 let shown = |text| answer("reply", &wishes, Object([("shown", json!(text))]));
-                parsed = match plain::read(&line) {
+                parsed = match plain::read(&line, command) {
                     Ok(Typed::Answer(text)) => return shown(text),
                     Ok(Typed::Invite) if matches!(caller, Caller::Owner) => return shown(plain::invite(&self.node)),
                     Ok(Typed::Invite) => return outcome(&wishes, &Err(self.members_only().await), &self.node),
@@ -179,7 +188,7 @@ async fn deliver(mut lines: PrivateLines, journal: Rc<RefCell<Journal>>, to: Pee
         let mut journal = journal.borrow_mut();
         let shown = EventLines::default().of(&Event::Private(line.private().clone()));
         shown.for_each(|shown| journal.push(Some(Reader::User(to)), shown));
+        journal.await_receipt(Reader::User(to), line);
         journal.wake();
-        line.accept();
     }
 }

@@ -15,16 +15,23 @@ const READ: usize = 4 * 1024;
 /// The longest time for which a client may take nothing of what waits for it.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// How long the answer may take to begin once the client has closed its sending side.
+const HALF_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// A connection that ends when its client stops reading.
 pub(super) struct Connection {
     stream: PlainStream,
     /// The deadline of a write that waits.
     stalled: Option<Pin<Box<dyn Sleep>>>,
+    /// True from the first byte of a request to the first byte of its answer.
+    is_unanswered: bool,
+    /// The deadline of an answer to a client that has closed its sending side.
+    half_closed: Option<Pin<Box<dyn Sleep>>>,
 }
 
 impl Connection {
     pub(super) fn new(stream: PlainStream) -> Self {
-        Self { stream, stalled: None }
+        Self { stream, stalled: None, is_unanswered: false, half_closed: None }
     }
 }
 
@@ -33,6 +40,11 @@ impl Read for Connection {
         let mut buffer = [0; READ];
         let most = into.remaining().min(READ);
         let read = ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer[..most]))?;
+        // At the end of input hyper drops the request. Its `half_close` option would leave abandoned streams open.
+        if read == 0 && self.is_unanswered {
+            ready!(self.half_closed.get_or_insert_with(|| Clock.sleep(HALF_CLOSE_TIMEOUT)).as_mut().poll(cx));
+        }
+        self.is_unanswered = read > 0;
         into.put_slice(&buffer[..read]);
         Poll::Ready(Ok(()))
     }
@@ -41,7 +53,10 @@ impl Read for Connection {
 impl Write for Connection {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         if let Poll::Ready(written) = Pin::new(&mut self.stream).poll_write(cx, bytes) {
-            self.stalled = None;
+            (self.stalled, self.is_unanswered) = (None, false);
+            if self.half_closed.take().is_some() {
+                cx.waker().wake_by_ref();
+            }
             return Poll::Ready(written);
         }
         let stalled = self.stalled.get_or_insert_with(|| Clock.sleep(WRITE_TIMEOUT));

@@ -23,11 +23,12 @@ struct Door<C> {
 pub(super) struct Doors<C> {
     open: BTreeMap<u64, Door<C>>,
     next: u64,
+    limit: usize,
 }
 
 impl<C> Doors<C> {
-    pub(super) fn new() -> Self {
-        Self { open: BTreeMap::new(), next: 0 }
+    pub(super) fn new(descriptors: usize) -> Self {
+        Self { open: BTreeMap::new(), next: 0, limit: descriptors.min(MAX_CONNECTIONS) }
     }
 
     /// Adds a connection. Returns its number, and a connection that must end for it.
@@ -36,7 +37,7 @@ impl<C> Doors<C> {
     ///
     /// All others have shown a token. The new connection comes back.
     pub(super) fn open(&mut self, from: IpAddr, connection: C) -> Result<(u64, Option<C>), C> {
-        let ended = if self.open.len() < MAX_CONNECTIONS {
+        let ended = if self.open.len() < self.limit {
             None
         } else {
             match self.crowd() {
@@ -76,7 +77,7 @@ mod tests {
     #[test]
     fn a_crowd_of_strangers_keeps_nobody_out_and_puts_nobody_out() {
         let [crowd, other]: [IpAddr; 2] = [[10, 0, 0, 1].into(), [10, 0, 0, 2].into()];
-        let mut doors = Doors::new();
+        let mut doors = Doors::new(usize::MAX);
         let (friend, _) = doors.open(crowd, "friend").unwrap();
         doors.recognize(friend);
         doors.open(other, "newcomer").unwrap();
@@ -89,7 +90,7 @@ mod tests {
     #[test]
     fn the_last_place_is_taken_when_all_have_a_token() {
         let from: IpAddr = [10, 0, 0, 1].into();
-        let mut doors = Doors::new();
+        let mut doors = Doors::new(usize::MAX);
         for number in 0..MAX_CONNECTIONS as u64 {
             assert_eq!(doors.open(from, ()).unwrap(), (number, None));
             doors.recognize(number);

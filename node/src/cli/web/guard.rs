@@ -72,7 +72,8 @@ impl Guard {
 
 /// Returns the token of a request.
 pub(super) fn token(headers: &HeaderMap<HeaderValue>) -> Option<Token> {
-    only(headers, AUTHORIZATION)?.strip_prefix("Bearer ")?.trim().parse().ok()
+    let (scheme, token) = only(headers, AUTHORIZATION)?.split_once(' ')?;
+    token.trim().parse().ok().filter(|_| scheme.eq_ignore_ascii_case("bearer"))
 }
 
 /// Returns the value of a header that stands once.

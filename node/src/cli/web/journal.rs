@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::task::Waker;
 
-use crate::PeerId;
+use crate::{MessageId, PeerId, PrivateLine};
 
 /// The most bytes of events that wait for slow or broken streams. A stream that is further behind begins anew.
 const MAX_BYTES: usize = 4 * 1024 * 1024;
@@ -13,6 +13,9 @@ const OVERHEAD: usize = 64;
 
 /// The size of one part of a stream, in bytes: more follows once that is written.
 const PART: usize = 16 * 1024;
+
+/// The beginning of the event for a private line.
+const PRIVATE: &str = r#"{"event":"private","#;
 
 /// A person who reads events.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -39,13 +42,27 @@ pub(super) struct Journal {
     first: u64,
     entries: VecDeque<Entry>,
     bytes: usize,
+    /// The private messages that their readers have not acknowledged, by the numbers of their events.
+    unseen: BTreeMap<(Reader, u64), PrivateLine>,
+    /// The owner's private messages from before `first`, and their bytes. Their senders were told that they are delivered, so
+    /// public chat must not push them out.
+    owners: (VecDeque<String>, usize),
     waiting: BTreeMap<u64, Waker>,
     has_ended: bool,
 }
 
 impl Journal {
     pub(super) fn new(run: u64) -> Self {
-        Self { run, first: 0, entries: VecDeque::new(), bytes: 0, waiting: BTreeMap::new(), has_ended: false }
+        Self {
+            run,
+            first: 0,
+            entries: VecDeque::new(),
+            bytes: 0,
+            unseen: BTreeMap::new(),
+            owners: Default::default(),
+            waiting: BTreeMap::new(),
+            has_ended: false,
+        }
     }
 
     /// Returns the number of the next event.
@@ -60,13 +77,51 @@ impl Journal {
         while self.bytes > MAX_BYTES {
             let Some(oldest) = self.entries.pop_front() else { return };
             self.bytes -= oldest.line.len() + OVERHEAD;
+            match oldest.only {
+                Some(Reader::Owner) if oldest.line.starts_with(PRIVATE) => self.keep_for_owner(oldest.line),
+                Some(reader) => drop(self.unseen.remove(&(reader, self.first))),
+                None => {}
+            }
             self.first += 1;
         }
     }
 
-    /// Returns the events for one reader alone that are still here.
-    pub(super) fn of(&self, reader: Reader) -> impl Iterator<Item = &str> {
-        self.entries.iter().filter(move |entry| entry.only == Some(reader)).map(|entry| entry.line.as_str())
+    fn keep_for_owner(&mut self, line: String) {
+        let (lines, bytes) = &mut self.owners;
+        *bytes += line.len();
+        lines.push_back(line);
+        while *bytes > MAX_BYTES
+            && let Some(oldest) = lines.pop_front()
+        {
+            *bytes -= oldest.len();
+        }
+    }
+
+    /// Holds back the acknowledgement of the private message in the last event until its reader has it.
+    pub(super) fn await_receipt(&mut self, reader: Reader, line: PrivateLine) {
+        self.unseen.insert((reader, self.end() - 1), line);
+    }
+
+    /// Acknowledges a reader's private messages before the event `next`.
+    pub(super) fn acknowledge(&mut self, reader: Reader, next: u64) {
+        while let Some((&key, _)) = self.unseen.range((reader, 0)..(reader, next)).next() {
+            self.unseen.remove(&key).into_iter().for_each(PrivateLine::accept);
+        }
+    }
+
+    /// Acknowledges a reader's private messages up to this one.
+    pub(super) fn acknowledge_message(&mut self, reader: Reader, id: MessageId) {
+        let mut own = self.unseen.range((reader, 0)..(reader, self.end()));
+        if let Some((&(_, number), _)) = own.rfind(|(_, line)| line.private().id == id) {
+            self.acknowledge(reader, number + 1);
+        }
+    }
+
+    /// Returns a reader's private messages that are still here.
+    pub(super) fn private(&self, reader: Reader) -> Vec<String> {
+        let older = self.owners.0.iter().filter(|_| reader == Reader::Owner);
+        let own = self.entries.iter().filter(|entry| entry.only == Some(reader) && entry.line.starts_with(PRIVATE));
+        older.chain(own.map(|entry| &entry.line)).cloned().collect()
     }
 
     /// Wakes the streams that wait.
@@ -109,8 +164,14 @@ impl Journal {
 
     /// Returns a line in the form of a stream. Its id has the number of the event behind it. A browser repeats the last
     /// id when it comes back.
-    pub(super) fn event(&self, next: u64, line: &str) -> String {
+    fn event(&self, next: u64, line: &str) -> String {
         format!("id: {:x}-{next}\ndata: {line}\n\n", self.run)
+    }
+
+    /// Returns the first lines of a stream. Only the last can be resumed from: a stream that breaks earlier starts over.
+    pub(super) fn opening(&self, lines: &[String], next: u64) -> String {
+        let Some((last, others)) = lines.split_last() else { return String::new() };
+        others.iter().map(|line| self.event(u64::MAX, line)).chain([self.event(next, last)]).collect()
     }
 
     /// Returns the number of the next event for a stream that broke. `None`: it must begin anew.
@@ -158,6 +219,15 @@ mod tests {
         assert!(journal.bytes <= MAX_BYTES && journal.end() == 9);
         assert_eq!((journal.read(Reader::Owner, 0), journal.resume("7-0")), (None, None));
         assert_eq!(journal.read(Reader::Owner, 8).unwrap().1, 9);
+    }
+
+    #[test]
+    fn public_chat_does_not_push_out_the_owners_private_messages() {
+        let mut journal = Journal::new(7);
+        journal.push(Some(Reader::Owner), PRIVATE.into());
+        journal.push(None, "x".repeat(MAX_BYTES));
+        assert_eq!(journal.private(Reader::Owner), [PRIVATE]);
+        assert!(journal.private(Reader::User(PeerId::random())).is_empty());
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! The numbers of the system about this process, under the names that all programs use for it.
 
 use std::fs;
+use std::sync::OnceLock;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The unit of times in `/proc`, which has been the same on all systems for decades: see proc(5).
@@ -32,9 +33,11 @@ fn tick(stat: &str, field: usize) -> f64 {
 }
 
 fn started(stat: &str, uptime: &str) -> Option<f64> {
+    // Alerts take any change for a restart, and the two clocks never give the same difference twice.
+    static STARTED: OnceLock<f64> = OnceLock::new();
     let up: f64 = uptime.split(' ').next()?.parse().ok()?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?.as_secs_f64();
-    Some(now - up + tick(stat, 22))
+    Some(*STARTED.get_or_init(|| now - up + tick(stat, 22)))
 }
 
 /// Returns the first number behind a heading.
@@ -64,5 +67,6 @@ mod tests {
         let age =
             SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs_f64() - of("process_start_time_seconds");
         assert!((0.0..3600.0).contains(&age), "{age}");
+        assert_eq!(super::numbers().next(), Some(numbers[0]));
     }
 }

@@ -47,8 +47,8 @@ const OPENING: [&str; 4] = [
     r#"{"do":"status","ref":"status"}"#,
 ];
 
-/// The beginning of the event for a private line.
-const PRIVATE: &str = r#"{"event":"private","#;
+/// The header with which a client promises to acknowledge each private message.
+const RECEIPTS: &str = "folkmoot-receipts";
 
 const NO_TOKEN: Refusal =
     Refusal(StatusCode::UNAUTHORIZED, "this needs the token of a link: open the page by its link");
@@ -110,7 +110,8 @@ impl Server {
         // names.
         let names = caller.is_some() || (checked.is_ok() && ends.is_here());
         match Question::of(path) {
-            Some(_) if !is_read => return answer::other_method("GET, HEAD"),
+            // HAProxy probes with OPTIONS unless it is told otherwise.
+            Some(_) if !is_read && head.method != Method::OPTIONS => return answer::other_method("GET, HEAD, OPTIONS"),
             Some(question) => return self.health(question, names).await,
             None if path == "/metrics" && is_read => return self.measure(names).await,
             None => {}
@@ -183,7 +184,14 @@ impl Server {
             }
         };
         let shares = (self.streams.add(1), caller.attend());
-        Ok(answer::events(EventStream::new(self.journal.clone(), ends.number, reader, (opening, next), shares)))
+        Ok(answer::events(EventStream::new(
+            self.journal.clone(),
+            ends.number,
+            reader,
+            (opening, next),
+            shares,
+            headers.contains_key(RECEIPTS),
+        )))
     }
 
     /// Returns the first lines of a new stream, and the number of the event behind them.
@@ -191,16 +199,14 @@ impl Server {
         // What changes from here on is in the stream as well. To read of a change twice does no harm.
         let next = self.journal.borrow().end();
         // No history has private lines, and they may have come while nobody read them.
-        let is_private = |line: &&str| line.starts_with(PRIVATE);
-        let private: Vec<_> = self.journal.borrow().of(reader).filter(is_private).map(str::to_owned).collect();
+        let private = self.journal.borrow().private(reader);
         let mut lines = vec![ready(&self.node, &self.node.present().await?, Ways::default())];
         lines.extend(self.news.borrow().lines().map(str::to_owned));
         lines.extend(private);
         for question in OPENING {
             lines.push(self.commands.act(caller, from, question).await);
         }
-        let journal = self.journal.borrow();
-        Ok((lines.iter().map(|line| journal.event(next, line)).collect(), next))
+        Ok((self.journal.borrow().opening(&lines, next), next))
     }
 
     async fn act(&self, caller: Option<Caller>, body: Incoming, ends: Ends) -> Result<Response<Content>, Refusal> {

@@ -1,6 +1,6 @@
 //! The thread of the page: its socket, its connections, and the events of its member.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
@@ -26,10 +26,13 @@ use super::news::News;
 use super::seats::Seats;
 use super::server::{Ends, Server};
 use super::tally::Tally;
-use crate::{Ended, Event, Events, Node};
+use crate::{Ended, Event, Events, Node, descriptors};
 
-/// The longest time for the head of a request, the silence before it included.
+/// The longest time for the head of a connection's first request, the silence before it included.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The same for later requests. Load balancers reuse a connection for up to 600 s, and expect to be the one that closes it.
+const KEEP_ALIVE: Duration = Duration::from_secs(620);
 
 /// The longest head of a request, in bytes. As much of an answer waits in the program, and the rest in the journal.
 const MAX_HEAD_BYTES: usize = 16 * 1024;
@@ -111,7 +114,7 @@ async fn follow(mut events: Events, server: &Server) {
 }
 
 async fn accept(listener: PlainListener, server: Rc<Server>, spawner: LocalSpawner) {
-    let doors = Rc::new(RefCell::new(Doors::new()));
+    let doors = Rc::new(RefCell::new(Doors::new(descriptors::for_page())));
     loop {
         match listener.accept().await {
             Ok((stream, remote)) => {
@@ -131,17 +134,24 @@ async fn accept(listener: PlainListener, server: Rc<Server>, spawner: LocalSpawn
 
 /// Serves one connection, request by request.
 async fn attend(stream: PlainStream, ends: Ends, server: Rc<Server>, doors: Rc<RefCell<Doors<PlainStream>>>) {
+    let is_used = Cell::new(false);
     let answer = service_fn(|request| {
+        is_used.set(true);
         let recognize = || doors.borrow_mut().recognize(ends.number);
         let answer = server.answer(request, ends, recognize);
         async { Ok::<_, Infallible>(answer.await) }
     });
-    let connection = http1::Builder::new()
+    let mut connection = http1::Builder::new()
         .timer(Clock)
-        .header_read_timeout(HEAD_TIMEOUT)
+        .header_read_timeout(KEEP_ALIVE)
         .max_buf_size(MAX_HEAD_BYTES)
         .serve_connection(Connection::new(stream.clone()), answer);
-    if let Err(error) = connection.await {
+    let mut outcome = runtime::timeout(HEAD_TIMEOUT, &mut connection).await;
+    if outcome.is_none() && is_used.get() {
+        outcome = Some((&mut connection).await);
+    }
+    drop(connection);
+    if let Some(Err(error)) = outcome {
         tracing::debug!(from = %ends.remote, %error, "a browser's connection ended");
     }
     // If a connection closes with unread bytes, its client loses the last answer.

@@ -40,6 +40,8 @@ pub(super) struct EventStream {
     beat: Pin<Box<dyn Sleep>>,
     /// The places of the stream in the sums of open streams: that of the page, and that of its user.
     shares: (Share, Option<Presence>),
+    /// True if the client acknowledges private messages. Otherwise they count as delivered once the connection has them.
+    sends_receipts: bool,
 }
 
 impl EventStream {
@@ -50,9 +52,10 @@ impl EventStream {
         reader: Reader,
         (opening, next): (Opening, u64),
         shares: (Share, Option<Presence>),
+        sends_receipts: bool,
     ) -> Self {
         let beat = Clock.sleep(BEAT_INTERVAL);
-        Self { journal, number, reader, next, opening, beat, shares }
+        Self { journal, number, reader, next, opening, beat, shares, sends_receipts }
     }
 }
 
@@ -72,6 +75,9 @@ impl Body for EventStream {
             return Poll::Ready(None);
         }
         let mut journal = this.journal.borrow_mut();
+        if !this.sends_receipts {
+            journal.acknowledge(this.reader, this.next);
+        }
         let Some((part, next)) = journal.read(this.reader, this.next) else { return Poll::Ready(None) };
         this.next = next;
         if !part.is_empty() {

@@ -15,6 +15,12 @@ let recalls = 0;
 /** This page's person: `{ id, name, isOwner }`. */
 const me = {};
 
+/**
+ * The chosen reader of the draft, or null for everyone. Only the person changes it, even if the reader leaves.
+ * @type {{ id: string, name: string } | null}
+ */
+let recipient = null;
+
 /** Returns the leader's present name, or null. */
 function leader() {
   const last = reign.at(-1);
@@ -64,18 +70,27 @@ function showPeople() {
     button.addEventListener('click', () => writeTo(name));
     return make('li', {}, button);
   }));
-  const to = $('#to'), chosen = to.value;
-  const others = all.filter(({ id }) => id !== me.id).map(({ name }) => make('option', { value: name }, `Only ${name}`));
-  to.replaceChildren(make('option', { value: '' }, 'Everyone'), ...others);
-  to.value = others.some(({ value }) => value === chosen) ? chosen : '';
-  to.classList.toggle('private', to.value !== '');
+  showRecipient();
+}
+
+/** @returns {void} */
+function showRecipient() {
+  recipient = members.get(recipient?.id) ?? recipient;
+  const to = $('#to'), others = [...members.values()].filter(({ id }) => id !== me.id);
+  const options = others.map(({ name }) => make('option', { value: name }, `Only ${name}`));
+  if (recipient && !members.has(recipient.id)) {
+    options.unshift(make('option', { value: recipient.name, disabled: true }, `Only ${recipient.name} (gone)`));
+  }
+  to.replaceChildren(make('option', { value: '' }, 'Everyone'), ...options);
+  to.value = recipient?.name ?? '';
+  to.classList.toggle('private', Boolean(recipient));
 }
 
 /** Lets the person write to one member alone. */
 function writeTo(name) {
   show('chat');
-  $('#to').value = name;
-  $('#to').classList.toggle('private', name !== '');
+  recipient = name ? [...members.values()].find(member => member.name === name) ?? { id: '', name } : null;
+  showRecipient();
   $('#text').focus();
 }
 

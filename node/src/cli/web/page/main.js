@@ -25,7 +25,7 @@ const handlers = {
   },
   /** The answers to what every page asks first. */
   reply({ ref, ...reply }) {
-    if (ref === 'history') remember(reply);
+    if (ref === 'history') catchUp(reply);
     if (ref === 'proposals') decide(reply);
     if (ref === 'leaders') recall(reply);
     if (ref === 'status') see(reply);
@@ -70,6 +70,8 @@ const handlers = {
   },
   private(message, isNew) {
     whisper(message, false, isNew);
+    // Without this receipt, the sender hears that the message may not have arrived.
+    if (!me.isOwner) act({ do: 'seen', message: message.id }).catch(() => {});
   },
   proposal(proposal) {
     const before = proposals.get(proposal.id);
@@ -144,6 +146,21 @@ function remember({ entries, more }) {
   $('#earlier').hidden = !more;
 }
 
+/**
+ * Takes the history with which a stream begins. After a break it fetches what lies between that and the page's messages.
+ * @param {{ entries: { id: string }[], more: boolean }} latest
+ * @returns {Promise<void>}
+ */
+async function catchUp(latest) {
+  const known = new Set(messages.keys());
+  const leavesGap = ({ entries, more }) => more && known.size > 0 && !entries.some(({ id }) => known.has(id));
+  remember(latest);
+  if (!leavesGap(latest)) return;
+  const longer = await attempt({ do: 'history', last: MAX_LINES });
+  if (longer) remember(longer);
+  if (leavesGap(longer ?? latest)) answer('Some messages from while this page was away are not shown. Search finds them.', true);
+}
+
 function decide(reply) {
   proposals.clear();
   for (const proposal of reply.proposals) proposals.set(proposal.id, proposal);
@@ -205,19 +222,28 @@ async function enter() {
 }
 
 async function send(text, to) {
-  const [, name, rest] = text.match(/^[@/]msg\s+(\S+)\s+([^]+)$/i) ?? [];
-  if (name) return send(rest, name);
+  // A text of several lines keeps its indentation. With a chosen reader, none of its lines is a command.
+  const isBlock = text.trimEnd().includes('\n');
+  const [, name, rest] = text.match(/^\s*[@/]msg\s+(\S+)\s([^]*\S\s*)$/i) ?? [];
+  if (name && (!to || !isBlock || beganCommand)) return sendPrivately(isBlock ? rest : rest.trimStart(), name);
   if (/^[@/]exit\s*$/i.test(text)) return leave();
-  if (!to) {
-    // A command is no line on its way.
-    if (!/^[@/](?![@/])/.test(text)) progress(1);
-    const { shown } = await act({ do: 'type', line: text });
-    if (shown) answer(shown);
-    return;
-  }
+  if (to && recipient && !members.has(recipient.id)) throw new Error(`${to} is gone, so nothing was sent. Your draft is kept.`);
+  if (to) return sendPrivately(text, to);
+  // A command is no line on its way.
+  if (!/^[@/](?![@/])/.test(text)) progress(1);
+  const { shown } = await act({ do: 'type', line: text, command: beganCommand });
+  if (shown) answer(shown);
+}
+
+/**
+ * @param {string} text
+ * @param {string} to
+ * @returns {Promise<void>}
+ */
+async function sendPrivately(text, to) {
   const { message, delivered } = await act({ do: 'msg', to, text });
+  if (!delivered) throw new Error(`not delivered to ${to} within 5 s: ${to} may or may not have read it`);
   whisper({ id: message, from: me.name, to, text, sent_at: new Date().toISOString() }, true);
-  if (!delivered) answer(`not delivered to ${to} within 5 s: ${to} may or may not have read it`, true);
 }
 
 /** Leaves the chat. The owner's page is the member itself, and ends with it. */
@@ -234,17 +260,26 @@ async function leave() {
 
 const text = $('#text');
 
+/** True if the draft began with `@` or `/` while it was still a single line. */
+let beganCommand = false;
+
+text.addEventListener('beforeinput', () => {
+  if (text.selectionEnd - text.selectionStart === text.value.length) beganCommand = false;
+  else if (!text.value.includes('\n')) beganCommand = /^[@/]/.test(text.value);
+});
+
 $('#compose').addEventListener('submit', async event => {
   event.preventDefault();
-  const said = text.value;
+  const said = text.value, to = $('#to').value;
   if (!said.trim()) return;
   text.value = '';
   try {
-    await send(said, $('#to').value);
+    await send(said, to);
   } catch (error) {
     answer(error.message, true);
-    // Nothing that somebody wrote is lost, and the next line may have begun.
-    text.value = text.value ? `${said}\n${text.value}` : said;
+    // Nothing that somebody wrote is lost. But it must not join a later draft, which may have other readers.
+    if (text.value || $('#to').value !== to) answer(`You wrote:\n${said}`, true);
+    else text.value = said;
   }
 });
 text.addEventListener('keydown', event => {

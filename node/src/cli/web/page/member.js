@@ -78,7 +78,7 @@ async function follow(handle, change) {
     let state = 'gone';
     try {
       heard();
-      const headers = { ...authorization(), 'Last-Event-ID': last };
+      const headers = { ...authorization(), 'Last-Event-ID': last, 'Folkmoot-Receipts': '1' };
       const response = await fetch('/events', { headers, signal: broken.signal, cache: 'no-store' });
       if (response.ok) {
         pause = 0;

@@ -21,16 +21,34 @@ function draw(name, attributes = {}, ...children) {
   return element;
 }
 
-/** Writes out characters that nobody sees, as the console does. They could turn a line around, or hide a part. */
+/** Writes out characters that could reverse or hide a part of a line, as the console does. Direction marks stay. */
 const visible = text =>
-  text.replace(/[\p{Cc}\p{Cf}\u2028\u2029]/gu, character =>
-    '\n\u200c\u200d'.includes(character) ? character : `\\u{${character.codePointAt(0).toString(16)}}`);
+  text.replace(/(?!\r\n|[\n\t])[\p{Cc}\u200b\u2028\u2029\u202d\u202e\u2060-\u2065\u206a-\u206f\ufeff]/gu,
+    character => `\\u{${character.codePointAt(0).toString(16)}}`);
+
+/**
+ * Returns a URL without the punctuation of the sentence around it. A bracket that the URL opened belongs to it.
+ * @param {string} word
+ * @returns {string}
+ */
+function withoutPunctuation(word) {
+  let end = 0, open = 0;
+  for (let at = 0; at < word.length; at++) {
+    if ('(['.includes(word[at])) open += 1;
+    const closes = open > 0 && ')]'.includes(word[at]);
+    if (closes) open -= 1;
+    if (closes || !'.,:;!?)]'.includes(word[at])) end = at + 1;
+  }
+  return word.slice(0, end);
+}
 
 /** Returns a text from somebody, with links that one can follow. */
 function written(text) {
-  const parts = visible(text).split(/(https?:\/\/[^\s<>"]*[^\s<>".,:;!?)\]])/u);
-  return parts.map((part, number) =>
-    number % 2 ? make('a', { href: part, target: '_blank', rel: 'noopener noreferrer' }, part) : part);
+  return visible(text).split(/(https?:\/\/[^\s<>"\p{Cf}]+)/u).flatMap((part, number) => {
+    if (number % 2 === 0) return part;
+    const href = withoutPunctuation(part);
+    return [make('a', { href, dir: 'ltr', target: '_blank', rel: 'noopener noreferrer' }, href), part.slice(href.length)];
+  });
 }
 
 /** Gives an element the colour of a name: the same on every screen. */

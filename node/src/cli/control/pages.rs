@@ -1,0 +1,77 @@
+//! `folkmoot history` and `folkmoot search`. A member answers with one page at a time, so a long history takes several.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::json;
+use serde_json::value::{RawValue, to_raw_value};
+
+use super::find::Member;
+use crate::cli::console::for_stdout;
+use crate::cli::console::history::{self, Row};
+use crate::cli::exit::Failure;
+use crate::cli::paging::MAX_LINES;
+
+/// A reply with messages, the oldest first.
+#[derive(Deserialize)]
+struct Page<T = Box<RawValue>> {
+    entries: Vec<T>,
+    more: bool,
+}
+
+/// Completes a member's `reply` with earlier pages, until it has the last `wanted` messages or all of them.
+pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize) -> Result<String, Failure> {
+    let Page { mut entries, more } = parse::<Page>(reply)?;
+    if !more || wanted <= entries.len() {
+        return Ok(reply.into());
+    }
+    let Some(mut end) = entries.first().and_then(|entry| index(entry)) else {
+        let what = "more messages await confirmation than fit one reply: try again once the group has a quorum";
+        return Err(unreadable(what));
+    };
+    // Not every index holds a message, so the window grows until it has covered enough of them.
+    let mut window = MAX_LINES as u64;
+    while entries.len() <= wanted && end > 1 {
+        let start = end.saturating_sub(window).max(1);
+        entries.splice(..0, between(member, start..end)?);
+        (end, window) = (start, window * 2);
+    }
+    let surplus = entries.len().saturating_sub(wanted);
+    let mut fields: BTreeMap<String, Box<RawValue>> = parse(reply)?;
+    fields.insert("entries".into(), to_raw_value(&entries[surplus..]).map_err(unreadable)?);
+    fields.insert("more".into(), to_raw_value(&(surplus > 0)).map_err(unreadable)?);
+    serde_json::to_string(&fields).map_err(unreadable)
+}
+
+/// Formats a reply for a person.
+pub(super) fn shown(reply: &str, is_search: bool) -> Result<String, Failure> {
+    let Page { entries, more } = parse(reply)?;
+    Ok(for_stdout(&if is_search { history::found(entries, more) } else { history::last(entries, more) }))
+}
+
+fn between(member: &mut Member, mut indexes: Range<u64>) -> Result<Vec<Box<RawValue>>, Failure> {
+    let mut found = Vec::new();
+    while !indexes.is_empty() {
+        let answer = member.ask(&json!({ "do": "history", "from": indexes.start }))?;
+        answer.reply()?;
+        let Page { entries, more } = parse::<Page>(&answer.line)?;
+        let last = entries.last().and_then(|entry| index(entry)).filter(|_| more);
+        found.extend(entries.into_iter().filter(|entry| index(entry).is_some_and(|index| indexes.contains(&index))));
+        indexes.start = last.map_or(indexes.end, |last| last + 1);
+    }
+    Ok(found)
+}
+
+fn index(entry: &RawValue) -> Option<u64> {
+    parse::<Row>(entry.get()).ok()?.index
+}
+
+fn parse<T: DeserializeOwned>(json: &str) -> Result<T, Failure> {
+    serde_json::from_str(json).map_err(unreadable)
+}
+
+fn unreadable(why: impl ToString) -> Failure {
+    Failure::History(why.to_string())
+}

@@ -1,0 +1,18 @@
+//! The shares of the process's file descriptors that clients may take. The rest stays free for members and the disk.
+
+use rustix::process::{Resource, getrlimit};
+
+/// Returns the most connections to the page.
+#[cfg(feature = "cli")]
+pub(crate) fn for_page() -> usize {
+    limit() / 2
+}
+
+/// Returns the most clients of the gateway that have not joined.
+pub(crate) fn for_strangers() -> usize {
+    limit() / 4
+}
+
+fn limit() -> usize {
+    getrlimit(Resource::Nofile).current.and_then(|limit| limit.try_into().ok()).unwrap_or(usize::MAX)
+}
