@@ -36,7 +36,7 @@ use std::time::Duration;
 
 use exit::Failure;
 use options::{Mode, Parsed};
-use rustix::process::{Resource, Rlimit, setrlimit, umask};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit, umask};
 use signals::Signals;
 
 use crate::Shortage;
@@ -62,6 +62,10 @@ fn run() -> Result<u8, Failure> {
     // A core file would have the group's secret. A limit can always be lowered. It does not hold for dumps that the
     // system passes to a program.
     let _ = setrlimit(Resource::Core, Rlimit { current: Some(0), maximum: Some(0) });
+    // The usual soft limit of 1,024 descriptors is too low for a full page and gateway.
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
+    signals::survive_file_size_limit().map_err(|source| Failure::System { what: "block signals", source })?;
     let mut options = match options::parse(std::env::args_os(), std::env::vars_os())? {
         Parsed::Told(text) => return stdout::print(&text).map(|()| 0).map_err(Failure::Output),
         Parsed::Ask(asking) => return control::ask(asking),

@@ -1,11 +1,12 @@
 //! The signals that ask the program to end, as a stream.
 
+use std::process::Command;
 use std::{io, thread};
 
 use async_signal::Signal;
 use futures::StreamExt;
 use futures::stream::{BoxStream, Fuse, select};
-use nix::sys::signal::{SIGINT, SIGWINCH, SigSet};
+use nix::sys::signal::{SIGINT, SIGWINCH, SIGXFSZ, SigSet};
 
 /// The requests to end: SIGINT, SIGTERM, SIGQUIT, and SIGHUP, which a closed terminal sends.
 pub(crate) struct Signals(Fuse<BoxStream<'static, ()>>);
@@ -41,6 +42,11 @@ pub(crate) fn prepare_for_editor() -> io::Result<()> {
     Ok((SIGINT | SIGWINCH).thread_block()?)
 }
 
+/// Makes a write beyond `ulimit -f` fail like one to a full disk. It must run before the first thread starts.
+pub(crate) fn survive_file_size_limit() -> io::Result<()> {
+    Ok(SigSet::from(SIGXFSZ).thread_block()?)
+}
+
 /// Makes the calling thread the one that a resized terminal interrupts.
 pub(crate) fn receive_resizes() {
     // Without the signal, the editor learns the width at its next prompt.
@@ -69,7 +75,10 @@ pub(crate) fn hangups() -> io::Result<Fuse<BoxStream<'static, ()>>> {
 /// Returns true if this process should outlive its terminal, as under `nohup`.
 fn ignores_hangup() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    ignored(&status).is_some_and(|mask| mask & 1 != 0)
+    // Without /proc only unsafe code can ask the system, but a child inherits an ignored signal.
+    let child_survives =
+        || Command::new("/bin/sh").args(["-c", "kill -HUP $$"]).status().is_ok_and(|end| end.success());
+    ignored(&status).map_or_else(child_survives, |mask| mask & 1 != 0)
 }
 
 /// Returns the signals that a process ignores, the first in the lowest bit.
