@@ -7,6 +7,7 @@ use secure::Zeroizing;
 use subtle::ConstantTimeEq as _;
 use thiserror::Error;
 
+use crate::input::BOM;
 use crate::private_file::{PrivateFile, PrivateFileError};
 
 /// The shortest token in bytes. Nobody guesses 16 random letters at the pace that a gateway allows.
@@ -46,9 +47,19 @@ impl GatewayToken {
         if token.len() < MIN_TOKEN_BYTES { Err(GatewayTokenError::TooShort(path.into())) } else { Ok(Self(token)) }
     }
 
+    /// Returns the explicit choice to ask for no token, which lets a gateway without one listen beyond loopback.
+    pub fn waived() -> Self {
+        Self(Zeroizing::default())
+    }
+
+    pub(crate) fn is_waived(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Compares the token in a time that says nothing about it but its length.
     pub(crate) fn is(&self, given: &[u8]) -> bool {
-        self.0.as_bytes().ct_eq(given).into()
+        // A client may have read the same file, byte order mark included.
+        self.0.as_bytes().ct_eq(given.strip_prefix(BOM.as_bytes()).unwrap_or(given)).into()
     }
 }
 

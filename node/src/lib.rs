@@ -53,6 +53,7 @@ mod gateway;
 mod gateway_token;
 mod handlers;
 mod inbox;
+mod input;
 mod node;
 mod ports;
 mod private_file;
@@ -96,4 +97,5 @@ pub use transport::{Traffic, runtime};
 #[cfg(any(test, fuzzing))]
 pub mod fuzz {
     pub use crate::gateway::fuzz::gateway;
+    pub use crate::input::fuzz as input;
 }

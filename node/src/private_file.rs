@@ -5,13 +5,15 @@
 use std::ffi::OsString;
 use std::fs::{self, File, Metadata, OpenOptions};
 use std::io::{self, Read as _, Write as _};
-use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, fchown};
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{OFlags, fcntl_setfl};
 use rustix::process::geteuid;
 use secure::Zeroizing;
 use thiserror::Error;
+
+use crate::input;
 
 /// The permissions that a private file must not have: writing by its group, reading and writing by others. Services
 /// often get their secrets through a group, so the group may read.
@@ -41,7 +43,7 @@ pub enum PrivateFileError {
     #[error("{} is no ordinary file any more: put the file back", .0.display())]
     NotRegular(PathBuf),
     /// Another user owns the file, and could change it.
-    #[error("{} belongs to user {owner}: make a copy of your own, or chown it", path.display())]
+    #[error("{} belongs to user {owner}: run as that user, make a copy of your own, or chown it", path.display())]
     Owner {
         /// The path of the file.
         path: PathBuf,
@@ -49,7 +51,8 @@ pub enum PrivateFileError {
         owner: u32,
     },
     /// The permissions are too wide.
-    #[error("other users of this machine can read or change {path}: chmod 600 {path}", path = .0.display())]
+    #[error("other users of this machine can read or change {path}: mount it with mode 0440 (defaultMode in Kubernetes), \
+         or chmod 600 {path}", path = .0.display())]
     Open(PathBuf),
     /// The file is longer than any of its kind.
     #[error("{} has more than {most} bytes: name another file, or remove comments", path.display())]
@@ -59,8 +62,8 @@ pub enum PrivateFileError {
         /// The most bytes of such a file.
         most: usize,
     },
-    /// The content is not UTF-8.
-    #[error("{} is not a text: name another file", .0.display())]
+    /// The content is neither UTF-8 nor UTF-16.
+    #[error("{} is not a text: save it as UTF-8 or UTF-16, or name another file", .0.display())]
     NotText(PathBuf),
 }
 
@@ -117,12 +120,11 @@ impl PrivateFile {
         if !is_regular {
             fcntl_setfl(&file, OFlags::empty()).map_err(|error| system(&path)(error.into()))?;
         }
-        // A string that grew would leave copies behind.
-        let mut text = Zeroizing::new(String::with_capacity(most + 1));
-        match file.take(most as u64 + 1).read_to_string(&mut text) {
+        // A buffer that grew would leave copies behind.
+        let mut bytes = Zeroizing::new(Vec::with_capacity(most + 1));
+        match file.take(most as u64 + 1).read_to_end(&mut bytes) {
             Ok(read) if read > most => Err(PrivateFileError::TooLong { path, most }),
-            Ok(_) => Ok(text),
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(PrivateFileError::NotText(path)),
+            Ok(_) => input::decode(&bytes).ok_or(PrivateFileError::NotText(path)),
             Err(source) => Err(PrivateFileError::System { path, source }),
         }
     }
@@ -141,6 +143,18 @@ fn check(forbidden: u32, path: &Path, found: &Metadata) -> Result<(), PrivateFil
         return Err(PrivateFileError::Open(path.to_owned()));
     }
     Ok(())
+}
+
+/// Takes back the group's write permission on a file that a member wrote itself. Kubernetes grants it at every start of
+/// a pod with `fsGroup`. If this fails, opening the file reports the mode.
+pub(crate) fn reclaim(path: &Path) {
+    if let Ok(found) = fs::symlink_metadata(path)
+        && found.is_file()
+        && found.uid() == geteuid().as_raw()
+        && found.mode() & FORBIDDEN_MODE == 0o020
+    {
+        let _ = fs::set_permissions(path, fs::Permissions::from_mode(found.mode() & !FORBIDDEN_MODE));
+    }
 }
 
 /// Writes a new file for its owner alone.

@@ -74,6 +74,7 @@ fn restore(path: &Path) -> Result<Vec<Ticket>, PrivateFileError> {
     if !path.exists() {
         return Ok(Vec::new());
     }
+    private_file::reclaim(path);
     let text = PrivateFile::open(path)?.read(MAX_BYTES)?;
     Ok(text.lines().filter_map(|line| read(line, unix_time())).collect())
 }

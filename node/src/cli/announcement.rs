@@ -26,6 +26,8 @@ pub(crate) fn public(event: &Event, me: Option<&Reporter>) -> Option<String> {
     match event {
         Event::Message(message) if !message.earlier => Some(format!("[{}] {}", message.from, escape(&message.text))),
         Event::Bye(_) => Some(format!("**{} is leaving the chat**", me?.name)),
+        Event::Skipped { lines } => Some(format!("**{lines} messages are missing here: this member was away**")),
+        Event::Lagged { events } => Some(format!("**{events} events are missing here: they came too fast**")),
         _ => line(event),
     }
 }

@@ -77,8 +77,9 @@ fn run() -> Result<u8, Failure> {
         signals::prepare_for_editor().map_err(|source| Failure::System { what: "block signals", source })?;
     }
     diagnostics::start(options.verbosity, options.wants_colours());
+    options.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     Shortage::check()?;
-    let _logs = options.log_dir.as_deref().map(logs::open).transpose()?;
+    let _logs = options.log_dir.as_deref().map(|directory| logs::open(directory, options.log_mode)).transpose()?;
     let is_guest = options.invitation.is_some();
     let ended = transport::runtime::block_on(async {
         let signals = Signals::listen(!options.reads_on_hangup());

@@ -30,7 +30,7 @@ use crate::cli::control::Place;
 use crate::cli::exit::Failure;
 use crate::cli::start::{Admission, Wanted};
 use crate::cli::{discovery, program, web};
-use crate::{AllowFile, Config, Name, Secrets};
+use crate::{AllowFile, Config, Name, Secrets, input};
 
 /// The outcome of parsing the command line.
 pub(crate) enum Parsed {
@@ -67,6 +67,10 @@ pub(crate) struct Options {
     pub(crate) mode: Mode,
     /// The directory for the logs.
     pub(crate) log_dir: Option<PathBuf>,
+    /// The permissions of the logs, unless they are for their owner alone.
+    pub(crate) log_mode: Option<u32>,
+    /// Settings that probably do not do what the person meant.
+    pub(crate) warnings: Vec<String>,
     /// The given name, which may be invalid.
     pub(crate) name: Option<String>,
     /// The number of `-v` options.
@@ -199,7 +203,7 @@ pub(crate) fn parse(
 
 /// Returns true for an argument, or the value in one, that begins like a secret. An error must not quote it.
 fn tells_a_secret(argument: &str) -> bool {
-    is_confidential(argument.split_once('=').map_or(argument, |(_, value)| value))
+    is_confidential(&input::unquote(argument.split_once('=').map_or(argument, |(_, value)| value)))
 }
 
 /// Parses a command other than that of a member. `help` is the command that says more.
@@ -223,10 +227,12 @@ fn parse_member(
     invitation: Option<InvitationAt>,
 ) -> Result<Parsed, Failure> {
     let version = format!("{program} {}", env!("CARGO_PKG_VERSION"));
-    match parse_both::<Arguments>(arguments, environment) {
+    let environment: Vec<_> = environment.into_iter().collect();
+    match parse_both::<Arguments>(arguments, environment.clone()) {
         Ok(Arguments { version: true, .. }) => Ok(Parsed::Told(version)),
         Ok(arguments) => {
-            let options = arguments.into_options(invitation)?;
+            let mut options = arguments.into_options(invitation)?;
+            options.warnings.extend(environment.iter().filter_map(environment::warning::<Arguments>));
             options.settings.validate().map_err(|error| Failure::Start(error.into()))?;
             Ok(Parsed::Run(Box::new(options)))
         }

@@ -1,11 +1,13 @@
 //! The lines of stdin. A thread of its own reads them, since reading blocks.
 
-use std::io::{self, BufRead};
+use std::io::{self, BufRead, BufReader, Read, Write as _};
 use std::thread;
 use std::time::Duration;
 
 use futures::SinkExt as _;
 use futures::channel::mpsc;
+
+use crate::input::{BOM, Utf16};
 
 /// The longest line that the reader keeps, in bytes: 16 times the longest text, since JSON may escape every character.
 pub(crate) const MAX_LINE_BYTES: usize = 1 << 20;
@@ -38,8 +40,32 @@ pub(crate) enum Input {
 /// The system could not start a thread.
 pub(crate) fn lines() -> io::Result<mpsc::Receiver<Input>> {
     let (lines, received) = mpsc::channel(MAX_LINES_WAITING);
-    thread::Builder::new().name("stdin".into()).spawn(move || forward(io::stdin().lock(), lines))?;
+    thread::Builder::new().name("stdin".into()).spawn(move || forward(in_utf8(io::stdin().lock()), lines))?;
     Ok(received)
+}
+
+fn in_utf8(mut reader: impl BufRead + 'static) -> Box<dyn BufRead> {
+    let start = reader.fill_buf();
+    // A terminal reports the end of input only once.
+    if matches!(start, Ok([])) {
+        return Box::new(io::empty());
+    }
+    match start.ok().and_then(Utf16::detect) {
+        Some(order) => Box::new(BufReader::new(Transcoder(reader, order))),
+        None => Box::new(reader),
+    }
+}
+
+/// Reads UTF-16 as UTF-8, one character at a time so that it never waits for more than a line.
+struct Transcoder<R>(R, Utf16);
+
+impl<R: Read> Read for Transcoder<R> {
+    fn read(&mut self, mut into: &mut [u8]) -> io::Result<usize> {
+        let mut unit = [0; 2];
+        let units = std::iter::from_fn(|| self.0.read_exact(&mut unit).ok().map(|()| self.1.unit(unit)));
+        let Some(decoded) = char::decode_utf16(units).next() else { return Ok(0) };
+        into.write(decoded.map_err(io::Error::other)?.encode_utf8(&mut [0; 4]).as_bytes())
+    }
 }
 
 /// Forwards line by line until the end, or until the receiver is gone.
@@ -58,7 +84,7 @@ fn forward(mut reader: impl BufRead, mut lines: mpsc::Sender<Input>) {
 /// Removes the byte order mark that some editors put before the first line of a file.
 fn without_mark(input: Input) -> Input {
     match input {
-        Input::Line(line) => Input::Line(line.strip_prefix('\u{feff}').map(ToOwned::to_owned).unwrap_or(line)),
+        Input::Line(line) => Input::Line(line.strip_prefix(BOM).map(ToOwned::to_owned).unwrap_or(line)),
         input => input,
     }
 }

@@ -27,7 +27,7 @@ pub(super) struct Guard {
 
 impl Guard {
     pub(super) fn new(token: Option<GatewayToken>) -> Self {
-        Self { token, wrong: BTreeMap::new() }
+        Self { token: token.filter(|token| !token.is_waived()), wrong: BTreeMap::new() }
     }
 
     /// Returns true if clients must say a token before they join.

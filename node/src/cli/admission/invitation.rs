@@ -9,9 +9,9 @@ use futures::future::{Either, select};
 use secure::{Invitation, InviteError, TextError};
 
 use super::pasted;
-use crate::PrivateFile;
 use crate::cli::exit::Failure;
 use crate::cli::signals::Signals;
+use crate::{PrivateFile, input};
 
 /// The longest file with an invitation, in bytes.
 const MAX_FILE_BYTES: usize = 4096;
@@ -34,7 +34,9 @@ impl InvitationAt {
     pub(crate) async fn read(&self, signals: &mut Signals) -> Result<Option<Invitation>, Failure> {
         match self {
             Self::Stdin => from_stdin(signals).await,
-            Self::File(path) => Ok(Some(PrivateFile::open(path)?.read(MAX_FILE_BYTES)?.parse::<Invitation>()?)),
+            Self::File(path) => {
+                Ok(Some(input::unquote(&PrivateFile::open(path)?.read(MAX_FILE_BYTES)?).parse::<Invitation>()?))
+            }
         }
     }
 }

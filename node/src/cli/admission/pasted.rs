@@ -9,6 +9,7 @@ use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr
 use secure::Zeroizing;
 
 use crate::cli::diagnostics;
+use crate::input::{self, Utf16};
 
 /// The longest text in bytes: an invitation with four long addresses, broken into short lines.
 const MAX_BYTES: usize = 4096;
@@ -21,7 +22,7 @@ pub(super) fn ask(question: &str) {
 }
 
 /// Reads lines until `parse` takes all of them together, and not a byte more. `is_part` tells if an error may only mean
-/// that lines are missing. An empty line and the end of the input end the text too.
+/// that lines are missing. An empty line after the text and the end of the input end it too.
 ///
 /// # Errors
 ///
@@ -33,11 +34,12 @@ pub(super) fn read<T, E>(
     // A buffer that grew would leave copies behind.
     let mut text = Zeroizing::new(Vec::with_capacity(MAX_BYTES));
     loop {
-        let before = text.len();
         let goes_on = read_line(&mut text)?;
-        let is_empty = text[before..].trim_ascii().is_empty();
-        match parse(str::from_utf8(&text).unwrap_or_default()) {
-            Err(error) if is_part(&error) && goes_on && !is_empty => {}
+        let clean = input::unquote(&input::decode(&text).unwrap_or_default());
+        let is_empty = clean.lines().last().is_none_or(|line| line.trim().is_empty());
+        let has_begun = !clean.trim().is_empty() || clean.is_empty();
+        match parse(&clean) {
+            Err(error) if goes_on && (!has_begun || is_part(&error) && !is_empty) => {}
             outcome => return Ok(outcome),
         }
     }
@@ -55,7 +57,8 @@ fn read_line(text: &mut Vec<u8>) -> io::Result<bool> {
             Err(Errno::AGAIN) => _ = poll(&mut [PollFd::new(&stdin(), PollFlags::IN)], None)?,
             Err(error) => return Err(error.into()),
         }
-        if byte[0] == b'\n' {
+        let end: &[u8] = if Utf16::detect(text) == Some(Utf16::Little) { b"\n\0" } else { b"\n" };
+        if text.ends_with(end) {
             return Ok(true);
         }
     }

@@ -14,8 +14,9 @@ mod socket;
 
 use std::convert::Infallible;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver};
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
@@ -38,7 +39,9 @@ pub(crate) struct Control {
     closing: Sender<Infallible>,
     /// This other channel ends after the last line.
     ended: Receiver<Infallible>,
-    socket: Socket,
+    path: PathBuf,
+    /// Owned here, so that the file goes even if the thread is still writing.
+    _socket: Arc<Mutex<Socket>>,
 }
 
 /// Opens the socket of a member that is about to start, if its place is given. The usual place depends on the name that
@@ -64,19 +67,21 @@ impl Control {
 
     /// Returns the path of the socket.
     pub(crate) fn path(&self) -> &Path {
-        self.socket.path()
+        &self.path
     }
 
     fn serve(socket: Socket, node: Node) -> io::Result<Self> {
         let (closing, closed) = async_channel::bounded(1);
         let (end, ended) = mpsc::channel();
         let listener = socket.listener()?;
+        let (path, socket) = (socket.path().into(), Arc::new(Mutex::new(socket)));
+        let watched = Arc::downgrade(&socket);
         let serve = move || {
-            block_on(server::serve(listener, node, closed));
+            block_on(server::serve(listener, watched, node, closed));
             drop(end);
         };
         thread::Builder::new().name("control".into()).spawn(serve)?;
-        Ok(Self { closing, ended, socket })
+        Ok(Self { closing, ended, path, _socket: socket })
     }
 }
 

@@ -2,14 +2,16 @@
 
 use std::convert::Infallible;
 use std::pin::pin;
-use std::time::Duration;
+use std::sync::{Mutex, Weak};
+use std::time::{Duration, Instant};
 
 use async_channel::Receiver;
 use futures::stream::FuturesUnordered;
 use futures::{AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased};
-use transport::runtime::{UnixListener, UnixStream, sleep};
+use transport::runtime::{UnixListener, UnixStream, sleep, sleep_until};
 
 use super::client::Client;
+use super::socket::Socket;
 use crate::Node;
 use crate::cli::json::{Wishes, error};
 
@@ -19,16 +21,30 @@ const MAX_CLIENTS: usize = 32;
 /// The pause when the operating system has no file descriptor left, instead of another try at once.
 const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
 
+/// The time between checks that the socket's file still exists.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
 /// Serves clients until the other end of `closed` is gone. Then it writes their last lines.
-pub(super) async fn serve(listener: UnixListener, node: Node, closed: Receiver<Infallible>) {
+pub(super) async fn serve(
+    mut listener: UnixListener,
+    socket: Weak<Mutex<Socket>>,
+    node: Node,
+    closed: Receiver<Infallible>,
+) {
     let mut clients = FuturesUnordered::new();
     let mut closing = pin!(closed.recv().fuse());
+    let (mut check_at, mut is_lost) = (Instant::now() + CHECK_INTERVAL, false);
     loop {
-        let mut accepted = pin!(listener.accept().fuse());
         let accepted = select_biased! {
             _ = closing => break,
+            () = sleep_until(check_at).fuse() => None,
             () = clients.select_next_some() => continue,
-            accepted = accepted => accepted,
+            accepted = listener.accept().fuse() => Some(accepted),
+        };
+        let Some(accepted) = accepted else {
+            listener = restore(&socket, &mut is_lost).unwrap_or(listener);
+            check_at = Instant::now() + CHECK_INTERVAL;
+            continue;
         };
         match accepted {
             Ok((stream, _)) if clients.len() < MAX_CLIENTS => clients.push(attend(stream, &node, &closed)),
@@ -45,6 +61,20 @@ pub(super) async fn serve(listener: UnixListener, node: Node, closed: Receiver<I
         }
     }
     while clients.next().await.is_some() {}
+}
+
+/// Restores a deleted socket, and warns once if that fails.
+fn restore(socket: &Weak<Mutex<Socket>>, is_lost: &mut bool) -> Option<UnixListener> {
+    let restored = socket.upgrade()?.lock().ok()?.restore();
+    match &restored {
+        Ok(Some(_)) => tracing::warn!("the control socket was deleted and has been created again"),
+        Err(error) if !*is_lost => {
+            tracing::warn!(%error, "the control socket is gone: choose a lasting path with --control")
+        }
+        _ => {}
+    }
+    *is_lost = restored.is_err();
+    restored.ok()?
 }
 
 async fn attend(stream: UnixStream, node: &Node, closed: &Receiver<Infallible>) {

@@ -40,6 +40,15 @@ impl Socket {
         &self.path
     }
 
+    /// Binds the path again if its file was deleted, as happens to a runtime directory at logout. Returns the new handle.
+    pub(super) fn restore(&mut self) -> io::Result<Option<runtime::UnixListener>> {
+        if fs::exists(&self.path)? {
+            return Ok(None);
+        }
+        *self = Self::bind(&self.path)?;
+        self.listener().map(Some)
+    }
+
     /// Returns a handle to accept clients with.
     pub(super) fn listener(&self) -> io::Result<runtime::UnixListener> {
         Ok(self.listener.try_clone()?.into())

@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
+use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
@@ -19,6 +20,7 @@ const DAY: usize = "2026-11-21".len();
 pub(super) struct DailyFile {
     directory: PathBuf,
     name: &'static str,
+    mode: Option<u32>,
     file: File,
     /// The name of the file, and its identity.
     file_name: String,
@@ -33,20 +35,21 @@ impl DailyFile {
     /// # Errors
     ///
     /// The file is not writable, or another file has the name of the link.
-    pub(super) fn open(directory: &Path, name: &'static str) -> io::Result<Self> {
+    pub(super) fn open(directory: &Path, name: &'static str, mode: Option<u32>) -> io::Result<Self> {
         free_for_a_link(&directory.join(format!("{name}.log")))?;
-        let opened = Self::open_today(directory, name)?;
+        let opened = Self::open_today(directory, name, mode)?;
         opened.lead()?;
         Ok(opened)
     }
 
-    fn open_today(directory: &Path, name: &'static str) -> io::Result<Self> {
-        fs::create_dir_all(directory)?;
+    fn open_today(directory: &Path, name: &'static str, mode: Option<u32>) -> io::Result<Self> {
+        create_directory(directory, mode)?;
         let file_name = of_today(name);
         let path = directory.join(&file_name);
         let file = File::options().append(true).create(true).open(&path)?;
+        mode.map_or(Ok(()), |mode| file.set_permissions(fs::Permissions::from_mode(mode)))?;
         let id = FileId::at(&path)?;
-        Ok(Self { directory: directory.to_owned(), name, file, file_name, id, may_be_torn: true })
+        Ok(Self { directory: directory.to_owned(), name, mode, file, file_name, id, may_be_torn: true })
     }
 
     /// Appends lines. After an error, it removes the part that was written.
@@ -72,7 +75,7 @@ impl DailyFile {
         if is_there && self.file_name == of_today(self.name) {
             return Ok(());
         }
-        *self = Self::open_today(&self.directory, self.name)?;
+        *self = Self::open_today(&self.directory, self.name, self.mode)?;
         if !is_there {
             warn!("{}.log was removed or replaced while it was written: it begins anew", self.name);
         }
@@ -98,6 +101,16 @@ impl DailyFile {
     fn path(&self) -> PathBuf {
         self.directory.join(&self.file_name)
     }
+}
+
+/// Creates the missing directories of a path, so that whoever may read files of `mode` can reach them.
+pub(super) fn create_directory(directory: &Path, mode: Option<u32>) -> io::Result<()> {
+    let missing: Vec<_> = directory.ancestors().take_while(|path| *path != Path::new("") && !path.exists()).collect();
+    fs::create_dir_all(directory)?;
+    let Some(readers) = mode.map(|mode| mode & 0o044) else { return Ok(()) };
+    missing
+        .iter()
+        .try_for_each(|path| fs::set_permissions(path, fs::Permissions::from_mode(0o700 | readers | readers >> 2)))
 }
 
 /// Returns the name of this day's file.
@@ -142,7 +155,7 @@ mod tests {
 
     fn opened() -> (TempDir, DailyFile) {
         let directory = TempDir::new().unwrap();
-        let file = DailyFile::open(directory.path(), "chat").unwrap();
+        let file = DailyFile::open(directory.path(), "chat", None).unwrap();
         (directory, file)
     }
 
@@ -174,7 +187,7 @@ mod tests {
     fn somebodys_file_is_not_replaced_by_a_link() {
         let directory = TempDir::new().unwrap();
         fs::write(directory.path().join("chat.log"), "mine").unwrap();
-        let error = DailyFile::open(directory.path(), "chat").unwrap_err();
+        let error = DailyFile::open(directory.path(), "chat", None).unwrap_err();
         assert!(error.to_string().contains("chat.log is there already"), "{error}");
         assert_eq!(read(&directory), "mine");
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);

@@ -34,8 +34,8 @@ impl Log {
     /// # Errors
     ///
     /// The log is not writable, or the system could not start a thread.
-    pub(super) fn open(directory: &Path, name: &'static str) -> io::Result<Arc<Self>> {
-        let file = DailyFile::open(directory, name)?;
+    pub(super) fn open(directory: &Path, name: &'static str, mode: Option<u32>) -> io::Result<Arc<Self>> {
+        let file = DailyFile::open(directory, name, mode)?;
         let log = Arc::new(Self { name, lines: Queue::new(WAITING_BYTES), is_full: AtomicBool::new(false) });
         let writer = log.clone();
         thread::Builder::new().name("logs".into()).spawn(move || writer.write_to(file))?;

@@ -65,16 +65,18 @@ pub(crate) enum LogError {
 /// # Errors
 ///
 /// The directory is not writable, or another process keeps its logs there.
-pub(crate) fn open(directory: &Path) -> Result<Guard, LogError> {
+pub(crate) fn open(directory: &Path, mode: Option<u32>) -> Result<Guard, LogError> {
     let failed = |source| LogError::Unwritable { directory: directory.to_owned(), source };
-    std::fs::create_dir_all(directory).map_err(failed)?;
-    crate::lock::warn_if_open(directory);
+    file::create_directory(directory, mode).map_err(failed)?;
+    if mode.is_none() {
+        crate::lock::warn_if_open(directory);
+    }
     let lock = DirectoryLock::take(&directory.join(LOCK)).map_err(|error| match error {
         LockError::Io(source) => failed(source),
         held => LogError::Locked { directory: directory.to_owned(), source: held },
     })?;
-    let chat = Log::open(directory, "chat").map_err(failed)?;
-    let connections = Log::open(directory, "connections").map_err(failed)?;
+    let chat = Log::open(directory, "chat", mode).map_err(failed)?;
+    let connections = Log::open(directory, "connections", mode).map_err(failed)?;
     let _ = LOGS.set(Logs { chat, connections, me: Mutex::default() });
     Ok(Guard { _lock: lock })
 }

@@ -9,14 +9,14 @@ use structopt::clap::AppSettings;
 
 use super::help::HELP_WIDTH;
 use super::page::PageOptions;
-use super::values::{ip, milliseconds, path, port, priority, seconds, zoned};
+use super::values::{address, ip, member, milliseconds, mode, path, port, priority, seconds, zoned};
 use super::{Mode, Options};
 use crate::cli::admission::invitation::InvitationAt;
 use crate::cli::control::Place;
 use crate::cli::discovery;
 use crate::cli::exit::Failure;
 use crate::cli::start::{Admission, USUAL_PORT};
-use crate::{Address, AllowFile, Config, GatewayToken, Name, Secret, SecretFile, Secrets};
+use crate::{Address, AllowFile, Config, GatewayToken, Name, Secret, SecretFile, Secrets, private_file};
 
 /// The secret file of a member with `--data-dir`, unless `--secret-file` names another.
 const USUAL_SECRET_FILE: &str = "secret";
@@ -77,7 +77,7 @@ pub(super) struct Arguments {
     name: Option<String>,
 
     /// A member to join through, leader or not; may be repeated. Without one, the member starts a group
-    #[structopt(name = "leader", long, value_name = "HOST:PORT", number_of_values = 1)]
+    #[structopt(name = "leader", long, value_name = "HOST:PORT", number_of_values = 1, parse(try_from_str = member))]
     leaders: Vec<Address>,
 
     /// Find members on the local network by itself, and be found there. IFACE is the only interface to search on
@@ -107,8 +107,8 @@ pub(super) struct Arguments {
     bind: Option<(IpAddr, u32)>,
 
     /// The address that other members dial [default: the listening address]
-    #[structopt(long, value_name = "HOST:PORT")]
-    advertise: Option<Address>,
+    #[structopt(long, value_name = "HOST:PORT", validator = |text| member(&text).map(drop))]
+    advertise: Option<String>,
 
     /// The time between heartbeats of the leader, and on idle links, in milliseconds [default: 250]
     #[structopt(long, value_name = "MS", parse(try_from_str = milliseconds))]
@@ -145,6 +145,10 @@ pub(super) struct Arguments {
     #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
     log_dir: Option<PathBuf>,
 
+    /// The permissions of the log files, such as 640 for a log shipper in your group [default: 600]
+    #[structopt(long, value_name = "MODE", parse(try_from_str = mode))]
+    log_mode: Option<u32>,
+
     /// The port for clients of the byte protocol, traditionally 9000; 0 takes any free port [default: off]
     #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
     gateway: Option<u16>,
@@ -161,6 +165,10 @@ pub(super) struct Arguments {
     /// Allow clients from other machines, although nothing between them and this member is encrypted
     #[structopt(long)]
     insecure_gateway: bool,
+
+    /// Let clients from other machines join without a token, so that everybody who reaches the port can read the chat
+    #[structopt(long, conflicts_with = "gateway-token-file")]
+    gateway_no_token: bool,
 
     #[structopt(flatten)]
     page: PageOptions,
@@ -207,7 +215,16 @@ impl Arguments {
         let any_port = self.port.is_none() && self.advertise.is_none();
         let usual = Config { port: USUAL_PORT, ..Config::new(stand_in()) };
         let (bind, zone) = self.bind.unwrap_or((usual.bind, usual.zone));
-        let page = self.page.settings(self.advertise.as_ref(), self.data_dir.as_deref())?;
+        let port = self.port.unwrap_or(usual.port);
+        let advertise = self.advertise.map(|text| address(&text, port)).transpose().map_err(Failure::Arguments)?;
+        let mut warnings = Vec::new();
+        if self.gateway.is_some() && self.gateway_bind.is_none() && !bind.is_loopback() {
+            warnings.push(format!(
+                "the gateway listens on loopback only: for remote clients add --gateway-bind {bind} --insecure-gateway, \
+                 and --gateway-token-file PATH or --gateway-no-token"
+            ));
+        }
+        let page = self.page.settings(advertise.as_ref(), self.data_dir.as_deref())?;
         let in_data_dir = self.data_dir.as_ref().map(|directory| directory.join(USUAL_SECRET_FILE));
         // A service gives its invitation at each start. A person who types `join` wants to join anew.
         let is_member = pasted.is_none()
@@ -218,6 +235,9 @@ impl Arguments {
             // The invitation will bring the secret.
             (Secrets::new(Secret::random()), Admission::Open, self.secret_file.or(in_data_dir))
         } else if let Some(path) = self.secret_file.or(in_data_dir.filter(|path| path.exists())) {
+            if invitation.is_some() || self.data_dir.as_ref().is_some_and(|own| path.starts_with(own)) {
+                private_file::reclaim(&path);
+            }
             let file = SecretFile::open(path)?;
             (file.secrets().clone(), Admission::SecretFile(file), None)
         } else {
@@ -226,11 +246,11 @@ impl Arguments {
         let allow_file = self.allow_file.map(AllowFile::open).transpose()?;
         let settings = Config {
             allowed: allow_file.as_ref().map(|file| file.ids().clone()),
-            port: self.port.unwrap_or(usual.port),
+            port,
             any_port,
             bind,
             zone,
-            advertise: self.advertise,
+            advertise,
             leaders: self.leaders,
             group: self.group.unwrap_or(usual.group),
             priority: self.priority.unwrap_or(usual.priority),
@@ -238,7 +258,11 @@ impl Arguments {
             data_dir: self.data_dir,
             gateway: self.gateway,
             gateway_bind: self.gateway_bind.unwrap_or(usual.gateway_bind),
-            gateway_token: self.gateway_token_file.map(GatewayToken::read).transpose()?,
+            gateway_token: self
+                .gateway_token_file
+                .map(GatewayToken::read)
+                .transpose()?
+                .or(self.gateway_no_token.then(GatewayToken::waived)),
             insecure_gateway: self.insecure_gateway,
             secrets,
             insecure: self.insecure,
@@ -248,10 +272,12 @@ impl Arguments {
         };
         let control = self.control.unwrap_or_default();
         let discovery = self.discover.map(|interface| discovery::Settings { interface });
-        let Self { log_dir, name, no_color, verbose: verbosity, .. } = self;
+        let Self { log_dir, log_mode, name, no_color, verbose: verbosity, .. } = self;
         Ok(Options {
             mode,
             log_dir,
+            log_mode,
+            warnings,
             name,
             verbosity,
             invitation,

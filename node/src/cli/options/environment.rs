@@ -5,6 +5,8 @@ use std::ffi::{OsStr, OsString};
 use structopt::StructOpt;
 use structopt::clap::{Error, ErrorKind};
 
+use crate::text::quote;
+
 /// The beginning of the variables' names.
 const PREFIX: &str = "FOLKMOOT_";
 
@@ -16,6 +18,9 @@ const WITH_VALUE: [&str; 1] = ["discover"];
 
 /// The options without a variable. Many systems set a variable to the version of a program.
 const TYPED_ONLY: [&str; 2] = ["help", "version"];
+
+/// The variables that are meant for other commands, or for programs that a member starts.
+const OTHERS: [&str; 2] = ["MEMBER", "FENCE"];
 
 /// The kinds of options.
 enum Kind {
@@ -52,6 +57,16 @@ pub(super) fn complete<C: StructOpt>(
     Ok(arguments)
 }
 
+/// Returns a warning about a variable that has the prefix but sets nothing. It omits the value, which may be a secret.
+pub(super) fn warning<C: StructOpt>((variable, value): &(OsString, OsString)) -> Option<String> {
+    let name = variable.to_str()?.strip_prefix(PREFIX)?;
+    let is_of_a_service = ["SERVICE_HOST", "SERVICE_PORT", "_TCP", "_UDP"].iter().any(|part| name.contains(part))
+        || is_of_kubernetes("port", value);
+    let is_known = OTHERS.contains(&name) || kind::<C>(&name.to_lowercase().replace('_', "-")).is_some();
+    (!value.is_empty() && !is_of_a_service && !is_known)
+        .then(|| format!("{PREFIX}{} is ignored, because no option has that name: see --help", quote(name)))
+}
+
 /// Returns true for a port such as `tcp://10.96.0.7:8000`. Kubernetes sets `FOLKMOOT_PORT` to that in every container
 /// beside a service named `folkmoot`.
 fn is_of_kubernetes(option: &str, value: &OsStr) -> bool {
@@ -71,9 +86,10 @@ fn kind<C: StructOpt>(option: &str) -> Option<Kind> {
 
 /// Returns a switch as many times as the variable says, or with the value that it may have.
 fn switch(variable: &str, option: &str, value: &OsString) -> Result<Vec<OsString>, Error> {
+    let is_any = |value: &str, words: [&str; 4]| words.iter().any(|word| value.trim().eq_ignore_ascii_case(word));
     let times = match value.to_str() {
-        Some("0") => 0,
-        Some("1") => 1,
+        Some(value) if is_any(value, ["0", "false", "no", "off"]) => 0,
+        Some(value) if is_any(value, ["1", "true", "yes", "on"]) => 1,
         // As in -vv.
         Some("2") if option == "verbose" => 2,
         Some(value) if WITH_VALUE.contains(&option) => return Ok(vec![format!("--{option}={value}").into()]),

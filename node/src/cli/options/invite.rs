@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use structopt::StructOpt;
 use structopt::clap::AppSettings;
 
-use super::values::lifetime;
+use super::values::{lifetime, member};
 use super::{HELP_WIDTH, path};
 use crate::Address;
 use crate::cli::control::Place;
@@ -47,7 +47,7 @@ pub(crate) struct InviteOptions {
     pub(crate) control: Option<Place>,
 
     /// An address at which the newcomer finds a member, up to 4 [default with --once: that of the member]
-    #[structopt(long, value_name = "HOST:PORT", number_of_values = 1, required_unless = "once")]
+    #[structopt(long, value_name = "HOST:PORT", number_of_values = 1, parse(try_from_str = member), required_unless = "once")]
     pub(crate) advertise: Vec<Address>,
 
     /// The data directory of the member at these addresses. The newcomer then checks that no other member answers there

@@ -1,8 +1,14 @@
 //! The values of options. An error has the value, and the right form.
 
-use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
 use std::path::PathBuf;
 use std::time::Duration;
+
+use jiff::{Span, SpanRelativeTo};
+use overlay::AddressError;
+
+use crate::Address;
+use crate::cli::start::USUAL_PORT;
 
 /// The longest time in seconds, a day. Nobody looks for a group for longer, and no moment in time overflows.
 const MAX_SECONDS: f64 = 86_400.0;
@@ -41,24 +47,88 @@ pub(super) fn path(text: &str) -> Result<PathBuf, String> {
     if text.is_empty() { Err("an empty text is not a path".into()) } else { Ok(text.into()) }
 }
 
-pub(super) fn milliseconds(text: &str) -> Result<Duration, String> {
-    match text.parse() {
-        Ok(ms @ 1..=MAX_MILLISECONDS) => Ok(Duration::from_millis(ms)),
-        _ => Err(format!("`{text}` is not a time in milliseconds: it is a whole number from 1 to {MAX_MILLISECONDS}")),
+/// Parses the permissions of a file, in octal.
+pub(super) fn mode(text: &str) -> Result<u32, String> {
+    let mode = u32::from_str_radix(text, 8).ok().filter(|mode| mode & !0o066 == 0o600);
+    mode.ok_or_else(|| format!("`{text}` is not a mode for a log: write it in octal, such as 600, 640 or 644"))
+}
+
+/// Parses `HOST:PORT`, or a host alone, which gets `port`.
+pub(super) fn address(text: &str, port: u16) -> Result<Address, String> {
+    let text = text.trim();
+    let is_ipv6 = |text: &str| text.parse::<Ipv6Addr>().is_ok();
+    let may_have_port = text.rsplit_once(':').is_some_and(|(host, last)| is_ipv6(host) && last.parse::<u16>().is_ok());
+    let host = match text.parse() {
+        _ if text.contains('/') => return Err(format!("`{text}` is a URL or a path: write HOST or HOST:PORT")),
+        _ if text.parse::<u64>().is_ok() => {
+            return Err(format!("`{text}` has no host: write HOST:PORT, such as localhost:{text}"));
+        }
+        _ if may_have_port => {
+            return Err(format!("`{text}` may or may not end in a port: put the host in brackets, as in [::1]:8000"));
+        }
+        _ if is_ipv6(text) => format!("[{text}]"),
+        Err(error) if matches!(error, AddressError::NoPort(_)) || text.ends_with(']') => text.to_owned(),
+        parsed => return parsed.map_err(|error| error.to_string()),
+    };
+    if port == 0 {
+        return Err(format!("`{text}` has no port, and --port 0 names none: write HOST:PORT"));
     }
+    format!("{host}:{port}").parse().map_err(|error: AddressError| error.to_string())
+}
+
+/// Parses the address of a member, which listens on the usual port unless it names another.
+pub(super) fn member(text: &str) -> Result<Address, String> {
+    address(text, USUAL_PORT)
+}
+
+/// Parses a time with units, such as `500ms`, `1.5s` or `1h 30m`.
+fn duration(text: &str) -> Option<Duration> {
+    let span: Span = text.trim().parse().ok()?;
+    span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?.try_into().ok()
+}
+
+pub(super) fn milliseconds(text: &str) -> Result<Duration, String> {
+    let time = text.parse().map(Duration::from_millis).ok().or_else(|| duration(text));
+    time.filter(|time| (1..=MAX_MILLISECONDS.into()).contains(&time.as_millis())).ok_or_else(|| {
+        format!("`{text}` is not a time in milliseconds: it is a whole number from 1 to {MAX_MILLISECONDS}, or has a unit, as in 2s")
+    })
 }
 
 /// Parses a time such as `30m`, `24h` or `7d`. Returns it in seconds.
 pub(super) fn lifetime(text: &str) -> Result<u64, String> {
-    let units = [("m", 60), ("h", 60 * 60), ("d", 24 * 60 * 60)];
-    let parsed = units
-        .iter()
-        .find_map(|(unit, seconds)| text.strip_suffix(unit)?.parse::<u32>().ok().map(|n| u64::from(n) * seconds));
+    let parsed = duration(text).map(|time| time.as_secs());
     parsed.ok_or_else(|| format!("`{text}` is not a time: write minutes, hours or days, such as 30m, 24h or 7d"))
 }
 
 pub(super) fn seconds(text: &str) -> Result<Duration, String> {
-    let whole = text.parse().ok().filter(|seconds| (0.0..=MAX_SECONDS).contains(seconds));
-    let duration = whole.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
-    duration.ok_or_else(|| format!("`{text}` is not a time in seconds: it is a number from 0 to {MAX_SECONDS}"))
+    let bare = text.parse().ok().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+    bare.or_else(|| duration(text)).filter(|time| time.as_secs_f64() <= MAX_SECONDS).ok_or_else(|| {
+        format!("`{text}` is not a time in seconds: it is a number from 0 to {MAX_SECONDS}, or has a unit, as in 2m")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_may_have_units_and_a_bare_number_keeps_its_meaning() {
+        for time in [milliseconds("1500"), milliseconds("1.5s"), seconds("1.5"), seconds("1s 500ms")] {
+            assert_eq!(time, Ok(Duration::from_millis(1500)));
+        }
+        for time in [milliseconds("2h"), milliseconds("0s"), seconds("-1s"), seconds("2d"), seconds("1 month")] {
+            time.unwrap_err();
+        }
+    }
+
+    #[test]
+    fn a_host_alone_gets_a_port_unless_it_is_ambiguous() {
+        for (text, whole) in [("db", "db:7"), (" db:9", "db:9"), ("::1", "[::1]:7"), ("[::1]", "[::1]:7")] {
+            assert_eq!(address(text, 7).unwrap().as_str(), whole);
+        }
+        for (text, cause) in [("8000", "no host"), ("::1:8000", "brackets"), ("http://db:1", "URL"), ("db", "--port 0")]
+        {
+            assert!(address(text, 0).unwrap_err().contains(cause), "{text}");
+        }
+    }
 }
