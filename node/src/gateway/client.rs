@@ -19,6 +19,9 @@ pub(crate) const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest time for which somebody may be connected without joining, since the number of places is limited.
 pub(crate) const JOIN_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// The same on loopback, where a client may connect first and then ask its user for a name.
+const LOCAL_JOIN_TIMEOUT: Duration = Duration::from_secs(300);
+
 /// The time between a wrong token and the end of its connection, so that guesses take long.
 pub(crate) const WRONG_TOKEN_PAUSE: Duration = Duration::from_secs(1);
 
@@ -81,6 +84,7 @@ pub(crate) struct Client {
     stage: Stage,
     pass: Pass,
     connected: Instant,
+    join_timeout: Duration,
     /// The time since which a frame is unfinished.
     half_since: Option<Instant>,
     /// The reason why no more bytes come.
@@ -99,11 +103,16 @@ impl Client {
             stage: Stage::Stranger,
             pass: Pass::Granted,
             connected: now,
+            join_timeout: JOIN_TIMEOUT,
             half_since: None,
             ended: None,
             has_begun: false,
             last_word: None,
         }
+    }
+
+    pub(crate) fn extend_join_timeout(&mut self) {
+        self.join_timeout = LOCAL_JOIN_TIMEOUT;
     }
 
     /// Refuses joins until the client has said the token.
@@ -114,7 +123,7 @@ impl Client {
     /// Takes bytes from the client. The caller then calls [`Client::poll_step`] until it returns `None`.
     pub(crate) fn handle_bytes(&mut self, bytes: &[u8], now: Instant) {
         let begins = !std::mem::replace(&mut self.has_begun, true);
-        if begins && bytes.first().is_some_and(|kind| *kind > frame::LAST) {
+        if begins && frame::is_http_or_tls(bytes) {
             // This is a browser, most likely. A web page may make it send bytes that look like frames.
             self.last_word = Some(error("this port speaks only the gateway's protocol: see docs/guide/gateway.md"));
             return self.handle_end("it speaks another protocol");
@@ -219,7 +228,7 @@ impl Client {
             Some(error(&format!("a frame was begun and not finished within {limit} s: this connection ends")))
         } else {
             self.handle_end("it did not join in time");
-            let limit = JOIN_TIMEOUT.as_secs();
+            let limit = self.join_timeout.as_secs();
             Some(error(&format!("you did not join the chat within {limit} s: this connection ends")))
         }
     }
@@ -237,7 +246,7 @@ impl Client {
     }
 
     fn stranger_due(&self) -> Option<Instant> {
-        (self.stage == Stage::Stranger && self.ended.is_none()).then(|| self.connected + JOIN_TIMEOUT)
+        (self.stage == Stage::Stranger && self.ended.is_none()).then(|| self.connected + self.join_timeout)
     }
 
     /// Returns the reason for the client's end, once all of its frames have taken effect.

@@ -18,9 +18,6 @@ pub(crate) const ERROR: u8 = 5;
 /// The type of the token that a client says before its join, and of its answer.
 pub(crate) const AUTH: u8 = 6;
 
-/// The last type that a connection may begin with.
-pub(crate) const LAST: u8 = AUTH;
-
 /// The answer to an accepted join, and to the right token.
 pub(crate) const ACCEPTED: u8 = 0;
 /// The answer to a refused join, and to a wrong token.
@@ -37,6 +34,11 @@ const CUT: &str = "…";
 pub(crate) struct Frame {
     pub(crate) kind: u8,
     pub(crate) payload: Vec<u8>,
+}
+
+/// Returns true if the first bytes of a connection may be an HTTP method or a TLS handshake.
+pub(crate) fn is_http_or_tls(start: &[u8]) -> bool {
+    matches!(start, [b'A'..=b'Z' | 0x16] | [b'A'..=b'Z', b'A'..=b'Z', ..] | [0x16, 3, ..])
 }
 
 /// Returns a frame with an answer to a join.

@@ -19,6 +19,7 @@ use overlay::PeerId;
 use transport::{ListenError, PlainListener, runtime};
 
 use super::{Gateway, GroupRequest, Input, server};
+use crate::descriptors;
 use crate::events::Events;
 use crate::gateway_token::GatewayToken;
 use crate::inbox::{PrivateLine, PrivateLines};
@@ -101,7 +102,11 @@ pub(crate) fn start(
     let serve = async move {
         let (sender, inputs) = async_channel::bounded(CLIENT_QUEUE);
         let serving = server::serve(listener, users.clone(), sender, Arc::new(end));
-        join(serving, FrontEnd::new(token, users, events).run(inputs)).await;
+        let mut front_end = FrontEnd::new(token, users, events);
+        if address.ip().is_loopback() {
+            front_end.gateway.trust_strangers(descriptors::for_strangers());
+        }
+        join(serving, front_end.run(inputs)).await;
     };
     let thread = thread::Builder::new().name("gateway".into()).spawn(|| runtime::block_on(serve));
     thread.map(drop).map_err(|source| ListenError::Bind { address, source })
@@ -179,11 +184,9 @@ impl FrontEnd {
     /// Delivers a private line behind everything that has happened so far.
     async fn deliver(&mut self, to: PeerId, line: PrivateLine) {
         self.show_events(None).await;
-        let bytes = line.private().text.len();
-        if self.gateway.handle_direct(to, line.private()) {
-            line.accept();
-        }
-        self.turn.spend(bytes).await;
+        let private = line.private().clone();
+        self.gateway.handle_direct(to, &private, Some(Box::new(|| line.accept())));
+        self.turn.spend(private.text.len()).await;
     }
 
     fn handle_outcome(&mut self, outcome: Outcome, now: Instant) {
@@ -269,7 +272,7 @@ mod tests {
         let read = async {
             let mut heard = Vec::new();
             while !heard.ends_with(&frame::verdict(0)) {
-                heard.extend(drain.next().await.expect("a verdict"));
+                heard.extend(drain.next(&mut Vec::new()).await.expect("a verdict"));
             }
             let left = |_| {
                 let (name, reason) = ("emil".parse().unwrap(), LeftReason::Left);
@@ -277,7 +280,7 @@ mod tests {
             };
             news.push((0..BURST).map(left));
             drop(news);
-            while let Some(frames) = drain.next().await {
+            while let Some(frames) = drain.next(&mut Vec::new()).await {
                 heard.extend(frames);
             }
             String::from_utf8_lossy(&heard).matches("emil is leaving").count()

@@ -36,7 +36,7 @@ use self::client::{Client, Request, Step, error};
 pub(crate) use self::front_end::start;
 use self::guard::Guard;
 use self::lists::Lists;
-use self::queue::Queue;
+use self::queue::{Queue, Receipt};
 pub(crate) use self::words::shows;
 use crate::gateway_token::GatewayToken;
 
@@ -113,6 +113,8 @@ pub(crate) struct Gateway {
     dues: BTreeSet<(Instant, PeerId)>,
     requests: VecDeque<GroupRequest>,
     lists: Lists,
+    /// On loopback, the limit that replaces [`MAX_STRANGERS`].
+    local_strangers: Option<usize>,
 }
 
 impl Gateway {
@@ -121,17 +123,26 @@ impl Gateway {
         Self { guard: Guard::new(token), ..Self::default() }
     }
 
+    /// Gives up to `most` clients a long time to join, for a gateway that only this machine can reach.
+    pub(crate) fn trust_strangers(&mut self, most: usize) {
+        self.local_strangers = Some(most);
+    }
+
     /// Handles an input from a connection. It may lead to requests.
     pub(crate) fn handle_input(&mut self, input: Input, now: Instant) {
         let id = match input {
             Input::Arrived(id, from, queue) => {
-                let is_full = self.strangers().count() >= MAX_STRANGERS || self.seats.len() >= MAX_CLIENTS;
+                let is_full = self.strangers().count() >= self.local_strangers.unwrap_or(MAX_STRANGERS)
+                    || self.seats.len() >= MAX_CLIENTS;
                 if is_full && !self.make_room() {
                     queue.push(error(&format!("this member has {MAX_CLIENTS} clients already: connect to another")));
                     return other(from, "").rejected(format_args!("this member has {MAX_CLIENTS} clients already"));
                 }
                 queue.push(words::commands());
                 let mut client = Client::new(now);
+                if self.local_strangers.is_some() {
+                    client.extend_join_timeout();
+                }
                 if self.guard.asks() {
                     queue.push(words::token());
                     client.ask_for_token();
@@ -226,9 +237,9 @@ impl Gateway {
     }
 
     /// Delivers a private message to a client that has joined. Returns true if it is in the client's queue.
-    pub(crate) fn handle_direct(&mut self, to: PeerId, private: &Private) -> bool {
+    pub(crate) fn handle_direct(&mut self, to: PeerId, private: &Private, receipt: Option<Receipt>) -> bool {
         let has_joined = self.seats.get(&to).is_some_and(|seat| seat.client.name().is_some());
-        has_joined && self.reply(to, words::direct(private))
+        has_joined && self.reply_with(to, words::direct(private), receipt)
     }
 
     /// Tells a client that nobody acknowledged its private message.
@@ -332,8 +343,12 @@ impl Gateway {
 
     /// Puts bytes into a client's queue. Returns true if they fit.
     fn reply(&mut self, id: PeerId, reply: Bytes) -> bool {
+        self.reply_with(id, reply, None)
+    }
+
+    fn reply_with(&mut self, id: PeerId, reply: Bytes, receipt: Option<Receipt>) -> bool {
         let Some(seat) = self.seats.get(&id) else { return false };
-        let taken = seat.queue.push(reply);
+        let taken = seat.queue.push_with(reply, receipt);
         if !taken {
             self.give_up_on(id);
         }

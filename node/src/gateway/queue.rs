@@ -16,12 +16,17 @@ const OVERHEAD: usize = 64;
 /// The size at which a write goes out, in bytes.
 const BATCH: usize = 64 * 1024;
 
+/// Called once some frames have been written to the socket, and dropped if they never are.
+pub(crate) type Receipt = Box<dyn FnOnce() + Send>;
+
+type Item = (Bytes, Option<Receipt>);
+
 /// The gateway's end. When it is dropped, the connection writes the rest of the queue, and ends.
 #[derive(Debug)]
 pub(crate) struct Queue {
-    frames: Sender<Bytes>,
+    frames: Sender<Item>,
     /// The receiver for taking back frames that wait.
-    waiting: Receiver<Bytes>,
+    waiting: Receiver<Item>,
     bytes: Arc<AtomicUsize>,
     reads: Sender<Instant>,
     _open: Sender<()>,
@@ -30,7 +35,7 @@ pub(crate) struct Queue {
 /// The connection's end.
 #[derive(Clone, Debug)]
 pub(crate) struct Drain {
-    frames: Receiver<Bytes>,
+    frames: Receiver<Item>,
     bytes: Arc<AtomicUsize>,
     reads: Receiver<Instant>,
     open: Receiver<()>,
@@ -49,19 +54,24 @@ pub(crate) fn queue() -> (Queue, Drain) {
 impl Queue {
     /// Adds bytes at the end. Returns false, and adds nothing, if too much waits.
     pub(crate) fn push(&self, frames: Bytes) -> bool {
+        self.push_with(frames, None)
+    }
+
+    /// Does the same, with a receipt.
+    pub(crate) fn push_with(&self, frames: Bytes, receipt: Option<Receipt>) -> bool {
         let cost = frames.len() + OVERHEAD;
         let fits = self.bytes.load(Ordering::Relaxed) + cost <= MAX_WAITING_BYTES;
         if fits {
             self.bytes.fetch_add(cost, Ordering::Relaxed);
             // This cannot fail: the queue has a receiver itself.
-            let _ = self.frames.try_send(frames);
+            let _ = self.frames.try_send((frames, receipt));
         }
         fits
     }
 
     /// Replaces everything that waits with these bytes.
     pub(crate) fn replace(&self, frames: Bytes) {
-        while let Ok(frames) = self.waiting.try_recv() {
+        while let Ok((frames, _)) = self.waiting.try_recv() {
             self.bytes.fetch_sub(frames.len() + OVERHEAD, Ordering::Relaxed);
         }
         self.push(frames);
@@ -75,19 +85,20 @@ impl Queue {
 
 impl Drain {
     /// Returns the next bytes to write, joined. `None`: the gateway's end is gone, and the queue is empty.
-    pub(crate) async fn next(&self) -> Option<Vec<u8>> {
+    pub(crate) async fn next(&self, receipts: &mut Vec<Receipt>) -> Option<Vec<u8>> {
         // The gateway's end has a receiver too, but takes frames only to replace them.
-        let mut batch = Vec::from(self.taken(self.frames.recv().await.ok()?));
+        let mut batch = Vec::from(self.taken(self.frames.recv().await.ok()?, receipts));
         while batch.len() < BATCH
             && let Ok(frames) = self.frames.try_recv()
         {
-            batch.extend_from_slice(&self.taken(frames));
+            batch.extend_from_slice(&self.taken(frames, receipts));
         }
         Some(batch)
     }
 
-    fn taken(&self, frames: Bytes) -> Bytes {
+    fn taken(&self, (frames, receipt): Item, receipts: &mut Vec<Receipt>) -> Bytes {
         self.bytes.fetch_sub(frames.len() + OVERHEAD, Ordering::Relaxed);
+        receipts.extend(receipt);
         frames
     }
 
@@ -117,12 +128,12 @@ mod tests {
     fn what_waits_is_written_joined_and_the_queue_ends_with_its_owner() {
         let (queue, drain) = queue();
         assert!(queue.push("a".into()) && queue.push("b".into()));
-        assert_eq!(drain.next().now_or_never(), Some(Some(b"ab".to_vec())));
-        assert!(drain.next().now_or_never().is_none() && drain.closed().now_or_never().is_none());
+        assert_eq!(drain.next(&mut Vec::new()).now_or_never(), Some(Some(b"ab".to_vec())));
+        assert!(drain.next(&mut Vec::new()).now_or_never().is_none() && drain.closed().now_or_never().is_none());
         queue.push("c".into());
         drop(queue);
-        assert_eq!(drain.next().now_or_never(), Some(Some(b"c".to_vec())));
-        assert_eq!(drain.next().now_or_never(), Some(None));
+        assert_eq!(drain.next(&mut Vec::new()).now_or_never(), Some(Some(b"c".to_vec())));
+        assert_eq!(drain.next(&mut Vec::new()).now_or_never(), Some(None));
         assert!(drain.closed().now_or_never().is_some() && drain.next_read().now_or_never() == Some(None));
     }
 
@@ -133,7 +144,7 @@ mod tests {
         let fit = (0..).take_while(|_| queue.push(frame.clone())).count();
         assert_eq!(fit, MAX_WAITING_BYTES / (1000 + OVERHEAD));
         queue.replace("too slow".into());
-        assert_eq!(drain.next().now_or_never(), Some(Some(b"too slow".to_vec())));
+        assert_eq!(drain.next(&mut Vec::new()).now_or_never(), Some(Some(b"too slow".to_vec())));
         assert!(queue.push(frame));
     }
 

@@ -126,12 +126,14 @@ async fn read(id: PeerId, stream: &PlainStream, inputs: &Sender<Input>, drain: &
 /// Writes the queue until its end. Then the client has a little time to read the last of it.
 async fn write(stream: &PlainStream, drain: &Drain) {
     let writing = async {
-        while let Some(batch) = drain.next().await {
+        let mut receipts = Vec::new();
+        while let Some(batch) = drain.next(&mut receipts).await {
             if let Err(error) = stream.write_all(&batch).await {
                 debug!(%error, "a client's connection broke");
                 stream.abort();
                 break;
             }
+            receipts.drain(..).for_each(|receipt| receipt());
         }
         stream.end();
     };

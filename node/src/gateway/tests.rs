@@ -105,7 +105,7 @@ impl Desk {
                         continue;
                     };
                     let private = private(from, self.members[&from].clone(), name.clone(), text);
-                    let is_taken = self.gateway.handle_direct(*id, &private);
+                    let is_taken = self.gateway.handle_direct(*id, &private, None);
                     self.gateway.handle_done(from, Ok(()), self.now);
                     if !is_taken {
                         self.gateway.handle_undelivered(from, &to);
@@ -118,7 +118,7 @@ impl Desk {
     /// Returns the whole frames for a client since the last call.
     fn read(&mut self, id: PeerId) -> Vec<(u8, String)> {
         let (drain, parser) = self.connections.get_mut(&id).unwrap();
-        while let Some(Some(bytes)) = drain.next().now_or_never() {
+        while let Some(Some(bytes)) = drain.next(&mut Vec::new()).now_or_never() {
             parser.feed(&bytes);
         }
         let frames = std::iter::from_fn(|| parser.next());

@@ -30,7 +30,9 @@ pub(crate) fn commands() -> Bytes {
 
 /// Returns true for the events that clients hear of.
 pub(crate) fn shows(news: &News) -> bool {
-    let is_shown = |event: &Event| matches!(event, Event::Joined { .. } | Event::Left { .. } | Event::Renamed { .. });
+    let is_shown = |event: &Event| {
+        matches!(event, Event::Joined { .. } | Event::Left { .. } | Event::Renamed { .. } | Event::Skipped { .. })
+    };
     news.are_messages() || news.event().is_some_and(is_shown)
 }
 
@@ -47,6 +49,9 @@ pub(crate) fn event(event: &Event) -> Option<Bytes> {
         Event::Lagged { events } => {
             let text = format!("this member is too busy: {events} events before this one are lost");
             return Some(frame::text(ERROR, &text));
+        }
+        Event::Skipped { lines } => {
+            return Some(frame::text(ERROR, &format!("this member was away and missed {lines} messages")));
         }
         _ => return None,
     };
