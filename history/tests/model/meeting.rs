@@ -81,6 +81,8 @@ pub(crate) struct Meeting {
     pub(crate) parts: &'static [u8],
     /// The number of lines that each group has decided.
     pub(crate) lines: u8,
+    /// These found a log alone and leave it unused. If there are any, each message also reports its sender's disk.
+    pub(crate) newcomers: &'static [Id],
     /// True if whoever crashes has lost all, and does not come back.
     pub(crate) is_diskless: bool,
     /// True if writes take time.
@@ -263,6 +265,11 @@ impl World {
         if trace() {
             println!("  {from} -> {to} {}", brief(&message));
         }
+        if let Some(disk) =
+            self.log(from).map(Log::disk_state).filter(|disk| disk.has_history && self.reaches(from, to))
+        {
+            self.input(to, space, |log, now| log.handle_disk(from, disk, now));
+        }
         let before = self.log(to).and_then(|log| log.established());
         let promise = match &message {
             LogMessage::Promise(Promise { ballot, left, withheld, .. }) => Some((*ballot, left.is_some(), *withheld)),
@@ -314,7 +321,7 @@ impl World {
         self.wires.retain(|(from, to), _| *from != id && *to != id);
         self.held.retain(|(from, to)| *from != id && *to != id);
         for other in others {
-            self.input(other, space, |log, now| log.handle_unreachable(id, Loss::Gone, now));
+            self.lose(other, id, Loss::Gone, space);
         }
     }
 
@@ -322,7 +329,7 @@ impl World {
         let (now, all) = (self.now, self.ids().collect::<Vec<_>>());
         self.facts.begin(id);
         let member = self.member(id);
-        let log = Log::restore(id, LogConfig::default(), (*member.durable).clone(), now);
+        let log = Log::restore(id, space.config(), (*member.durable).clone(), now);
         member.log = Some(Arc::new(log));
         let others: Vec<Id> = all.iter().copied().filter(|other| self.reaches(id, *other)).collect();
         let leader = others.iter().find_map(|other| self.members[usize::from(*other)].leader);
@@ -347,12 +354,17 @@ impl World {
             for other in self.ids() {
                 match (before.reaches(one, other), self.reaches(one, other)) {
                     (false, true) => self.input(one, space, |log, now| log.handle_reachable(other, now)),
-                    (true, false) => {
-                        self.input(one, space, |log, now| log.handle_unreachable(other, Loss::Silent, now))
-                    }
+                    (true, false) => self.lose(one, other, Loss::Silent, space),
                     _ => {}
                 }
             }
+        }
+    }
+
+    fn lose(&mut self, id: Id, lost: Id, loss: Loss, space: &Meeting) {
+        self.input(id, space, |log, now| log.handle_unreachable(lost, loss, now));
+        if space.config().has_store {
+            self.input(id, space, |log, now| log.handle_disk(lost, history::DiskState::default(), now));
         }
     }
 
@@ -486,13 +498,17 @@ impl World {
 }
 
 impl Meeting {
+    fn config(&self) -> LogConfig {
+        LogConfig { has_store: !self.newcomers.is_empty(), ..LogConfig::default() }
+    }
+
     pub(crate) fn size(&self) -> usize {
         self.groups.iter().map(|group| group.len()).sum()
     }
 
     /// All of each group are voters, its first leads, and nothing is under way.
     pub(crate) fn start(&self) -> World {
-        let (config, space) = (LogConfig::default(), Self { is_slow: false, rule: Rule::Whole, ..*self });
+        let (config, space) = (self.config(), Self { is_slow: false, rule: Rule::Whole, ..*self });
         let mut parts = [0; 5];
         for (part, group) in (0..).zip(self.groups) {
             group.iter().for_each(|id| parts[usize::from(*id)] = part);
@@ -538,7 +554,8 @@ impl Meeting {
             world.pass(config.heartbeat, &space);
             world.settle(&space);
         }
-        for (group, lamport) in self.groups.iter().flat_map(|group| (0..self.lines).map(move |at| (group, at))) {
+        let used = self.groups.iter().filter(|group| !self.newcomers.contains(&group[0]));
+        for (group, lamport) in used.flat_map(|group| (0..self.lines).map(move |at| (group, at))) {
             world.say(group[0], lamport, &space);
             world.settle(&space);
             world.pass(config.heartbeat, &space);

@@ -17,7 +17,7 @@
 //! a pair and one, without disks and with a crash, 26,264; a takeover of three, 12,187; a sleeper of a dead group and a
 //! healthy pair, 3,986. With `MODEL_LARGE=1`, more of each: 140,709, 361,635 and 783,660.
 //!
-//! The walks go through eleven spaces of three to five peers, with disks, without, and one message or write at a time:
+//! The walks go through thirteen spaces of three to five peers, with disks, without, and one message or write at a time:
 //! 30 walks each, 1,000 with `MODEL_LARGE=1`, or as many as `MODEL_WALKS` says. `MODEL_TRACE=1` prints what happens in
 //! one that fails, in as few steps as break the same.
 //!
@@ -77,6 +77,8 @@ fn spaces() -> Vec<Meeting> {
         Meeting { name: "three and two", groups: &[&[0, 1, 2], &[3, 4]], ..one },
         Meeting { name: "a sleeper of a dead group", groups: &[&[0, 1], &[2, 3, 4]], gone: &[3, 4], ..one },
         Meeting { name: "an older sleeper", groups: &[&[2, 3], &[0, 1, 4]], gone: &[1, 4], ..one },
+        Meeting { name: "a newcomer", groups: &[&[0], &[1, 2, 3]], newcomers: &[0], ..one },
+        Meeting { name: "two newcomers", groups: &[&[0], &[1, 2], &[3]], newcomers: &[0, 3], ..one },
     ]
 }
 
@@ -225,6 +227,15 @@ fn all_that_may_happen_where_foundations_meet_breaks_nothing() {
 #[ignore = "long: run by `scripts/check campaigns`"]
 fn all_that_may_happen_around_a_takeover_breaks_nothing() {
     explore(&takeover(), 10_000, &[Seen::TakenOver]);
+}
+
+#[test]
+fn an_unused_founder_adopts_a_stored_history_that_has_no_quorum() {
+    let space = Meeting { groups: &[&[0], &[1, 2, 3]], gone: &[2, 3], newcomers: &[0], lines: 1, ..Meeting::default() };
+    let mut world = space.start();
+    let stored = world.log(1).unwrap().hash();
+    world.heal(&space);
+    assert_eq!((world.facts.broken, [0, 1].map(|id| world.log(id).unwrap().hash())), (None, [stored; 2]));
 }
 
 #[test]

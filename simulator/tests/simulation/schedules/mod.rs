@@ -9,6 +9,7 @@ mod joining;
 mod meetings;
 mod partial;
 mod quorums;
+mod recovery;
 mod snapshots;
 mod takeovers;
 mod time;
