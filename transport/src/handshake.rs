@@ -194,7 +194,11 @@ async fn dial(
     let preamble = Preamble { version: PROTOCOL_VERSION, cipher: Cipher::fastest() };
     let (dialler, first) = Dialler::start(preamble, &local.group, secrets.first(), &local.run_key);
     stream.write_all(&first).await.map_err(broken)?;
-    let start: [u8; PREAMBLE_BYTES] = read(&mut stream).await?;
+    let start: [u8; PREAMBLE_BYTES] = read(&mut stream).await.map_err(|error| match error {
+        // Versions without encryption hang up on the preamble.
+        DialError::NoPeer(what) => DialError::NoPeer(format!("{what}; it may run an earlier version")),
+        other => other,
+    })?;
     match PlainRefusal::read(&start) {
         Some((PlainRefusal::Version, theirs)) => return Err(DialError::Version(theirs)),
         Some((PlainRefusal::NotLetIn, _)) => return Err(DialError::NotLetIn),

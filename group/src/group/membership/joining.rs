@@ -149,7 +149,9 @@ impl Joining {
         if self.goes_on_alone(now) {
             info!("nobody answers: this member goes on alone");
             for (address, error) in &self.attempts {
-                if let Some(error) = error.as_ref().filter(|error| error.is_final()) {
+                if let Some(error) =
+                    error.as_ref().filter(|error| error.is_final() || matches!(error, DialError::NoPeer(_)))
+                {
                     warn!("going on without the member at {address}: {error}");
                 }
             }
