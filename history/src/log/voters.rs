@@ -6,7 +6,7 @@ use super::clock::Clock;
 use super::effects::{Effects, Review};
 use super::entry::{Config, Peer};
 use super::leader::Leading;
-use super::limits::{LEAVE_TIMEOUT, MAX_VOTERS};
+use super::limits::{LEAVE_TIMEOUT, MAX_VOTERS, TAKEOVER_TIMEOUT};
 use super::message::LogMessage;
 use super::output::LogEvent;
 use super::peers::Peers;
@@ -76,7 +76,9 @@ impl<P: Peer> Voters<P> {
         let (voters, members) = (config.voters.len(), peers.members());
         let removals = config.voters.iter().filter_map(|voter| members.remove_at(*voter, voters, leading.since()));
         let additions = members.ranked().iter().filter_map(|peer| members.add_at(*peer, voters));
-        self.review_at = removals.chain(additions).filter(|at| *at > now).min();
+        let awaited = config.voters.iter().any(|voter| peers.standings().is_elsewhere(*voter, replica.history()));
+        self.review_at =
+            removals.chain(additions).chain(awaited.then_some(now + TAKEOVER_TIMEOUT)).filter(|at| *at > now).min();
         self.choose(config, leading, replica, peers, now)
     }
 
@@ -112,7 +114,9 @@ impl<P: Peer> Voters<P> {
             }
         }
         leading.nominate(candidate.filter(|candidate| *candidate != me));
-        let is_reachable = |voter: P| voter == me || members.is_reachable(voter);
+        // A voter of a takeover may not have entered its history yet, and enters only once that has a quorum without it.
+        let is_elsewhere = |voter: P| peers.standings().is_elsewhere(voter, replica.history());
+        let is_reachable = |voter: P| voter == me || members.is_reachable(voter) && !is_elsewhere(voter);
         let next = Config::of(&members.in_rank(&wanted))?;
         (next.voters != config.voters && config.carries(Weight::TieBroken, is_reachable)).then_some(next)
     }

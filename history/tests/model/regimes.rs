@@ -158,7 +158,8 @@ fn a_takeover_without_a_persons_word_is_noticed() {
 /// A log knows from its entries of which history it is: a wrong name in a message misleads nobody for good.
 #[test]
 fn a_log_named_by_what_it_accepted_does_no_harm() {
-    for whole in spaces() {
+    // Except for a non-voter whose takeover failed: if it misnamed its log, the voters would withhold theirs.
+    for whole in spaces().into_iter().filter(|space| space.newcomers.is_empty()) {
         let named = Meeting { rule: Rule::NamedByAccepted, ..whole };
         if let Some((seed, walk)) = found(&named, 0..20, &mut BTreeMap::new()) {
             panic!("{}, seed {seed}: {:?}", whole.name, walk.broken);
@@ -255,4 +256,22 @@ fn the_large_campaign() {
     let possible = [Seen::TakenOver, Seen::GivenUp, Seen::TakenBack, Seen::LeftCounted, Seen::OldAgain];
     explore(&Meeting { most, ..takeover() }, 783_660, &possible);
     explore(&Meeting { most: Often { waits: 2, crashes: 1, ..sleeper().most }, ..sleeper() }, 1_000, &[]);
+}
+
+#[test]
+fn takeovers_among_newcomers_go_on_after_partitions() {
+    use crate::meeting::Action::{Parts, Say, Sleep, TakeOver, Wait, Yield};
+    let cut = Parts([0, 0, 1, 0, 0]);
+    for (name, steps) in [
+        ("two newcomers", vec![cut, TakeOver(1), Parts([0, 1, 2, 1, 0]), Yield(3), Parts([0, 0, 1, 1, 0]), Sleep]),
+        (
+            "a newcomer",
+            vec![cut, Parts([0, 1, 1, 0, 0]), Sleep, cut, TakeOver(0), Parts([0, 1, 1, 2, 0]), Wait, Say(1)],
+        ),
+    ] {
+        let space = spaces().into_iter().find(|space| space.name == name).unwrap();
+        let mut world =
+            steps.into_iter().try_fold(space.start(), |world, step| space.next_state(&world, step)).unwrap();
+        assert_eq!((world.goes_on(), world.heal(&space)), (true, None), "{name}");
+    }
 }
