@@ -10,7 +10,7 @@ use std::time::Instant;
 use bytes::Bytes;
 
 use super::clock::Clock;
-use super::effects::Effects;
+use super::effects::{AfterSync, Effects};
 use super::entries::Entries;
 use super::entry::{Peer, RunningHash};
 use super::giving_way::GivingWay;
@@ -145,16 +145,22 @@ impl<P: Peer> Learner<'_, P> {
 
     /// Asks a peer for decided entries of this history, unless another fetch is under way.
     pub(super) fn fetch(&mut self, peer: P, regime: Regime<P>) {
+        if let Some(fetch) = self.begin_fetch(peer, regime) {
+            self.effects.send(peer, fetch);
+        }
+    }
+
+    fn begin_fetch(&mut self, peer: P, regime: Regime<P>) -> Option<LogMessage<P>> {
         let waits = self.catch_up.fetching.as_ref().is_some_and(|fetching| self.clock.now < fetching.until);
         if waits || !self.peers.members().is_reachable(peer) {
-            return;
+            return None;
         }
         self.catch_up.fetching = Some(Fetching { peer, until: self.clock.now + 4 * self.clock.heartbeat });
         let (from, hash) = match self.way_to(regime, peer) {
             Some(way) => way.next(self.replica.chain()),
             None => (self.replica.decided(), self.replica.chain().hash()),
         };
-        self.effects.send(peer, LogMessage::Fetch { regime, from, hash });
+        Some(LogMessage::Fetch { regime, from, hash })
     }
 
     /// Answers a fetch. Entries that are no longer in memory come from the store, if there is one.
@@ -244,8 +250,12 @@ impl<P: Peer> Learner<'_, P> {
         }
         let (mut entries, shown) = (lesson.entries, self.peers.shown_ballot());
         let gave_way = self.replica.learn(entries.split_off(before - after), shown, self.effects);
-        if before < self.replica.decided() && self.replica.decided() < decided {
-            self.fetch(from, regime);
+        if before < self.replica.decided()
+            && self.replica.decided() < decided
+            && let Some(fetch) = self.begin_fetch(from, regime)
+        {
+            // A long catch-up goes at the pace of the disk, or the whole history would wait for it in memory.
+            self.effects.disk.after_writes(AfterSync::Send(from, Box::new(fetch)));
         }
         Some(gave_way)
     }

@@ -7,7 +7,7 @@ use std::future::Future;
 use std::io;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::task::Poll;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::future::poll_fn;
 use futures::task::AtomicWaker;
@@ -34,6 +34,7 @@ struct State {
     lines: Vec<u8>,
     /// The number of bytes that the thread has taken and not written.
     in_hand: usize,
+    progressed_at: Option<Instant>,
 }
 
 impl State {
@@ -45,7 +46,7 @@ impl State {
 impl Queue {
     /// Creates a queue for so many bytes at most.
     pub(crate) const fn new(max_bytes: usize) -> Self {
-        let state = Mutex::new(State { lines: Vec::new(), in_hand: 0 });
+        let state = Mutex::new(State { lines: Vec::new(), in_hand: 0, progressed_at: None });
         Self { max_bytes, state, filled: Condvar::new(), emptied: Condvar::new(), waiter: AtomicWaker::new() }
     }
 
@@ -66,12 +67,19 @@ impl Queue {
         self.lock().bytes()
     }
 
+    /// Returns the time at which the last write ended.
+    pub(crate) fn progressed_at(&self) -> Option<Instant> {
+        self.lock().progressed_at
+    }
+
     /// Passes all lines to `write`, now and in future, until that fails.
     pub(crate) fn write_on(&self, mut write: impl FnMut(&[u8]) -> io::Result<()>) -> io::Error {
         loop {
             for batch in batches(&self.take()) {
                 let written = write(batch);
-                self.lock().in_hand -= batch.len();
+                let mut state = self.lock();
+                state.in_hand -= batch.len();
+                state.progressed_at = Some(Instant::now());
                 if let Err(error) = written {
                     return error;
                 }

@@ -143,7 +143,7 @@ impl Session {
         let mut reports = futures::stream::iter(self.node.reports().await).flatten().fuse();
         loop {
             // Events that are there come first. Each command may add some, and the mailbox must not fill up.
-            if let Some(why) = self.catch_up(face) {
+            if let Some(why) = self.catch_up_until(signals, face).await {
                 return why;
             }
             self.timer.set(face.poll_timeout());
@@ -161,7 +161,7 @@ impl Session {
                     None => continue,
                 },
                 answer = self.tasks.next() => {
-                    let departure = self.catch_up(face);
+                    let departure = self.catch_up_until(signals, face).await;
                     answer();
                     match departure {
                         Some(why) => return why,
@@ -182,8 +182,23 @@ impl Session {
     }
 
     /// Shows the events that are there already. If one ends the membership, returns the reason.
-    fn catch_up(&mut self, face: &mut impl FrontEnd) -> Option<ExitReason> {
-        self.events.get_mut().all_ready().find_map(|event| happen(Some(event), face))
+    async fn catch_up(&mut self, face: &mut impl FrontEnd) -> Option<ExitReason> {
+        self.output.pace().await;
+        for event in self.events.get_mut().all_ready() {
+            if let Some(why) = happen(Some(event), face) {
+                return Some(why);
+            }
+            self.output.pace().await;
+        }
+        None
+    }
+
+    /// Does the same, unless a signal comes while the output is slow.
+    async fn catch_up_until(&mut self, signals: &mut Signals, face: &mut impl FrontEnd) -> Option<ExitReason> {
+        match select(pin!(self.catch_up(face)), pin!(signals.next())).await {
+            Either::Left((why, _)) => why,
+            Either::Right(_) => Some(ExitReason::Signal),
+        }
     }
 
     /// Shows the first events, up to the one about the leader.
@@ -222,7 +237,7 @@ impl Session {
         while !self.tasks.is_empty() && !self.events.is_terminated() {
             select! {
                 answer = self.tasks.next() => {
-                    self.catch_up(face);
+                    self.catch_up(face).await;
                     answer();
                 }
                 event = self.events.next() => _ = happen(event, face),
@@ -238,7 +253,7 @@ impl Session {
             select! {
                 () = leaving => {}
                 answer = self.tasks.next() => {
-                    self.catch_up(face);
+                    self.catch_up(face).await;
                     answer();
                 }
                 event = self.events.next() => _ = happen(event, face),
@@ -315,7 +330,7 @@ mod tests {
                 session.tasks.carry_out(command, &node, 0, move |_| answers.add("reply")).await;
             }
             session.answer(&mut notes).await;
-            session.catch_up(&mut notes);
+            session.catch_up(&mut notes).await;
             node.leave().await;
             notes.0.lock().unwrap().clone()
         })

@@ -5,6 +5,7 @@ use std::future::Future;
 use std::os::fd::AsFd;
 use std::sync::{Arc, OnceLock};
 use std::task::Poll;
+use std::time::Duration;
 use std::{fmt, io, thread};
 
 use futures::FutureExt as _;
@@ -18,6 +19,15 @@ use crate::cli::queue::Queue;
 /// The most bytes that may wait for the reader. A reader that is merely slow never leaves so many, and a small machine
 /// has room for them.
 pub(crate) const MAX_WAITING_BYTES: usize = 16 << 20;
+
+/// The backlog at which events wait for a reader that is still reading.
+const PACED_BYTES: usize = 12 << 20;
+
+/// The time without progress after which a reader no longer counts as reading.
+const STALL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The pause between two looks at a long backlog.
+const PACE: Duration = Duration::from_millis(5);
 
 /// The reasons why the output takes no more lines.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -111,6 +121,15 @@ impl Output {
     /// Returns the number of bytes that wait for the reader.
     pub(crate) fn waiting(&self) -> usize {
         self.0.lines.bytes()
+    }
+
+    /// Waits while a slow reader works through a long backlog, as it may after a merge of histories.
+    pub(crate) async fn pace(&self) {
+        while self.waiting() > PACED_BYTES
+            && self.0.lines.progressed_at().is_some_and(|at| at.elapsed() < STALL_TIMEOUT)
+        {
+            transport::runtime::sleep(PACE).await;
+        }
     }
 
     /// Resolves when the output takes no more lines. One task at a time may wait for it.
