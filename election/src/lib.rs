@@ -84,6 +84,7 @@
 
 mod bully;
 mod config;
+mod deprecated;
 mod epoch;
 mod event;
 mod leadership;
@@ -94,6 +95,7 @@ mod state;
 mod turn;
 mod view;
 
+pub use crate::deprecated::*;
 pub use bully::Bully;
 pub use config::Config;
 pub use epoch::Epoch;

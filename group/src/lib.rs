@@ -95,6 +95,7 @@ pub mod body;
 mod calc;
 #[cfg(test)]
 mod clock;
+mod deprecated;
 mod envelope;
 mod error;
 mod event;
@@ -119,6 +120,7 @@ mod words;
 
 pub use crate::body::user_id;
 pub use crate::calc::ExpressionError;
+pub use crate::deprecated::*;
 pub use crate::error::{
     AllowError, AppendError, BacklogFull, CalcError, CastError, Ended, HistoryError, LeaderError, MsgError,
     NameRefusal, ProposeError, RemoveError, RemoveRefusal, RequestError, SayError, ServeError, TakeoverError,

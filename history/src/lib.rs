@@ -56,6 +56,7 @@ mod apply;
 mod author;
 mod batch;
 mod compact;
+mod deprecated;
 mod event;
 mod history;
 mod id;
@@ -64,6 +65,7 @@ mod pool;
 mod queue;
 mod salvage;
 
+pub use crate::deprecated::*;
 pub use apply::{Applied, MAX_APPLIED_SESSIONS, SessionRow, Verdict};
 pub use author::Author;
 pub use batch::{Batch, Bodies};

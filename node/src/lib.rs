@@ -44,6 +44,7 @@ mod cast;
 pub mod cli;
 mod clock;
 mod config;
+mod deprecated;
 mod descriptors;
 mod driver;
 mod error;
@@ -69,6 +70,7 @@ mod user;
 pub use crate::access::Access;
 pub use crate::allow_file::{AllowFile, AllowFileError};
 pub use crate::config::{Config, ConfigError};
+pub use crate::deprecated::*;
 pub use crate::error::StartError;
 pub use crate::events::Events;
 pub use crate::gateway_token::{GatewayToken, GatewayTokenError};
@@ -81,7 +83,7 @@ pub use crate::secret_file::{SecretFile, SecretFileError};
 pub use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 pub use crate::tickets::InviteOnceError;
 pub use crate::user::User;
-pub use group::{
+pub use ::group::{
     AllowError, AppendError, BacklogFull, ByeReason, CalcError, CastError, Delivery, Ended, Entry, Event,
     ExpressionError, HistoryError, HistoryQuery, Leader, LeaderError, LeftReason, Line, Member, Members, Message,
     MsgError, Name, NameError, NameRefusal, Page, Private, Proposal, ProposalState, ProposeError, RemoveError,

@@ -5,6 +5,7 @@ mod bench;
 #[path = "../documents/mod.rs"]
 mod documents;
 mod faults;
+mod first_release;
 mod fronts;
 #[path = "../gateway/mod.rs"]
 mod gateway;

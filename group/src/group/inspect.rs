@@ -299,6 +299,10 @@ impl Group {
         self.engine.voting.proposals()
     }
 
+    pub(crate) fn waiting_lines(&self) -> Vec<crate::reply::Line> {
+        self.lookup().unconfirmed()
+    }
+
     fn lookup(&self) -> Lookup<'_> {
         self.engine.cx.timeline.lookup()
     }

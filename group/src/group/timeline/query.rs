@@ -121,7 +121,7 @@ impl<'a> Lookup<'a> {
     }
 
     /// Returns the lines that are not confirmed, in the order in which the group is to confirm them.
-    fn unconfirmed(self) -> Vec<Line> {
+    pub(crate) fn unconfirmed(self) -> Vec<Line> {
         let welcomed: BTreeSet<_> = self.recent.missing(self.log.decided()).map(|(_, say)| say.id).collect();
         let waiting = self.pool.lines().filter(|say| !welcomed.contains(&say.id));
         waiting.filter_map(|say| line(None, &say)).collect()
