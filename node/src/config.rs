@@ -71,7 +71,8 @@ pub enum ConfigError {
     /// A gateway beyond loopback, without a token or without `insecure_gateway`.
     #[error(
         "clients that reach {0} would join unasked and speak in clear: add --gateway-token-file PATH and \
-         --insecure-gateway, or leave out --gateway-bind and forward the port with ssh -L"
+         --insecure-gateway (--gateway-no-token waives the token), or leave out --gateway-bind and forward the \
+         port with ssh -L"
     )]
     InsecureGateway(IpAddr),
     /// An address that nobody can dial, without `advertise`.

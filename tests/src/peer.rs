@@ -134,9 +134,15 @@ impl Peer {
 
     /// The same, but the first events do not count.
     pub fn wait_after(&self, first: usize, limit: Duration, what: &str, wanted: impl Fn(&Event) -> bool) -> Event {
+        let unseen = std::cell::Cell::new(first);
         let look = || {
             let log = self.log();
-            let found = log.events.iter().skip(first).find(|event| wanted(event)).cloned();
+            let found = log
+                .events
+                .iter()
+                .skip(unseen.replace(log.events.len().max(first)))
+                .find(|event| wanted(event))
+                .cloned();
             found.map(Some).or_else(|| self.process.ended().map(|_| None))
         };
         let found = self.bell.wait(limit, look);

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::mesh;
 
-const DESK: (u32, u32) = (1280, 860);
+pub(crate) const DESK: (u32, u32) = (1280, 860);
 const PHONE: (u32, u32) = (390, 780);
 
 /// The key for the next element.
@@ -17,14 +17,14 @@ const TAB: char = '\u{e004}';
 /// The time within which a line should stand in the browser, in the middle.
 const SOON: Duration = Duration::from_millis(100);
 
-fn open(peer: &Peer, size: (u32, u32)) -> Option<Browser> {
+pub(crate) fn open(peer: &Peer, size: (u32, u32)) -> Option<Browser> {
     let browser = Browser::open(&peer.ready().text("web"), size)?;
     browser.until("document.querySelector('#ring .member')");
     Some(browser)
 }
 
 /// Opens the page as somebody with the link for others, and joins under a name.
-fn join(peer: &Peer, name: &str, size: (u32, u32)) -> Option<Browser> {
+pub(crate) fn join(peer: &Peer, name: &str, size: (u32, u32)) -> Option<Browser> {
     let link = peer.ask(json!({"do": "web"})).text("link");
     let browser = Browser::open(&link, size)?;
     browser.until("document.querySelector('#join').open");

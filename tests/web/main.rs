@@ -7,8 +7,10 @@ mod guarding;
 mod leading;
 mod lesson;
 mod measuring;
+mod probing;
 mod streaming;
 mod taking_part;
+mod writing;
 
 use std::process::Command;
 

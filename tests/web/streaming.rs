@@ -97,3 +97,11 @@ fn two_hundred_users_on_the_leader_hold_up_nobody() {
     assert!(grown < MAX_KIB);
     testkit::timing("longest gap between heartbeats with 200 browsers", busy, TIMEOUT);
 }
+
+#[test]
+fn a_stream_that_breaks_in_its_opening_starts_over() {
+    let mesh = mesh(&["alice"]);
+    let owner = Visitor::owner(mesh.peer("alice"));
+    let (first, _) = owner.follow("").next_event().unwrap();
+    owner.follow(&first).until("the history", |event| event["ref"] == "history");
+}

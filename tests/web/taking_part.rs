@@ -68,8 +68,9 @@ fn a_private_line_waits_for_a_browser_that_begins_anew() {
     let (bob, owner) = (mesh.peer("bob"), Visitor::owner(mesh.peer("alice")));
     let dora = owner.user("dora");
     bob.meets("dora");
-    for to in ["dora", "alice"] {
-        assert_eq!(bob.ask(json!({"do": "msg", "to": to, "text": "psst"}))["delivered"], true);
+    // A guest who is away may never return, while the owner's messages stay at the member.
+    for (to, is_delivered) in [("dora", false), ("alice", true)] {
+        assert_eq!(bob.ask(json!({"do": "msg", "to": to, "text": "psst"}))["delivered"], is_delivered);
     }
     for visitor in [dora, owner] {
         visitor.follow("").until("the private line", |event| event["event"] == "private" && event["text"] == "psst");
@@ -95,6 +96,7 @@ fn names_and_errors_are_those_of_the_console() {
     for (visitor, command, code, says) in [
         (&owner, r#"{"do":"type","line":"/memebrs"}"#, "bad_command", "did you mean @members?"),
         (&owner, r#"{"do":"msg","to":"eve","text":"x"}"#, "unknown_member", "there is no member `eve`"),
+        (&owner, r#"{"do":"type","to":"dora","line":"x"}"#, "bad_command", "goes to everyone"),
         (&owner, "[]", "bad_command", "not a JSON object"),
         (&dora, r#"{"do":"takeover","lost":[]}"#, "bad_command", "ask alice"),
         (&dora, r#"{"do":"propose","text":"x"}"#, "bad_command", "ask alice"),

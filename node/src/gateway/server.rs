@@ -17,6 +17,7 @@ use transport::{PlainListener, PlainStream, runtime};
 
 use super::queue::{Drain, Queue, queue};
 use super::{Input, MAX_CLIENTS};
+use crate::descriptors;
 use crate::user::Users;
 
 /// The most connections: those of all clients, and some more that get their last frames. One more closes the oldest of
@@ -51,7 +52,10 @@ pub(super) async fn serve(listener: PlainListener, users: Users, inputs: Sender<
             }
             accepted = accepted => accepted,
         };
-        if open.len() >= MAX_CONNECTIONS && !make_room(&mut open) {
+        if open.len() >= MAX_CONNECTIONS.min(descriptors::for_strangers())
+            && !make_room(&mut open)
+            && open.len() >= MAX_CONNECTIONS
+        {
             debug!(%from, "too many connections at once: this one is closed");
             continue;
         }

@@ -424,3 +424,6 @@ proptest! {
         prop_assert_eq!(&heard[0], &heard[1]);
     }
 }
+
+#[path = "release_tests.rs"]
+mod releases;

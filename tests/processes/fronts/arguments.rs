@@ -20,7 +20,7 @@ fn arguments_that_cannot_be_used_end_with_2() {
         vec!["--port", "eight"],
         vec!["--priority", "65536"],
         vec!["--priority", "-1"],
-        vec!["--leader", "nowhere"],
+        vec!["--leader", "8000"],
         vec!["--leader", "localhost:99999"],
         vec!["--leader", ""],
         vec!["--bind", "here"],

@@ -5,6 +5,7 @@ mod console;
 mod control;
 mod history;
 mod logs;
+mod platforms;
 mod script;
 mod streams;
 mod terminal;

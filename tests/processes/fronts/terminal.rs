@@ -36,6 +36,31 @@ fn a_line_being_typed_is_not_torn() {
 }
 
 #[test]
+fn a_paste_is_one_message_for_the_chosen_readers() {
+    let mesh = Cluster::of(["Alice"]);
+    let (alice, mut bob) = (mesh.peer("Alice"), terminal(&mesh.through_first("Bob")));
+    let paste = "/exit\n\t@@ -1 +1 @@\n// end";
+    bob.exp_string("Bob> ").unwrap();
+    for (typed, kind) in [("@msg alice ", "private"), ("@propose ", "proposal"), ("", "message")] {
+        bob.send_line(&format!("{typed}\x1b[200~{paste}\x1b[201~")).unwrap();
+        assert_eq!(alice.wait(kind, |event| event.is(kind)).text("text"), paste);
+        alice.ask(serde_json::json!({"do": "msg", "to": "bob", "text": "got\nit"}));
+        bob.exp_string("\n  it").unwrap();
+        bob.exp_string("Bob> ").unwrap();
+    }
+}
+
+#[test]
+fn a_draft_for_somebody_absent_stays() {
+    let mesh = Cluster::of(["Alice"]);
+    let mut bob = terminal(&mesh.through_first("Bob"));
+    bob.exp_string("Bob> ").unwrap();
+    bob.send_line("@msg carol psst").unwrap();
+    bob.exp_string("no member `carol`").unwrap();
+    bob.exp_string("Bob> @msg carol psst").unwrap();
+}
+
+#[test]
 fn ctrl_c_and_ctrl_d_leave() {
     for key in ['c', 'd'] {
         let mesh = Cluster::of(["Alice"]);

@@ -8,6 +8,7 @@ mod data_dir;
 mod joining;
 mod leaving;
 mod meeting;
+mod recovering;
 mod released_stores;
 mod taking_over;
 mod talking;

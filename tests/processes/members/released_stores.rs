@@ -2,9 +2,10 @@
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
 
-use mesh_tests::places::{history, place_of};
-use mesh_tests::{Cluster, program};
+use mesh_tests::places::{eventually, history, place_of};
+use mesh_tests::{Cluster, ports, program};
 use serde_json::{Value, json};
 
 #[test]
@@ -18,15 +19,42 @@ fn a_store_of_ccda346_opens_whole_and_keeps_its_identity() {
     assert_eq!(released_id, id);
 }
 
-/// Returns the member's id under the release, and its id now.
-fn opens_whole(release: &str) -> std::io::Result<(Value, String)> {
-    let recorded = program::root().join("tests/stores").join(release);
+#[test]
+fn a_killed_group_of_687c3bb_names_who_is_missing_and_goes_on_once_all_are_back() {
+    let recorded = program::root().join("tests/stores/687c3bb-group");
+    let copies = ["alice", "carol", "bob"].map(|name| (name, copy_of(&recorded.join(name)).unwrap()));
+    let mut mesh = Cluster::empty();
+    for (name, copy) in &copies {
+        if *name == "bob" {
+            eventually("only bob is missing", || {
+                mesh.peer("alice").ask(json!({"do": "status"}))["missing"] == json!(["bob"])
+            });
+        }
+        let launch = mesh.through_first(name).port(ports::free()).with("--join-timeout", 2);
+        mesh.start(launch.with("--data-dir", copy.path().display())).ready();
+    }
+    let id = mesh.peer("bob").say("after the upgrade");
+    for peer in mesh.live() {
+        place_of(peer, &id);
+        let authors: Vec<_> = history(peer).iter().map(|line| line["from"].clone()).collect();
+        assert_eq!(authors, ["alice", "bob", "/carol", "bob"]);
+    }
+}
+
+fn copy_of(recorded: &Path) -> std::io::Result<tempfile::TempDir> {
     let directory = tempfile::tempdir()?;
-    for file in fs::read_dir(recorded.join("data"))? {
+    for file in fs::read_dir(recorded)? {
         let (from, to) = file.map(|file| (file.path(), directory.path().join(file.file_name())))?;
         fs::copy(from, &to)?;
         fs::set_permissions(to, Permissions::from_mode(0o600))?;
     }
+    Ok(directory)
+}
+
+/// Returns the member's id under the release, and its id now.
+fn opens_whole(release: &str) -> std::io::Result<(Value, String)> {
+    let recorded = program::root().join("tests/stores").join(release);
+    let directory = copy_of(&recorded.join("data"))?;
     let expected: Value = serde_json::from_slice(&fs::read(recorded.join("expected.json"))?)?;
     let mut mesh = Cluster::empty();
     // The second run reads what the first one migrated.

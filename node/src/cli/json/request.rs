@@ -179,6 +179,7 @@ mod tests {
         for (line, shown) in [
             (r#"{"do":"members"}"#, false),
             (r#"{"do":"members","shown":false}"#, false),
+            (r#"{"do":"members","shown":1}"#, false),
             (r#"{"do":"members","shown":true}"#, true),
         ] {
             let request = Request::parse(line);
@@ -199,7 +200,7 @@ mod tests {
             (r#"{"ref":7}"#, "\"do\""),
             (r#"{"ref":7,"do":5}"#, "\"do\""),
             (r#"{"ref":7,"do":"dance"}"#, "\"dance\""),
-            (r#"{"ref":7,"do":"members","shown":1}"#, "\"shown\""),
+            (r#"{"ref":7,"do":"say","to":"bob","text":"psst"}"#, "goes to everyone"),
             (r#"{"ref":7,"do":"calc","expression":1}"#, "\"expression\""),
             (r#"{"ref":7,"do":"consent","proposal":"1"}"#, "\"proposal\""),
             (r#"{"ref":7,"do":"reject"}"#, "\"proposal\""),

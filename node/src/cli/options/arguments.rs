@@ -153,8 +153,8 @@ pub(super) struct Arguments {
     #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
     gateway: Option<u16>,
 
-    /// The address for these clients, whatever --bind says. Anything but loopback needs the next two options
-    /// [default: 127.0.0.1]
+    /// The address for these clients, whatever --bind says. Anything but loopback needs --insecure-gateway, and a
+    /// token or --gateway-no-token [default: 127.0.0.1]
     #[structopt(long, value_name = "IP", parse(try_from_str = ip))]
     gateway_bind: Option<IpAddr>,
 

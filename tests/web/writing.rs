@@ -1,0 +1,67 @@
+//! On the page, text arrives whole and reaches only the chosen readers.
+
+use mesh_tests::places::place_of;
+use mesh_tests::{Cluster, ports};
+use serde_json::json;
+
+use crate::browsing::{DESK, join, open};
+use crate::mesh;
+
+#[test]
+fn a_private_draft_follows_a_rename_and_stays_when_its_reader_leaves() {
+    let mesh = mesh(&["alice", "carol"]);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    let carol = mesh.peer("carol");
+    browser.run("document.querySelector('.person:enabled').click()");
+    carol.ask(json!({"do": "nick", "name": "zoe"}));
+    browser.shows("is now called");
+    browser.types("#text", "first\n");
+    carol.wait("the message", |event| event.is("private"));
+    browser.shows("first");
+    carol.kill();
+    browser.shows("is gone");
+    browser.types("#text", "second\n");
+    browser.shows("nothing was sent");
+    browser.until("document.querySelector('#text').value === 'second'");
+    assert_eq!(mesh.peer("alice").count(|event| event.is("message")), 0);
+}
+
+#[test]
+fn a_paste_is_sent_and_shown_unchanged() {
+    let mesh = mesh(&["alice"]);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    let paste = "/exit\n\tשלום\u{200f} (see https://example.org/a_(b_(c))).";
+    browser.run("document.querySelector('#text').focus()");
+    browser.develop("Input.insertText", &json!({"text": paste}));
+    browser.types("#text", "\n");
+    browser.until(&format!("document.querySelector('.bubble p')?.textContent === {}", json!(paste)));
+    assert_eq!(browser.run("return document.querySelector('.bubble a').href"), "https://example.org/a_(b_(c))");
+}
+
+#[test]
+fn a_message_to_a_sleeping_page_is_not_reported_as_delivered() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = join(alice, "dora", DESK) else { return };
+    let is_delivered = || alice.ask(json!({"do": "msg", "to": "dora", "text": "psst"}))["delivered"].clone();
+    assert_eq!(is_delivered(), true);
+    browser.develop("Page.setWebLifecycleState", &json!({"state": "frozen"}));
+    assert_eq!(is_delivered(), false);
+}
+
+#[test]
+fn the_page_shows_all_that_it_missed_while_its_member_restarted() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+    let without_page = mesh.launch("alice").with("--data-dir", home.path().display());
+    let with_page = without_page.clone().with("--web", ports::free());
+    let alice = mesh.start(with_page.clone());
+    place_of(alice, &alice.say("before"));
+    let Some(browser) = open(alice, DESK) else { return };
+    browser.shows("before");
+    alice.kill();
+    let alice = mesh.start(without_page);
+    (0..150).for_each(|number| _ = place_of(alice, &alice.say(&format!("missed {number}"))));
+    alice.kill();
+    mesh.start(with_page);
+    browser.until("document.querySelectorAll('#log .line').length === 151");
+}
