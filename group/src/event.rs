@@ -6,7 +6,7 @@ use overlay::{Address, PeerId, Unreachable};
 use serde::Serialize;
 
 use crate::name::Name;
-use crate::proposals::Proposal;
+use crate::proposals::{Change, Proposal};
 use crate::text;
 use crate::timestamp::Timestamp;
 
@@ -157,6 +157,15 @@ pub enum LeftReason {
 impl From<Unreachable> for LeftReason {
     fn from(why: Unreachable) -> Self {
         if why == Unreachable::Left { Self::Left } else { Self::Failed }
+    }
+}
+
+impl From<LeftReason> for Change {
+    fn from(reason: LeftReason) -> Self {
+        match reason {
+            LeftReason::Left => Self::Left,
+            LeftReason::Failed => Self::Failed,
+        }
     }
 }
 

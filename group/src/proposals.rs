@@ -31,7 +31,6 @@ use history::MessageId;
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
-use crate::event::LeftReason;
 use crate::limits::MAX_OPEN_PROPOSALS;
 use crate::name::Name;
 
@@ -316,14 +315,5 @@ impl Decided {
     fn weight(&self) -> usize {
         let names = self.consents.iter().chain(&self.waiting).map(|name| 8 + name.as_str().len());
         2 * OVERHEAD + self.text.len() + self.name.as_str().len() + names.sum::<usize>()
-    }
-}
-
-impl From<LeftReason> for Change {
-    fn from(reason: LeftReason) -> Self {
-        match reason {
-            LeftReason::Left => Self::Left,
-            LeftReason::Failed => Self::Failed,
-        }
     }
 }

@@ -52,7 +52,6 @@
 //! ```
 
 mod answer;
-mod apply;
 mod author;
 mod batch;
 mod compact;
@@ -64,21 +63,23 @@ mod log;
 mod pool;
 mod queue;
 mod salvage;
+mod say;
 
 pub use crate::deprecated::*;
-pub use apply::{Applied, MAX_APPLIED_SESSIONS, SessionRow, Verdict};
 pub use author::Author;
 pub use batch::{Batch, Bodies};
 pub use compact::CompactAccept;
 pub use event::HistoryEvent;
 pub use history::History;
 pub use id::{Ballot, Index, MessageId, ParseMessageIdError, Regime, Session};
+pub use log::apply::{Applied, MAX_APPLIED_SESSIONS, SessionRow, Verdict};
 pub use log::{
     Alarm, Beat, Config, DiskState, Durable, Entries, Entry, Fork, Lesson, Lineage, Log, LogConfig, LogEvent,
     LogMessage, LogTransmit, Loss, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MAX_STATE_BYTES, MAX_VOTERS, Op, Peer,
     Piece, Prepare, Promise, Read, RunningHash, Snapshot, SnapshotPiece, Standing, SyncPiece, Write, hand_over,
 };
 pub use pool::{
-    Baseline, Counts, Event, Limits, MAX_BODY_BYTES, MAX_HEADS, Message, Pool, Range, Say, SayError, To, Transmit, Want,
+    Baseline, Counts, Event, Limits, MAX_BODY_BYTES, MAX_HEADS, Message, Pool, Range, SayError, To, Transmit, Want,
 };
 pub use salvage::{DisplacedRead, Holes, Offer, Salvage};
+pub use say::Say;

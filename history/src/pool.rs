@@ -18,7 +18,6 @@ mod limits;
 mod message;
 mod missing;
 mod output;
-mod say;
 mod stream;
 mod streams;
 
@@ -41,12 +40,12 @@ use streams::Streams;
 use crate::batch::GrowingBatch;
 use crate::{Author, Batch, MessageId, Session};
 
+use crate::Say;
 pub(crate) use gaps::Lost;
 pub(crate) use limits::MAX_PULL_ANSWER_BYTES;
 pub use limits::{Limits, MAX_BODY_BYTES, MAX_HEADS};
 pub use message::{Baseline, Message, Range, Want};
 pub use output::{Counts, Event, SayError, To, Transmit};
-pub use say::Say;
 
 /// One peer's pool of unconfirmed lines, its own and those of all other peers.
 ///

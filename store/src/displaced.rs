@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use group::{HistoryError, Line, Message, Name, Page, Timestamp, Words};
 use history::{Entries, Entry, MAX_MESSAGE_BYTES, MessageId, Say, Session};
 use overlay::PeerId;
 use rusqlite::{Connection, OptionalExtension as _, Result, params};
@@ -14,7 +13,6 @@ use uuid::Uuid;
 
 use super::batch::ROW_OVERHEAD;
 use super::columns::{self, ENTRY, Unread};
-use super::reader::{MAX_ANSWER_BYTES, MAX_ROWS};
 use super::row::Row;
 
 /// What has become of the displaced entries.
@@ -136,37 +134,6 @@ pub(super) fn page(connection: &Connection, after: Option<(u64, Session)>) -> co
     Ok(page)
 }
 
-/// Returns the newest stranded messages that contain all words of `text`, the oldest first.
-pub(super) fn search(connection: &Connection, text: &str, limit: usize) -> Result<Page, HistoryError> {
-    let words = Words::of(text);
-    let wanted = words.wanted()?;
-    let scan = || -> Result<Page> {
-        let mut statement = connection.prepare(
-            "SELECT session, number, sent_at, from_id, from_name, text FROM former ORDER BY sent_at DESC, idx DESC",
-        )?;
-        let (mut rows, mut page, mut bytes) = (statement.query([])?, Page::default(), 0);
-        while !page.more
-            && let Some(row) = rows.next()?
-        {
-            let text: String = row.get(5)?;
-            let has = Words::of(&text);
-            if wanted.iter().all(|word| has.iter().any(|other| other == *word)) {
-                bytes += text.len();
-                page.more = page.lines.len() >= limit.min(MAX_ROWS) || bytes > MAX_ANSWER_BYTES;
-                let id = MessageId { session: session(row.get(0)?), number: row.get(1)? };
-                let sent_at = Timestamp::from_millis(row.get::<_, i64>(2)?.cast_unsigned());
-                let from_id = PeerId::new(Uuid::from_bytes(row.get(3)?));
-                let from = Name::from_stored(&row.get::<_, String>(4)?).unwrap_or_else(|_| Name::of_stranger(from_id));
-                let message = Message { id, from, from_id, text, sent_at, earlier: false };
-                page.lines.extend((!page.more).then_some(Line { index: None, message }));
-            }
-        }
-        page.lines.reverse();
-        Ok(page)
-    };
-    scan().map_err(|error| HistoryError::Disk(error.to_string()))
-}
-
 /// Visits the users' entries after one index up to another. A damaged one is left out, so that it is never offered.
 fn each_line(
     connection: &Connection,
@@ -195,6 +162,6 @@ fn key(id: MessageId) -> ([u8; 16], i64) {
     (id.session.uuid().into_bytes(), id.number.cast_signed())
 }
 
-fn session(bytes: [u8; 16]) -> Session {
+pub(super) fn session(bytes: [u8; 16]) -> Session {
     Session::new(Uuid::from_bytes(bytes))
 }

@@ -54,6 +54,7 @@ mod schema;
 mod search;
 mod shortage;
 mod snapshot;
+mod stranded;
 mod syncs;
 mod worker;
 mod writer;
@@ -248,7 +249,7 @@ impl Store {
         text: String,
         limit: usize,
     ) -> impl Future<Output = Result<Page, HistoryError>> + Send + use<> {
-        self.searcher.ask(move |searcher| displaced::search(&searcher.history, &text, limit))
+        self.searcher.ask(move |searcher| stranded::search(&searcher.history, &text, limit))
     }
 
     /// Returns the times that the disk has taken since the start.

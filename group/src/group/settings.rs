@@ -2,10 +2,13 @@
 
 use std::time::Duration;
 
-use overlay::{Address, PeerInfo};
+use election::Epoch;
+use history::{Durable, Index, Say};
+use overlay::{Address, PeerId, PeerInfo};
 
-use super::timeline::{Memory, Restored};
+use super::retention::Memory;
 use crate::name::Name;
+use crate::register::Register;
 
 /// The settings of a new group state machine.
 #[derive(Clone, Debug)]
@@ -29,4 +32,19 @@ pub struct Settings {
     /// The state that the disk kept, if there is one. Then serve [`Output::Write`](super::Output::Write) and
     /// [`Output::Read`](super::Output::Read).
     pub disk: Option<Restored>,
+}
+
+/// The state that a disk kept.
+#[derive(Clone, Debug, Default)]
+pub struct Restored {
+    /// The log, from its last snapshot on.
+    pub log: Durable<PeerId>,
+    /// The lines that waited to be confirmed.
+    pub pool: Vec<Say>,
+    /// The last confirmed lines, by their places.
+    pub recent: Vec<(Index, Say)>,
+    /// The newest epoch that the member had seen.
+    pub epoch: Option<Epoch<PeerId>>,
+    /// The register of the group, which counts again if everybody was away.
+    pub register: Register,
 }

@@ -20,7 +20,7 @@ use super::output::{Alarm, LogEvent, Read};
 use super::peers::Peers;
 use super::replica::Replica;
 use super::sources::Sources;
-use crate::apply::{MAX_APPLIED_SESSIONS, SessionRow};
+use crate::log::apply::{MAX_APPLIED_SESSIONS, SessionRow};
 use crate::{Applied, Regime};
 
 /// The entries under way from other peers.

@@ -7,7 +7,7 @@ use super::entries::Entries;
 use super::entry::{Config, Peer, RunningHash};
 use super::limits::{MAX_MESSAGE_ENTRIES, MAX_NUMBER, MAX_PROPOSED};
 use super::lineage::Lineage;
-use crate::apply::SessionRow;
+use crate::log::apply::SessionRow;
 use crate::{Ballot, Regime};
 
 /// A message from one log to another. Lengths and places count entries from the start of the log.

@@ -50,6 +50,7 @@
 //! 6. A leader proposes no configuration while another is undecided.
 
 mod acceptor;
+pub(crate) mod apply;
 mod chain;
 mod clock;
 mod disks;

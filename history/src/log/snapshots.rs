@@ -10,7 +10,7 @@ use super::limits::{LogConfig, MAX_STATE_BYTES, SNAPSHOT_SESSIONS};
 use super::message::{LogMessage, Snapshot, SnapshotPiece};
 use super::output::LogEvent;
 use super::piece::Piece;
-use crate::apply::SessionRow;
+use crate::log::apply::SessionRow;
 use crate::{Index, Regime};
 
 /// The latest snapshot, and the next.

@@ -8,7 +8,6 @@ mod query;
 mod quorum;
 mod recent;
 mod restore;
-mod retention;
 mod tail;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,8 +27,6 @@ use self::delivery::Delivery;
 pub(super) use self::query::Lookup;
 pub use self::query::{HistoryQuery, Searchable, own_entry};
 use self::quorum::Quorum;
-pub use self::restore::Restored;
-pub use self::retention::Memory;
 use super::outbox::Outbox;
 use super::output::Output;
 use super::peers::{Peers, run_of};

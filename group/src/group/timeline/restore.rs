@@ -2,28 +2,12 @@
 
 use std::time::Instant;
 
-use election::Epoch;
-use history::{Batch, Durable, History, HistoryEvent, Index, Limits, Lineage, LogConfig, LogEvent, Say, Session};
+use history::{Batch, History, HistoryEvent, Index, Limits, Lineage, LogConfig, LogEvent, Session};
 use overlay::PeerId;
 
 use super::recent::Recent;
 use crate::fold::Fold;
-use crate::register::Register;
-
-/// The state that a disk kept.
-#[derive(Clone, Debug, Default)]
-pub struct Restored {
-    /// The log, from its last snapshot on.
-    pub log: Durable<PeerId>,
-    /// The lines that waited to be confirmed.
-    pub pool: Vec<Say>,
-    /// The last confirmed lines, by their places.
-    pub recent: Vec<(Index, Say)>,
-    /// The newest epoch that the member had seen.
-    pub epoch: Option<Epoch<PeerId>>,
-    /// The register of the group, which counts again if everybody was away.
-    pub register: Register,
-}
+use crate::group::settings::Restored;
 
 /// Returns the history that a member begins with, its last confirmed lines, and its proposals.
 pub(super) fn restore(
