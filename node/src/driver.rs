@@ -5,10 +5,10 @@
 //! carries out everything that the group wants done.
 
 mod backpressure;
+mod calls;
 mod commands;
 mod inputs;
 mod outputs;
-mod queries;
 mod readers;
 mod replies;
 mod users;
@@ -24,10 +24,11 @@ use group::{ByeReason, Event, Group, Name, Now, Output};
 use transport::{Mesh, runtime};
 
 use self::backpressure::Room;
-pub(crate) use self::commands::{Call, Command, Msg, Rename, Submit, UserCommand, take_together};
+pub(crate) use self::calls::{Call, Context};
+pub(crate) use self::commands::{Msg, Submit, UserCommand, take_together};
+pub(crate) use self::inputs::UserInputs;
 use self::inputs::{Input, Inputs, Open, Source};
 use self::outputs::Outputs;
-pub(crate) use self::queries::Query;
 pub(crate) use self::readers::Reader;
 use self::readers::Readers;
 use self::replies::Replies;
@@ -40,7 +41,6 @@ use crate::handlers::Handlers;
 use crate::inbox::Notice;
 use crate::reports::{Report, Reporter};
 use crate::storage::{SavedMembers, Storage};
-use crate::user::UserInputs;
 
 /// The longest time for a goodbye. With a leader's handover, it is well below the two seconds for leaving.
 const GOODBYE: Duration = Duration::from_secs(1);
@@ -180,19 +180,17 @@ impl Driver {
         match input {
             Input::Storage(event) => self.handle_storage(event, now),
             Input::Mesh(event) => self.handle_mesh(event, now),
-            Input::Call(Call::Command(command)) => {
-                command.run(&mut self.group, &mut self.outputs.replies, &mut self.handlers, now);
+            Input::Call(Call::Run(call)) => {
+                let Self { group, outputs, handlers, reporter, .. } = self;
+                call(Context { group, outputs, handlers, reporter, now });
             }
-            Input::Call(Call::Query(query)) => {
-                query.answer(&self.group, self.outputs.mesh(), self.outputs.storage.as_ref(), &mut self.reporter);
-            }
-            Input::Call(Call::Subscribe(reply)) => drop(reply.send(self.outputs.readers.subscribe())),
-            Input::Call(Call::Msg(msg)) | Input::User(UserCommand::Msg(msg)) => {
+            Input::Call(Call::AsUser(command)) => self.handle(Input::User(command), now),
+            Input::User(UserCommand::Msg(msg)) => {
                 let (caller, sent) = msg.run(&mut self.group, &mut self.outputs.replies, now);
                 self.answer_in_order(caller, sent);
             }
-            Input::Call(Call::Rename(rename)) | Input::User(UserCommand::Rename(rename)) => {
-                rename.run(&mut self.group, &mut self.outputs.replies, now);
+            Input::User(UserCommand::Rename { user, name, reply }) => {
+                self.group.rename(self.outputs.replies.add(reply), user, name, now);
             }
             Input::User(UserCommand::Members(caller)) => self.answer_in_order(caller, self.group.members()),
             // If the reply is cancelled, nobody waits for the user any longer.

@@ -42,10 +42,10 @@ mod cast;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod cli;
+mod clients;
 mod clock;
 mod config;
 mod deprecated;
-mod descriptors;
 mod driver;
 mod error;
 mod events;

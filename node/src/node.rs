@@ -7,8 +7,8 @@ use async_channel::Sender;
 use bytes::Bytes;
 use futures::channel::oneshot;
 use group::{
-    AllowError, AppendError, CalcError, CastError, Delivery, Ended, Entry, HistoryError, HistoryQuery, Leader,
-    LeaderError, Member, Members, MsgError, Name, Page, Proposal, ProposalState, ProposeError, RemoveError,
+    AllowError, AppendError, CalcError, CastError, Delivery, Ended, Entry, Group, HistoryError, HistoryQuery, Leader,
+    LeaderError, Member, Members, MsgError, Name, Now, Page, Proposal, ProposalState, ProposeError, RemoveError,
     RequestError, SayError, ServeError, TakeoverError, UserRefusal, VoteError, text,
 };
 use history::{Index, MessageId};
@@ -18,7 +18,7 @@ use transport::Mesh;
 use crate::access::Access;
 use crate::cast::Casts;
 use crate::config::Config;
-use crate::driver::{Call, Command, Msg, Query, Rename, Submit, take_together};
+use crate::driver::{Call, Context, Msg, Submit, UserCommand, take_together};
 use crate::error::StartError;
 use crate::events::Events;
 use crate::handlers::{Handler, Job};
@@ -191,7 +191,11 @@ impl Node {
         if bytes.len() > Self::MAX_ENTRY_BYTES {
             return Err(AppendError::TooLong(bytes.len()));
         }
-        self.ask(|reply| Command::Append { kind, bytes, reply }).await?
+        self.ask(move |cx, reply| match cx.group.append(kind, bytes, cx.now) {
+            Ok(id) => cx.outputs.replies.await_entry(id, reply),
+            Err(full) => drop(reply.send(Err(full.into()))),
+        })
+        .await?
     }
 
     /// Returns lines of the history.
@@ -200,7 +204,7 @@ impl Node {
     ///
     /// A search has no word, the disk cannot return the lines, or the member has left.
     pub async fn history(&self, query: HistoryQuery) -> Result<Page, HistoryError> {
-        self.ask(|reply| Query::History { query, reply }).await?
+        self.ask(move |cx, reply| cx.history(query, reply)).await?
     }
 
     /// Returns programs' own entries from a place on, in order: at most `most`, and at most 10,000.
@@ -210,7 +214,7 @@ impl Node {
     /// The entries are no longer in memory, the disk cannot return them, or the member has left.
     pub async fn entries(&self, from: Index, most: usize) -> Result<Vec<Entry>, HistoryError> {
         let most = most.min(MAX_ENTRIES);
-        self.ask(|reply| Query::Entries { from, most, reply }).await?
+        self.ask(move |cx, reply| cx.entries(from, most, reply)).await?
     }
 
     /// Waits until this member has confirmed the history up to a place. Later reads are at least as new. The place
@@ -220,7 +224,7 @@ impl Node {
     ///
     /// The member has left.
     pub async fn applied(&self, index: Index) -> Result<(), Ended> {
-        self.ask(|reply| Command::Applied { index, reply }).await
+        self.ask(move |cx, reply| cx.outputs.replies.await_place(index, reply)).await
     }
 
     /// Goes on without voters that cannot be reached, for a person who knows that they are dead. `lost` must name
@@ -230,7 +234,7 @@ impl Node {
     ///
     /// There is a quorum, another member leads, or `lost` does not name exactly the missing voters.
     pub async fn takeover(&self, lost: Vec<String>) -> Result<(), TakeoverError> {
-        self.ask(|reply| Command::Takeover { lost, reply }).await?
+        self.call(move |cx| cx.group.takeover(&lost, cx.now)).await?
     }
 
     /// Sends a private message to one member. Resolves when the receiver's peer has acknowledged it. It also resolves
@@ -241,7 +245,7 @@ impl Node {
     /// There is no such member, the text is empty or too long, or this member has left.
     pub async fn msg(&self, to: &str, text: &str) -> Result<Delivery, MsgError> {
         let (msg, sent) = Msg::new(self.id(), to, text)?;
-        self.calls.send(Call::Msg(msg)).await.map_err(|_| Ended)?;
+        self.calls.send(Call::AsUser(UserCommand::Msg(msg))).await.map_err(|_| Ended)?;
         Ok(sent.await.map_err(|_| Ended)??.await.map_err(|_| Ended)?)
     }
 
@@ -253,7 +257,7 @@ impl Node {
     /// Somebody has the name already, no leader answered within 5 s, or this member has left.
     pub async fn rename(&self, name: Name) -> Result<(), UserRefusal> {
         let user = self.id();
-        self.ask(|reply| Call::Rename(Rename { user, name, reply })).await?
+        self.ask_group(move |group, id, now| group.rename(id, user, name, now)).await?
     }
 
     /// Removes a member for good: everybody ends its links, and refuses its id from now on. If nobody has the name,
@@ -265,7 +269,7 @@ impl Node {
     ///
     /// The leader refuses, no leader answered within 5 s, or this member has left.
     pub async fn remove(&self, name: Name) -> Result<PeerId, RemoveError> {
-        self.ask(|reply| Command::Remove { name, reply }).await.map_err(LeaderError::from)?
+        self.ask_group(move |group, id, now| group.remove(id, name, now)).await.map_err(LeaderError::from)?
     }
 
     /// Lets a removed peer join again.
@@ -274,7 +278,7 @@ impl Node {
     ///
     /// The peer is not barred, no leader answered within 5 s, or this member has left.
     pub async fn allow(&self, peer: PeerId) -> Result<(), AllowError> {
-        self.ask(|reply| Command::Allow { peer, reply }).await.map_err(LeaderError::from)?
+        self.ask_group(move |group, id, now| group.allow(id, peer, now)).await.map_err(LeaderError::from)?
     }
 
     /// Sends bytes to every reachable member, at most once. No member keeps them: this is for programs that want speed
@@ -298,7 +302,7 @@ impl Node {
     ///
     /// No leader answered within 5 s, or this member has left.
     pub async fn members(&self) -> Result<Members, LeaderError> {
-        self.ask(Command::Members).await?
+        self.ask_group(move |group, id, now| group.request_members(id, now)).await?
     }
 
     /// Asks the leader for the value of an arithmetic expression.
@@ -308,7 +312,7 @@ impl Node {
     /// The expression is invalid or has no finite value, no leader answered within 5 s, or this member has left.
     pub async fn calc(&self, expression: &str) -> Result<f64, CalcError> {
         let expression = expression.to_owned();
-        self.ask(|reply| Command::Calc { expression, reply }).await.map_err(LeaderError::from)?
+        self.ask_group(move |group, id, now| group.calc(id, expression, now)).await.map_err(LeaderError::from)?
     }
 
     /// Serves programs' own requests of a name while this member leads with a quorum. Every member that may lead should
@@ -334,7 +338,7 @@ impl Node {
             return Err(ServeError::Name(name.len()));
         }
         let (name, handler) = (name.to_owned(), Handler::new(handler));
-        self.ask(|reply| Command::Serve { name, handler, reply }).await?
+        self.call(|cx| cx.handlers.serve(name, handler)).await?
     }
 
     /// Asks the leader to carry out a program's own request: see [`handle_requests`](Self::handle_requests). If the
@@ -352,7 +356,7 @@ impl Node {
             return Err(RequestError::TooLong(bytes.len()));
         }
         let name = name.to_owned();
-        self.ask(|reply| Command::Request { name, bytes, reply }).await.map_err(LeaderError::from)?
+        self.ask_group(move |group, id, now| group.request(id, name, bytes, now)).await.map_err(LeaderError::from)?
     }
 
     /// Puts a proposal to all members. Resolves to its id when it is confirmed. Every member gets an
@@ -368,7 +372,7 @@ impl Node {
         }
         text::check(text)?;
         let text = text.to_owned();
-        self.ask(|reply| Command::Propose { text, reply }).await?
+        self.ask_group(move |group, id, now| group.propose(id, text, now)).await?
     }
 
     /// Consents to a proposal, or rejects it. Resolves to the state of the proposal when the vote is confirmed. A vote
@@ -379,7 +383,7 @@ impl Node {
     /// There is no such proposal, this member has no vote on it, or it has left. It is also an error if there is no
     /// quorum for 5 s. The vote still counts if there is one while the proposal is open.
     pub async fn vote(&self, proposal: MessageId, consent: bool) -> Result<ProposalState, VoteError> {
-        self.ask(|reply| Command::Vote { proposal, consent, reply }).await?
+        self.ask_group(move |group, id, now| group.vote(id, proposal, consent, now)).await?
     }
 
     /// Returns the open proposals, and the last hundred decided ones, in the order of their numbers.
@@ -388,7 +392,7 @@ impl Node {
     ///
     /// This member has left.
     pub async fn proposals(&self) -> Result<Vec<Proposal>, Ended> {
-        self.ask(Query::Proposals).await
+        self.call(|cx| cx.group.proposals()).await
     }
 
     /// Returns the leader, as far as this peer knows.
@@ -397,7 +401,7 @@ impl Node {
     ///
     /// This member has left.
     pub async fn leader(&self) -> Result<Option<Leader>, Ended> {
-        self.ask(Query::Leader).await
+        self.call(|cx| cx.group.recorded_leader()).await
     }
 
     /// Returns the last 20 leaders, the present one at the end. The log keeps them, so every member has the same list.
@@ -406,7 +410,7 @@ impl Node {
     ///
     /// This member has left.
     pub async fn leaders(&self) -> Result<Vec<Leader>, Ended> {
-        self.ask(Query::Leaders).await
+        self.call(|cx| cx.group.leaders()).await
     }
 
     /// Returns the status of this peer.
@@ -415,7 +419,7 @@ impl Node {
     ///
     /// This member has left.
     pub async fn status(&self) -> Result<Status, Ended> {
-        self.ask(Query::Status).await
+        self.call(|cx| cx.status()).await
     }
 
     /// Returns the members' versions and the state of the data directory.
@@ -424,7 +428,7 @@ impl Node {
     ///
     /// This member has left.
     pub async fn details(&self) -> Result<Details, Ended> {
-        self.ask(Query::Details).await
+        self.call(|cx| cx.details()).await
     }
 
     /// Returns a stream of the news that [`Events`] has no variant for. A program that builds state from entries should
@@ -434,7 +438,7 @@ impl Node {
     ///
     /// This member has left.
     pub async fn reports(&self) -> Result<Reports, Ended> {
-        self.ask(Query::Reports).await
+        self.call(|cx| cx.reporter.subscribe()).await
     }
 
     /// Brings a user into the chat: a person who takes part through this member, and has no peer of their own. A bridge
@@ -467,19 +471,41 @@ impl Node {
     ///
     /// This member has left.
     pub async fn subscribe(&self) -> Result<Events, Ended> {
-        self.ask(Call::Subscribe).await
+        self.call(|cx| cx.outputs.readers.subscribe()).await
     }
 
     /// Leaves the group, in 2 s at most. A leader hands over first. The stream of events ends with
     /// [`Event::Bye`](crate::Event::Bye).
     pub async fn leave(&self) {
         // After an error the member has left already.
-        let _ = self.ask(Command::Leave).await;
+        let _ = self
+            .ask(move |cx, reply| {
+                cx.outputs.replies.await_end(reply);
+                cx.group.leave(cx.now);
+            })
+            .await;
     }
 
-    async fn ask<T, C: Into<Call>>(&self, call: impl FnOnce(oneshot::Sender<T>) -> C) -> Result<T, Ended> {
+    /// Runs a closure on the driver and returns its result.
+    async fn call<T: Send + 'static>(&self, call: impl FnOnce(Context<'_>) -> T + Send + 'static) -> Result<T, Ended> {
+        self.ask(|cx, reply| drop(reply.send(call(cx)))).await
+    }
+
+    /// Starts a numbered request and waits for the [`group::Output`] with its answer, which must be a `T`.
+    async fn ask_group<T: Send + 'static>(
+        &self,
+        start: impl FnOnce(&mut Group, u64, Now) + Send + 'static,
+    ) -> Result<T, Ended> {
+        self.ask(|cx, reply| start(cx.group, cx.outputs.replies.add(reply), cx.now)).await
+    }
+
+    /// Runs a closure on the driver and waits for its reply, which may come later.
+    async fn ask<T: Send + 'static>(
+        &self,
+        call: impl FnOnce(Context<'_>, oneshot::Sender<T>) + Send + 'static,
+    ) -> Result<T, Ended> {
         let (reply, answer) = oneshot::channel();
-        self.calls.send(call(reply).into()).await.map_err(|_| Ended)?;
+        self.calls.send(Call::Run(Box::new(|cx| call(cx, reply)))).await.map_err(|_| Ended)?;
         answer.await.map_err(|_| Ended)
     }
 }

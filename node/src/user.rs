@@ -1,10 +1,8 @@
 //! Users: people who take part in the chat through this member, and have no peer of their own.
 
-use std::future::poll_fn;
 use std::sync::Arc;
-use std::task::Poll;
 
-use async_channel::{Receiver, Sender};
+use async_channel::Sender;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::task::AtomicWaker;
@@ -12,7 +10,7 @@ use group::{Delivery, Ended, Member, MsgError, Name, SayError, UserRefusal};
 use history::MessageId;
 use overlay::{PeerId, Unreachable};
 
-use crate::driver::{Msg, Rename, Submit, UserCommand};
+use crate::driver::{Msg, Submit, UserCommand, UserInputs};
 use crate::inbox::{Inbox, Notice, Notices, PrivateLines};
 
 /// The most commands of users, and the most of their lines, that wait before their callers do.
@@ -67,29 +65,6 @@ pub(crate) struct Users {
     commands: Sender<UserCommand>,
     lines: Sender<Submit>,
     notices: Notices,
-}
-
-/// The driver's ends of it.
-#[derive(Debug)]
-pub(crate) struct UserInputs {
-    pub(crate) commands: Receiver<UserCommand>,
-    pub(crate) lines: Receiver<Submit>,
-    pub(crate) notices: Receiver<Notice>,
-    /// The driver's task. One signal for all three costs less than to wait for each.
-    driver: Arc<AtomicWaker>,
-}
-
-impl UserInputs {
-    /// Waits until there is input. Lines do not count unless the driver `takes_lines`.
-    pub(crate) async fn filled(&self, takes_lines: bool) {
-        poll_fn(|cx| {
-            self.driver.register(cx.waker());
-            let has_line = takes_lines && !self.lines.is_empty();
-            let is_filled = has_line || !self.commands.is_empty() || !self.notices.is_empty();
-            if is_filled { Poll::Ready(()) } else { Poll::Pending }
-        })
-        .await;
-    }
 }
 
 /// Creates both ends of the way of the commands of a member's users.
@@ -150,7 +125,7 @@ impl User {
     /// Somebody has the name already, no leader answered within 5 s, or the user's member has left.
     pub async fn rename(&self, name: Name) -> Result<(), UserRefusal> {
         let (reply, renamed) = oneshot::channel();
-        self.place.users.send(UserCommand::Rename(Rename { user: self.id(), name, reply })).await?;
+        self.place.users.send(UserCommand::Rename { user: self.id(), name, reply }).await?;
         renamed.await.map_err(|_| Ended)?
     }
 

@@ -12,15 +12,12 @@ const HANDSHAKES_AT_ONCE: u32 = 64;
 ///
 /// Only a peer with the secret gets that far, or somebody who recorded the flight of one.
 #[derive(Debug)]
-pub struct HandshakeBudget {
-    /// The moment at which all answers so far are paid for.
-    paid_at: Instant,
-}
+pub struct HandshakeBudget(TokenBucket);
 
 impl HandshakeBudget {
     /// Creates the allowance of a member that starts `now`.
     pub fn new(now: Instant) -> Self {
-        Self { paid_at: now }
+        Self(TokenBucket::new(HANDSHAKES_A_SECOND, HANDSHAKES_AT_ONCE - 1, now))
     }
 
     /// Pays for one answer.
@@ -29,15 +26,34 @@ impl HandshakeBudget {
     ///
     /// The allowance is used up until the returned time.
     pub fn poll_answer(&mut self, now: Instant) -> Result<(), Instant> {
-        let price = Duration::from_secs(1) / HANDSHAKES_A_SECOND;
-        let paid_at = self.paid_at.max(now) + price;
-        match paid_at.duration_since(now).checked_sub(price * HANDSHAKES_AT_ONCE) {
-            Some(wait) if !wait.is_zero() => Err(now + wait),
-            _ => {
-                self.paid_at = paid_at;
-                Ok(())
-            }
-        }
+        let at = self.0.ready_at(now);
+        (at == now).then(|| self.0.spend(1, now)).ok_or(at)
+    }
+}
+
+/// A rate limit that allows a burst after a pause.
+#[derive(Clone, Copy, Debug)]
+pub struct TokenBucket {
+    rate: u32,
+    burst: Duration,
+    /// The moment at which everything spent is paid for.
+    paid_at: Instant,
+}
+
+impl TokenBucket {
+    /// Creates a full bucket that holds `burst` tokens and gains `rate` of them a second, which must not be zero.
+    pub fn new(rate: u32, burst: u32, now: Instant) -> Self {
+        Self { rate, burst: Duration::from_secs(burst.into()) / rate, paid_at: now }
+    }
+
+    /// Takes tokens, going into debt if there are too few.
+    pub fn spend(&mut self, tokens: usize, now: Instant) {
+        self.paid_at = self.paid_at.max(now) + Duration::from_secs(tokens as u64) / self.rate;
+    }
+
+    /// Returns the time at which the debt is paid, or `now` if there is none.
+    pub fn ready_at(&self, now: Instant) -> Instant {
+        now + self.paid_at.saturating_duration_since(now + self.burst)
     }
 }
 

@@ -67,7 +67,7 @@ mod seen;
 mod text;
 mod words;
 
-pub use crate::budget::HandshakeBudget;
+pub use crate::budget::{HandshakeBudget, TokenBucket};
 pub use crate::certificate::{CERTIFICATE_BYTES, Certificate, CertificateError};
 pub use crate::crypto::{Cipher, RunKey};
 pub use crate::identity::Identity;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use futures::future::{Either, select};
 use overlay::{DialError, Refusal};
-use tracing::{debug, warn};
+use tracing::debug;
 
 use crate::clock;
 use crate::connection_log::OtherEnd;
@@ -14,39 +14,26 @@ use crate::handshake::{self, Handshaken};
 use crate::lock::lock;
 use crate::runtime::{self, TcpListener, TcpStream};
 use crate::shared::Shared;
+use crate::tcp::next_connection;
 
 /// The longest time from the first byte of a connection to the link or the refusal, however slowly the bytes come.
 const STRANGER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The pause after a failed accept, mostly for want of file descriptors. An immediate retry would be a busy loop.
-const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
-
 /// Accepts connections until the mesh begins to close.
 pub(crate) async fn accept(shared: Arc<Shared>, listener: TcpListener) {
-    loop {
-        // The end comes first: connections may arrive without a pause.
-        let accepted = match select(shared.closing(), Box::pin(listener.accept())).await {
-            Either::Left(_) => return,
-            Either::Right((accepted, _)) => accepted,
-        };
-        match accepted {
-            Ok((stream, from)) => {
-                debug!(%from, "connection");
-                runtime::prepare(&stream);
-                let token = shared.arrived(stream.clone(), from);
-                let shared = shared.clone();
-                runtime::spawn(async move {
-                    welcome(&shared, stream, from, token).await;
-                    shared.settled(token);
-                });
-                // While strangers come in a flood, everybody else has their turn too.
-                runtime::yield_now().await;
-            }
-            Err(error) => {
-                warn!(%error, "cannot accept a connection: if too many files are open, raise the limit (ulimit -n)");
-                runtime::sleep(EXHAUSTED_PAUSE).await;
-            }
-        }
+    let next = || Box::pin(next_connection("a connection", || listener.accept()));
+    // The end comes first: connections may arrive without a pause.
+    while let Either::Right(((stream, from), _)) = select(shared.closing(), next()).await {
+        debug!(%from, "connection");
+        runtime::prepare(&stream);
+        let token = shared.arrived(stream.clone(), from);
+        let shared = shared.clone();
+        runtime::spawn(async move {
+            welcome(&shared, stream, from, token).await;
+            shared.settled(token);
+        });
+        // While strangers come in a flood, everybody else has their turn too.
+        runtime::yield_now().await;
     }
 }
 

@@ -36,29 +36,31 @@ pub fn oldest_of_crowd<K, S: Ord>(waiting: impl Iterator<Item = (K, S)> + Clone)
 
 /// Connections with their tokens, the oldest first.
 #[derive(Debug)]
-pub(crate) struct Strangers<C> {
+pub struct Strangers<C> {
     limit: usize,
     waiting: VecDeque<(u64, Source, C)>,
 }
 
 impl<C> Strangers<C> {
     /// Creates an empty collection for at most `limit` connections.
-    pub(crate) fn new(limit: usize) -> Self {
+    pub fn new(limit: usize) -> Self {
         Self { limit, waiting: VecDeque::new() }
     }
 
     /// Adds a connection. If it is one too many, returns the one to close: the oldest of the busiest sources.
-    pub(crate) fn arrive(&mut self, token: u64, source: Source, connection: C) -> Option<C> {
+    pub fn arrive(&mut self, token: u64, source: Source, connection: C) -> Option<C> {
         self.waiting.push_back((token, source, connection));
-        if self.waiting.len() <= self.limit {
-            return None;
-        }
-        let oldest = oldest_of_crowd(self.waiting.iter().enumerate().map(|(at, (_, source, _))| (at, *source)))?;
-        self.waiting.remove(oldest).map(|(_, _, connection)| connection)
+        if self.waiting.len() <= self.limit { None } else { self.evict() }
+    }
+
+    /// Removes the oldest connection of the busiest sources.
+    pub fn evict(&mut self) -> Option<C> {
+        let oldest = oldest_of_crowd(self.waiting.iter().map(|(token, source, _)| (*token, *source)))?;
+        self.remove(oldest).map(|(_, connection)| connection)
     }
 
     /// Removes a connection, and returns it with its source.
-    pub(crate) fn remove(&mut self, token: u64) -> Option<(Source, C)> {
+    pub fn remove(&mut self, token: u64) -> Option<(Source, C)> {
         let at = self.waiting.iter().position(|(other, _, _)| *other == token)?;
         self.waiting.remove(at).map(|(_, source, connection)| (source, connection))
     }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use futures::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use socket2::{SockRef, TcpKeepalive};
-use tracing::debug;
+use tracing::{debug, warn};
 
 use crate::error::ListenError;
 use crate::runtime::{self, TcpListener, TcpStream};
@@ -135,6 +135,22 @@ impl AsyncWrite for PlainStream {
 
     fn poll_close(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut &self.0).poll_close(cx)
+    }
+}
+
+/// The pause after a failed accept, mostly for want of file descriptors. An immediate retry would be a busy loop.
+const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
+
+/// Calls `accept` until it yields a connection. Each failure is logged as "cannot accept `what`".
+pub async fn next_connection<T, F: Future<Output = io::Result<T>>>(what: &str, accept: impl Fn() -> F) -> T {
+    loop {
+        match accept().await {
+            Ok(connection) => return connection,
+            Err(error) => {
+                warn!(%error, "cannot accept {what}: if too many files are open, raise the limit (ulimit -n)")
+            }
+        }
+        runtime::sleep(EXHAUSTED_PAUSE).await;
     }
 }
 

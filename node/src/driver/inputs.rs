@@ -1,21 +1,24 @@
 //! Every source of input as one stream, each with its bound for one turn of the driver.
 
-use std::future::{pending, ready};
+use std::future::{pending, poll_fn, ready};
 use std::pin::pin;
+use std::sync::Arc;
+use std::task::Poll;
 use std::time::Instant;
 
 use async_channel::Receiver;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
+use futures::task::AtomicWaker;
 use futures::{FutureExt, StreamExt, select_biased};
 use group::Done;
 use history::{Entries, Read};
 use overlay::PeerId;
 
-use super::commands::{Call, Submit, UserCommand};
+use super::calls::Call;
+use super::commands::{Submit, UserCommand};
 use crate::inbox::Notice;
 use crate::timer::Timer;
-use crate::user::UserInputs;
 
 /// The most reads of links in one turn. Each may hold a thousand messages, and no timer runs meanwhile.
 const MAX_READS: usize = 64;
@@ -207,4 +210,27 @@ fn drain<T>(channel: &Receiver<T>) {
 /// Waits for a future if the condition holds, and for ever otherwise.
 async fn when<T>(condition: bool, future: impl Future<Output = T>) -> T {
     if condition { future.await } else { pending().await }
+}
+
+/// The driver's ends of the users' channels.
+#[derive(Debug)]
+pub(crate) struct UserInputs {
+    pub(crate) commands: Receiver<UserCommand>,
+    pub(crate) lines: Receiver<Submit>,
+    pub(crate) notices: Receiver<Notice>,
+    /// The driver's task. One signal for all three costs less than to wait for each.
+    pub(crate) driver: Arc<AtomicWaker>,
+}
+
+impl UserInputs {
+    /// Waits until there is input. Lines do not count unless the driver `takes_lines`.
+    pub(crate) async fn filled(&self, takes_lines: bool) {
+        poll_fn(|cx| {
+            self.driver.register(cx.waker());
+            let has_line = takes_lines && !self.lines.is_empty();
+            let is_filled = has_line || !self.commands.is_empty() || !self.notices.is_empty();
+            if is_filled { Poll::Ready(()) } else { Poll::Pending }
+        })
+        .await;
+    }
 }

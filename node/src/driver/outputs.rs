@@ -33,7 +33,7 @@ impl Drop for Abort {
 }
 
 /// The destinations of everything that the group wants done.
-pub(super) struct Outputs {
+pub(crate) struct Outputs {
     mesh: Mesh,
     casts: Arc<Casts>,
     /// The receivers of casts.
@@ -41,8 +41,8 @@ pub(super) struct Outputs {
     /// The bulk messages that go out together, and their receivers.
     bulk: (Vec<PeerId>, Batch),
     pub(super) storage: Option<Storage>,
-    pub(super) readers: Readers,
-    pub(super) replies: Replies,
+    pub(crate) readers: Readers,
+    pub(crate) replies: Replies,
     pub(super) users: LocalUsers,
 }
 
@@ -103,17 +103,14 @@ impl Outputs {
                 self.readers.flush();
                 self.replies.handle_delivered(message, delivered);
             }
-            Output::Members(..)
-            | Output::Calculated(..)
-            | Output::Requested(..)
-            | Output::Removed(..)
-            | Output::Allowed(..)
-            | Output::Proposed(..)
-            | Output::Voted(..)
-            | Output::Renamed(..) => {
-                self.readers.flush();
-                self.replies.handle_answer(output);
-            }
+            Output::Members(id, answer) => self.answer(id, answer),
+            Output::Calculated(id, answer) => self.answer(id, answer),
+            Output::Requested(id, answer) => self.answer(id, answer),
+            Output::Removed(id, answer) => self.answer(id, answer),
+            Output::Allowed(id, answer) => self.answer(id, answer),
+            Output::Proposed(id, answer) => self.answer(id, answer),
+            Output::Voted(id, answer) => self.answer(id, answer),
+            Output::Renamed(id, answer) => self.answer(id, answer),
             Output::User(id, outcome) => self.users.handle_admission(id, outcome),
             Output::Direct(direct) => {
                 // The user first hears what happened before the line.
@@ -124,6 +121,11 @@ impl Outputs {
             Output::Execute(_) | Output::Refused(_) | Output::NotJoined(_) => {}
             Output::Depart | Output::Expelled => {}
         }
+    }
+
+    fn answer(&mut self, id: u64, answer: impl std::any::Any) {
+        self.readers.flush();
+        self.replies.handle_answer(id, answer);
     }
 
     fn send(&mut self, to: Vec<PeerId>, message: &Outgoing) {

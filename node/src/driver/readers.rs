@@ -20,7 +20,7 @@ pub(crate) struct Reader {
 
 /// All readers of events.
 #[derive(Debug)]
-pub(super) struct Readers {
+pub(crate) struct Readers {
     readers: Vec<Reader>,
     /// The events that nobody has yet.
     news: Vec<News>,
@@ -47,7 +47,7 @@ impl Readers {
     }
 
     /// Adds a reader of all events from now on.
-    pub(super) fn subscribe(&mut self) -> Events {
+    pub(crate) fn subscribe(&mut self) -> Events {
         self.flush();
         let (reader, events) = Reader::new();
         self.readers.push(reader);

@@ -1,15 +1,11 @@
 //! The callers that wait for an answer, each with the event that brings it.
 
+use std::any::Any;
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use futures::channel::oneshot;
-use group::{
-    AllowError, AppendError, CalcError, Delivery, Event, LeaderError, Member, Members, Output, ProposalState,
-    ProposeError, RemoveError, RequestError, SayError, UserRefusal, VoteError,
-};
+use group::{AppendError, Delivery, Event, Member, SayError};
 use history::{Index, MessageId};
-use overlay::PeerId;
 
 use crate::error::StartError;
 
@@ -19,25 +15,14 @@ pub(crate) type Started = oneshot::Sender<Result<Vec<Member>, StartError>>;
 /// The answer about lines to everyone: those that were said, and the error of the next one, if any.
 pub(crate) type Said = (Vec<MessageId>, Result<(), SayError>);
 
-/// The caller that waits for the answer to a request.
-pub(super) enum PendingReply {
-    Members(oneshot::Sender<Result<Members, LeaderError>>),
-    Calc(oneshot::Sender<Result<f64, CalcError>>),
-    Request(oneshot::Sender<Result<Bytes, RequestError>>),
-    Propose(oneshot::Sender<Result<MessageId, ProposeError>>),
-    Vote(oneshot::Sender<Result<ProposalState, VoteError>>),
-    Rename(oneshot::Sender<Result<(), UserRefusal>>),
-    Remove(oneshot::Sender<Result<PeerId, RemoveError>>),
-    Allow(oneshot::Sender<Result<(), AllowError>>),
-}
-
 /// All callers that wait.
-pub(super) struct Replies {
+pub(crate) struct Replies {
     /// The caller that waits for the start. `None` once the driver has answered it.
     started: Option<Started>,
     /// The answers about lines that are not out yet. All callers of one turn wake up together.
     said: Vec<(oneshot::Sender<Said>, Said)>,
-    requests: BTreeMap<u64, PendingReply>,
+    /// The `oneshot::Sender` of each open request, whose type is that of the request's answer.
+    requests: BTreeMap<u64, Box<dyn Any + Send + Sync>>,
     next_request: u64,
     deliveries: BTreeMap<MessageId, oneshot::Sender<Delivery>>,
     /// The callers that wait until the group confirms their entries.
@@ -74,10 +59,10 @@ impl Replies {
     }
 
     /// Notes the caller of a new request. Returns the request's number, which its answer will have.
-    pub(super) fn add(&mut self, caller: PendingReply) -> u64 {
+    pub(crate) fn add<T: Send + 'static>(&mut self, caller: oneshot::Sender<T>) -> u64 {
         let id = self.next_request;
         self.next_request += 1;
-        self.requests.insert(id, caller);
+        self.requests.insert(id, Box::new(caller));
         id
     }
 
@@ -88,15 +73,15 @@ impl Replies {
         delivery
     }
 
-    pub(super) fn await_entry(&mut self, id: MessageId, caller: oneshot::Sender<Result<Index, AppendError>>) {
+    pub(crate) fn await_entry(&mut self, id: MessageId, caller: oneshot::Sender<Result<Index, AppendError>>) {
         self.entries.insert(id, caller);
     }
 
-    pub(super) fn await_place(&mut self, index: Index, caller: oneshot::Sender<()>) {
+    pub(crate) fn await_place(&mut self, index: Index, caller: oneshot::Sender<()>) {
         self.places.entry(index).or_default().push(caller);
     }
 
-    pub(super) fn await_end(&mut self, caller: oneshot::Sender<()>) {
+    pub(crate) fn await_end(&mut self, caller: oneshot::Sender<()>) {
         self.ends.push(caller);
     }
 
@@ -108,28 +93,9 @@ impl Replies {
     }
 
     /// Answers the caller whose request has an answer, if it still waits.
-    pub(super) fn handle_answer(&mut self, output: Output) {
-        let (Output::Members(id, _)
-        | Output::Calculated(id, _)
-        | Output::Requested(id, _)
-        | Output::Proposed(id, _)
-        | Output::Voted(id, _)
-        | Output::Removed(id, _)
-        | Output::Allowed(id, _)
-        | Output::Renamed(id, _)) = &output
-        else {
-            return;
-        };
-        match (self.requests.remove(id), output) {
-            (Some(PendingReply::Members(reply)), Output::Members(_, answer)) => drop(reply.send(answer)),
-            (Some(PendingReply::Calc(reply)), Output::Calculated(_, answer)) => drop(reply.send(answer)),
-            (Some(PendingReply::Request(reply)), Output::Requested(_, answer)) => drop(reply.send(answer)),
-            (Some(PendingReply::Propose(reply)), Output::Proposed(_, answer)) => drop(reply.send(answer)),
-            (Some(PendingReply::Vote(reply)), Output::Voted(_, answer)) => drop(reply.send(answer)),
-            (Some(PendingReply::Remove(reply)), Output::Removed(_, answer)) => drop(reply.send(answer)),
-            (Some(PendingReply::Allow(reply)), Output::Allowed(_, answer)) => drop(reply.send(answer)),
-            (Some(PendingReply::Rename(reply)), Output::Renamed(_, answer)) => drop(reply.send(answer)),
-            _ => {}
+    pub(super) fn handle_answer<T: 'static>(&mut self, id: u64, answer: T) {
+        if let Some(caller) = self.requests.remove(&id) {
+            let _ = caller.downcast::<oneshot::Sender<T>>().expect("a request has one type of answer").send(answer);
         }
     }
 

@@ -10,8 +10,8 @@ use bytes::Bytes;
 use group::text::{self, escape};
 use group::{Name, NameError, NameRefusal, UserRefusal};
 
-use super::budget::Budget;
 use super::frame::{self, ACCEPTED, AUTH, DIRECT, ERROR, JOIN, LEAVE, LIST, MESSAGE, Parser, TAKEN};
+use crate::clients::budget::Budget;
 
 /// The longest time from the first byte of a frame to its last.
 pub(crate) const FRAME_TIMEOUT: Duration = Duration::from_secs(30);

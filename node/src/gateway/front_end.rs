@@ -19,7 +19,7 @@ use overlay::PeerId;
 use transport::{ListenError, PlainListener, runtime};
 
 use super::{Gateway, GroupRequest, Input, server};
-use crate::descriptors;
+use crate::clients::descriptors;
 use crate::events::Events;
 use crate::gateway_token::GatewayToken;
 use crate::inbox::{PrivateLine, PrivateLines};
@@ -248,10 +248,10 @@ mod tests {
     use group::LeftReason;
 
     use super::*;
+    use crate::clients::queue::queue;
     use crate::driver::UserCommand;
     use crate::events::events;
     use crate::gateway::frame::{self, JOIN};
-    use crate::gateway::queue::queue;
     use crate::user::users;
 
     /// More than fit into a client's queue.

@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use overlay::PeerId;
 
-use super::queue::queue;
 use super::{Gateway, GroupRequest, Input};
+use crate::clients::queue::queue;
 
 /// Sends the input through two clients. Each piece has its length before it, and goes to the other client than the one
 /// before. The group admits everybody.

@@ -8,7 +8,6 @@
 //! Nothing here waits. The gateway reads a client only within its budget, and only while no frame of the client waits.
 //! A client that does not read its queue gets a last error, and its connection ends.
 
-mod budget;
 mod client;
 mod frame;
 mod front_end;
@@ -16,7 +15,6 @@ mod front_end;
 pub(crate) mod fuzz;
 mod guard;
 mod lists;
-mod queue;
 mod server;
 #[cfg(test)]
 mod tests;
@@ -36,8 +34,8 @@ use self::client::{Client, Request, Step, error};
 pub(crate) use self::front_end::start;
 use self::guard::Guard;
 use self::lists::Lists;
-use self::queue::{Queue, Receipt};
 pub(crate) use self::words::shows;
+use crate::clients::queue::{Queue, Receipt};
 use crate::gateway_token::GatewayToken;
 
 /// The most clients that one peer serves.

@@ -12,12 +12,12 @@ use futures::future::{Either, select};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt, select_biased};
 use overlay::PeerId;
-use tracing::{debug, warn};
-use transport::{PlainListener, PlainStream, runtime};
+use tracing::debug;
+use transport::{PlainListener, PlainStream, next_connection, runtime};
 
-use super::queue::{Drain, Queue, queue};
 use super::{Input, MAX_CLIENTS};
-use crate::descriptors;
+use crate::clients::descriptors;
+use crate::clients::queue::{Drain, Queue, queue};
 use crate::user::Users;
 
 /// The most connections: those of all clients, and some more that get their last frames. One more closes the oldest of
@@ -30,9 +30,6 @@ const READ: usize = 4 * 1024;
 /// The time that a client has to read its last frames once its connection ends.
 const PARTING: Duration = Duration::from_secs(5);
 
-/// The pause when the operating system has no file descriptor left, instead of another try at once.
-const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
-
 /// The open connections, by their numbers. The oldest has the lowest.
 type Open = BTreeMap<u64, (PlainStream, Drain)>;
 
@@ -43,7 +40,7 @@ pub(super) async fn serve(listener: PlainListener, users: Users, inputs: Sender<
     let mut open = Open::new();
     let mut closed = pin!(inputs.closed().fuse());
     for number in 0.. {
-        let mut accepted = pin!(accept(&listener).fuse());
+        let mut accepted = pin!(next_connection("a client", || listener.accept()).fuse());
         let (stream, from) = select_biased! {
             () = closed => break,
             ended = connections.select_next_some() => {
@@ -73,18 +70,6 @@ pub(super) async fn serve(listener: PlainListener, users: Users, inputs: Sender<
 fn make_room(open: &mut Open) -> bool {
     let ending = open.iter().find(|(_, (_, drain))| drain.has_ended()).map(|(number, _)| *number);
     ending.and_then(|number| open.remove(&number)).map(|(stream, _)| stream.abort()).is_some()
-}
-
-async fn accept(listener: &PlainListener) -> (PlainStream, SocketAddr) {
-    loop {
-        match listener.accept().await {
-            Ok(accepted) => return accepted,
-            Err(error) => {
-                warn!(%error, "cannot accept a client: if too many files are open, raise the limit (ulimit -n)");
-                runtime::sleep(EXHAUSTED_PAUSE).await;
-            }
-        }
-    }
 }
 
 /// Serves one client, from its first byte to its last.

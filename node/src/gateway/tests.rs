@@ -10,8 +10,8 @@ use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
 use super::frame::{AUTH, DIRECT, ERROR, JOIN, LEAVE, LIST, MESSAGE, Parser};
-use super::queue::{Drain, queue};
 use super::*;
+use crate::clients::queue::{Drain, queue};
 
 /// A gateway, its clients' connections, and a group that admits every client with a free name.
 struct Desk {

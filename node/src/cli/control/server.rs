@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use async_channel::Receiver;
 use futures::stream::FuturesUnordered;
 use futures::{AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased};
-use transport::runtime::{UnixListener, UnixStream, sleep, sleep_until};
+use transport::runtime::{UnixListener, UnixStream, sleep_until};
 
 use super::client::Client;
 use super::socket::Socket;
@@ -17,9 +17,6 @@ use crate::cli::json::{Wishes, error};
 
 /// The most clients at once. They are programs of one user, who has few.
 const MAX_CLIENTS: usize = 32;
-
-/// The pause when the operating system has no file descriptor left, instead of another try at once.
-const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
 
 /// The time between checks that the socket's file still exists.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -39,24 +36,19 @@ pub(super) async fn serve(
             _ = closing => break,
             () = sleep_until(check_at).fuse() => None,
             () = clients.select_next_some() => continue,
-            accepted = listener.accept().fuse() => Some(accepted),
-        };
-        let Some(accepted) = accepted else {
-            listener = restore(&socket, &mut is_lost).unwrap_or(listener);
-            check_at = Instant::now() + CHECK_INTERVAL;
-            continue;
+            accepted = transport::next_connection("a command", || listener.accept()).fuse() => Some(accepted),
         };
         match accepted {
-            Ok((stream, _)) if clients.len() < MAX_CLIENTS => clients.push(attend(stream, &node, &closed)),
-            Ok((mut stream, _)) => {
+            Some((stream, _)) if clients.len() < MAX_CLIENTS => clients.push(attend(stream, &node, &closed)),
+            Some((mut stream, _)) => {
                 let full = format!("{MAX_CLIENTS} programs ask this member already: end some of them");
                 // A new connection has room for one line.
                 let line = error(&Wishes::default(), "busy", &full) + "\n";
                 let _ = stream.write_all(line.as_bytes()).now_or_never();
             }
-            Err(error) => {
-                tracing::warn!(%error, "the control socket accepts nobody: if too many files are open, raise ulimit -n");
-                sleep(EXHAUSTED_PAUSE).await;
+            None => {
+                listener = restore(&socket, &mut is_lost).unwrap_or(listener);
+                check_at = Instant::now() + CHECK_INTERVAL;
             }
         }
     }

@@ -2,33 +2,32 @@
 //!
 //! A stranger who opens many keeps nobody out: a connection without a token makes room for the next.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use transport::{Source, oldest_of_crowd};
+use transport::Strangers;
 
 /// The most connections at once. A browser has two or three, and one of them carries its events.
 const MAX_CONNECTIONS: usize = 1_000;
 
-#[derive(Debug)]
-struct Door<C> {
-    from: Source,
-    /// True once a request had a token.
-    is_known: bool,
-    connection: C,
-}
-
 /// The open connections. The oldest has the lowest number.
 #[derive(Debug)]
 pub(super) struct Doors<C> {
-    open: BTreeMap<u64, Door<C>>,
+    open: BTreeSet<u64>,
+    /// Those that have shown no token.
+    strangers: Strangers<(u64, C)>,
     next: u64,
     limit: usize,
 }
 
 impl<C> Doors<C> {
     pub(super) fn new(descriptors: usize) -> Self {
-        Self { open: BTreeMap::new(), next: 0, limit: descriptors.min(MAX_CONNECTIONS) }
+        Self {
+            open: BTreeSet::new(),
+            strangers: Strangers::new(MAX_CONNECTIONS),
+            next: 0,
+            limit: descriptors.min(MAX_CONNECTIONS),
+        }
     }
 
     /// Adds a connection. Returns its number, and a connection that must end for it.
@@ -40,33 +39,26 @@ impl<C> Doors<C> {
         let ended = if self.open.len() < self.limit {
             None
         } else {
-            match self.crowd() {
-                None => return Err(connection),
-                Some(oldest) => self.close(oldest),
-            }
+            let Some((oldest, ended)) = self.strangers.evict() else { return Err(connection) };
+            self.close(oldest);
+            Some(ended)
         };
         let number = self.next;
         self.next += 1;
-        self.open.insert(number, Door { from: from.into(), is_known: false, connection });
+        self.open.insert(number);
+        self.strangers.arrive(number, from.into(), (number, connection));
         Ok((number, ended))
     }
 
     /// Notes that a request of the connection had a token.
     pub(super) fn recognize(&mut self, number: u64) {
-        if let Some(door) = self.open.get_mut(&number) {
-            door.is_known = true;
-        }
+        self.strangers.remove(number);
     }
 
     /// Removes a connection.
-    pub(super) fn close(&mut self, number: u64) -> Option<C> {
-        self.open.remove(&number).map(|door| door.connection)
-    }
-
-    /// Returns the oldest connection without a token, from the addresses that have the most.
-    fn crowd(&self) -> Option<u64> {
-        let strangers = self.open.iter().filter(|(_, door)| !door.is_known);
-        oldest_of_crowd(strangers.map(|(number, door)| (*number, door.from)))
+    pub(super) fn close(&mut self, number: u64) {
+        self.open.remove(&number);
+        self.strangers.remove(number);
     }
 }
 

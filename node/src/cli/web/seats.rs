@@ -11,6 +11,7 @@ use thiserror::Error;
 use transport::runtime;
 
 use super::token::Token;
+use crate::clients::budget::Budget;
 use crate::{Name, Node, PrivateLines, User, UserRefusal};
 
 /// The most users of one page.
@@ -19,14 +20,8 @@ const MAX_USERS: usize = 1_000;
 /// The time for which a user without a connection stays in the chat.
 const ABSENCE: Duration = Duration::from_secs(60);
 
-/// The bytes per second that a user may send in the long run, as a client of the gateway may.
-const BYTES_A_SECOND: f64 = 256.0 * 1024.0;
-
 /// The least cost of a request, in bytes.
 const REQUEST_COST: usize = 1024;
-
-/// The time that a user may be ahead of that pace.
-const AHEAD: Duration = Duration::from_secs(1);
 
 /// The reasons why somebody does not become a user.
 #[derive(Debug, Error)]
@@ -50,8 +45,7 @@ pub(super) struct Seat {
     streams: Cell<usize>,
     /// The time since which there is none.
     absent_since: Cell<Instant>,
-    /// The time at which the user's requests are paid for.
-    paid_at: Cell<Instant>,
+    budget: RefCell<Budget>,
 }
 
 /// All users of the page.
@@ -86,7 +80,7 @@ impl Seats {
             has_left: Cell::new(false),
             streams: Cell::new(0),
             absent_since: Cell::new(now),
-            paid_at: Cell::new(now),
+            budget: Budget::new(now).into(),
         });
         self.0.borrow_mut().push(seat.clone());
         Ok((seat, lines))
@@ -117,11 +111,10 @@ impl Seat {
     /// Waits until the user's earlier requests are paid for, and charges one of that length.
     pub(super) async fn pay(&self, bytes: usize) {
         let now = Instant::now();
-        let price = Duration::from_secs_f64(bytes.max(REQUEST_COST) as f64 / BYTES_A_SECOND);
-        let paid_at = self.paid_at.get().max(now) + price;
-        self.paid_at.set(paid_at);
-        if paid_at > now + AHEAD {
-            runtime::sleep_until(paid_at - AHEAD).await;
+        self.budget.borrow_mut().spend(bytes.max(REQUEST_COST), now);
+        let ready_at = self.budget.borrow().next_read(now);
+        if ready_at > now {
+            runtime::sleep_until(ready_at).await;
         }
     }
 

@@ -10,7 +10,7 @@ use futures::executor::LocalSpawner;
 use futures::task::LocalSpawnExt as _;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
-use transport::{OtherEnd, PlainListener, PlainStream, runtime};
+use transport::{OtherEnd, PlainListener, PlainStream, next_connection, runtime};
 
 use super::address::Tokens;
 use super::callers::Callers;
@@ -26,7 +26,8 @@ use super::news::News;
 use super::seats::Seats;
 use super::server::{Ends, Server};
 use super::tally::Tally;
-use crate::{Ended, Event, Events, Node, descriptors};
+use crate::clients::descriptors;
+use crate::{Ended, Event, Events, Node};
 
 /// The longest time for the head of a connection's first request, the silence before it included.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
@@ -39,9 +40,6 @@ const MAX_HEAD_BYTES: usize = 16 * 1024;
 
 /// The most events of one turn. The journal holds more, however long they are.
 const EVENTS_AT_ONCE: usize = 16;
-
-/// The pause when the operating system has no file descriptor left, instead of another try at once.
-const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
 
 /// The time between looks for users who have been away for too long.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
@@ -116,19 +114,12 @@ async fn follow(mut events: Events, server: &Server) {
 async fn accept(listener: PlainListener, server: Rc<Server>, spawner: LocalSpawner) {
     let doors = Rc::new(RefCell::new(Doors::new(descriptors::for_page())));
     loop {
-        match listener.accept().await {
-            Ok((stream, remote)) => {
-                let Ok(local) = stream.local() else { continue };
-                let Ok((number, ended)) = doors.borrow_mut().open(remote.ip(), stream.clone()) else { continue };
-                ended.iter().for_each(PlainStream::abort);
-                let ends = Ends { number, local, remote };
-                let _ = spawner.spawn_local(attend(stream, ends, server.clone(), doors.clone()));
-            }
-            Err(error) => {
-                tracing::warn!(%error, "cannot accept a browser: if too many files are open, raise the limit (ulimit -n)");
-                runtime::sleep(EXHAUSTED_PAUSE).await;
-            }
-        }
+        let (stream, remote) = next_connection("a browser", || listener.accept()).await;
+        let Ok(local) = stream.local() else { continue };
+        let Ok((number, ended)) = doors.borrow_mut().open(remote.ip(), stream.clone()) else { continue };
+        ended.iter().for_each(PlainStream::abort);
+        let ends = Ends { number, local, remote };
+        let _ = spawner.spawn_local(attend(stream, ends, server.clone(), doors.clone()));
     }
 }
 

@@ -1,69 +1,71 @@
-//! Questions of the application about the member's state and history.
+//! The application's calls, and the answers that a member gives by itself.
 
 use std::iter;
 
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::BoxFuture;
-use group::{Entry, Group, HistoryError, HistoryQuery, Leader, Member, Name, Page, Proposal};
+use group::{Entry, Group, HistoryError, HistoryQuery, Member, Name, Now, Page};
 use history::Index;
 use overlay::PeerId;
 use secure::Secret;
 use store::Shortage;
 use transport::{Mesh, runtime};
 
-use crate::handlers::Fence;
-use crate::reports::{Details, Reporter, Reports};
+use super::commands::UserCommand;
+use super::outputs::Outputs;
+use crate::handlers::{Fence, Handlers};
+use crate::reports::{Details, Reporter};
 use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 use crate::storage::Storage;
 
-/// A question that this member answers by itself.
-#[derive(Debug)]
-pub(crate) enum Query {
-    Leader(oneshot::Sender<Option<Leader>>),
-    Leaders(oneshot::Sender<Vec<Leader>>),
-    Status(oneshot::Sender<Status>),
-    Details(oneshot::Sender<Details>),
-    Reports(oneshot::Sender<Reports>),
-    Proposals(oneshot::Sender<Vec<Proposal>>),
-    History { query: HistoryQuery, reply: oneshot::Sender<Result<Page, HistoryError>> },
-    Entries { from: Index, most: usize, reply: oneshot::Sender<Result<Vec<Entry>, HistoryError>> },
+/// A call of the application.
+pub(crate) enum Call {
+    /// A closure to run on the driver's task. It must not block.
+    Run(Box<dyn FnOnce(Context<'_>) + Send>),
+    /// What users can do too, kept in order with the other calls.
+    AsUser(UserCommand),
 }
 
-impl Query {
-    /// Answers the question. The disk and searches take a while, and the driver does not wait for them.
-    pub(super) fn answer(self, group: &Group, mesh: &Mesh, storage: Option<&Storage>, reporter: &mut Reporter) {
-        match self {
-            Self::Leader(reply) => drop(reply.send(group.recorded_leader())),
-            Self::Leaders(reply) => drop(reply.send(group.leaders())),
-            Self::Status(reply) => drop(reply.send(status(group, mesh, storage))),
-            Self::Details(reply) => {
-                let version = |member: Member| Some((member.name, group.version_of(member.id)?.to_owned()));
-                let versions = group.members().into_iter().filter_map(version).collect();
-                drop(reply.send(Details { versions, disk: storage.map(Storage::details) }));
-            }
-            Self::Reports(reply) => drop(reply.send(reporter.subscribe())),
-            Self::Proposals(reply) => drop(reply.send(group.proposals())),
-            Self::History { query, reply } => {
-                // For a while, a newcomer's disk has none of the lines from the leader's welcome.
-                let in_memory = matches!(query, HistoryQuery::Last(_)) && group.is_catching_up();
-                let page = match storage.filter(|_| !in_memory) {
-                    Some(storage) => storage.lines(query, group),
-                    None => look_up_in_memory(&query, group),
-                };
-                answer_later(page, reply);
-            }
-            Self::Entries { from, most, reply } => match storage {
-                None => drop(reply.send(group.entries(from, most).map_err(HistoryError::Gone))),
-                Some(storage) => {
-                    let (memory, last) = group.entries_in_memory(from, most);
-                    answer_later(storage.own_entries(from, most, memory, last), reply);
-                }
-            },
+/// The parts of a member that a call works on.
+pub(crate) struct Context<'a> {
+    pub(crate) group: &'a mut Group,
+    pub(crate) outputs: &'a mut Outputs,
+    pub(crate) handlers: &'a mut Handlers,
+    pub(crate) reporter: &'a mut Reporter,
+    pub(crate) now: Now,
+}
+
+impl Context<'_> {
+    pub(crate) fn status(&self) -> Status {
+        status(self.group, self.outputs.mesh(), self.outputs.storage.as_ref())
+    }
+
+    pub(crate) fn details(&self) -> Details {
+        let version = |member: Member| Some((member.name, self.group.version_of(member.id)?.to_owned()));
+        let versions = self.group.members().into_iter().filter_map(version).collect();
+        Details { versions, disk: self.outputs.storage.as_ref().map(Storage::details) }
+    }
+
+    pub(crate) fn history(&self, query: HistoryQuery, reply: oneshot::Sender<Result<Page, HistoryError>>) {
+        // For a while, a newcomer's disk has none of the lines from the leader's welcome.
+        let in_memory = matches!(query, HistoryQuery::Last(_)) && self.group.is_catching_up();
+        match self.outputs.storage.as_ref().filter(|_| !in_memory) {
+            Some(storage) => answer_later(storage.lines(query, self.group), reply),
+            None => answer_later(look_up_in_memory(&query, self.group), reply),
         }
+    }
+
+    pub(crate) fn entries(&self, from: Index, most: usize, reply: oneshot::Sender<Result<Vec<Entry>, HistoryError>>) {
+        let Some(storage) = &self.outputs.storage else {
+            return drop(reply.send(self.group.entries(from, most).map_err(HistoryError::Gone)));
+        };
+        let (memory, last) = self.group.entries_in_memory(from, most);
+        answer_later(storage.own_entries(from, most, memory, last), reply);
     }
 }
 
+/// Answers from another task, because the driver does not wait for the disk or a search.
 fn answer_later<T: Send + 'static>(answer: impl Future<Output = T> + Send + 'static, reply: oneshot::Sender<T>) {
     runtime::spawn(async move { drop(reply.send(answer.await)) });
 }

@@ -1,5 +1,7 @@
 //! Tests of the bounds on the bytes from clients.
 
+use std::time::Duration;
+
 use super::*;
 
 #[test]

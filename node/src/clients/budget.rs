@@ -1,6 +1,8 @@
 //! The bounds on the bytes from one client (pure).
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
+
+use secure::TokenBucket;
 
 /// The bytes per second that a client may send in the long run: far more than anybody types, and little for a peer.
 const BYTES_A_SECOND: u32 = 256 * 1024;
@@ -13,27 +15,21 @@ const FRAME_COST: usize = 64;
 
 /// The used part of a client's allowance. The gateway does not read a client that has used too much.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Budget {
-    /// The moment at which everything used is paid for.
-    paid_at: Instant,
-}
+pub(crate) struct Budget(TokenBucket);
 
 impl Budget {
     pub(crate) fn new(now: Instant) -> Self {
-        Self { paid_at: now }
+        Self(TokenBucket::new(BYTES_A_SECOND, AT_ONCE, now))
     }
 
     /// Charges the client for a frame from it, or for an answer to it, of that length.
     pub(crate) fn spend(&mut self, bytes: usize, now: Instant) {
-        let price = Duration::from_secs_f64(bytes.max(FRAME_COST) as f64 / f64::from(BYTES_A_SECOND));
-        self.paid_at = self.paid_at.max(now) + price;
+        self.0.spend(bytes.max(FRAME_COST), now);
     }
 
     /// Returns the time from which on the gateway reads the client again.
     pub(crate) fn next_read(&self, now: Instant) -> Instant {
-        let allowed = Duration::from_secs_f64(f64::from(AT_ONCE) / f64::from(BYTES_A_SECOND));
-        let at = self.paid_at.checked_sub(allowed).unwrap_or(now);
-        at.max(now)
+        self.0.ready_at(now)
     }
 }
 
