@@ -1,29 +1,35 @@
-//! The commands of the application. This file defines each once: its arguments, its effect, its reply, its errors and
-//! its limits.
+//! The commands of the application. This file defines each once: its arguments, its effect, its limits and who
+//! may run it.
 //!
 //! A front end reads the [`Arguments`] in its own form, and shows the [`Outcome`] in its own way.
 
 mod error;
 mod fields;
+pub(crate) mod json;
+pub(crate) mod paging;
+pub(crate) mod plain;
+pub(crate) mod reply;
+pub(crate) mod text;
+pub(crate) mod typed;
 
 use std::time::Duration;
 
-use secure::Invitation;
-use serde::Serialize;
-
 pub(crate) use self::error::CommandError;
+use self::paging::{MAX_LINES, USUAL_LINES};
+pub(crate) use self::reply::{Outcome, Reply};
 use crate::cli::links::links;
-use crate::cli::paging::{self, MAX_LINES, USUAL_LINES};
 use crate::cli::qr;
 use crate::{
-    Delivery, Details, Fence, HistoryQuery, Index, Leader, Members, MessageId, Name, NameRefusal, Node, Page, PeerId,
-    Proposal, ProposalState, RemoveError, RemoveRefusal, Status, UserRefusal, text,
+    Delivery, HistoryQuery, Index, MessageId, Name, NameRefusal, Node, PeerId, Proposal, ProposalState, RemoveError,
+    RemoveRefusal, Status, User, UserRefusal, VoteError,
 };
 
 /// The definition of a command.
 pub(crate) struct Definition {
     /// The form of the command.
     pub(crate) form: Form,
+    /// For a shell subcommand: the JSON field of each argument, and the line for the help.
+    pub(crate) shell: Option<(&'static [&'static str], &'static str)>,
     /// Reads the arguments.
     read: fn(&mut dyn Arguments) -> Result<Command, String>,
 }
@@ -44,7 +50,13 @@ const fn define(
     does: &'static str,
     read: fn(&mut dyn Arguments) -> Result<Command, String>,
 ) -> Definition {
-    Definition { form: Form { name, arguments, does }, read }
+    Definition { form: Form { name, arguments, does }, shell: None, read }
+}
+
+impl Definition {
+    const fn in_shell(self, fields: &'static [&'static str], help: &'static str) -> Self {
+        Self { shell: Some((fields, help)), ..self }
+    }
 }
 
 /// The time for which a one-time invitation is good, unless somebody wants another, in seconds.
@@ -55,22 +67,29 @@ const MAX_INVITED: u64 = 30 * DAY;
 
 /// All commands.
 pub(crate) static COMMANDS: &[Definition] = &[
-    define("say", "TEXT", "says a text to everyone", |given| Ok(Command::Say { text: given.text("text")? })),
+    define("say", "TEXT", "says a text to everyone", |given| Ok(Command::Say { text: given.text("text")? }))
+        .in_shell(&["text"], "Say a text to everyone"),
     define("msg", "NAME TEXT", "private: reaches that member alone", |given| {
         Ok(Command::Msg { to: given.name("to")?, text: given.text("text")? })
-    }),
+    })
+    .in_shell(&["to", "text"], "Send a private message"),
     define("nick", "NAME", "asks for another name, which everybody sees", |given| {
         Ok(Command::Nick { name: given.name("name")? })
     }),
     define("members", "", "the leader's list: name, id, address, priority, who leads, how long a member", |_| {
         Ok(Command::Members)
-    }),
-    define("leader", "", "who leads, since when, in which epoch, and why that member", |_| Ok(Command::Leader)),
-    define("leaders", "", "the last 20 leaders, and why each of them led", |_| Ok(Command::Leaders)),
-    define("history", "[N]", "the last N lines (20) with their places and times; · marks one without a place", history),
+    })
+    .in_shell(&[], "List the members"),
+    define("leader", "", "who leads, since when, in which epoch, and why that member", |_| Ok(Command::Leader))
+        .in_shell(&[], "Show who leads, and why"),
+    define("leaders", "", "the last 20 leaders, and why each of them led", |_| Ok(Command::Leaders))
+        .in_shell(&[], "Show the last leaders, and why each of them led"),
+    define("history", "[N]", "the last N lines (20) with their places and times; · marks one without a place", history)
+        .in_shell(&["last"], "Show the last N lines [default: 20]"),
     define("search", "WORDS", "the last 20 lines that have all the words", |given| {
         Ok(Command::Search { words: given.text("words")?, last: lines(given.number("last")?) })
-    }),
+    })
+    .in_shell(&["words"], "Show the last 20 lines that have all the words"),
     define("calc", "EXPRESSION", "asks the leader for the value of an expression, such as 2*(3+4)", |given| {
         Ok(Command::Calc { expression: given.text("expression")? })
     }),
@@ -86,14 +105,16 @@ pub(crate) static COMMANDS: &[Definition] = &[
     define("proposals", "", "open and decided proposals", |_| Ok(Command::Proposals)),
     define("remove", "NAME", "removes a member for good, from everybody", |given| {
         Ok(Command::Remove { name: given.name("name")? })
-    }),
+    })
+    .in_shell(&["name"], "Remove a member for good, from everybody"),
     define("allow", "ID", "lets a removed member back in; @status lists them", |given| {
         let id = given.name("id")?;
-        let peer = id
-            .parse()
-            .map_err(|_| format!("`{}` is not an id: @status lists those of removed members", text::escape(&id)))?;
+        let peer = id.parse().map_err(|_| {
+            format!("`{}` is not an id: @status lists those of removed members", crate::text::escape(&id))
+        })?;
         Ok(Command::Allow { peer })
-    }),
+    })
+    .in_shell(&["id"], "Let a removed member back in, by the id that `status` shows"),
     define("invite", "[once]", "prints an invitation, which one newcomer can use within a day", |given| {
         let seconds = given.number("seconds")?.unwrap_or(DAY);
         if !(1..=MAX_INVITED).contains(&seconds) {
@@ -106,9 +127,11 @@ pub(crate) static COMMANDS: &[Definition] = &[
     }),
     define("status", "", "this member's links, its leader, what is confirmed, whether there is a quorum", |_| {
         Ok(Command::Status)
-    }),
+    })
+    .in_shell(&[], "Show its links, its leader, and whether there is a quorum"),
     define("web", "", "the link with which others join in a browser, also as a QR code", |_| Ok(Command::Web)),
-    define("events", "", "shows what happens from now on", |_| Ok(Command::Events)),
+    define("events", "", "shows what happens from now on", |_| Ok(Command::Events))
+        .in_shell(&[], "Show what happens, until the member leaves"),
     define("leave", "", "leaves the group and ends the program", |_| Ok(Command::Leave)),
 ];
 
@@ -226,23 +249,56 @@ pub(crate) enum Motion {
     Number(u64),
 }
 
+/// What a command means for a user who takes part through this member.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Permission {
+    /// It acts in the user's name.
+    Personal,
+    /// It changes nothing, so the member answers it for anybody.
+    Question,
+    MembersOnly,
+}
+
 impl Command {
+    /// Returns who may run the command, and whether it [waits](Self::waits).
+    fn rules(&self) -> (Permission, bool) {
+        use Permission::{MembersOnly, Personal, Question};
+        match self {
+            Self::Say { .. } | Self::Leave => (Personal, false),
+            Self::Msg { .. } | Self::Nick { .. } | Self::Vote { .. } => (Personal, true),
+            Self::Leader | Self::Leaders | Self::Proposals | Self::Status | Self::Web | Self::Events => {
+                (Question, false)
+            }
+            Self::Members | Self::History(_) | Self::Search { .. } | Self::Calc { .. } => (Question, true),
+            Self::Invite { .. } | Self::Takeover { .. } => (MembersOnly, false),
+            Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } => (MembersOnly, true),
+        }
+    }
+
+    pub(crate) fn permission(&self) -> Permission {
+        self.rules().0
+    }
+
     /// Returns true if the command asks other members, or the disk. Such commands wait for their replies side by side,
     /// up to a bound.
     pub(crate) fn waits(&self) -> bool {
-        !matches!(
-            self,
-            Self::Say { .. }
-                | Self::Leader
-                | Self::Leaders
-                | Self::Proposals
-                | Self::Invite { .. }
-                | Self::Takeover { .. }
-                | Self::Status
-                | Self::Web
-                | Self::Events
-                | Self::Leave
-        )
+        self.rules().1
+    }
+
+    /// Carries out the command for a user of this member, if it is permitted.
+    pub(crate) async fn run_as(self, user: &User, node: &Node) -> Outcome {
+        match self {
+            Self::Say { text } => Ok(Reply::Said { message: user.say(&text).await? }),
+            Self::Msg { to, text } => {
+                let Delivery { message, delivered } = user.msg(&to, &text).await?.await?;
+                Ok(Reply::Sent { message, delivered, to, text })
+            }
+            Self::Nick { name } => rename(name, |name| user.rename(name)).await,
+            Self::Vote { .. } => Err(VoteError::NotAnElector.into()),
+            Self::Leave => Ok(Reply::Leaving),
+            question if question.permission() == Permission::Question => question.run(node).await,
+            _ => Err(CommandError::Invalid(format!("only members do that: ask {}", node.status().await?.name))),
+        }
     }
 
     /// Returns true if the reply is a page of the history, which may be long.
@@ -319,7 +375,7 @@ impl Command {
 }
 
 /// Asks for another name, with the function that does it for the member or for a user.
-pub(crate) async fn rename<R>(name: String, rename: impl FnOnce(Name) -> R) -> Outcome
+async fn rename<R>(name: String, rename: impl FnOnce(Name) -> R) -> Outcome
 where
     R: Future<Output = Result<(), UserRefusal>>,
 {
@@ -340,101 +396,6 @@ const SECRET_KEPT: &str = "it still has the group's secret, and can join under a
 /// The notice about a removed member of a group without a secret.
 const OPEN_GROUP: &str = "this group has no secret, so anybody can join under another id: `folkmoot secret new` makes \
                           one";
-
-/// The outcome of a command.
-pub(crate) type Outcome = Result<Reply, CommandError>;
-
-/// The reply to a command. Serialized, it has the fields that programs read.
-#[derive(Debug, Serialize)]
-#[serde(untagged)]
-pub(crate) enum Reply {
-    Said {
-        #[serde(serialize_with = "text::display")]
-        message: MessageId,
-    },
-    Sent {
-        #[serde(serialize_with = "text::display")]
-        message: MessageId,
-        /// True if the receiver's peer has acknowledged the message.
-        delivered: bool,
-        #[serde(skip)]
-        to: String,
-        #[serde(skip)]
-        text: String,
-    },
-    Renamed {
-        name: String,
-    },
-    Members(Members),
-    Leader {
-        #[serde(flatten, serialize_with = "fields::of_leader")]
-        leader: Option<Leader>,
-        fence: Option<Fence>,
-    },
-    Leaders {
-        leaders: Vec<Leader>,
-    },
-    History(Page),
-    Found(Page),
-    Calculated {
-        #[serde(serialize_with = "fields::number")]
-        value: f64,
-    },
-    Proposed {
-        #[serde(serialize_with = "text::display")]
-        proposal: MessageId,
-    },
-    Voted {
-        state: ProposalState,
-    },
-    /// The group decided the proposal before the vote.
-    Decided {
-        state: ProposalState,
-        #[serde(skip)]
-        number: u64,
-    },
-    Proposals {
-        proposals: Vec<Proposal>,
-    },
-    Removed {
-        #[serde(serialize_with = "text::display")]
-        id: PeerId,
-        /// The way back that is still open, and the commands that close it.
-        notice: &'static str,
-        #[serde(skip)]
-        name: String,
-    },
-    Allowed {
-        #[serde(skip)]
-        peer: PeerId,
-    },
-    Invited {
-        #[serde(serialize_with = "fields::of_invitation")]
-        invitation: Invitation,
-        seconds: u64,
-    },
-    TakenOver {
-        #[serde(skip)]
-        lost: Vec<String>,
-    },
-    Status {
-        group: String,
-        #[serde(flatten)]
-        status: Box<Status>,
-        /// Guests of the page do not get these.
-        #[serde(flatten)]
-        details: Option<Details>,
-    },
-    Web {
-        link: &'static str,
-        /// The rows of the QR code: `1` for a dark module.
-        qr: Vec<String>,
-    },
-    /// The events follow.
-    Following {},
-    /// The member is to leave, once open commands have their replies.
-    Leaving,
-}
 
 #[cfg(test)]
 #[path = "command_tests.rs"]

@@ -5,7 +5,10 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::{AcceptedSecret, BarredPeer, Line, Link, Member, Message, PeerId, Row, SecretId, Timestamp, Traffic, Via};
+use crate::{
+    AcceptedSecret, BarredPeer, Leader, Line, Link, Member, Members, Message, Page, PeerId, Row, SecretId, Timestamp,
+    Traffic, Via,
+};
 
 const ID: &str = "01890a5d-ac96-774b-bcce-b302099a8057";
 

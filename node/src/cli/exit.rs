@@ -10,7 +10,6 @@ use secure::InviteError;
 use thiserror::Error;
 use transport::{DialError, ListenError};
 
-use crate::cli::control::AskError;
 use crate::cli::logs::LogError;
 use crate::cli::program;
 use crate::cli::stdout::OutputError;
@@ -217,6 +216,57 @@ fn owner(address: SocketAddr, by: Option<&str>) -> String {
     let joined =
         if ip.is_loopback() || ip.is_unspecified() { format!("localhost:{port}") } else { address.to_string() };
     format!("{name}'s group listens there: add --leader {joined}")
+}
+
+/// The reasons why a command got no answer, or not the wanted one.
+#[derive(Debug, Error)]
+pub(crate) enum AskError {
+    /// A path where no member listens.
+    #[error("no member listens at {}: {source}: start one with this --control", path.display())]
+    Unserved { path: PathBuf, source: io::Error },
+    /// A path where the member of another user listens.
+    #[error("cannot ask the member at {}: {source}: run this as the user who started it", path.display())]
+    OfOtherUser { path: PathBuf, source: io::Error },
+    /// No member, or none of the wanted name.
+    #[error("no such member runs here: start one, or give the --control that it has")]
+    Nobody,
+    /// A system without a directory for sockets.
+    #[error(
+        "members have no usual socket here, since XDG_RUNTIME_DIR names no directory: start one with --control PATH, and give the same here"
+    )]
+    NoDirectory,
+    /// Several members, with their names and groups.
+    #[error("several members run here: {0}: choose one with --member and --group")]
+    Several(String),
+    /// A member that stopped or ended before its answer.
+    #[error("the member does not answer: {0}: look if its process is stopped")]
+    Silent(#[from] io::Error),
+    /// An error of the member's own, with its code.
+    #[error("{message}")]
+    Refused { code: String, message: String },
+    /// A private message that may be lost. The field says so.
+    #[error("{0}")]
+    Undelivered(String),
+}
+
+impl AskError {
+    /// Returns the error of a path that lets nobody connect.
+    pub(crate) fn at(path: PathBuf, source: io::Error) -> Self {
+        match source.kind() {
+            io::ErrorKind::PermissionDenied => Self::OfOtherUser { path, source },
+            _ => Self::Unserved { path, source },
+        }
+    }
+
+    /// Returns the exit code that scripts see.
+    pub(crate) fn exit_code(&self) -> u8 {
+        match self {
+            Self::Refused { code, .. } if code == "no_leader" => 3,
+            Self::Refused { .. } | Self::Undelivered(_) => 1,
+            Self::Several(_) => 2,
+            Self::Unserved { .. } | Self::OfOtherUser { .. } | Self::Nobody | Self::NoDirectory | Self::Silent(_) => 4,
+        }
+    }
 }
 
 #[cfg(test)]

@@ -5,17 +5,17 @@ use futures::{StreamExt as _, stream};
 use crate::Event;
 use crate::cli::exit::{ExitReason, Failure};
 use crate::cli::options::Options;
-use crate::cli::session::{self, FrontEnd};
+use crate::cli::session::{self, FrontEnd, Start};
 use crate::cli::signals::Signals;
 use crate::cli::stdin::Input;
 use crate::cli::stdout::Output;
 use crate::cli::tasks::Tasks;
 
 /// Joins the group, stays, and leaves.
-pub(crate) async fn run(options: Options, mut signals: Signals) -> Result<(), Failure> {
+pub(crate) async fn run(start: Start, options: Options, mut signals: Signals) -> Result<(), Failure> {
     let output = Output::nowhere();
     let wanted = options.wanted()?;
-    let Some(member) = session::admit(wanted, &mut signals, &output).await? else { return Ok(()) };
+    let Some(member) = session::admit(start, wanted, &mut signals, &output).await? else { return Ok(()) };
     session::run(member, stream::pending().boxed(), signals, output, &mut Silent).await
 }
 

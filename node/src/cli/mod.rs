@@ -5,6 +5,7 @@
 
 mod admission;
 mod announcement;
+mod clock;
 mod command;
 mod console;
 mod control;
@@ -16,12 +17,14 @@ mod json;
 mod links;
 mod logs;
 mod options;
-mod paging;
 mod panics;
+mod place;
 mod program;
 mod qr;
 mod queue;
 mod session;
+mod settings;
+mod shell;
 mod signals;
 mod start;
 mod stderr;
@@ -68,9 +71,9 @@ fn run() -> Result<u8, Failure> {
     signals::survive_file_size_limit().map_err(|source| Failure::System { what: "block signals", source })?;
     let mut options = match options::parse(std::env::args_os(), std::env::vars_os())? {
         Parsed::Told(text) => return stdout::print(&text).map(|()| 0).map_err(Failure::Output),
-        Parsed::Ask(asking) => return control::ask(asking),
-        Parsed::Secret(command) => return admission::secret::run(command).map(|()| 0),
-        Parsed::Invite(options) => return admission::invite::run(options).map(|()| 0),
+        Parsed::Ask(asking) => return shell::ask(asking),
+        Parsed::Secret(command) => return shell::secret::run(command).map(|()| 0),
+        Parsed::Invite(options) => return shell::invite::run(options).map(|()| 0),
         Parsed::Run(options) => *options,
     };
     if options.mode == Mode::Console && console::terminal::is_present() {
@@ -89,10 +92,11 @@ fn run() -> Result<u8, Failure> {
             options.check_group(&invitation)?;
             options.accept(invitation);
         }
+        let start: session::Start = |wanted| Box::pin(start::start(wanted));
         match options.mode {
-            Mode::Console => console::run(options, signals).await,
-            Mode::Json { events_only } => json::run(options, events_only, signals).await,
-            Mode::Headless => headless::run(options, signals).await,
+            Mode::Console => console::run(start, options, signals).await,
+            Mode::Json { events_only } => json::run(start, options, events_only, signals).await,
+            Mode::Headless => headless::run(start, options, signals).await,
         }
     });
     ended.map(|()| 0).map_err(|failure| if is_guest { failure.of_guest() } else { failure })

@@ -26,10 +26,10 @@ pub(crate) use self::secret::SecretCommand;
 use self::values::path;
 use crate::cli::admission::invitation::InvitationAt;
 use crate::cli::admission::joining::{Guest, tell_that_it_has_the_secret};
-use crate::cli::control::Place;
 use crate::cli::exit::Failure;
-use crate::cli::start::{Admission, Wanted};
-use crate::cli::{discovery, program, web};
+use crate::cli::place::Place;
+use crate::cli::settings::{Admission, PageSettings, Wanted};
+use crate::cli::{discovery, program};
 use crate::{AllowFile, Config, Name, Secrets, input};
 
 /// The outcome of parsing the command line.
@@ -87,7 +87,7 @@ pub(crate) struct Options {
     /// The place of the control socket.
     control: Place,
     /// The settings of the page, if the member has one.
-    page: Option<web::Settings>,
+    page: Option<PageSettings>,
     /// The search on the local network, if the person wants it.
     discovery: Option<discovery::Settings>,
     /// All other settings, with a stand-in for the name.
@@ -194,10 +194,7 @@ pub(crate) fn parse(
         option if option.is_empty() || option.starts_with('-') && !asking::has_command(&arguments) => {
             parse_member(&program, arguments, environment, None)
         }
-        _ => {
-            let ask = |asked: asking::Arguments| Parsed::Ask(asked.into());
-            parse_command(arguments, environment, &format!("{program} help"), ask)
-        }
+        _ => parse_command(arguments, environment, &format!("{program} help"), Parsed::Ask),
     }
 }
 

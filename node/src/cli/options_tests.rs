@@ -256,10 +256,12 @@ fn a_link_local_address_names_its_interface() {
 #[test]
 fn a_command_for_a_running_member_takes_its_options_on_both_sides_of_its_words() {
     for line in ["say --member bob --json Hi all", "say Hi all --json --member bob"] {
-        let Ok(Parsed::Ask(Asking { target, json: true, question: Question::Say { text } })) = parsed(line) else {
+        let Ok(Parsed::Ask(Asking { target, json: true, question: Question::Command { name: "say", fields, .. } })) =
+            parsed(line)
+        else {
             panic!("{line}")
         };
-        assert_eq!((target.member.as_deref(), text.join(" ")), (Some("bob"), "Hi all".into()));
+        assert_eq!((target.member.as_deref(), fields["text"].as_str()), (Some("bob"), Some("Hi all")));
     }
     for line in ["--control a.sock leader --json", "leader --json --control=a.sock", "--json --control=a.sock leader"] {
         let Ok(Parsed::Ask(Asking { target, json: true, .. })) = parsed(line) else { panic!("{line}") };
@@ -269,7 +271,7 @@ fn a_command_for_a_running_member_takes_its_options_on_both_sides_of_its_words()
     let Err(wrong) = parsed("leeder") else { panic!() };
     assert!(wrong.to_string().contains("`leeder` is neither a command"), "{wrong}");
     let Ok(Parsed::Ask(asking)) = parsed("leader --check") else { panic!() };
-    assert!(matches!(asking.question, Question::Leader { check: true }));
+    assert!(matches!(asking.question, Question::Command { name: "leader", check: true, .. }));
 }
 
 #[test]

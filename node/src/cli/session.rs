@@ -1,17 +1,18 @@
 //! The session that all interfaces share: join, show events, act on input, leave.
 
-use std::future::Future;
+use std::any::Any;
+use std::path::PathBuf;
 use std::pin::{Pin, pin};
 use std::time::{Duration, Instant};
 
-use futures::future::{Either, select};
+use futures::future::{Either, LocalBoxFuture, select};
 use futures::stream::{BoxStream, Fuse, FusedStream as _};
 use futures::{FutureExt as _, StreamExt as _, select};
 use transport::runtime::{sleep_until, timeout};
 
 use crate::cli::exit::{ExitReason, Failure};
+use crate::cli::settings::Wanted;
 use crate::cli::signals::Signals;
-use crate::cli::start::{Member, Wanted, start};
 use crate::cli::stdin::Input;
 use crate::cli::stdout::{Output, OutputError};
 use crate::cli::tasks::Tasks;
@@ -34,6 +35,19 @@ const JUST_ADMITTED: Duration = Duration::from_millis(100);
 
 /// The least time for writing the last lines.
 const LAST_LINES: Duration = Duration::from_millis(100);
+
+/// Starts a member. A front end is handed this function, so that it need not know the others that start with it.
+pub(crate) type Start = fn(Wanted) -> LocalBoxFuture<'static, Result<Member, Failure>>;
+
+/// A member that the group admitted.
+pub(crate) struct Member {
+    pub(crate) node: Node,
+    pub(crate) events: Events,
+    /// The path of its control socket.
+    pub(crate) socket: Option<PathBuf>,
+    /// What runs beside the session until this is dropped.
+    pub(crate) services: Box<dyn Any>,
+}
 
 /// An interface that shows a member to somebody.
 pub(crate) trait FrontEnd {
@@ -68,7 +82,12 @@ const SILENCE: Duration = Duration::from_millis(500);
 /// # Errors
 ///
 /// The member did not start, or the output failed.
-pub(crate) async fn admit(wanted: Wanted, signals: &mut Signals, output: &Output) -> Result<Option<Member>, Failure> {
+pub(crate) async fn admit(
+    start: Start,
+    wanted: Wanted,
+    signals: &mut Signals,
+    output: &Output,
+) -> Result<Option<Member>, Failure> {
     let sought = wanted.config.leaders.iter().map(Address::as_str).collect::<Vec<_>>().join(", ");
     let mut starting = pin!(start(wanted).fuse());
     let mut silence = pin!(sleep_until(Instant::now() + SILENCE).fuse());
@@ -95,7 +114,7 @@ pub(crate) async fn admit(wanted: Wanted, signals: &mut Signals, output: &Output
 ///
 /// The member left although nobody asked it to.
 pub(crate) async fn run(
-    Member { node, events, control: _control, discovery: _discovery }: Member,
+    Member { node, events, services: _services, .. }: Member,
     input: BoxStream<'static, Input>,
     mut signals: Signals,
     output: Output,

@@ -5,54 +5,17 @@ use std::net::SocketAddr;
 use tracing::warn;
 
 use crate::cli::admission::following::{follow, follow_list};
-use crate::cli::admission::joining::{self, Guest};
+use crate::cli::admission::joining::{self};
 use crate::cli::admission::knock;
 use crate::cli::control::{self, Control};
 use crate::cli::diagnostics;
-use crate::cli::discovery::{self, Discovery, Search};
+use crate::cli::discovery::Search;
 use crate::cli::exit::Failure;
+use crate::cli::session::Member;
+use crate::cli::settings::{Admission, USUAL_PORT, Wanted};
 use crate::cli::signals::hangups;
-use crate::cli::web::{self, Page};
-use crate::{AllowFile, Config, Events, Node, SecretFile, StartError, runtime};
-
-/// The port of a member without `--port`.
-pub(crate) const USUAL_PORT: u16 = 8000;
-
-/// The member that the command line asks for.
-#[derive(Clone, Debug)]
-pub(crate) struct Wanted {
-    pub(crate) config: Config,
-    pub(crate) admission: Admission,
-    /// The list of allowed members, which the member follows.
-    pub(crate) allow_file: Option<AllowFile>,
-    /// The place of its control socket.
-    pub(crate) control: control::Place,
-    /// The settings of its page, if it has one.
-    pub(crate) page: Option<web::Settings>,
-    /// The search on the local network, if the person wants it.
-    pub(crate) discovery: Option<discovery::Settings>,
-}
-
-/// The source of a member's secrets.
-#[derive(Clone, Debug)]
-pub(crate) enum Admission {
-    /// The group has no secret.
-    Open,
-    /// A file, which the member follows.
-    SecretFile(SecretFile),
-    /// An invitation.
-    Invitation(Guest),
-}
-
-/// A member that the group admitted.
-pub(crate) struct Member {
-    pub(crate) node: Node,
-    pub(crate) events: Events,
-    /// The control socket, which lasts as long as this value.
-    pub(crate) control: Option<Control>,
-    /// The announcement on the local network, which lasts as long as this value.
-    pub(crate) discovery: Option<Discovery>,
-}
+use crate::cli::web::Page;
+use crate::{Config, Events, Node, StartError, runtime};
 
 /// Starts a member with the secrets that it was given, and with its control socket and its page.
 ///
@@ -92,7 +55,8 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     page.map(|page| page.serve(&node)).transpose()?;
     let control = Control::start(socket, &place, &node);
     let discovery = search.map(|search| search.announce(&node, config));
-    Ok(Member { node, events, control, discovery })
+    let socket = control.as_ref().map(|control| control.path().to_owned());
+    Ok(Member { node, events, socket, services: Box::new((discovery, control)) })
 }
 
 /// Starts a member, and reports its port if nobody could expect it.

@@ -205,6 +205,15 @@ pub(crate) fn print_on(text: &str) -> Result<bool, OutputError> {
     }
 }
 
+/// The width of a terminal that does not report it, in columns.
+const USUAL_COLUMNS: u16 = 80;
+
+/// Returns the current width of the terminal, in columns.
+pub(crate) fn columns() -> usize {
+    let known = rustix::termios::tcgetwinsize(io::stdout()).ok().map(|size| size.ws_col).filter(|columns| *columns > 0);
+    known.unwrap_or(USUAL_COLUMNS).into()
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::mpsc;

@@ -5,9 +5,9 @@ use futures::stream::{FuturesUnordered, SelectNextSome};
 use futures::{FutureExt as _, StreamExt as _};
 
 use crate::Node;
+use crate::cli::command::paging::MAX_BEFORE_PAGE_BYTES;
 use crate::cli::command::{Command, CommandError, Outcome, Reply};
 use crate::cli::exit::ExitReason;
-use crate::cli::paging::MAX_BEFORE_PAGE_BYTES;
 
 /// The commands that wait for others, which may take long and run beside the session. Each ends with its answer, which
 /// is shown after the events from before it.

@@ -2,8 +2,6 @@
 
 pub(crate) mod following;
 pub(crate) mod invitation;
-pub(crate) mod invite;
 pub(crate) mod joining;
 pub(crate) mod knock;
-mod pasted;
-pub(crate) mod secret;
+pub(crate) mod pasted;

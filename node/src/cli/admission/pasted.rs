@@ -15,7 +15,7 @@ use crate::input::{self, Utf16};
 const MAX_BYTES: usize = 4096;
 
 /// Asks a person for the text. Through a pipe there is nobody to ask.
-pub(super) fn ask(question: &str) {
+pub(crate) fn ask(question: &str) {
     if io::stdin().is_terminal() {
         diagnostics::tell(question);
     }
@@ -27,7 +27,7 @@ pub(super) fn ask(question: &str) {
 /// # Errors
 ///
 /// Stdin cannot be read. The inner error is the last one of `parse`.
-pub(super) fn read<T, E>(
+pub(crate) fn read<T, E>(
     parse: impl Fn(&str) -> Result<T, E>,
     is_part: impl Fn(&E) -> bool,
 ) -> io::Result<Result<T, E>> {
@@ -70,7 +70,7 @@ pub(super) struct Hidden(Termios);
 
 impl Hidden {
     /// Hides what a person types. Returns `None` without a terminal.
-    pub(super) fn start() -> Option<Self> {
+    pub(crate) fn start() -> Option<Self> {
         let before = tcgetattr(stdin()).ok()?;
         let mut settings = before.clone();
         settings.local_modes.remove(LocalModes::ECHO);

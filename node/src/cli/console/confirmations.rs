@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use crate::cli::command::text::phrases::count;
 use crate::{Index, MessageId};
 
 /// The time that lines may wait, or a quorum may be missing, before a notice. Recovery from a death takes less.
@@ -114,11 +115,6 @@ impl WaitingLines {
     fn overdue(&self, now: Instant) -> bool {
         self.waiting.first_key_value().is_some_and(|(_, (_, since))| *since + DELAYED_AFTER <= now)
     }
-}
-
-/// Returns a number of lines, in words.
-pub(super) fn count(lines: u64) -> String {
-    if lines == 1 { "1 line".into() } else { format!("{lines} lines") }
 }
 
 #[cfg(test)]

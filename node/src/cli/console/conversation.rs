@@ -3,10 +3,11 @@
 use std::time::{Duration, Instant};
 
 use super::confirmations::WaitingLines;
-use super::proposals::Read;
+use super::mention;
 use super::quorum::Quorum;
-use super::shown::Shown;
-use super::{format, mention};
+use crate::cli::command::text::format;
+use crate::cli::command::text::proposals::Read;
+use crate::cli::command::text::shown::Shown;
 use crate::{Event, Name, PeerId};
 
 /// The silence that ends the lines from before the member joined. They come all at once.

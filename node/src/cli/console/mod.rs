@@ -3,55 +3,42 @@
 //! The conversation and the answers go to stdout. Complaints go above the prompt on a terminal, and to stderr
 //! otherwise.
 
-mod clock;
 mod complete;
 mod confirmations;
 mod conversation;
 mod draft;
-mod format;
-pub(crate) mod history;
-mod layout;
 mod mention;
-mod paint;
-pub(crate) mod plain;
 mod present;
 mod printer;
 mod prompt;
-mod proposals;
 mod quorum;
-mod reply;
 mod screen;
-mod shown;
 mod takeover;
 pub(crate) mod terminal;
-mod typed;
-mod wrap;
 
-use std::io::{self, IsTerminal as _};
 use std::pin::pin;
 use std::time::Instant;
 
-use clock::Clock;
 use conversation::Conversation;
-use format::Ids;
 use futures::StreamExt as _;
 use futures::channel::mpsc;
 use futures::future::{Either, select};
-use paint::Paint;
-use printer::{Printer, now};
-use shown::Shown;
+use printer::Printer;
 use terminal::Terminal;
-use typed::Typed;
 
-use crate::cli::admission::invite;
-use crate::cli::command::{Command, Outcome};
+use crate::cli::clock::{Clock, now};
+use crate::cli::command::plain::invitation;
+use crate::cli::command::text::format::{self, Ids};
+use crate::cli::command::text::paint::Paint;
+use crate::cli::command::text::shown::Shown;
+use crate::cli::command::typed::{self, Typed};
+use crate::cli::command::{Command, Outcome, reply};
 use crate::cli::diagnostics;
 use crate::cli::exit::{ExitReason, Failure};
 use crate::cli::links::links;
 use crate::cli::options::Options;
-use crate::cli::session::{self, FrontEnd};
+use crate::cli::session::{self, FrontEnd, Member, Start};
 use crate::cli::signals::Signals;
-use crate::cli::start::Member;
 use crate::cli::stdin::{self, Input, MAX_LINE_BYTES};
 use crate::cli::stdout::Output;
 use crate::cli::tasks::Tasks;
@@ -62,17 +49,17 @@ use crate::{Event, Name, NameError, Node, PeerId, StartError, text};
 /// # Errors
 ///
 /// The member did not start, or it left although nobody asked it to.
-pub(crate) async fn run(options: Options, signals: Signals) -> Result<(), Failure> {
+pub(crate) async fn run(start: Start, options: Options, signals: Signals) -> Result<(), Failure> {
     match Terminal::open().map_err(Failure::no_thread)? {
-        Some((terminal, typed, output)) => on_terminal(&options, terminal, typed, output, signals).await,
-        None => through_pipes(&options, signals).await,
+        Some((terminal, typed, output)) => on_terminal(start, &options, terminal, typed, output, signals).await,
+        None => through_pipes(start, &options, signals).await,
     }
 }
 
-async fn through_pipes(options: &Options, mut signals: Signals) -> Result<(), Failure> {
+async fn through_pipes(start: Start, options: &Options, mut signals: Signals) -> Result<(), Failure> {
     let wanted = options.wanted()?;
     let output = Output::stdout().map_err(Failure::no_thread)?;
-    let Some(member) = session::admit(wanted, &mut signals, &output).await? else { return Ok(()) };
+    let Some(member) = session::admit(start, wanted, &mut signals, &output).await? else { return Ok(()) };
     let input = stdin::lines().map_err(Failure::no_thread)?.boxed();
     let mut console = Console::new(member.node.clone(), Printer::piped(output.clone()), None);
     console.greet();
@@ -80,6 +67,7 @@ async fn through_pipes(options: &Options, mut signals: Signals) -> Result<(), Fa
 }
 
 async fn on_terminal(
+    start: Start,
     options: &Options,
     terminal: Terminal,
     mut typed: mpsc::Receiver<Input>,
@@ -89,7 +77,7 @@ async fn on_terminal(
     diagnostics::show_through(&output);
     let paint = terminal.moves_cursor.then(|| Paint::new(options.wants_colours().then(Clock::local)));
     let printer = Printer::on_terminal(output.clone(), paint);
-    let admitted = admit(options, &terminal, &mut typed, &output, &printer, &mut signals).await?;
+    let admitted = admit(start, options, &terminal, &mut typed, &output, &printer, &mut signals).await?;
     let Some(member) = admitted else { return Ok(()) };
     terminal.present.begin(member.node.admitted_with(), member.node.id());
     let mut console = Console::new(member.node.clone(), printer, Some(terminal));
@@ -100,6 +88,7 @@ async fn on_terminal(
 
 /// Joins the group, and asks the person for names until the group accepts one. Returns `None` if the person leaves.
 async fn admit(
+    start: Start,
     options: &Options,
     terminal: &Terminal,
     typed: &mut mpsc::Receiver<Input>,
@@ -124,7 +113,7 @@ async fn admit(
                 continue;
             }
         };
-        match session::admit(options.wanted_as(name), signals, output).await {
+        match session::admit(start, options.wanted_as(name), signals, output).await {
             Err(Failure::Start(refused @ StartError::NameRefused { .. })) => {
                 printer.complain(text::escape(&refused.to_string()));
             }
@@ -135,25 +124,6 @@ async fn admit(
 
 fn not_a_name(given: &str, reason: &NameError) -> String {
     format!("`{}` is not a name: {reason}", text::escape(given))
-}
-
-/// Returns the answer to a command as the console shows it, or `None` if a person needs none.
-pub(crate) fn answer_to(outcome: &Outcome, node: &Node) -> Option<String> {
-    reply::shown(outcome, node, Ids::Short, now()).map(|shown| shown.to_string())
-}
-
-/// Returns lines for stdout outside a session: laid out for a terminal, and plain otherwise.
-pub(crate) fn for_stdout(shown: &Shown) -> String {
-    if io::stdout().is_terminal() { Paint::new(None).lines(shown, screen::columns(), now()) } else { shown.to_string() }
-}
-
-/// Returns an invitation with what a person must know about it. A newcomer needs none if the group has no secret.
-fn invitation(node: &Node) -> Vec<Shown> {
-    let Some(invitation) = node.access().invitation() else {
-        return vec![format::way_in(node.address(), node.group())];
-    };
-    let notices = invite::notices(&invitation, None).into_iter().map(|notice| Shown::News(format!("**{notice}**")));
-    notices.chain([Shown::Command(invitation.to_text().to_string())]).collect()
 }
 
 /// The interface of a member for a person.

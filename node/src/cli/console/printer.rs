@@ -1,13 +1,10 @@
 //! The output for a person: plain lines through pipes, painted lines on a terminal.
 
-use std::time::SystemTime;
-
-use super::paint::Paint;
-use super::screen;
-use super::shown::Shown;
-use crate::Timestamp;
+use crate::cli::clock::now;
+use crate::cli::command::text::paint::Paint;
+use crate::cli::command::text::shown::Shown;
 use crate::cli::stderr;
-use crate::cli::stdout::Output;
+use crate::cli::stdout::{Output, columns};
 
 /// A printer for a person. Clones print to the same place.
 #[derive(Clone)]
@@ -38,7 +35,7 @@ impl Printer {
     /// Prints lines. If the output fails, the session sees it and ends.
     pub(super) fn show(&self, shown: &Shown) {
         let text = match &self.paint {
-            Some(paint) => paint.lines(shown, screen::columns(), now()),
+            Some(paint) => paint.lines(shown, columns(), now()),
             None => shown.to_string(),
         };
         if self.complains_on_stderr && matches!(shown, Shown::Complaint(_)) {
@@ -57,9 +54,4 @@ impl Printer {
     pub(super) fn complain(&self, text: impl ToString) {
         self.show(&Shown::Complaint(text.to_string()));
     }
-}
-
-/// Returns the current time by the wall clock.
-pub(super) fn now() -> Timestamp {
-    SystemTime::now().into()
 }

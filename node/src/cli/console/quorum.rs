@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use super::confirmations::DELAYED_AFTER;
 use crate::Name;
+use crate::cli::command::text::phrases::list;
 
 /// The quorum, as far as a person knows of it.
 #[derive(Debug, Default)]
@@ -44,11 +45,6 @@ impl Quorum {
         let who = if missing.is_empty() { String::new() } else { format!(" ({} cannot be reached)", list(missing)) };
         Some(format!("**no quorum: lines are shown but not confirmed{who}**"))
     }
-}
-
-/// Joins names with commas.
-pub(super) fn list(names: &[Name]) -> String {
-    names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
 }
 
 #[cfg(test)]

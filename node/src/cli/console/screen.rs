@@ -6,14 +6,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use rustix::stdio::stdout;
-use rustix::termios::tcgetwinsize;
 
 use super::draft::Draft;
 use super::prompt::{Gate, Turn};
-use crate::cli::stdout::write_all;
-
-/// The width of a terminal that does not report it, in columns.
-const USUAL_COLUMNS: u16 = 80;
+use crate::cli::stdout::{columns, write_all};
 
 /// How long the printer leaves the editor to finish drawing. The editor announces a change before it draws it, and does
 /// not say when it is done.
@@ -62,10 +58,4 @@ impl Screen {
     fn lock(&self) -> MutexGuard<'_, (Draft, Instant)> {
         self.draft.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Returns the current width of the terminal, in columns.
-pub(super) fn columns() -> usize {
-    let known = tcgetwinsize(stdout()).ok().map(|size| size.ws_col).filter(|columns| *columns > 0);
-    known.unwrap_or(USUAL_COLUMNS).into()
 }

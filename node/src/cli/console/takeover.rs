@@ -2,8 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::confirmations::count;
-use super::quorum::list;
+use crate::cli::command::text::phrases::{count, list};
 use crate::{Name, Status};
 
 /// The time that the person has for the second command.
@@ -36,6 +35,7 @@ pub(super) fn ask(status: &Status, now: Instant) -> Result<(Asked, String), Stri
     let missing = list(&status.missing);
     let waiting = match status.unconfirmed {
         0 => String::new(),
+        1 => ", and the line that waits here is confirmed".into(),
         lines => format!(", and the {} that wait here are confirmed", count(lines as u64)),
     };
     let question = format!(

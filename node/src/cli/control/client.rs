@@ -13,7 +13,7 @@ use transport::runtime::{self, UnixStream};
 
 use crate::cli::announcement::{self, Reporter};
 use crate::cli::command::Command;
-use crate::cli::json::{EventLines, Object, Request, line};
+use crate::cli::command::json::{EventLines, Object, Request, line};
 use crate::cli::stdin::{Input, Partial};
 use crate::cli::stdout::MAX_WAITING_BYTES;
 use crate::{Event, Events, Node, Status};

@@ -1,14 +1,9 @@
 //! The control socket, over which programs of the same user ask a running member.
 //!
 //! The member serves it on a thread of its own, and uses [`Node`] as any other program could. A question does not join
-//! the group and announces nothing. The lines are those of [`json`](crate::cli::json). The commands in [`ask`] are clients.
+//! the group and announces nothing. The lines are those of [`json`](crate::cli::json).
 
-mod ask;
-mod backup;
 mod client;
-mod find;
-mod pages;
-mod place;
 mod server;
 mod socket;
 
@@ -23,12 +18,10 @@ use std::time::Duration;
 use async_channel::Sender;
 use transport::runtime::block_on;
 
-pub(crate) use self::ask::{ask, invitation};
-pub(crate) use self::find::{AskError, Target};
-pub(crate) use self::place::Place;
 pub(crate) use self::socket::Socket;
 use crate::Node;
 use crate::cli::exit::Failure;
+use crate::cli::place::{self, Place};
 
 /// The time for the last lines to clients, once the member has left.
 const LAST_LINES: Duration = Duration::from_millis(50);

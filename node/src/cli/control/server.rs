@@ -13,7 +13,7 @@ use transport::runtime::{UnixListener, UnixStream, sleep_until};
 use super::client::Client;
 use super::socket::Socket;
 use crate::Node;
-use crate::cli::json::{Wishes, error};
+use crate::cli::command::json::{Wishes, error};
 
 /// The most clients at once. They are programs of one user, who has few.
 const MAX_CLIENTS: usize = 32;

@@ -12,10 +12,10 @@ use super::page::PageOptions;
 use super::values::{address, ip, member, milliseconds, mode, path, port, priority, seconds, zoned};
 use super::{Mode, Options};
 use crate::cli::admission::invitation::InvitationAt;
-use crate::cli::control::Place;
 use crate::cli::discovery;
 use crate::cli::exit::Failure;
-use crate::cli::start::{Admission, USUAL_PORT};
+use crate::cli::place::Place;
+use crate::cli::settings::{Admission, USUAL_PORT};
 use crate::{Address, AllowFile, Config, GatewayToken, Name, Secret, SecretFile, Secrets, private_file};
 
 /// The secret file of a member with `--data-dir`, unless `--secret-file` names another.

@@ -3,12 +3,14 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
+use serde_json::{Value, json};
 use structopt::StructOpt;
-use structopt::clap::AppSettings;
+use structopt::clap::{App, AppSettings, Arg, ArgMatches};
 
 use super::help::HELP_WIDTH;
 use super::values::{count, path};
-use crate::cli::control::{Place, Target};
+use crate::cli::command::{COMMANDS, Definition};
+use crate::cli::place::{Place, Target};
 
 const ABOUT: &str = "Asks a member that you run on this machine. The other members do not notice.";
 
@@ -32,6 +34,8 @@ pub(crate) struct Asking {
 #[derive(StructOpt, Debug)]
 #[structopt(
     name = "folkmoot",
+    about = ABOUT,
+    setting = AppSettings::SubcommandRequiredElseHelp,
     after_help = EXIT_CODES,
     global_setting = AppSettings::AllowNegativeNumbers,
     global_setting = AppSettings::DeriveDisplayOrder,
@@ -41,7 +45,7 @@ pub(crate) struct Asking {
     help_message = "Print this help",
     set_term_width = HELP_WIDTH,
 )]
-pub(super) struct Arguments {
+struct Arguments {
     /// The name of the member, if several run on this machine
     #[structopt(long, global = true, value_name = "NAME")]
     member: Option<String>,
@@ -57,71 +61,69 @@ pub(super) struct Arguments {
     /// Print the answer as a line of JSON
     #[structopt(long, global = true)]
     json: bool,
-
-    #[structopt(subcommand)]
-    question: Question,
 }
 
-/// The commands that a running member answers.
-#[derive(StructOpt, Debug)]
-#[structopt(about = ABOUT)]
+/// What a shell command asks for.
+#[derive(Debug)]
 pub(crate) enum Question {
-    /// Show its links, its leader, and whether there is a quorum
-    Status,
-    /// List the members
-    Members,
-    /// Show who leads, and why
-    Leader {
-        /// Print nothing, and end with 0 if this member leads
-        #[structopt(long)]
+    /// A command of the table, with its fields for JSON. `check` is the switch of `leader`.
+    Command {
+        name: &'static str,
+        fields: Value,
         check: bool,
     },
-    /// Show the last leaders, and why each of them led
-    Leaders,
-    /// Say a text to everyone
-    Say {
-        #[structopt(value_name = "TEXT", required = true)]
-        text: Vec<String>,
-    },
-    /// Send a private message
-    Msg {
-        #[structopt(value_name = "NAME")]
-        name: String,
-        #[structopt(value_name = "TEXT", required = true)]
-        text: Vec<String>,
-    },
-    /// Remove a member for good, from everybody
-    Remove {
-        #[structopt(value_name = "NAME")]
-        name: String,
-    },
-    /// Let a removed member back in
-    Allow {
-        /// Its id, which `status` shows
-        #[structopt(value_name = "ID")]
-        id: String,
-    },
-    /// Show the last lines
-    History {
-        /// The number of lines [default: 20]
-        #[structopt(value_name = "N", parse(try_from_str = count))]
-        lines: Option<u64>,
-    },
-    /// Show the last 20 lines that have all the words
-    Search {
-        #[structopt(value_name = "WORDS", required = true)]
-        words: Vec<String>,
-    },
-    /// Show what happens, until the member leaves
-    Events,
-    /// Copy the confirmed history to a new file
     Backup {
-        #[structopt(value_name = "PATH", parse(try_from_str = path))]
         path: PathBuf,
-        /// The data directory, whose member need not be running [default: that of the running member]
-        #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
         from: Option<PathBuf>,
     },
+}
+
+/// Copy the confirmed history to a new file
+#[derive(StructOpt)]
+#[structopt(name = "backup")]
+struct Backup {
+    #[structopt(value_name = "PATH", parse(try_from_str = path))]
+    path: PathBuf,
+    /// The data directory, whose member need not be running [default: that of the running member]
+    #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
+    from: Option<PathBuf>,
+}
+
+impl StructOpt for Asking {
+    fn clap<'a, 'b>() -> App<'a, 'b> {
+        Arguments::clap().subcommands(COMMANDS.iter().filter_map(subcommand)).subcommand(Backup::clap())
+    }
+
+    fn from_clap(matches: &ArgMatches<'_>) -> Self {
+        let Arguments { member, group, control, json } = Arguments::from_clap(matches);
+        let (name, given) = (matches.subcommand().0, matches.subcommand().1.unwrap_or(matches));
+        let question = if let Some(command) = COMMANDS.iter().find(|command| command.form.name == name) {
+            let fields = operands(command).filter_map(|(field, kind)| {
+                let text = given.values_of(field)?.collect::<Vec<_>>().join(" ");
+                Some((field, if kind == "[N]" { json!(count(&text).ok()) } else { json!(text) }))
+            });
+            Question::Command { name: command.form.name, fields: fields.collect(), check: given.is_present("check") }
+        } else {
+            let Backup { path, from } = Backup::from_clap(given);
+            Question::Backup { path, from }
+        };
+        Self { target: Target { control: control.unwrap_or_default(), member, group }, json, question }
+    }
+}
+
+/// Pairs each JSON field of a shell command with its placeholder.
+fn operands(command: &Definition) -> impl Iterator<Item = (&'static str, &'static str)> {
+    command.shell.iter().flat_map(|(fields, _)| fields.iter().copied()).zip(command.form.arguments.split(' '))
+}
+
+fn subcommand<'a, 'b>(command: &Definition) -> Option<App<'a, 'b>> {
+    let operand = |(field, kind)| match kind {
+        "[N]" => Arg::with_name(field).value_name("N").validator(|text| count(&text).map(drop)),
+        _ => Arg::with_name(field).value_name(kind).required(true).multiple(matches!(kind, "TEXT" | "WORDS")),
+    };
+    let check = Arg::from_usage("--check 'Print nothing, and end with 0 if this member leads'");
+    let arguments = operands(command).map(operand).chain((command.form.name == "leader").then_some(check));
+    Some(arguments.fold(App::new(command.form.name).about(command.shell?.1), App::arg))
 }
 
 /// The options that may stand before a command, and take a value.
@@ -142,10 +144,4 @@ pub(super) fn has_command(arguments: &[OsString]) -> bool {
         }
     }
     false
-}
-
-impl From<Arguments> for Asking {
-    fn from(Arguments { member, group, control, json, question }: Arguments) -> Self {
-        Self { target: Target { control: control.unwrap_or_default(), member, group }, json, question }
-    }
 }

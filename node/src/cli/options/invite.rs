@@ -8,7 +8,7 @@ use structopt::clap::AppSettings;
 use super::values::{lifetime, member};
 use super::{HELP_WIDTH, path};
 use crate::Address;
-use crate::cli::control::Place;
+use crate::cli::place::Place;
 
 const ABOUT: &str = "Prints an invitation: one line with which a newcomer joins, by `folkmoot join`. Anybody who \
                      reads that line can join until the group changes its secret. With --once, only the first one can.";

@@ -8,7 +8,7 @@ use structopt::StructOpt;
 use super::values::{ip, port};
 use crate::Address;
 use crate::cli::exit::Failure;
-use crate::cli::web::Settings;
+use crate::cli::settings::PageSettings;
 
 #[derive(StructOpt)]
 pub(super) struct PageOptions {
@@ -35,7 +35,7 @@ impl PageOptions {
         &self,
         advertise: Option<&Address>,
         data_dir: Option<&Path>,
-    ) -> Result<Option<Settings>, Failure> {
+    ) -> Result<Option<PageSettings>, Failure> {
         let Some(port) = self.web else { return Ok(None) };
         let ip = self.web_bind.unwrap_or(Ipv4Addr::LOCALHOST.into());
         if !ip.is_loopback() && !self.insecure_web {
@@ -45,6 +45,6 @@ impl PageOptions {
         }
         let host = |address: &Address| address.as_str().rsplit_once(':').map(|(host, _)| host.to_owned());
         let (advertised, data_dir) = (advertise.and_then(host), data_dir.map(Path::to_owned));
-        Ok(Some(Settings { address: (ip, port).into(), advertised, data_dir }))
+        Ok(Some(PageSettings { address: (ip, port).into(), advertised, data_dir }))
     }
 }

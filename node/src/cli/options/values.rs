@@ -4,11 +4,11 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use jiff::{Span, SpanRelativeTo};
 use overlay::AddressError;
 
 use crate::Address;
-use crate::cli::start::USUAL_PORT;
+use crate::cli::clock::duration;
+use crate::cli::settings::USUAL_PORT;
 
 /// The longest time in seconds, a day. Nobody looks for a group for longer, and no moment in time overflows.
 const MAX_SECONDS: f64 = 86_400.0;
@@ -79,12 +79,6 @@ pub(super) fn address(text: &str, port: u16) -> Result<Address, String> {
 /// Parses the address of a member, which listens on the usual port unless it names another.
 pub(super) fn member(text: &str) -> Result<Address, String> {
     address(text, USUAL_PORT)
-}
-
-/// Parses a time with units, such as `500ms`, `1.5s` or `1h 30m`.
-fn duration(text: &str) -> Option<Duration> {
-    let span: Span = text.trim().parse().ok()?;
-    span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?.try_into().ok()
 }
 
 pub(super) fn milliseconds(text: &str) -> Result<Duration, String> {

@@ -17,11 +17,11 @@ use super::journal::{Journal, Reader};
 use super::latest::Latest;
 use super::seats::JoinError;
 use super::tally::Tally;
-use crate::cli::command::{self, Command, CommandError, Outcome, Reply};
-use crate::cli::console::plain::{self, Typed};
-use crate::cli::json::{EventLines, Object, Request, Wishes, answer, error, outcome};
-use crate::cli::paging::MAX_BEFORE_PAGE_BYTES;
-use crate::{Delivery, Event, Name, NameRefusal, Node, PeerId, PrivateLines, UserRefusal, VoteError};
+use crate::cli::command::json::{EventLines, Object, Request, Wishes, answer, error, outcome};
+use crate::cli::command::paging::MAX_BEFORE_PAGE_BYTES;
+use crate::cli::command::plain::{self, Typed};
+use crate::cli::command::{self, Command, CommandError, Outcome, Permission, Reply};
+use crate::{Event, Name, NameRefusal, Node, PeerId, PrivateLines, UserRefusal};
 
 /// The most questions of users that wait for other members, or for the disk.
 const MAX_OPEN: usize = 64;
@@ -70,7 +70,7 @@ impl Commands {
                 parsed = match plain::read(&line, command) {
                     Ok(Typed::Answer(text)) => return shown(text),
                     Ok(Typed::Invite) if matches!(caller, Caller::Owner) => return shown(plain::invite(&self.node)),
-                    Ok(Typed::Invite) => return outcome(&wishes, &Err(self.members_only().await), &self.node),
+                    Ok(Typed::Invite) => Ok(Command::Invite { seconds: command::DAY }),
                     Ok(Typed::Command(command)) => Ok(command),
                     Err(invalid) => Err(invalid),
                 };
@@ -87,7 +87,7 @@ impl Commands {
     /// Carries out a command for the owner, or as a user.
     async fn run(&self, caller: &Caller, command: Command) -> Outcome {
         let user = match caller {
-            _ if command == Command::Events => return Err(events_are_elsewhere()),
+            _ if command == Command::Events => return Err(CommandError::Invalid("the events are at /events".into())),
             Caller::User(seat) => seat,
             _ if command == Command::Leave => {
                 let node = self.node.clone();
@@ -98,42 +98,16 @@ impl Commands {
             _ => return command.run(&self.node).await,
         };
         match command {
-            Command::Say { text } => Ok(Reply::Said { message: user.user.say(&text).await? }),
-            Command::Msg { to, text } => {
-                let Delivery { message, delivered } = user.user.msg(&to, &text).await?.await?;
-                Ok(Reply::Sent { message, delivered, to, text })
-            }
-            Command::Nick { name } => command::rename(name, |name| user.user.rename(name)).await,
             Command::Leave => {
                 self.callers.seats.leave(user).await;
                 Ok(Reply::Leaving)
             }
-            Command::Vote { .. } => Err(VoteError::NotAnElector.into()),
-            Command::Propose { .. }
-            | Command::Takeover { .. }
-            | Command::Remove { .. }
-            | Command::Allow { .. }
-            | Command::Invite { .. } => Err(self.members_only().await),
             Command::Status => {
                 let (group, status) = (self.node.group().to_owned(), self.latest.status().await?);
                 Ok(Reply::Status { group, status: Box::new(status.as_ref().clone()), details: None })
             }
-            Command::Members
-            | Command::Leader
-            | Command::Leaders
-            | Command::History(_)
-            | Command::Search { .. }
-            | Command::Calc { .. }
-            | Command::Proposals
-            | Command::Web => self.ask(command).await,
-            Command::Events => Err(events_are_elsewhere()),
-        }
-    }
-
-    async fn members_only(&self) -> CommandError {
-        match self.latest.status().await {
-            Ok(status) => CommandError::Invalid(format!("only members do that: ask {}", status.name)),
-            Err(ended) => ended.into(),
+            question if question.permission() == Permission::Question => self.ask(question).await,
+            command => command.run_as(&user.user, &self.node).await,
         }
     }
 
@@ -176,10 +150,6 @@ impl Commands {
             }
         }
     }
-}
-
-fn events_are_elsewhere() -> CommandError {
-    CommandError::Invalid("the events are at /events".into())
 }
 
 /// Puts private lines to a user into the journal, until the user leaves.

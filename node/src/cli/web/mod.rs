@@ -28,8 +28,6 @@ mod stream;
 mod tally;
 mod token;
 
-use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::thread;
 
 use futures::executor::LocalPool;
@@ -39,22 +37,12 @@ use self::address::Tokens;
 use crate::Node;
 use crate::cli::exit::Failure;
 use crate::cli::links::set_links;
-
-/// The settings of the page.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Settings {
-    /// The address to listen on.
-    pub(crate) address: SocketAddr,
-    /// The host that others dial, if the owner named one.
-    pub(crate) advertised: Option<String>,
-    /// The directory that keeps the links.
-    pub(crate) data_dir: Option<PathBuf>,
-}
+use crate::cli::settings::PageSettings;
 
 /// The socket of a page whose member may not have started yet.
 pub(crate) struct Page {
     listener: PlainListener,
-    settings: Settings,
+    settings: PageSettings,
 }
 
 impl Page {
@@ -63,7 +51,7 @@ impl Page {
     /// # Errors
     ///
     /// The operating system refuses the address.
-    pub(crate) fn listen(settings: Settings) -> Result<Self, Failure> {
+    pub(crate) fn listen(settings: PageSettings) -> Result<Self, Failure> {
         let listener = PlainListener::bind(settings.address).map_err(Failure::Page)?;
         Ok(Self { listener, settings })
     }
@@ -74,7 +62,7 @@ impl Page {
     ///
     /// The system gives no thread.
     pub(crate) fn serve(self, node: &Node) -> Result<(), Failure> {
-        let Settings { advertised, data_dir, .. } = self.settings;
+        let PageSettings { advertised, data_dir, .. } = self.settings;
         let tokens = Tokens::of(data_dir.as_deref());
         let links = tokens.links(self.listener.local(), advertised.as_deref());
         if let Some(data_dir) = &data_dir {

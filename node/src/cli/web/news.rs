@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::journal::Reader;
-use crate::cli::json::EventLines;
+use crate::cli::command::json::EventLines;
 use crate::{Event, Leader};
 
 /// The most changes of the leader that a newly opened page shows.

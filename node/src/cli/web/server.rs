@@ -23,8 +23,8 @@ use super::metrics::{Metrics, Scrape};
 use super::news::News;
 use super::stream::{EventStream, Opening};
 use super::tally::Tally;
-use crate::cli::json::{Ways, ready};
-use crate::cli::paging::MAX_PAGE_BYTES;
+use crate::cli::command::json::{Ways, ready};
+use crate::cli::command::paging::MAX_PAGE_BYTES;
 use crate::{Ended, Event, Node, Status};
 
 /// The longest command, in bytes: as on stdin.

@@ -3,82 +3,20 @@
 use std::fs;
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::os::unix::net::UnixStream;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use thiserror::Error;
 
-use super::place::{self, Place};
 use crate::Name;
+use crate::cli::exit::AskError;
+use crate::cli::place::{self, Place, Target};
 
 /// The longest wait for an answer. The member itself waits up to 5 s for other members.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// The longest wait for the name of a member. One that takes longer is stopped.
 const NAME_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// The member to ask.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Target {
-    /// The place of its socket.
-    pub(crate) control: Place,
-    /// Its name, if several run here.
-    pub(crate) member: Option<String>,
-    /// The name of its group.
-    pub(crate) group: Option<String>,
-}
-
-/// The reasons why a command got no answer, or not the wanted one.
-#[derive(Debug, Error)]
-pub(crate) enum AskError {
-    /// A path where no member listens.
-    #[error("no member listens at {}: {source}: start one with this --control", path.display())]
-    Unserved { path: PathBuf, source: io::Error },
-    /// A path where the member of another user listens.
-    #[error("cannot ask the member at {}: {source}: run this as the user who started it", path.display())]
-    OfOtherUser { path: PathBuf, source: io::Error },
-    /// No member, or none of the wanted name.
-    #[error("no such member runs here: start one, or give the --control that it has")]
-    Nobody,
-    /// A system without a directory for sockets.
-    #[error(
-        "members have no usual socket here, since XDG_RUNTIME_DIR names no directory: start one with --control PATH, and give the same here"
-    )]
-    NoDirectory,
-    /// Several members, with their names and groups.
-    #[error("several members run here: {0}: choose one with --member and --group")]
-    Several(String),
-    /// A member that stopped or ended before its answer.
-    #[error("the member does not answer: {0}: look if its process is stopped")]
-    Silent(#[from] io::Error),
-    /// An error of the member's own, with its code.
-    #[error("{message}")]
-    Refused { code: String, message: String },
-    /// A private message that may be lost. The field says so.
-    #[error("{0}")]
-    Undelivered(String),
-}
-
-impl AskError {
-    /// Returns the error of a path that lets nobody connect.
-    fn at(path: PathBuf, source: io::Error) -> Self {
-        match source.kind() {
-            io::ErrorKind::PermissionDenied => Self::OfOtherUser { path, source },
-            _ => Self::Unserved { path, source },
-        }
-    }
-
-    /// Returns the exit code that scripts see.
-    pub(crate) fn exit_code(&self) -> u8 {
-        match self {
-            Self::Refused { code, .. } if code == "no_leader" => 3,
-            Self::Refused { .. } | Self::Undelivered(_) => 1,
-            Self::Several(_) => 2,
-            Self::Unserved { .. } | Self::OfOtherUser { .. } | Self::Nobody | Self::NoDirectory | Self::Silent(_) => 4,
-        }
-    }
-}
 
 /// A connection to a running member.
 #[derive(Debug)]

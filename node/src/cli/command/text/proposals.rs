@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::quorum::list;
+use super::phrases::list;
 use crate::text::escape;
 use crate::{MessageId, Name, Proposal, ProposalState};
 
@@ -11,11 +11,11 @@ const MAX_READ: usize = 64;
 
 /// The proposals that a person has read while they were open.
 #[derive(Debug, Default)]
-pub(super) struct Read(VecDeque<MessageId>);
+pub(crate) struct Read(VecDeque<MessageId>);
 
 impl Read {
     /// Formats a proposal whose state has changed.
-    pub(super) fn event(&mut self, proposal: &Proposal) -> String {
+    pub(crate) fn event(&mut self, proposal: &Proposal) -> String {
         let Proposal { id, number, from, state, consents, waiting, was, .. } = proposal;
         let text = escape(&proposal.text);
         // The proposal now goes to other voters, so the person reads it as a new one.
@@ -59,7 +59,7 @@ fn so_far(consents: &[Name], waiting: &[Name]) -> String {
 }
 
 /// Formats the answer to `@proposals`.
-pub(super) fn all(proposals: &[Proposal]) -> String {
+pub(crate) fn all(proposals: &[Proposal]) -> String {
     if proposals.is_empty() {
         return "nothing was proposed yet: @propose TEXT puts something to all".into();
     }

@@ -28,17 +28,17 @@ pub(crate) enum Shown {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Said {
     /// The text before the name in brackets.
-    pub(super) before: &'static str,
+    pub(crate) before: &'static str,
     /// The name of the other member.
-    pub(super) name: String,
+    pub(crate) name: String,
     /// The text behind the name in brackets.
-    pub(super) after: &'static str,
+    pub(crate) after: &'static str,
     /// The text.
-    pub(super) text: String,
+    pub(crate) text: String,
     /// The time of the message, by the author's clock.
-    pub(super) at: Timestamp,
+    pub(crate) at: Timestamp,
     /// True if the text calls the reader by name.
-    pub(super) calls: bool,
+    pub(crate) calls: bool,
 }
 
 impl fmt::Display for Shown {
@@ -57,7 +57,7 @@ impl fmt::Display for Shown {
 
 impl Said {
     /// Returns the name in its brackets.
-    pub(super) fn head(&self) -> String {
+    pub(crate) fn head(&self) -> String {
         format!("[{}{}{}]", self.before, self.name, self.after)
     }
 }

@@ -3,11 +3,12 @@
 use secure::Invitation;
 use serde_json::{Value, json};
 
-use super::find::{AskError, Member, Target, find};
+use super::find::{Member, find};
 use super::pages;
-use crate::cli::exit::Failure;
+use crate::cli::command::paging::USUAL_LINES;
+use crate::cli::exit::{AskError, Failure};
 use crate::cli::options::{Asking, Question};
-use crate::cli::paging::USUAL_LINES;
+use crate::cli::place::Target;
 use crate::cli::{stderr, stdout};
 
 /// The exit codes of `leader --check`.
@@ -21,38 +22,37 @@ const NOBODY_LEADS: u8 = 3;
 ///
 /// No member answers, or it refuses the command.
 pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failure> {
-    if let Question::Backup { path, from } = &question {
-        return super::backup::run(&target, from.as_deref(), path, json).map(|()| 0);
-    }
+    let (name, mut command, checks) = match question {
+        Question::Backup { path, from } => {
+            return super::backup::run(&target, from.as_deref(), &path, json).map(|()| 0);
+        }
+        Question::Command { name, fields, check } => (name, fields, check),
+    };
+    (command["do"], command["shown"]) = (json!(name), json!(!json));
     let mut member = find(&target)?;
-    let mut answer = member.ask(&command(&question, !json))?;
-    if matches!(question, Question::Events) {
-        answer.reply()?;
-        return follow(member, json);
-    }
-    if let Question::History { lines } = question
-        && answer.reply().is_ok()
-    {
-        let wanted = lines.map_or(USUAL_LINES, |lines| lines.try_into().unwrap_or(usize::MAX));
-        answer.line = pages::complete(&mut member, &answer.line, wanted)?;
-    }
+    let answer = member.ask(&command)?;
+    let reply = answer.reply();
+    let line = match name {
+        "events" => return reply.map_err(Failure::from).and_then(|_| follow(member, json)),
+        "history" if reply.is_ok() => {
+            let wanted = command["last"].as_u64().map_or(USUAL_LINES, |last| last.try_into().unwrap_or(usize::MAX));
+            pages::complete(&mut member, &answer.line, wanted)?
+        }
+        _ => answer.line,
+    };
+    let print = |text: &str| stdout::print(text).map_err(Failure::Output);
     if json {
-        stdout::print(&answer.line).map_err(Failure::Output)?;
+        print(&line)?;
     }
-    let reply = answer.reply()?;
-    let shown = reply["shown"].as_str();
-    match (question, shown) {
-        (Question::Leader { check: true }, _) => return Ok(check(&reply)),
-        (Question::Msg { name, .. }, _) if reply["delivered"] == false => {
-            let lost = || format!("not known to be delivered to {name}");
+    let reply = reply?;
+    match reply["shown"].as_str() {
+        _ if checks => return Ok(check(&reply)),
+        shown if reply["delivered"] == false => {
+            let lost = || format!("not known to be delivered to {}", command["to"].as_str().unwrap_or_default());
             return Err(AskError::Undelivered(shown.map_or_else(lost, ToOwned::to_owned)).into());
         }
-        (question @ (Question::History { .. } | Question::Search { .. }), _) if !json => {
-            let text = pages::shown(&answer.line, matches!(question, Question::Search { .. }))?;
-            stdout::print(&text).map_err(Failure::Output)?;
-        }
-        (_, Some(text)) => stdout::print(text).map_err(Failure::Output)?,
-        (_, None) => {}
+        Some(_) if reply["entries"].is_array() => print(&pages::shown(&line, name == "search")?)?,
+        shown => shown.map_or(Ok(()), print)?,
     }
     Ok(0)
 }
@@ -65,25 +65,6 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
 pub(crate) fn invitation(target: &Target, seconds: u64) -> Result<Invitation, Failure> {
     let reply = find(target)?.ask(&json!({ "do": "invite", "seconds": seconds }))?.reply()?;
     Ok(reply["invitation"].as_str().unwrap_or_default().parse::<Invitation>()?)
-}
-
-/// Returns the command in JSON. With `shown`, the answer has a text for people.
-fn command(question: &Question, shown: bool) -> Value {
-    let mut command = match question {
-        Question::Status | Question::Backup { .. } => json!({ "do": "status" }),
-        Question::Members => json!({ "do": "members" }),
-        Question::Leader { .. } => json!({ "do": "leader" }),
-        Question::Leaders => json!({ "do": "leaders" }),
-        Question::Say { text } => json!({ "do": "say", "text": text.join(" ") }),
-        Question::Msg { name, text } => json!({ "do": "msg", "to": name, "text": text.join(" ") }),
-        Question::Remove { name } => json!({ "do": "remove", "name": name }),
-        Question::Allow { id } => json!({ "do": "allow", "id": id }),
-        Question::History { lines } => json!({ "do": "history", "last": lines.unwrap_or(USUAL_LINES as u64) }),
-        Question::Search { words } => json!({ "do": "search", "words": words.join(" ") }),
-        Question::Events => json!({ "do": "events" }),
-    };
-    command["shown"] = json!(shown);
-    command
 }
 
 /// Returns the exit code that says if the member leads. A leader without a quorum may have a successor, and not know

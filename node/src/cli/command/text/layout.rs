@@ -7,23 +7,23 @@ use super::wrap;
 use crate::text::{acts_unseen, escape, is_unseen};
 
 /// The distance between tab stops, in columns.
-pub(super) const TAB_STOP: usize = 8;
+pub(crate) const TAB_STOP: usize = 8;
 
 /// The space for a message, in columns.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Layout {
+pub(crate) struct Layout {
     /// The width of the terminal.
-    pub(super) columns: usize,
+    pub(crate) columns: usize,
     /// What stays free on the right.
-    pub(super) margin: usize,
+    pub(crate) margin: usize,
     /// What stays free on the left, after the first row.
-    pub(super) indent: usize,
+    pub(crate) indent: usize,
 }
 
 impl Layout {
     /// Returns the rows of a text that follows `head`. A long URL gets a row of its own for the terminal to wrap, which
     /// keeps it in one piece for clicking and copying.
-    pub(super) fn rows(self, head: &str, text: &str) -> Vec<String> {
+    pub(crate) fn rows(self, head: &str, text: &str) -> Vec<String> {
         let mut rows = Vec::new();
         for line in text.lines().map(printable) {
             let line = if rows.is_empty() { format!("{head} {line}") } else { line };

@@ -17,7 +17,7 @@ pub(crate) struct Row {
     text: String,
 }
 
-pub(super) fn rows(page: &Page) -> Vec<Row> {
+pub(crate) fn rows(page: &Page) -> Vec<Row> {
     let row = |Line { index, message }: &Line| Row {
         index: index.map(Index::number),
         sent_at: message.sent_at.to_string(),

@@ -22,6 +22,17 @@ pub(crate) enum Place {
     At(PathBuf),
 }
 
+/// The member to ask.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Target {
+    /// The place of its socket.
+    pub(crate) control: Place,
+    /// Its name, if several run here.
+    pub(crate) member: Option<String>,
+    /// The name of its group.
+    pub(crate) group: Option<String>,
+}
+
 impl FromStr for Place {
     type Err = String;
 
@@ -35,13 +46,13 @@ impl FromStr for Place {
 }
 
 /// Returns the directory with the sockets at their usual places, if the system has one for such files.
-pub(super) fn directory() -> Option<PathBuf> {
+pub(crate) fn directory() -> Option<PathBuf> {
     let runtime = env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from)?;
     runtime.is_dir().then(|| runtime.join("folkmoot"))
 }
 
 /// Returns the usual path for a member of a group.
-pub(super) fn usual(group: &str, name: &str) -> Option<PathBuf> {
+pub(crate) fn usual(group: &str, name: &str) -> Option<PathBuf> {
     Some(directory()?.join(file_name(group, name)))
 }
 

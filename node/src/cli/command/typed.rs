@@ -7,7 +7,7 @@ use crate::{Index, text};
 
 /// The meaning of a typed line.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Typed {
+pub(crate) enum Typed {
     /// A blank line.
     Nothing,
     /// A request for the list of commands.
@@ -40,14 +40,14 @@ static OWN: [Form; 3] = [
 const REPLACED: [&str; 5] = ["say", "invite", "takeover", "events", "leave"];
 
 /// Returns the forms of all commands that a person can type, without their sign.
-pub(super) fn forms() -> impl Iterator<Item = &'static Form> {
+pub(crate) fn forms() -> impl Iterator<Item = &'static Form> {
     let shared = COMMANDS.iter().map(|command| &command.form).filter(|form| !REPLACED.contains(&form.name));
     // A takeover concerns the history, so it stands behind the search.
     shared.flat_map(|form| once(form).chain((form.name == "search").then_some(&TAKEOVER))).chain(&OWN)
 }
 
 /// Returns the form of a command as the person types it.
-pub(super) fn usage(form: &Form) -> String {
+pub(crate) fn usage(form: &Form) -> String {
     format!("@{} {}", form.name, form.arguments).trim_end().to_owned()
 }
 
@@ -60,7 +60,7 @@ const PRIVATE_ELSEWHERE: [&str; 9] = ["dm", "pm", "w", "whisper", "tell", "query
 /// # Errors
 ///
 /// See [`parse`].
-pub(super) fn parse_draft(draft: &str, began_command: bool) -> Result<Typed, String> {
+pub(crate) fn parse_draft(draft: &str, began_command: bool) -> Result<Typed, String> {
     let trimmed = draft.trim_end_matches(['\r', '\n']);
     if !trimmed.contains('\n') || trimmed.trim().is_empty() {
         parse(trimmed)
@@ -85,7 +85,7 @@ fn private_start(text: &str) -> Option<&str> {
 /// # Errors
 ///
 /// The line begins with `@`, or with `/` as in other chats, and is no valid command. The member sends nothing of it.
-pub(super) fn parse(line: &str) -> Result<Typed, String> {
+pub(crate) fn parse(line: &str) -> Result<Typed, String> {
     if line.trim().is_empty() {
         return Ok(Typed::Nothing);
     }

@@ -1,6 +1,7 @@
 //! `folkmoot history` and `folkmoot search`. A member answers with one page at a time, so a long history takes several.
 
 use std::collections::BTreeMap;
+use std::io::{self, IsTerminal as _};
 use std::ops::Range;
 
 use serde::Deserialize;
@@ -9,10 +10,11 @@ use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::find::Member;
-use crate::cli::console::for_stdout;
-use crate::cli::console::history::{self, Row};
+use crate::cli::command::paging::MAX_LINES;
+use crate::cli::command::text::history::{self, Row};
+use crate::cli::command::text::paint::Paint;
 use crate::cli::exit::Failure;
-use crate::cli::paging::MAX_LINES;
+use crate::cli::{clock, stdout};
 
 /// A reply with messages, the oldest first.
 #[derive(Deserialize)]
@@ -48,7 +50,9 @@ pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize) -> Resul
 /// Formats a reply for a person.
 pub(super) fn shown(reply: &str, is_search: bool) -> Result<String, Failure> {
     let Page { entries, more } = parse(reply)?;
-    Ok(for_stdout(&if is_search { history::found(entries, more) } else { history::last(entries, more) }))
+    let shown = if is_search { history::found(entries, more) } else { history::last(entries, more) };
+    let painted = io::stdout().is_terminal().then(|| Paint::new(None).lines(&shown, stdout::columns(), clock::now()));
+    Ok(painted.unwrap_or_else(|| shown.to_string()))
 }
 
 fn between(member: &mut Member, mut indexes: Range<u64>) -> Result<Vec<Box<RawValue>>, Failure> {

@@ -3,7 +3,7 @@
 use unicode_width::UnicodeWidthChar as _;
 
 /// Returns the columns that a text takes. Joined emoji, which only some terminals draw as one, count as their parts.
-pub(super) fn width(text: &str) -> usize {
+pub(crate) fn width(text: &str) -> usize {
     text.chars().map(columns).sum()
 }
 
@@ -12,18 +12,18 @@ fn columns(c: char) -> usize {
 }
 
 /// Returns the position of the last blank in a row.
-pub(super) fn at_blank(row: &str) -> Option<usize> {
+pub(crate) fn at_blank(row: &str) -> Option<usize> {
     row.rfind(' ')
 }
 
 /// Returns the last gap between two columns of a table if it leaves at least half of the row, or else the last blank.
-pub(super) fn at_gap(row: &str) -> Option<usize> {
+pub(crate) fn at_gap(row: &str) -> Option<usize> {
     row.rfind("  ").filter(|gap| *gap >= row.len() / 2).or_else(|| at_blank(row))
 }
 
 /// Splits a line into rows. The first has room for `first` columns, the others for `rest`. `at` finds the end of a row
 /// that is too long. A word breaks only if it fits no row.
-pub(super) fn rows(line: &str, first: usize, rest: usize, at: fn(&str) -> Option<usize>) -> Vec<&str> {
+pub(crate) fn rows(line: &str, first: usize, rest: usize, at: fn(&str) -> Option<usize>) -> Vec<&str> {
     let (mut rows, mut left, mut room) = (Vec::new(), line, first);
     loop {
         let full = fitting(left, room);

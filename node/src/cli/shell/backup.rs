@@ -7,9 +7,10 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use super::find::{Target, find};
+use super::find::find;
 use crate::backup;
 use crate::cli::exit::Failure;
+use crate::cli::place::Target;
 use crate::cli::{stderr, stdout};
 
 /// The longest wait for a member's disk to mark all that the member has confirmed.

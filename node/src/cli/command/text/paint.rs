@@ -9,10 +9,10 @@ use std::hash::Hasher as _;
 
 use fnv::FnvHasher;
 
-use super::clock::Clock;
 use super::layout::Layout;
 use super::shown::{Said, Shown};
 use super::wrap;
+use crate::cli::clock::Clock;
 use crate::{Name, Timestamp};
 
 /// The indent of the rows that continue a line, in columns.
@@ -31,19 +31,19 @@ const BELL: char = '\x07';
 
 /// The look of a terminal.
 #[derive(Clone, Debug)]
-pub(super) struct Paint {
+pub(crate) struct Paint {
     /// The clock for the times. Without one there are no colours, times or bells.
     clock: Option<Clock>,
 }
 
 impl Paint {
     /// Creates a look with the times of `clock`. Without a clock, lines are plain.
-    pub(super) fn new(clock: Option<Clock>) -> Self {
+    pub(crate) fn new(clock: Option<Clock>) -> Self {
         Self { clock }
     }
 
     /// Returns the rows on a terminal that is so many columns wide, with newlines between them.
-    pub(super) fn lines(&self, shown: &Shown, columns: usize, now: Timestamp) -> String {
+    pub(crate) fn lines(&self, shown: &Shown, columns: usize, now: Timestamp) -> String {
         let text = shown.to_string();
         match (shown, &self.clock) {
             (Shown::Command(_), _) => text,

@@ -1,15 +1,115 @@
-//! The text that a person reads about the outcome of a command.
+//! The outcome of a command, as fields for programs and as text for people.
 
-use super::shown::Shown;
-use super::{format, history, proposals};
-use crate::cli::admission::invite;
-use crate::cli::command::{CommandError, Outcome, Reply};
+use secure::Invitation;
+use serde::Serialize;
+
+use super::error::CommandError;
+use super::fields;
+use super::text::shown::Shown;
+use super::text::{format, history, phrases, proposals};
 use crate::cli::qr;
-use crate::text::escape;
-use crate::{Address, Node, Timestamp};
+use crate::text::{self, escape};
+use crate::{
+    Address, Details, Fence, Leader, Members, MessageId, Node, Page, PeerId, Proposal, ProposalState, Status, Timestamp,
+};
+
+/// The outcome of a command.
+pub(crate) type Outcome = Result<Reply, CommandError>;
+
+/// The reply to a command. Serialized, it has the fields that programs read.
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+pub(crate) enum Reply {
+    Said {
+        #[serde(serialize_with = "text::display")]
+        message: MessageId,
+    },
+    Sent {
+        #[serde(serialize_with = "text::display")]
+        message: MessageId,
+        /// True if the receiver's peer has acknowledged the message.
+        delivered: bool,
+        #[serde(skip)]
+        to: String,
+        #[serde(skip)]
+        text: String,
+    },
+    Renamed {
+        name: String,
+    },
+    Members(Members),
+    Leader {
+        #[serde(flatten, serialize_with = "fields::of_leader")]
+        leader: Option<Leader>,
+        fence: Option<Fence>,
+    },
+    Leaders {
+        leaders: Vec<Leader>,
+    },
+    History(Page),
+    Found(Page),
+    Calculated {
+        #[serde(serialize_with = "fields::number")]
+        value: f64,
+    },
+    Proposed {
+        #[serde(serialize_with = "text::display")]
+        proposal: MessageId,
+    },
+    Voted {
+        state: ProposalState,
+    },
+    /// The group decided the proposal before the vote.
+    Decided {
+        state: ProposalState,
+        #[serde(skip)]
+        number: u64,
+    },
+    Proposals {
+        proposals: Vec<Proposal>,
+    },
+    Removed {
+        #[serde(serialize_with = "text::display")]
+        id: PeerId,
+        /// The way back that is still open, and the commands that close it.
+        notice: &'static str,
+        #[serde(skip)]
+        name: String,
+    },
+    Allowed {
+        #[serde(skip)]
+        peer: PeerId,
+    },
+    Invited {
+        #[serde(serialize_with = "fields::of_invitation")]
+        invitation: Invitation,
+        seconds: u64,
+    },
+    TakenOver {
+        #[serde(skip)]
+        lost: Vec<String>,
+    },
+    Status {
+        group: String,
+        #[serde(flatten)]
+        status: Box<Status>,
+        /// Guests of the page do not get these.
+        #[serde(flatten)]
+        details: Option<Details>,
+    },
+    Web {
+        link: &'static str,
+        /// The rows of the QR code: `1` for a dark module.
+        qr: Vec<String>,
+    },
+    /// The events follow.
+    Following {},
+    /// The member is to leave, once open commands have their replies.
+    Leaving,
+}
 
 /// Formats the outcome of a command. Returns `None` if the person needs no answer.
-pub(super) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Timestamp) -> Option<Shown> {
+pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Timestamp) -> Option<Shown> {
     let answer = match outcome {
         Ok(Reply::Said { .. } | Reply::Renamed { .. } | Reply::Proposed { .. }) => return None,
         Ok(Reply::Voted { .. } | Reply::Following {} | Reply::Leaving) => return None,
@@ -26,7 +126,7 @@ pub(super) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
             return Some(Shown::Command(format!("{}\n{link}{notice}", qr::draw(link).unwrap_or_default())));
         }
         Ok(Reply::Invited { invitation, seconds }) => {
-            let notices = invite::notices(invitation, Some(*seconds)).into_iter();
+            let notices = phrases::notices(invitation, Some(*seconds)).into_iter();
             let notices: String = notices.map(|notice| format!("**{notice}**\n")).collect();
             return Some(Shown::Command(notices + &invitation.to_text()));
         }

@@ -1,24 +1,27 @@
-//! The local time of day. This is the only file that names jiff.
+//! The local time of day, and durations with units. This is the only file that names jiff.
+
+use std::time::{Duration, SystemTime};
 
 use jiff::tz::TimeZone;
+use jiff::{Span, SpanRelativeTo};
 
 use crate::Timestamp;
 
 /// A clock that shows the time of day in one time zone.
 #[derive(Clone, Debug)]
-pub(super) struct Clock(TimeZone);
+pub(crate) struct Clock(TimeZone);
 
 impl Clock {
     /// The width of a time, in columns.
-    pub(super) const WIDTH: usize = "12:00".len();
+    pub(crate) const WIDTH: usize = "12:00".len();
 
     /// Returns the clock of this machine's time zone, or of `TZ` if that is set.
-    pub(super) fn local() -> Self {
+    pub(crate) fn local() -> Self {
         Self(TimeZone::system())
     }
 
     /// Returns the time of day at a moment, such as `09:05`.
-    pub(super) fn at(&self, moment: Timestamp) -> String {
+    pub(crate) fn at(&self, moment: Timestamp) -> String {
         let ms = i64::try_from(moment.as_millis()).unwrap_or(i64::MAX);
         let moment = jiff::Timestamp::from_millisecond(ms).unwrap_or(jiff::Timestamp::MAX);
         let time = self.0.to_datetime(moment);
@@ -27,9 +30,20 @@ impl Clock {
 
     /// Returns a clock so many hours east of Greenwich.
     #[cfg(test)]
-    pub(super) fn east(hours: i8) -> Self {
+    pub(crate) fn east(hours: i8) -> Self {
         Self(TimeZone::fixed(jiff::tz::offset(hours)))
     }
+}
+
+/// Returns the current time by the wall clock.
+pub(crate) fn now() -> Timestamp {
+    SystemTime::now().into()
+}
+
+/// Parses a time with units, such as `500ms`, `1.5s` or `1h 30m`.
+pub(crate) fn duration(text: &str) -> Option<Duration> {
+    let span: Span = text.trim().parse().ok()?;
+    span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?.try_into().ok()
 }
 
 #[cfg(test)]

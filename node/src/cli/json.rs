@@ -1,19 +1,13 @@
 //! The interface for programs: newline-delimited JSON on stdin and stdout.
 
-mod event;
-mod line;
-mod request;
-
 use futures::{StreamExt as _, stream};
 
-pub(crate) use self::event::{EventLines, Ways, ready};
-pub(crate) use self::line::{Object, Wishes, answer, error, line, outcome};
-pub(crate) use self::request::Request;
+use crate::cli::command::json::{EventLines, Object, Request, Ways, bye, line, outcome, ready};
 use crate::cli::command::{CommandError, Outcome};
 use crate::cli::exit::{ExitReason, Failure};
 use crate::cli::links::links;
 use crate::cli::options::Options;
-use crate::cli::session::{self, FrontEnd};
+use crate::cli::session::{self, FrontEnd, Start};
 use crate::cli::signals::Signals;
 use crate::cli::stdin::{self, Input};
 use crate::cli::stdout::Output;
@@ -25,13 +19,18 @@ use crate::{Event, Node, Report};
 /// # Errors
 ///
 /// The member did not start, or it left although nobody asked it to.
-pub(crate) async fn run(options: Options, events_only: bool, mut signals: Signals) -> Result<(), Failure> {
+pub(crate) async fn run(
+    start: Start,
+    options: Options,
+    events_only: bool,
+    mut signals: Signals,
+) -> Result<(), Failure> {
     let wanted = options.wanted()?;
     let output = Output::stdout().map_err(Failure::no_thread)?;
-    let Some(member) = session::admit(wanted, &mut signals, &output).await? else { return Ok(()) };
+    let Some(member) = session::admit(start, wanted, &mut signals, &output).await? else { return Ok(()) };
     let input =
         if events_only { stream::pending().boxed() } else { stdin::lines().map_err(Failure::no_thread)?.boxed() };
-    let control = member.control.as_ref().map(|control| control.path().to_string_lossy());
+    let control = member.socket.as_ref().map(|path| path.to_string_lossy());
     let ways = Ways { control: control.as_deref(), web: links().map(|links| &*links.owner) };
     output.line(&ready(&member.node, member.node.admitted_with(), ways));
     let mut json = Json { node: member.node.clone(), output: output.clone(), lines: EventLines::default() };
@@ -81,6 +80,6 @@ impl FrontEnd for Json {
             ExitReason::Removed => "removed",
             ExitReason::Output(_) | ExitReason::IdInUse | ExitReason::Fault => "fault",
         };
-        self.output.line(&event::bye(reason));
+        self.output.line(&bye(reason));
     }
 }

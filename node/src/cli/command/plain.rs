@@ -1,6 +1,8 @@
 //! Typed lines of another front end, which mean the same as on the console.
 
-use super::{format, invitation, typed};
+use super::text::shown::Shown;
+use super::text::{format, phrases};
+use super::typed;
 use crate::Node;
 use crate::cli::command::Command;
 
@@ -42,4 +44,13 @@ pub(crate) fn read(line: &str, began_command: Option<bool>) -> Result<Typed, Str
 pub(crate) fn invite(node: &Node) -> String {
     let lines: Vec<_> = invitation(node).iter().map(ToString::to_string).collect();
     lines.join("\n")
+}
+
+/// Returns an invitation with what a person must know about it. A newcomer needs none if the group has no secret.
+pub(crate) fn invitation(node: &Node) -> Vec<Shown> {
+    let Some(invitation) = node.access().invitation() else {
+        return vec![format::way_in(node.address(), node.group())];
+    };
+    let notices = phrases::notices(&invitation, None).into_iter().map(|notice| Shown::News(format!("**{notice}**")));
+    notices.chain([Shown::Command(invitation.to_text().to_string())]).collect()
 }

@@ -1,15 +1,15 @@
 //! The form of a line of output.
 
 use std::fmt::Display;
-use std::time::SystemTime;
 
 use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::cli::command::{Outcome, Reply};
-use crate::cli::console;
-use crate::{Node, Timestamp};
+use crate::Node;
+use crate::cli::clock::now;
+use crate::cli::command::reply::{self, Outcome, Reply};
+use crate::cli::command::text::format::Ids;
 
 /// The wishes of a program for the answer to its command.
 #[derive(Debug, Default)]
@@ -22,7 +22,7 @@ pub(crate) struct Wishes {
 
 /// Returns one line of output: an event of the given kind with the current time and the fields of `body`.
 pub(crate) fn line(event: &str, body: impl Serialize) -> String {
-    let at = Timestamp::from(SystemTime::now());
+    let at = now();
     serde_json::to_string(&Line { event, at: Shown(&at), body }).expect("a line is made of texts, numbers and lists")
 }
 
@@ -30,8 +30,8 @@ pub(crate) fn line(event: &str, body: impl Serialize) -> String {
 pub(crate) fn outcome(wishes: &Wishes, outcome: &Outcome, node: &Node) -> String {
     match outcome {
         Ok(reply) => {
-            let shown = if wishes.shown { console::answer_to(outcome, node) } else { None };
-            answer("reply", wishes, Told { reply, shown })
+            let shown = if wishes.shown { reply::shown(outcome, node, Ids::Short, now()) } else { None };
+            answer("reply", wishes, Told { reply, shown: shown.map(|shown| shown.to_string()) })
         }
         Err(failed) => error(wishes, failed.code(), failed),
     }

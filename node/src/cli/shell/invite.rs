@@ -5,13 +5,14 @@ use std::path::Path;
 use secure::{Identity, Invitation};
 
 use crate::cli::command::DAY;
-use crate::cli::control::{self, Target};
+use crate::cli::command::text::phrases::notices;
 use crate::cli::diagnostics;
 use crate::cli::exit::Failure;
 use crate::cli::options::InviteOptions;
+use crate::cli::place::Target;
 use crate::cli::qr;
 use crate::cli::stdout::print;
-use crate::{Address, Config, PeerId, PrivateFile, SecretFile};
+use crate::{Config, PeerId, PrivateFile, SecretFile};
 
 /// The longest file with an identity, in bytes.
 const MAX_IDENTITY_BYTES: usize = 1024;
@@ -26,7 +27,7 @@ pub(crate) fn run(options: InviteOptions) -> Result<(), Failure> {
     let Some(secret_file) = secret_file.filter(|_| !once) else {
         let target = Target { control: control.unwrap_or_default(), member, group };
         let seconds = lifetime.unwrap_or(DAY);
-        let mut invitation = control::invitation(&target, seconds)?;
+        let mut invitation = super::ask::invitation(&target, seconds)?;
         if !advertise.is_empty() {
             let (group, ticket) = (invitation.group().to_owned(), invitation.secret().clone());
             invitation = Invitation::once(&group, ticket, invitation.inviter(), advertise)?;
@@ -57,19 +58,4 @@ fn text(invitation: &Invitation, qr: bool) -> String {
     let line = invitation.to_text();
     let picture = qr.then(|| qr::draw(&line)).flatten();
     picture.map_or_else(|| line.to_string(), |picture| format!("{picture}\n{}", *line))
-}
-
-/// Returns what a person must know about an invitation. A one-time invitation has a lifetime, in seconds.
-pub(crate) fn notices(invitation: &Invitation, lifetime: Option<u64>) -> Vec<String> {
-    let is_local = invitation.addresses().iter().all(Address::is_local);
-    let here = "it works on this machine alone: --advertise HOST:PORT names an address that others can dial";
-    let readers = lifetime.map_or("anybody with this line can join until the group changes its secret:".into(), first);
-    is_local.then(|| here.into()).into_iter().chain([readers]).collect()
-}
-
-/// Returns the notice about the first user of a one-time invitation.
-fn first(lifetime: u64) -> String {
-    let minutes = lifetime.div_ceil(60);
-    let time = if minutes.is_multiple_of(60) { format!("{} h", minutes / 60) } else { format!("{minutes} min") };
-    format!("the first person to use this line can join, within {time} and while this member runs:")
 }

@@ -5,11 +5,11 @@ use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::confirmations::count;
-use super::quorum::list;
+use super::phrases::{count, list};
 use super::shown::{Said, Shown};
-use super::{typed, wrap};
+use super::wrap;
 use crate::cli::announcement;
+use crate::cli::command::typed;
 use crate::text::escape;
 use crate::{
     Address, Config, Details, Displaced, Event, Leader, Member, Members, Name, PeerId, Report, Row, Status, Timestamp,
@@ -19,7 +19,7 @@ use crate::{
 const SHORT_ID: usize = 8;
 
 /// Formats an event for the member `me`. Returns `None` if the event has no line.
-pub(super) fn event(event: &Event, me: PeerId) -> Option<Shown> {
+pub(crate) fn event(event: &Event, me: PeerId) -> Option<Shown> {
     let news = |text| Some(Shown::News(text));
     let complaint = |text| Some(Shown::Complaint(text));
     match event {
@@ -55,13 +55,13 @@ fn said(from: &Name, after: &'static str, text: &str, at: Timestamp) -> Shown {
 }
 
 /// Formats a private message that this member sent, after its delivery.
-pub(super) fn delivered(to: &str, text: &str, at: Timestamp) -> Shown {
+pub(crate) fn delivered(to: &str, text: &str, at: Timestamp) -> Shown {
     let (name, text) = (escape(to).into_owned(), text.to_owned());
     Shown::Said(Said { before: "you -> ", name, after: "", text, at, calls: false })
 }
 
 /// Returns the command with which others join a member that is alone.
-pub(super) fn way_in(address: &Address, group: &str) -> Shown {
+pub(crate) fn way_in(address: &Address, group: &str) -> Shown {
     // The path of the program, as it was typed. A program that was just built is in no directory of PATH.
     let program =
         std::env::args_os().next().map_or("folkmoot".into(), |program| escape(&program.to_string_lossy()).to_string());
@@ -77,13 +77,13 @@ fn short(id: PeerId) -> String {
 
 /// How a table shows ids. Scripts need them whole.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Ids {
+pub(crate) enum Ids {
     Short,
     Whole,
 }
 
 /// Formats the answer to `@members`.
-pub(super) fn members(list: &Members, me: PeerId, ids: Ids, now: Timestamp) -> String {
+pub(crate) fn members(list: &Members, me: PeerId, ids: Ids, now: Timestamp) -> String {
     let heads = ["name", "id", "address", "via", "priority", "leads", "member for", ""].map(String::from);
     let row = |member: &Member| {
         let leads = if member.leader { "leads" } else { "" };
@@ -104,7 +104,7 @@ pub(super) fn members(list: &Members, me: PeerId, ids: Ids, now: Timestamp) -> S
 }
 
 /// Formats the answer to `@leader`.
-pub(super) fn leader(leader: Option<&Leader>, now: Timestamp) -> String {
+pub(crate) fn leader(leader: Option<&Leader>, now: Timestamp) -> String {
     let Some(Leader { name, epoch, me, reason, since, .. }) = leader else {
         return "nobody leads at the moment: a leader is being elected".into();
     };
@@ -114,7 +114,7 @@ pub(super) fn leader(leader: Option<&Leader>, now: Timestamp) -> String {
 }
 
 /// Formats the answer to `@leaders`.
-pub(super) fn leaders(leaders: &[Leader]) -> String {
+pub(crate) fn leaders(leaders: &[Leader]) -> String {
     let line = |Leader { name, epoch, me, reason, since, .. }: &Leader| {
         let who = if *me { "you".to_owned() } else { name.to_string() };
         format!("{since}  {who}, epoch {epoch}: {}", escape(reason))
@@ -123,7 +123,7 @@ pub(super) fn leaders(leaders: &[Leader]) -> String {
 }
 
 /// Formats the answer to `@status`.
-pub(super) fn status(status: &Status, details: Option<&Details>, group: &str, gateway: Option<SocketAddr>) -> String {
+pub(crate) fn status(status: &Status, details: Option<&Details>, group: &str, gateway: Option<SocketAddr>) -> String {
     let leader = match &status.leader {
         Some(leader) if leader.me => "you".to_owned(),
         Some(leader) => leader.name.to_string(),
@@ -215,7 +215,7 @@ fn matrix_row((own, row): (usize, &Row)) -> [String; 2] {
 }
 
 /// Formats the answer to `@help`.
-pub(super) fn help() -> String {
+pub(crate) fn help() -> String {
     let text = [
         "any text".to_owned(),
         "says it to everyone; a text that begins with @ or / is typed with @@ or //".to_owned(),

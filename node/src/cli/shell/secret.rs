@@ -2,7 +2,7 @@
 
 use secure::{SecretsError, WordsError};
 
-use super::pasted;
+use crate::cli::admission::pasted;
 use crate::cli::exit::Failure;
 use crate::cli::options::SecretCommand;
 use crate::cli::stdout::print;

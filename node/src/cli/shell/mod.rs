@@ -1,0 +1,10 @@
+//! The shell commands that start no member. Most of them ask a running one through its control socket.
+
+mod ask;
+mod backup;
+mod find;
+pub(crate) mod invite;
+mod pages;
+pub(crate) mod secret;
+
+pub(crate) use self::ask::ask;
