@@ -19,7 +19,7 @@ pub(crate) const RECOVERY: u64 = 1;
 pub(crate) enum Envelope {
     /// Tag 0, the first message on each new contact, even before admission. A peer answers the first one it gets.
     Hello(Hello),
-    /// Tag 1, from a peer with a disk: after its hello, and whenever the report changes.
+    /// Tag 1, from a peer with a disk: after each hello, and whenever the report changes.
     Disk(DiskReport),
     /// Tag 2, in answer to a hello: the names of the voters, whom the receiver may never meet.
     Voters(Vec<(PeerId, Name)>),

@@ -163,11 +163,17 @@ pub(super) fn compare_decisions(with: PeerId, theirs: &Roster, members: &mut Mem
 /// Brings known decisions into force that the roster lacks. A member reminds the leader of them.
 pub(super) fn recall_decisions(members: &mut Members, cx: &mut Context) {
     let Some(roster) = members.roster() else { return };
-    let mut lacked = members.known_register().news_for(roster.register());
+    // The leader may have died before it told the others, who may then follow the very peer that this member bars.
+    let (is_leaderless, nothing) = (members.election().leader().is_none(), Default::default());
+    let mut lacked = members.known_register().news_for(if is_leaderless { &nothing } else { roster.register() });
     // Without a number it is from before members kept the later decision, to let the peer back in.
     lacked.retain(|decision| decision.number > 0);
     if lacked.is_empty() {
         return;
+    }
+    if is_leaderless {
+        let partners = members.peers().reachable().filter(|peer| roster.contains(*peer));
+        return cx.outbox.multicast(partners.collect(), Message::Decisions(lacked));
     }
     if !members.leads() {
         let leader = members.election().leader().filter(|leader| members.peers().reaches(*leader));

@@ -21,6 +21,9 @@ use crate::name::Name;
 /// The pause between attempts to pass the votes of former ids on. It is longer than a takeover waits for answers.
 const SUCCESSION_RETRY: Duration = Duration::from_secs(5);
 
+/// The time after which the hello and the report are sent again, because a relay may lose or reorder them.
+const REFRESH: Duration = Duration::from_secs(10);
+
 /// What a disk kept beside the [`Restored`](crate::Restored) state.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
@@ -41,6 +44,7 @@ pub(super) struct Recovery {
     /// The reports of the reachable peers and of this one.
     reports: BTreeMap<PeerId, DiskReport>,
     next_succession: Option<Instant>,
+    refreshed: Option<Instant>,
 }
 
 impl Recovery {
@@ -82,6 +86,11 @@ impl Recovery {
     /// Does what follows from the last input.
     pub(super) fn review(&mut self, versions: &Versions, members: &Members, cx: &mut Context) {
         self.offer(versions, members, cx);
+        if *self.refreshed.get_or_insert(cx.now.instant) + REFRESH <= cx.now.instant {
+            self.refreshed = Some(cx.now.instant);
+            members.peers().reachable().for_each(|peer| Versions::greet(peer, &mut cx.outbox));
+            self.reports.remove(&members.me().id);
+        }
         self.report(members, cx);
         if members.leads() {
             let holes = self.holes(cx.timeline.history().log().regime());

@@ -101,3 +101,16 @@ fn voters_whose_disks_hang_make_no_quorum() {
     talk(&mut world, secs(20));
     must_confirm_all(&mut world);
 }
+
+#[test]
+fn lost_hellos_are_repeated() {
+    let mut world = small_world(0);
+    let founders = [(); 2].map(|()| start(&mut world, &[], 0));
+    world.mutate(Mutation::Swallow("Envelope"));
+    start(&mut world, &founders, 0);
+    world.run(secs(1));
+    world.mend();
+    world.run(secs(12));
+    let id = world.mind(founders[1]).unwrap().me().id;
+    assert_eq!(world.mind(founders[0]).unwrap().version_of(id), Some(env!("CARGO_PKG_VERSION")));
+}
