@@ -37,7 +37,7 @@ type Open = BTreeMap<u64, (PlainStream, Drain)>;
 /// to their last frames. Each connection holds a clone of `end` until it has written these.
 pub(super) async fn serve(listener: PlainListener, users: Users, inputs: Sender<Input>, end: Arc<oneshot::Sender<()>>) {
     let mut connections = FuturesUnordered::new();
-    let mut open = Open::new();
+    let (mut open, lingering) = (Open::new(), MAX_CONNECTIONS.min(descriptors::for_strangers()));
     let mut closed = pin!(inputs.closed().fuse());
     for number in 0.. {
         let mut accepted = pin!(next_connection("a client", || listener.accept()).fuse());
@@ -49,10 +49,8 @@ pub(super) async fn serve(listener: PlainListener, users: Users, inputs: Sender<
             }
             accepted = accepted => accepted,
         };
-        if open.len() >= MAX_CONNECTIONS.min(descriptors::for_strangers())
-            && !make_room(&mut open)
-            && open.len() >= MAX_CONNECTIONS
-        {
+        while open.len() >= lingering && make_room(&mut open) {}
+        if open.len() >= MAX_CONNECTIONS {
             debug!(%from, "too many connections at once: this one is closed");
             continue;
         }
@@ -60,6 +58,8 @@ pub(super) async fn serve(listener: PlainListener, users: Users, inputs: Sender<
         open.insert(number, (stream.clone(), drain.clone()));
         let attended = attend(users.next_id(), from, stream, (queue, drain), inputs.clone(), end.clone());
         connections.push(attended.map(move |()| number));
+        // The gateway must end surplus clients before a burst has used up the descriptors.
+        runtime::yield_now().await;
     }
     drop((listener, end, open));
     while connections.next().await.is_some() {}

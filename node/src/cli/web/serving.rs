@@ -120,6 +120,8 @@ async fn accept(listener: PlainListener, server: Rc<Server>, spawner: LocalSpawn
         ended.iter().for_each(PlainStream::abort);
         let ends = Ends { number, local, remote };
         let _ = spawner.spawn_local(attend(stream, ends, server.clone(), doors.clone()));
+        // An evicted connection frees its descriptor only when its task has run.
+        runtime::yield_now().await;
     }
 }
 
