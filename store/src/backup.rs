@@ -55,7 +55,8 @@ pub fn write(directory: &Path, path: &Path, progress: impl FnMut(u64, u64)) -> R
         return Err(BackupError::Exists(path.into()));
     }
     let unwritable = |error| BackupError::Write(path.into(), error);
-    let mut partial = path.as_os_str().to_owned();
+    // SQLite would take a relative name that begins with `file:` for a URI.
+    let mut partial = std::path::absolute(path).map_err(unwritable)?.into_os_string();
     partial.push(format!(".{}.partial", std::process::id()));
     let file = File::options().write(true).create_new(true).mode(0o600).open(&partial).map_err(unwritable)?;
     let publish = || {

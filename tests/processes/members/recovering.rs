@@ -73,6 +73,7 @@ fn the_guide_restores_a_group_that_lost_every_disk() {
     place_of(mesh.peer("alice"), &mesh.peer("alice").say("keep this"));
     let (before, id) = (history(mesh.peer("alice")), mesh.peer("alice").id());
     assert_eq!([follow("folkmoot backup"), follow("folkmoot backup")], [0, 1], "a backup is never overwritten");
+    assert_eq!(shell("folkmoot backup file:copy; test -s file:copy", home.path(), "alice").code, 0);
     for peer in mesh.peers() {
         peer.kill();
         fs::remove_dir_all(home.path().join(peer.name())).unwrap();
