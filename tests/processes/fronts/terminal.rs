@@ -51,6 +51,20 @@ fn a_paste_is_one_message_for_the_chosen_readers() {
 }
 
 #[test]
+fn editing_keys_around_a_paste_keep_it_private() {
+    let paste = "\x1b[200~k1\nk2\x1b[201~";
+    for keys in
+        [format!("@msg alice \x16{paste}"), format!("{paste}\x01@msg alice "), format!("{paste}\x15@msg alice {paste}")]
+    {
+        let mesh = Cluster::of(["Alice"]);
+        let mut bob = terminal(&mesh.through_first("Bob"));
+        bob.exp_string("Bob> ").unwrap();
+        bob.send_line(&keys).unwrap();
+        assert_eq!(mesh.peer("Alice").wait("the paste", |event| event.is("private")).text("text"), "k1\nk2");
+    }
+}
+
+#[test]
 fn a_draft_for_somebody_absent_stays() {
     let mesh = Cluster::of(["Alice"]);
     let mut bob = terminal(&mesh.through_first("Bob"));

@@ -11,14 +11,16 @@ use futures::channel::mpsc;
 use futures::{SinkExt as _, StreamExt as _};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::stdio::{stdin, stdout};
-use rustix::termios::{OptionalActions, Termios, tcgetattr, tcsetattr};
+use rustix::termios::{OptionalActions, QueueSelector, Termios, tcflush, tcgetattr, tcsetattr};
 use rustyline::completion::Completer;
 use rustyline::error::ReadlineError;
 use rustyline::highlight::{CmdKind, Highlighter};
 use rustyline::hint::Hinter;
 use rustyline::history::DefaultHistory;
 use rustyline::validate::{ValidationContext, ValidationResult, Validator};
-use rustyline::{Cmd, ColorMode, CompletionType, Config, Context, Editor, Helper, KeyEvent};
+use rustyline::{
+    Cmd, ColorMode, CompletionType, Config, Context, Editor, Helper, KeyCode, KeyEvent, Modifiers, Movement,
+};
 
 use super::complete;
 use super::draft::Draft;
@@ -30,6 +32,12 @@ use crate::cli::stdout::{Output, write_all};
 
 /// The sequence that ends bracketed paste, which the editor turns on.
 const BRACKETED_PASTE_OFF: &[u8] = b"\x1b[?2004l\n";
+
+/// How long the editor waits for the rest of an escape sequence.
+const ESCAPE_TIMEOUT_MS: u16 = 250;
+
+/// The silence after which a paste counts as over.
+const PASTE_PAUSE: Timespec = Timespec { tv_sec: 0, tv_nsec: 500_000_000 };
 
 /// A person's terminal.
 pub(super) struct Terminal {
@@ -58,7 +66,17 @@ impl Terminal {
         let config = Config::builder().completion_type(CompletionType::List).completion_show_all_if_ambiguous(true);
         // Without colours the editor would not call the highlighter, through which the screen follows the draft.
         let config = config.color_mode(ColorMode::Forced);
+        // A pending Esc or quoted insert would swallow the mark that begins a paste, whose lines would then count as typed.
+        let config = config.keyseq_timeout(Some(ESCAPE_TIMEOUT_MS));
         let Ok(mut editor) = Editor::<Watch, DefaultHistory>::with_config(config.build()) else { return Ok(None) };
+        for key in ['V', 'Q'] {
+            editor.bind_sequence(KeyEvent::ctrl(key), Cmd::Noop);
+        }
+        // A recipient must go before all lines of a draft, and clearing it must leave none behind.
+        for key in [KeyEvent::ctrl('A'), KeyEvent(KeyCode::Home, Modifiers::NONE)] {
+            editor.bind_sequence(key, Cmd::Move(Movement::BeginningOfBuffer));
+        }
+        editor.bind_sequence(KeyEvent::ctrl('U'), Cmd::Kill(Movement::BeginningOfBuffer));
         // The other members take a stopped member for dead, and the editor does not survive a stop well.
         editor.bind_sequence(KeyEvent::ctrl('Z'), Cmd::Noop);
         // For a terminal that cannot move its cursor there is no printer. The editor then reads plain lines.
@@ -161,6 +179,7 @@ fn edit(
             Err(ReadlineError::Eof) => Input::End,
             Err(ReadlineError::Io(error)) if error.kind() == io::ErrorKind::InvalidData => {
                 kept = screen.map(|screen| screen.typed()).unwrap_or_default();
+                discard_rest_of_paste();
                 Input::NotUtf8
             }
             Err(error) => {
@@ -169,6 +188,16 @@ fn edit(
             }
         };
         if transport::runtime::block_on(lines.send(input)).is_err() {
+            return;
+        }
+    }
+}
+
+/// Drops input until it pauses. After an error within a paste, the editor would take the remaining lines for typed ones.
+fn discard_rest_of_paste() {
+    loop {
+        let goes_on = poll(&mut [PollFd::new(&stdin(), PollFlags::IN)], Some(&PASTE_PAUSE)) != Ok(0);
+        if tcflush(stdin(), QueueSelector::IFlush).is_err() || !goes_on {
             return;
         }
     }

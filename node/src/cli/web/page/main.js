@@ -226,6 +226,7 @@ async function send(text, to) {
   const isBlock = text.trimEnd().includes('\n');
   const [, name, rest] = text.match(/^\s*[@/]msg\s+(\S+)\s([^]*\S\s*)$/i) ?? [];
   if (name && (!to || !isBlock || beganCommand)) return sendPrivately(isBlock ? rest : rest.trimStart(), name);
+  if (name && name.toLowerCase() !== to.toLowerCase()) throw new Error(`Nothing was sent: this names ${name}, but you chose ${to}.`);
   if (/^[@/]exit\s*$/i.test(text)) return leave();
   if (to && recipient && !members.has(recipient.id)) throw new Error(`${to} is gone, so nothing was sent. Your draft is kept.`);
   if (to) return sendPrivately(text, to);
