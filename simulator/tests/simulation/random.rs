@@ -54,10 +54,10 @@ fn whatever_happens_a_group_comes_to_rest_as_one() {
     }
 }
 
-/// Two lose a disk's report on a relay. In the third, a leader dies when only one member has heard of a removal.
+/// Three lose a disk's report on a relay. In the last, a leader dies when only one member has heard of a removal.
 #[test]
 fn rare_schedules_come_to_rest() {
-    for seed in [901_003_014, 901_003_759, 901_006_988] {
+    for seed in [901_003_014, 901_003_759, 901_017_151, 901_006_988] {
         played(seed).unwrap();
     }
 }
