@@ -26,9 +26,9 @@ pub const VOTERS_MAX: usize = crate::MAX_VOTERS;
 #[deprecated(note = "use `MAX_BODY_BYTES`")]
 pub const MAX_BODY: usize = crate::MAX_BODY_BYTES;
 
-/// The iterator of [`Pool::lines`].
+/// The iterator of [`Pool::lines`], once boxed.
 #[deprecated(note = "use `impl Iterator<Item = Say>`")]
-pub type Lines<'a> = std::vec::IntoIter<Say>;
+pub type Lines<'a> = Box<dyn Iterator<Item = Say> + 'a>;
 
 impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
     /// Returns true if the backlog has room for another line.

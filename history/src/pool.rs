@@ -288,7 +288,7 @@ impl<P: Copy + Ord + Debug> Pool<P> {
     ///
     /// An author's lines are in the order said, and each line comes after all that its author had seen. A late line may
     /// belong before one that the pool has [shown](Event::Delivered) earlier.
-    pub fn lines(&self) -> std::vec::IntoIter<Say> {
+    pub fn lines(&self) -> impl Iterator<Item = Say> {
         let shown = self.streams.iter().flat_map(|(_, stream)| stream.numbered(0..stream.delivered()));
         let mut lines: Vec<Say> = shown.flat_map(|lines| lines.lines().collect::<Vec<_>>()).collect();
         lines.sort_by_key(|say| (say.lamport, say.id.session));
