@@ -42,6 +42,13 @@ pub(crate) struct DiskReport {
     pub(crate) former_id: Option<PeerId>,
 }
 
+impl DiskReport {
+    /// Returns the lines that still wait, or `None` while the disk may have more to offer to this history.
+    pub(crate) fn holes_in(&self, history: Option<Regime<PeerId>>) -> Option<&Holes> {
+        self.salvaged.as_ref().filter(|(regime, _)| Some(*regime) == history).map(|(_, holes)| holes)
+    }
+}
+
 impl Envelope {
     pub(crate) fn to_frame(&self) -> Result<Vec<u8>, DecodeError> {
         match self {

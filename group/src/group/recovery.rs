@@ -24,6 +24,10 @@ const SUCCESSION_RETRY: Duration = Duration::from_secs(5);
 /// The time after which the hello and the report are sent again, because a relay may lose or reorder them.
 const REFRESH: Duration = Duration::from_secs(10);
 
+/// How long nothing is skipped after a disk has vanished in the middle of a merge: enough for a reboot. Later lines of
+/// the displaced authors wait meanwhile.
+const DISK_GRACE: Duration = Duration::from_secs(60);
+
 /// What a disk kept beside the [`Restored`](crate::Restored) state.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
@@ -43,6 +47,8 @@ pub(super) struct Recovery {
     former_id: Option<PeerId>,
     /// The reports of the reachable peers and of this one.
     reports: BTreeMap<PeerId, DiskReport>,
+    /// The peers that vanished while they may have had more to offer, each with the end of its [`DISK_GRACE`].
+    awaited: BTreeMap<PeerId, Instant>,
     next_succession: Option<Instant>,
     refreshed: Option<Instant>,
 }
@@ -68,13 +74,16 @@ impl Recovery {
         if report.salvaged.as_ref().is_none_or(|(_, holes)| holes.len() <= Limits::default().sessions) {
             cx.timeline.history_mut().handle_disk(from, report.state, cx.now.instant);
             self.reports.insert(from, report);
+            self.awaited.remove(&from);
         }
     }
 
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, cx: &mut Context) {
-        if self.reports.remove(&peer).is_some() {
-            cx.timeline.history_mut().handle_disk(peer, DiskState::default(), cx.now.instant);
+        let Some(report) = self.reports.remove(&peer) else { return };
+        if report.state.is_used && report.holes_in(cx.timeline.history().log().regime()).is_none() {
+            self.awaited.insert(peer, cx.now.instant + DISK_GRACE);
         }
+        cx.timeline.history_mut().handle_disk(peer, DiskState::default(), cx.now.instant);
     }
 
     pub(super) fn handle_read(&mut self, read: DisplacedRead, page: Option<Vec<Say>>, now: Instant) {
@@ -92,8 +101,9 @@ impl Recovery {
             self.reports.remove(&members.me().id);
         }
         self.report(members, cx);
+        self.awaited.retain(|_, until| cx.now.instant < *until);
         if members.leads() {
-            let holes = self.holes(cx.timeline.history().log().regime());
+            let holes = self.holes(cx.timeline.history().log().regime()).filter(|_| self.awaited.is_empty());
             cx.timeline.history_mut().limit_skips(holes);
         }
         self.succeed_former_ids(members, cx);
@@ -140,8 +150,7 @@ impl Recovery {
     fn holes(&self, history: Option<Regime<PeerId>>) -> Option<Holes> {
         let mut all = Holes::new();
         for report in self.reports.values().filter(|report| report.state.has_history) {
-            let (_, holes) = report.salvaged.as_ref().filter(|(regime, _)| Some(*regime) == history)?;
-            for (session, first) in holes {
+            for (session, first) in report.holes_in(history)? {
                 all.entry(*session).and_modify(|least| *least = *first.min(least)).or_insert(*first);
             }
         }

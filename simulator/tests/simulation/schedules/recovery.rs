@@ -3,7 +3,7 @@
 use group::Memory;
 use simulator::sim::{Identity, Mutation, Place, Start, World};
 
-use super::{has_quorum, history_of, ms, must_be_of, must_confirm_all, must_keep_all, secs, talk};
+use super::{confirmed, has_quorum, history_of, ms, must_be_of, must_confirm_all, must_keep_all, secs, talk};
 
 fn small_world(seed: u64) -> World {
     let mut world = World::new(seed);
@@ -62,6 +62,27 @@ fn a_merge_loses_nothing_even_if_it_is_interrupted() {
     for (seed, crash_after) in (0..).zip([None, Some(0), Some(500), Some(2_010), Some(2_050)]) {
         merge(&mut small_world(seed), crash_after);
     }
+}
+
+#[test]
+fn a_disk_that_reboots_during_a_merge_is_waited_for() {
+    let mut world = small_world(0);
+    let (winner, loser) = (world.group_of(3)[0], start(&mut world, &[], 0));
+    let partner = start(&mut world, &[loser], 0);
+    talk(&mut world, secs(400));
+    world.power_off(partner);
+    let unconfirmed = world.say(loser, 10).unwrap();
+    world.run(ms(500));
+    world.restart_after_power_cut(loser, Identity::Kept, secs(1));
+    world
+        .run_until(secs(30), ms(1), |world| history_of(world, loser) == history_of(world, winner))
+        .expect("they merge");
+    let before = confirmed(&world, winner);
+    world.run(ms(1_500));
+    world.restart_after_power_cut(loser, Identity::Kept, secs(30));
+    world.run(secs(40));
+    must_confirm_all(&mut world);
+    assert!(confirmed(&world, winner) - before >= 2 * unconfirmed.number, "the chat of both has moved");
 }
 
 #[test]
