@@ -18,6 +18,7 @@ If its member dies or says nothing for 15 s, the client connects to the next add
 and otherwise takes another.
 """
 
+import atexit
 import os
 import selectors
 import socket
@@ -36,6 +37,7 @@ OTHER_NAMES = 20  # how many others are asked for
 QUIET = 10  # seconds without a word from the peer, after which it is asked who is there
 PATIENCE = 5  # seconds that it has to answer
 LONGEST = 65535
+PASTE_BEGIN, PASTE_END = "\033[200~", "\033[201~"  # a terminal in bracketed paste mode puts these around a paste
 
 
 def main():
@@ -119,12 +121,16 @@ class Chat:
         self.heard_at = 0
         self.asked_at = None  # when it was asked who is there only to see whether it lives
         self.typed = b""
+        self.pasted = ""  # the lines of an unfinished paste
         self.pending = []  # lines that were typed before it was a member
         self.leaving = None  # since when; a client that is still joining leaves after that
         self.left = False
         self.prompts = sys.stdin.isatty()
 
     def run(self):
+        if self.prompts:
+            print("\033[?2004h", end="", file=sys.stderr, flush=True)
+            atexit.register(print, "\033[?2004l", end="", file=sys.stderr)
         self.connect()
         with selectors.SelectSelector() as events:  # takes files as well
             self.events = events
@@ -260,6 +266,15 @@ class Chat:
         return all(self.typed_line(line.decode(errors="replace")) for line in lines)
 
     def typed_line(self, line):
+        line, self.pasted = self.pasted + line, ""
+        if line.rfind(PASTE_BEGIN) > line.rfind(PASTE_END):
+            self.pasted = line + "\n"
+            return True
+        line = line.replace(PASTE_BEGIN, "").replace(PASTE_END, "")
+        if line.lstrip().lower().startswith(("@msg", "/msg")):
+            line = line.lstrip()
+        elif "\n" in line and line.startswith(("@@", "//")):
+            line = line[0] + line
         if line.startswith("/") and not line.startswith("//"):
             line = "@" + line[1:]
         if line == "@exit":
@@ -282,11 +297,10 @@ class Chat:
             self.send(LEAVE)
 
     def say(self, line):
-        command, _, rest = line.partition(" ")
-        if command == "@members":
+        if line.startswith("@members"):
             self.send(LIST)
-        elif command == "@msg":
-            self.send(DIRECT, rest.strip())
+        elif line.startswith("@msg"):
+            self.send(DIRECT, line[len("@msg") :].lstrip())
         else:
             self.send(MESSAGE, line[1:] if line.startswith(("@@", "//")) else line)
 

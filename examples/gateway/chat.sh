@@ -69,14 +69,20 @@ listen() {
 
 # speak: sends each line of the input, and leaves at its end
 speak() {
-  local line
+  local line more begin=$'\e[200~' end=$'\e[201~'
   while IFS= read -r -u 4 line || [[ -n $line ]]; do
+    # A terminal in bracketed paste mode marks a paste, which is one message however many lines it has.
+    while [[ ${line##*"$end"} == *"$begin"* ]] && IFS= read -r -u 4 more; do line+=$'\n'$more; done
+    line=${line//"$begin"/}
+    line=${line//"$end"/}
+    if [[ $line =~ ^[[:space:]]+([@/][mM][sS][gG].*) ]]; then line=${BASH_REMATCH[1]}; fi
     if [[ $line == /[!/]* ]]; then line=@${line#/}; fi
     case $line in
       '') ;;
       @exit) break ;;
       @members) frame 3 '' ;;
-      '@msg '*) frame 4 "${line#@msg }" ;;
+      @msg[[:space:]]*) frame 4 "${line#@msg?}" ;;
+      @@*$'\n'* | //*$'\n'*) frame 2 "$line" ;;
       @@* | //*) frame 2 "${line#?}" ;;
       @*) printf '! nothing was sent, there is no command %s: @members, @msg NAME TEXT, @exit\n' "${line%% *}" ;;
       *) frame 2 "$line" ;;
@@ -93,7 +99,8 @@ if (($# == 4)); then frame 6 "$(<"$4")"; fi
 frame 0 "$1"
 speak &
 speaker=$!
-trap 'kill "$speaker" 2>/dev/null' EXIT
+if [[ -t 0 ]]; then printf '\e[?2004h' >&2; fi
+trap 'kill "$speaker" 2>/dev/null; if [[ -t 0 ]]; then printf "\e[?2004l" >&2; fi' EXIT
 listen || exit
 kill "$speaker" 2>/dev/null
 if ! wait "$speaker" 2>/dev/null; then

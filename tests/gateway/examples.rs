@@ -98,6 +98,23 @@ fn a_python_client_chats_lists_and_speaks_to_one_alone() {
 }
 
 #[test]
+fn the_clients_keep_a_private_paste_private() {
+    for (interpreter, script, separator) in [("python3", "chat.py", ":"), ("bash", "chat.sh", " ")] {
+        let mesh = mesh(&["alice"]);
+        let address = format!("127.0.0.1{separator}{}", mesh.peer("alice").gateway());
+        let address: Vec<_> = address.split(' ').map(String::from).collect();
+        let Some(dora) = Chat::start(interpreter, script, "dora", &address) else { return };
+        dora.shows("**dora is joining the chat**");
+        for (typed, text) in [("@msg alice \x1b[200~k1\n@exit\x1b[201~", "k1\n@exit"), (" /msg\talice k2", "k2")] {
+            dora.types(typed);
+            mesh.peer("alice").wait(text, |event| event.is("private") && event["text"] == text);
+        }
+        dora.types("\x1b[200~// one\n  two\x1b[201~");
+        mesh.peer("alice").hears("// one\n  two");
+    }
+}
+
+#[test]
 fn what_a_script_hands_to_a_client_is_answered_before_it_ends() {
     let mesh = mesh(&["alice", "bob"]);
     let address = format!("127.0.0.1:{}", mesh.peer("bob").gateway());
