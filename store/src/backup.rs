@@ -31,7 +31,7 @@ pub enum BackupError {
     #[error("cannot write {path}: {1}", path = .0.display())]
     Write(PathBuf, #[source] io::Error),
     /// The history cannot be read, is damaged, or does not fit on the disk.
-    #[error("cannot copy {path}: {1}", path = .0.display())]
+    #[error("cannot copy {path} into the backup: {1}", path = .0.display())]
     Copy(PathBuf, String),
 }
 
@@ -61,11 +61,17 @@ pub fn write(directory: &Path, path: &Path, progress: impl FnMut(u64, u64)) -> R
     let file = File::options().write(true).create_new(true).mode(0o600).open(&partial).map_err(unwritable)?;
     let publish = || {
         file.sync_all()?;
-        fs::rename(&partial, path)?;
+        // Unlike a rename, a link never replaces a file. Some file systems have no links.
+        match fs::hard_link(&partial, path) {
+            Ok(()) => fs::remove_file(&partial)?,
+            Err(error) if path.symlink_metadata().is_ok() => return Err(error),
+            Err(_) => fs::rename(&partial, path)?,
+        }
         File::open(std::path::absolute(path)?.with_file_name("."))?.sync_all()
     };
     let copied = reading(directory, |source| {
         let mut target = schema::connect(partial.as_ref())?;
+        target.pragma_update(None, "journal_mode", "MEMORY")?;
         schema::migrate(&mut target, schema::STEPS, |target| copy(source, target, progress))
     });
     let written = copied.and_then(|decided| publish().map(|()| decided).map_err(unwritable));
@@ -82,8 +88,13 @@ pub(super) fn claim(connection: &Connection) -> rusqlite::Result<bool> {
 /// Reads a data directory in one transaction, which sees none of the writes made meanwhile.
 fn reading<T>(directory: &Path, read: impl FnOnce(&Connection) -> columns::Result<T>) -> Result<T, BackupError> {
     let history = Files { directory: directory.into() }.history();
-    let attempt = || read(&*schema::connect_to_read(&history)?.transaction()?);
-    attempt().map_err(|error| BackupError::Copy(history.clone(), error.to_string()))
+    let failed = |error: &dyn ToString| BackupError::Copy(history.clone(), error.to_string());
+    let mut source = schema::connect_to_read(&history).map_err(|error| failed(&error))?;
+    if schema::version(&source).is_ok_and(|version| (1..schema::STEPS.len() as i64).contains(&version)) {
+        return Err(failed(&"an earlier release wrote it: copy the stopped directory, or start a member on it first"));
+    }
+    let snapshot = source.transaction().map_err(|error| failed(&error))?;
+    read(&snapshot).map_err(|error| failed(&error))
 }
 
 fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, u64)) -> columns::Result<u64> {

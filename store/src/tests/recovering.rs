@@ -46,3 +46,13 @@ fn the_write_ahead_log_shrinks_once_an_outside_reader_has_gone() {
     drop(reader);
     assert!(size_after(200..300) < held / 2);
 }
+
+#[test]
+fn a_backup_does_not_replace_a_file_that_appears_meanwhile() {
+    let directory = tempfile::tempdir().unwrap();
+    let (opened, path) = (Store::open(directory.path()).unwrap(), directory.path().join("backup"));
+    write(&opened, lines(1, 1, &["one"]));
+    wait(opened.store.close());
+    backup::write(directory.path(), &path, |_, _| fs::write(&path, "other").unwrap()).unwrap_err();
+    assert_eq!(fs::read(&path).unwrap(), b"other");
+}
