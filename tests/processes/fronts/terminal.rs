@@ -65,6 +65,18 @@ fn editing_keys_around_a_paste_keep_it_private() {
 }
 
 #[test]
+fn a_paste_that_looks_private_stays_and_can_be_escaped() {
+    let mesh = Cluster::of(["Alice"]);
+    let mut bob = terminal(&mesh.through_first("Bob"));
+    bob.exp_string("Bob> ").unwrap();
+    bob.send_line("\x1b[200~@Query\nfind()\x1b[201~").unwrap();
+    bob.exp_string("nothing was sent").unwrap();
+    bob.exp_string("Bob> @Query").unwrap();
+    bob.send_line("\x01@").unwrap();
+    mesh.peer("Alice").hears("@Query\nfind()");
+}
+
+#[test]
 fn a_draft_for_somebody_absent_stays() {
     let mesh = Cluster::of(["Alice"]);
     let mut bob = terminal(&mesh.through_first("Bob"));

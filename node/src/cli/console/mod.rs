@@ -229,7 +229,12 @@ impl Console {
         let asked = self.asked.take();
         let typed = match typed::parse_draft(&draft, self.terminal.as_ref().is_some_and(Terminal::began_command)) {
             Ok(typed) => typed,
-            Err(error) => return self.complain(&error),
+            Err(error) => {
+                if draft.trim_end().contains('\n') {
+                    self.kept = draft;
+                }
+                return self.complain(&error);
+            }
         };
         if let Typed::Command(Command::Msg { to, .. }) = &typed
             && self.terminal.as_ref().is_some_and(|terminal| terminal.moves_cursor)

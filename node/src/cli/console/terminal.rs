@@ -101,6 +101,7 @@ impl Terminal {
     /// Asks for one line behind a prompt. The answer is one [`Input`].
     pub(super) fn ask(&self, prompt: String, draft: String) {
         if let Some(prompts) = &self.prompts {
+            self.began_command.store(draft.starts_with(['@', '/']), Ordering::Relaxed);
             // The editor ends only after it has sent its last input.
             let _ = prompts.send((prompt, draft));
         }

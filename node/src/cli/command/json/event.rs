@@ -74,8 +74,7 @@ fn event(event: &Event, epoch: u64) -> Option<String> {
 fn complaint(event: &Event) -> Option<String> {
     Some(match event {
         Event::Skipped { lines } => {
-            let message =
-                format!("{lines} messages are lost to this member: it was away for longer than they are kept");
+            let message = format!("{lines} messages were not delivered live to this member: the history may have them");
             error(&Wishes::default(), "skipped", &message)
         }
         Event::Lagged { events } => error(

@@ -31,7 +31,7 @@ pub(crate) fn event(event: &Event, me: PeerId) -> Option<Shown> {
         Event::Message(message) => Some(said(&message.from, "", &message.text, message.sent_at)),
         Event::Private(private) => Some(said(&private.from, " -> you", &private.text, private.sent_at)),
         Event::Skipped { lines } => {
-            complaint(format!("{lines} lines are lost: you were away for longer than anybody keeps them"))
+            complaint(format!("{lines} lines are lost from the live chat: @history may still have them"))
         }
         Event::Lagged { events } => {
             complaint(format!("{events} lines are lost: they came faster than they could be shown"))
