@@ -54,7 +54,8 @@ impl Browser {
         // Tests often run as root, where the browser has no sandbox.
         let arguments = ["--headless=new", "--no-sandbox", "--disable-dev-shm-usage", &size];
         let options = json!({"args": arguments});
-        let wanted = json!({"capabilities": {"alwaysMatch": {"goog:chromeOptions": options}}});
+        let wanted =
+            json!({"capabilities": {"alwaysMatch": {"acceptInsecureCerts": true, "goog:chromeOptions": options}}});
         let mut browser = Self { port, session: String::new(), _driver: driver };
         let session = browser.command("POST", "/session", &wanted);
         session["sessionId"].as_str().expect("a session has an id").clone_into(&mut browser.session);

@@ -8,6 +8,7 @@ mod leading;
 mod lesson;
 mod measuring;
 mod probing;
+mod proxying;
 mod streaming;
 mod taking_part;
 mod writing;

@@ -20,6 +20,7 @@ mod options;
 mod panics;
 mod place;
 mod program;
+mod public_url;
 mod qr;
 mod queue;
 mod session;

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use crate::cli::admission::joining::Guest;
 use crate::cli::discovery;
 use crate::cli::place::Place;
+use crate::cli::public_url::PublicUrl;
 use crate::{AllowFile, Config, SecretFile};
 
 /// The port of a member without `--port`.
@@ -44,6 +45,8 @@ pub(crate) struct PageSettings {
     pub(crate) address: SocketAddr,
     /// The host that others dial, if the owner named one.
     pub(crate) advertised: Option<String>,
+    /// The address behind a reverse proxy.
+    pub(crate) url: Option<PublicUrl>,
     /// The directory that keeps the links.
     pub(crate) data_dir: Option<PathBuf>,
 }

@@ -8,6 +8,7 @@ use structopt::StructOpt;
 use super::values::{ip, port};
 use crate::Address;
 use crate::cli::exit::Failure;
+use crate::cli::public_url::PublicUrl;
 use crate::cli::settings::PageSettings;
 
 #[derive(StructOpt)]
@@ -19,6 +20,10 @@ pub(super) struct PageOptions {
     /// The address for browsers, whatever --bind says. Anything but loopback needs --insecure-web [default: 127.0.0.1]
     #[structopt(long, value_name = "IP", parse(try_from_str = ip))]
     web_bind: Option<IpAddr>,
+
+    /// The address at which a reverse proxy serves the page, for the URL that guests get [default: none]
+    #[structopt(long, value_name = "URL")]
+    web_url: Option<PublicUrl>,
 
     /// Allow browsers on other machines, although nothing between them and this member is encrypted
     #[structopt(long)]
@@ -36,6 +41,9 @@ impl PageOptions {
         advertise: Option<&Address>,
         data_dir: Option<&Path>,
     ) -> Result<Option<PageSettings>, Failure> {
+        if self.web.is_none() && self.web_url.is_some() {
+            return Err(Failure::Arguments("--web-url names a page that is not served: add --web PORT".into()));
+        }
         let Some(port) = self.web else { return Ok(None) };
         let ip = self.web_bind.unwrap_or(Ipv4Addr::LOCALHOST.into());
         if !ip.is_loopback() && !self.insecure_web {
@@ -45,6 +53,6 @@ impl PageOptions {
         }
         let host = |address: &Address| address.as_str().rsplit_once(':').map(|(host, _)| host.to_owned());
         let (advertised, data_dir) = (advertise.and_then(host), data_dir.map(Path::to_owned));
-        Ok(Some(PageSettings { address: (ip, port).into(), advertised, data_dir }))
+        Ok(Some(PageSettings { address: (ip, port).into(), advertised, url: self.web_url.clone(), data_dir }))
     }
 }

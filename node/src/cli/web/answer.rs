@@ -82,7 +82,10 @@ pub(super) fn json(status: StatusCode, line: String, unread: Option<Share>) -> R
 
 /// Returns a stream of events.
 pub(super) fn events(events: EventStream) -> Response<Content> {
-    new(StatusCode::OK, "text/event-stream", Content::Events(events))
+    let mut answer = new(StatusCode::OK, "text/event-stream", Content::Events(events));
+    // Otherwise nginx holds events back until its buffer is full.
+    answer.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
+    answer
 }
 
 /// Returns a file of the page, or says that the browser's copy is the same.

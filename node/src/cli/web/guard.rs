@@ -12,6 +12,7 @@ use hyper::http::uri::Authority;
 use hyper::{Method, StatusCode};
 
 use super::token::Token;
+use crate::cli::public_url::PublicUrl;
 
 /// A reason to refuse a request, in the words of HTTP and of people.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -21,11 +22,30 @@ pub(super) struct Refusal(pub(super) StatusCode, pub(super) &'static str);
 #[derive(Debug)]
 pub(super) struct Guard {
     names: Vec<String>,
+    public: Option<PublicUrl>,
 }
 
 impl Guard {
-    pub(super) fn new(names: Vec<String>) -> Self {
-        Self { names }
+    pub(super) fn new(mut names: Vec<String>, public: Option<PublicUrl>) -> Self {
+        names.extend(public.iter().map(|url| url.host.clone()));
+        Self { names, public }
+    }
+
+    /// Returns a path without the prefix of the public URL, which a proxy may or may not have removed.
+    pub(super) fn route<'a>(&self, path: &'a str) -> &'a str {
+        let rest = self.public.as_ref().and_then(|url| path.strip_prefix(&url.prefix));
+        rest.filter(|rest| rest.starts_with('/')).unwrap_or(path)
+    }
+
+    /// Returns true if a request came through a proxy, so that its socket's address says nothing about its sender.
+    pub(super) fn is_forwarded(&self, headers: &HeaderMap) -> bool {
+        let is_mark =
+            |name: &str| name.starts_with("x-forwarded-") || ["forwarded", "via", "x-real-ip"].contains(&name);
+        let is_public = |url: &PublicUrl| {
+            let host = only(headers, HOST).unwrap_or_default().to_lowercase();
+            host == url.host || url.origin.ends_with(&format!("//{host}")) || only(headers, ORIGIN) == Some(&url.origin)
+        };
+        headers.keys().any(|name| is_mark(name.as_str())) || self.public.as_ref().is_some_and(is_public)
     }
 
     /// Checks that a request means this member, and comes from its own page or from a program. `local` is the address
@@ -34,12 +54,13 @@ impl Guard {
         let host = only(&request.headers, HOST).filter(|_| request.uri.authority().is_none());
         let host = host.filter(|host| self.is_ours(host, local)).ok_or(Refusal(
             StatusCode::MISDIRECTED_REQUEST,
-            "this member has another name: open the page by its link",
+            "this member has another name: open the page by its link, or give the member a --web-url",
         ))?;
         // A proxy may encrypt the page.
         let is_ours = |origin: &str| {
             let own = origin.strip_prefix("http://").or_else(|| origin.strip_prefix("https://"));
             own.is_some_and(|own| own.eq_ignore_ascii_case(host))
+                || self.public.as_ref().is_some_and(|url| url.origin == origin)
         };
         if request.headers.contains_key(ORIGIN) && !only(&request.headers, ORIGIN).is_some_and(is_ours) {
             return Err(Refusal(StatusCode::FORBIDDEN, "pages of other origins may ask for nothing here"));
@@ -91,7 +112,7 @@ mod tests {
     const LOCAL: &str = "192.168.1.5";
 
     fn verdict(request: hyper::http::request::Builder) -> u16 {
-        let guard = Guard::new(vec!["alice.lan".into(), "203.0.113.7".into()]);
+        let guard = Guard::new(vec!["alice.lan".into(), "203.0.113.7".into()], None);
         let (parts, ()) = request.body(()).unwrap().into_parts();
         guard.check(&parts, LOCAL.parse().unwrap()).map_or_else(|refusal| refusal.0.as_u16(), |()| 200)
     }

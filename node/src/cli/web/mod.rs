@@ -62,9 +62,13 @@ impl Page {
     ///
     /// The system gives no thread.
     pub(crate) fn serve(self, node: &Node) -> Result<(), Failure> {
-        let PageSettings { advertised, data_dir, .. } = self.settings;
+        let PageSettings { advertised, url, data_dir, .. } = self.settings;
         let tokens = Tokens::of(data_dir.as_deref());
-        let links = tokens.links(self.listener.local(), advertised.as_deref());
+        let mut links = tokens.links(self.listener.local(), advertised.as_deref());
+        if let Some(url) = &url {
+            links.users = format!("{}{}/#{}", url.origin, url.prefix, tokens.users);
+        }
+        let guard = guard::Guard::new(advertised.map(|host| host.to_lowercase()).into_iter().collect(), url);
         if let Some(data_dir) = &data_dir {
             address::keep(&links, data_dir);
         }
@@ -74,7 +78,7 @@ impl Page {
             let mut pool = LocalPool::new();
             let spawner = pool.spawner();
             // After an error the member has left already.
-            let _ = pool.run_until(serving::run(listener, node, tokens, advertised, spawner));
+            let _ = pool.run_until(serving::run(listener, node, tokens, guard, spawner));
         };
         thread::Builder::new().name("web".into()).spawn(serve).map(drop).map_err(Failure::no_thread)
     }

@@ -100,15 +100,16 @@ impl Server {
         recognize: impl FnOnce(),
     ) -> Response<Content> {
         let (head, body) = request.into_parts();
-        let caller = guard::token(&head.headers).and_then(|token| self.callers.find(token, ends.is_here()));
+        let is_here = ends.is_here() && !self.guard.is_forwarded(&head.headers);
+        let caller = guard::token(&head.headers).and_then(|token| self.callers.find(token, is_here));
         if caller.is_some() {
             recognize();
         }
-        let (path, is_read) = (head.uri.path(), matches!(head.method, Method::GET | Method::HEAD));
+        let (path, is_read) = (self.guard.route(head.uri.path()), matches!(head.method, Method::GET | Method::HEAD));
         let checked = self.guard.check(&head, ends.local.ip());
         // Load balancers and Prometheus call this member by any name. Only who is invited, or on this machine, learns
         // names.
-        let names = caller.is_some() || (checked.is_ok() && ends.is_here());
+        let names = caller.is_some() || (checked.is_ok() && is_here);
         match Question::of(path) {
             // HAProxy probes with OPTIONS unless it is told otherwise.
             Some(_) if !is_read && head.method != Method::OPTIONS => return answer::other_method("GET, HEAD, OPTIONS"),

@@ -55,11 +55,11 @@ pub(super) async fn run(
     listener: PlainListener,
     node: Node,
     tokens: Tokens,
-    advertised: Option<String>,
+    guard: Guard,
     spawner: LocalSpawner,
 ) -> Result<(), Ended> {
     let events = node.subscribe().await?;
-    let server = Rc::new(server(node, tokens, advertised, spawner.clone()).await?);
+    let server = Rc::new(server(node, tokens, guard, spawner.clone()).await?);
     // The pool ends with this function, and takes all its tasks along.
     let _ = spawner.spawn_local(accept(listener, server.clone(), spawner.clone()));
     let _ = spawner.spawn_local(sweep(server.clone()));
@@ -68,12 +68,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-async fn server(
-    node: Node,
-    tokens: Tokens,
-    advertised: Option<String>,
-    spawner: LocalSpawner,
-) -> Result<Server, Ended> {
+async fn server(node: Node, tokens: Tokens, guard: Guard, spawner: LocalSpawner) -> Result<Server, Ended> {
     let status = node.status().await?;
     let leader = status.leader.as_ref().map(|leader| leader.id);
     let reign = RefCell::new(Reign::new(&status, Instant::now()));
@@ -93,7 +88,6 @@ async fn server(
         open: Tally::default(),
         unread: Tally::default(),
     };
-    let guard = Guard::new(advertised.map(|host| host.to_lowercase()).into_iter().collect());
     let (news, metrics) = (RefCell::new(news), RefCell::new(metrics));
     let (streams, openings) = (Tally::default(), Tally::default());
     Ok(Server { node, guard, callers, commands, journal, news, latest, reign, metrics, streams, openings })

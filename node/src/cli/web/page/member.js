@@ -35,7 +35,7 @@ async function act(command) {
   const headers = { ...authorization(), 'Content-Type': 'application/json' };
   let response;
   try {
-    response = await fetch('/do', { method: 'POST', headers, body: JSON.stringify(command) });
+    response = await fetch('do', { method: 'POST', headers, body: JSON.stringify(command) });
   } catch {
     throw new Error('the member does not answer: this may or may not have been done. Look before you do it again');
   }
@@ -79,7 +79,7 @@ async function follow(handle, change) {
     try {
       heard();
       const headers = { ...authorization(), 'Last-Event-ID': last, 'Folkmoot-Receipts': '1' };
-      const response = await fetch('/events', { headers, signal: broken.signal, cache: 'no-store' });
+      const response = await fetch('events', { headers, signal: broken.signal, cache: 'no-store' });
       if (response.ok) {
         pause = 0;
         change('here');

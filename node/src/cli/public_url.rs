@@ -1,0 +1,59 @@
+//! The address at which a reverse proxy serves the page (pure).
+
+use std::str::FromStr;
+
+use http::Uri;
+
+/// An HTTP or HTTPS URL, in the form in which browsers send its parts.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct PublicUrl {
+    pub(crate) host: String,
+    /// The scheme, the host, and the port unless it is the default one.
+    pub(crate) origin: String,
+    /// The path without its final slash, so empty for the root.
+    pub(crate) prefix: String,
+}
+
+impl FromStr for PublicUrl {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let invalid = |why| format!("`{text}` {why}: write it like https://ops.example.org/chat/");
+        let url: Uri = text.trim().parse().map_err(|_| invalid("is not a URL"))?;
+        let (scheme, default_port) = match url.scheme_str() {
+            Some("http") => ("http", ":80"),
+            Some("https") => ("https", ":443"),
+            _ => return Err(invalid("does not begin with http:// or https://")),
+        };
+        let authority = url.authority().map(|authority| authority.as_str().to_lowercase()).unwrap_or_default();
+        let host = url.host().unwrap_or_default().to_lowercase();
+        if text.contains(['?', '#']) || authority.contains('@') {
+            return Err(invalid("has a user, a query or a fragment"));
+        }
+        if host.is_empty() || authority != host && url.port().is_none() {
+            return Err(invalid("has no valid host and port"));
+        }
+        let origin = format!("{scheme}://{}", authority.strip_suffix(default_port).unwrap_or(&authority));
+        Ok(Self { host, origin, prefix: url.path().trim_end_matches('/').into() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_url_is_normalised_as_a_browser_does_it() {
+        for (text, parts) in [
+            ("HTTPS://Ops.Example:443/Chat/", ["https://ops.example", "/Chat"]),
+            ("http://[::1]:8080", ["http://[::1]:8080", ""]),
+        ] {
+            let url: PublicUrl = text.parse().unwrap();
+            assert_eq!([url.origin, url.prefix], parts);
+        }
+        for text in ["", "ops.example", "ftp://a", "https://a/#token", "https://me@a", "https://a:99999", "https://:1"]
+        {
+            assert!(text.parse::<PublicUrl>().is_err(), "{text}");
+        }
+    }
+}
