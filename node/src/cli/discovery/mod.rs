@@ -244,7 +244,8 @@ impl Follower {
         loop {
             self.config.secrets = self.node.access().secrets();
             let tags = tags(&self.config);
-            if tags != announced {
+            // Queries back off to one an hour. So that groups still meet after an outage, each leader keeps announcing.
+            if tags != announced || self.node.leader().await.ok()?.is_some_and(|leader| leader.me) {
                 match self.neighbours.network.announce(self.node.port(), &tags) {
                     Ok(()) => announced = tags,
                     Err(error) => warn!(%error, "others cannot find this member: give them its address"),

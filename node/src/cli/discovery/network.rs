@@ -51,7 +51,7 @@ impl Network {
         let (seen, wanted) = (Arc::clone(&searched), only.clone());
         let interfaces = IfKind::Predicate(IfPredicate::new(move |interface| {
             let listens =
-                if ip.is_unspecified() { interface.ip().is_ipv4() == ip.is_ipv4() } else { interface.ip() == ip };
+                if ip.is_unspecified() { interface.ip().is_ipv4() || ip.is_ipv6() } else { interface.ip() == ip };
             let is_wanted = listens && wanted.as_ref().is_none_or(|wanted| *wanted == interface.name);
             if is_wanted {
                 seen.lock().unwrap_or_else(PoisonError::into_inner).insert(interface.name.clone());
