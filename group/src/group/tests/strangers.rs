@@ -291,7 +291,12 @@ fn nothing_that_a_peer_makes_of_any_message_stops_a_member() {
         let frame = message.to_frame().unwrap();
         for _ in 0..MADE {
             for from in [ids[1], ids[2]] {
-                net.hand_in(ids[0], from, spoilt(&frame, &ids, &mut random));
+                let spoilt = spoilt(&frame, &ids, &mut random);
+                // Any member may remove another.
+                let names_it = spoilt.windows(16).any(|bytes| bytes == ids[0].uuid().as_bytes());
+                if !(from == ids[1] && message.kind() == "Decisions" && names_it) {
+                    net.hand_in(ids[0], from, spoilt);
+                }
             }
             net.run(20);
         }
