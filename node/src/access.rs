@@ -25,7 +25,7 @@ impl<'a> Access<'a> {
     pub fn invitation(self) -> Option<Invitation> {
         let (secret, me) = (self.secrets().first().clone(), self.mesh.me());
         let is_open = secret.id() == Secret::open().id();
-        let invitation = Invitation::new(self.group, secret, me.id, vec![me.address.clone()]);
+        let invitation = Invitation::new(self.group, secret, me.id, self.mesh.addresses());
         invitation.ok().filter(|_| !is_open)
     }
 

@@ -26,7 +26,7 @@ pub struct Config {
     pub bind: IpAddr,
     /// The index of the interface of a link-local `bind`; 0 for any other address.
     pub zone: u32,
-    /// The address that others dial; by default the listening address.
+    /// The address that others dial; by default the listening address, or those of the machine's interfaces.
     pub advertise: Option<Address>,
     /// The members to join through, leaders or not. Without any, this member founds a group.
     pub leaders: Vec<Address>,
@@ -75,7 +75,7 @@ pub enum ConfigError {
          port with ssh -L"
     )]
     InsecureGateway(IpAddr),
-    /// An address that nobody can dial, without `advertise`.
+    /// Never returned: a member that listens on `0.0.0.0` or `::` learns its addresses.
     #[error("others cannot dial {0}: add --advertise HOST:PORT with an address that they can dial")]
     NoAdvertise(IpAddr),
     /// An error in the settings of the transport: see [`transport::ConfigError`].
@@ -139,9 +139,6 @@ impl Config {
         let is_guarded = self.gateway_token.is_some() && self.insecure_gateway;
         if self.gateway.is_some() && !self.gateway_bind.is_loopback() && !is_guarded {
             return Err(ConfigError::InsecureGateway(self.gateway_bind));
-        }
-        if self.bind.is_unspecified() && self.advertise.is_none() {
-            return Err(ConfigError::NoAdvertise(self.bind));
         }
         Ok(transport::Config {
             group: self.group.clone(),

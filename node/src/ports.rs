@@ -13,7 +13,8 @@ pub(crate) fn to_try(config: &Config, last: Option<&Address>, joins: bool) -> Ve
         return vec![config.port];
     }
     // The member need not have listened on an address that it advertised.
-    let last = last.and_then(|last| last.as_str().parse().ok()).filter(|last: &SocketAddr| last.ip() == config.bind);
+    let was_own = |last: &SocketAddr| last.ip() == config.bind || config.bind.is_unspecified();
+    let last = last.and_then(|last| last.as_str().parse().ok()).filter(was_own);
     let mut ports: Vec<u16> = last.into_iter().map(|last| last.port()).collect();
     ports.push(config.port);
     ports.extend(joins.then_some(0));

@@ -35,7 +35,7 @@ pub(crate) fn invite(mesh: &Mesh, group: &str, lifetime: Duration) -> Result<Inv
         return Err(InviteOnceError::Open);
     }
     let (secret, me) = (Secret::random(), mesh.me());
-    let invitation = Invitation::once(group, secret.clone(), me.id, vec![me.address.clone()])?;
+    let invitation = Invitation::once(group, secret.clone(), me.id, mesh.addresses())?;
     let ticket = Ticket { secret, state: TicketState::Open { left: lifetime, gives } };
     if mesh.add_ticket(ticket) { Ok(invitation) } else { Err(InviteOnceError::Full) }
 }

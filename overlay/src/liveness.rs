@@ -1,18 +1,38 @@
 //! Proof that a link works both ways (pure).
 //!
-//! A connection on which only one end hears the other is worse than none. The two disagree about who is reachable, and
-//! every election rests on their agreement. So a received message is no proof. Each end numbers its pings, and repeats
-//! the last number that it saw from the other. Only an own number that comes back, higher than the one before, proves
-//! that both directions work. A one-way fault thus takes the link down at both ends. (Rejected: counting any received
-//! byte as life. It keeps half-dead switches in the mesh for ever.)
+//! A connection on which only one end hears the other is worse than none, because the two disagree about who is
+//! reachable. So each end numbers its pings and echoes the last number that it saw, and only a new echo is a *proof*.
+//! Bulk on a thin link delays the echoes. Its *progress* counts as life too, for [`MAX_PATIENCE`] timeouts at most.
+//!
+//! A link that is silent beyond its [`Patience`] is *suspected*: it carries only pings, and the peer is redialled. If it
+//! proves itself again first, both ends start over on it with a greeting, exactly as on a new connection.
+//!
+//! ```text
+//! New --greeting--> Up --silence--> Suspected --proof--> Resuming
+//!                    ^-----greeting-----+--------------------+        Silence closes a link that is not Up.
+//! ```
 
+mod health;
+#[cfg(test)]
+mod tests;
+
+use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-/// The number of pings whose sending times are remembered. An echo is at most `timeout` old, and a timeout is rarely
-/// more than a few heartbeats. An older echo still counts as proof, but not as a measurement.
-const REMEMBERED: usize = 16;
+pub use self::health::LinkHealth;
+use self::health::Symptoms;
+use crate::patience::{MAX_PATIENCE, Patience};
+
+/// The most unanswered pings on record. The echo of an older one is a proof, but no measurement.
+const REMEMBERED: usize = 64;
+
+/// How long the connection of a suspected link stays open.
+const LINGER: Duration = Duration::from_secs(15);
+
+/// The bytes between two pings that count as bulk: about a full packet, which heartbeats alone do not fill.
+const BULK_BYTES: usize = 1_200;
 
 /// A ping: a proof of life, both ways.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -27,16 +47,40 @@ pub struct Ping {
     pub table: u64,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Phase {
+    New,
+    Up,
+    Suspected { since: Instant },
+    Resuming,
+}
+
+/// An own ping whose echo is outstanding.
+#[derive(Clone, Copy, Debug)]
+struct Pending {
+    sequence: u64,
+    sent_at: Instant,
+    is_behind_bulk: bool,
+}
+
 /// The proofs of life of one link.
 #[derive(Clone, Debug)]
 pub struct Liveness {
+    /// The configured timeout.
     timeout: Duration,
-    /// The number of the last ping sent. `sent_at` holds the time of each ping at its number modulo [`REMEMBERED`].
+    /// The least patience, which is longer in a large or busy mesh.
+    floor: Duration,
+    phase: Phase,
+    began: Instant,
+    /// The number of the last ping sent, its time, and the bytes written since.
     sent: u64,
-    sent_at: [Instant; REMEMBERED],
-    /// The number of the last ping seen from the other end.
+    sent_at: Instant,
+    written: usize,
+    pending: VecDeque<Pending>,
+    /// The number of the last ping seen from the other end, its time, and the bytes read since.
     seen: u64,
     seen_at: Instant,
+    read: usize,
     /// The number of the last own ping that came back, and the time when it did.
     echoed: u64,
     proved: Instant,
@@ -44,6 +88,8 @@ pub struct Liveness {
     heard: Instant,
     expires: Instant,
     round_trip: Option<Duration>,
+    patience: Patience,
+    symptoms: Symptoms,
 }
 
 impl Liveness {
@@ -51,22 +97,52 @@ impl Liveness {
     pub fn new(timeout: Duration, now: Instant) -> Self {
         Self {
             timeout,
+            floor: timeout,
+            phase: Phase::New,
+            began: now,
             sent: 0,
-            sent_at: [now; REMEMBERED],
+            sent_at: now,
+            written: 0,
+            pending: VecDeque::new(),
             seen: 0,
             seen_at: now,
+            read: 0,
             echoed: 0,
             proved: now,
             heard: now,
             expires: now + timeout,
             round_trip: None,
+            patience: Patience::default(),
+            symptoms: Symptoms::default(),
         }
+    }
+
+    /// Takes over the measurements of the link that this one replaces.
+    ///
+    /// If that link stalled right after its start, and yet a handshake got through at once, then only small packets
+    /// pass. TCP can recover from such an MTU black hole, but only on a connection that lasts long enough.
+    pub fn succeed(&mut self, former: &Self) {
+        let now = self.began;
+        (self.patience, self.symptoms) = (former.patience, former.symptoms);
+        let handshake = self.timeout / 5 + former.round_trip.unwrap_or_default() * 4;
+        if matches!(former.phase, Phase::Suspected { since } if now < since + handshake)
+            && former.proved < former.began + self.timeout * 3 / 2
+        {
+            self.patience.saturate(self.timeout, now);
+            self.symptoms.note_black_hole(now);
+        }
+        self.extend(now + self.patience_at(now));
     }
 
     /// Returns the next ping to send, with the hash of the sender's table.
     pub fn next_ping(&mut self, table: u64, now: Instant) -> Ping {
-        self.sent += 1;
-        self.sent_at[slot(self.sent)] = now;
+        self.discount_sleep(now);
+        (self.sent, self.sent_at) = (self.sent + 1, now);
+        if self.pending.len() == REMEMBERED {
+            self.pending.pop_front();
+        }
+        let is_behind_bulk = std::mem::take(&mut self.written) >= BULK_BYTES;
+        self.pending.push_back(Pending { sequence: self.sent, sent_at: now, is_behind_bulk });
         let held = if self.seen == 0 { Duration::ZERO } else { now.saturating_duration_since(self.seen_at) };
         Ping {
             sequence: self.sent,
@@ -76,28 +152,69 @@ impl Liveness {
         }
     }
 
+    /// Notes bytes that were handed to the connection.
+    pub fn handle_written(&mut self, bytes: usize) {
+        self.written = self.written.saturating_add(bytes);
+    }
+
+    /// Notes bytes that arrived. The next proof may be queued behind them.
+    pub fn handle_read(&mut self, bytes: usize, now: Instant) {
+        self.read = self.read.saturating_add(bytes);
+        if self.read >= BULK_BYTES {
+            self.note_progress(now);
+        }
+    }
+
     /// Handles a ping from the other end.
     pub fn handle_ping(&mut self, ping: Ping, now: Instant) {
+        self.discount_sleep(now);
         if ping.sequence > self.seen {
-            self.seen = ping.sequence;
-            self.seen_at = now;
+            (self.seen, self.seen_at) = (ping.sequence, now);
         }
-        if ping.echo <= self.echoed || ping.echo > self.sent {
-            return;
+        match self.phase {
+            _ if ping.echo <= self.echoed || ping.echo > self.sent => {
+                if self.pending.front().is_some_and(|next| next.is_behind_bulk) {
+                    self.note_progress(now);
+                }
+            }
+            Phase::New | Phase::Up => self.note_proof(ping, now),
+            Phase::Suspected { .. } => self.enter(Phase::Resuming, now),
+            Phase::Resuming => {}
         }
-        self.echoed = ping.echo;
-        self.proved = now;
-        self.expires = now + self.timeout;
-        if self.sent - ping.echo < REMEMBERED as u64 {
-            self.heard = self.sent_at[slot(ping.echo)];
-            let elapsed = now.saturating_duration_since(self.heard);
-            self.round_trip = Some(elapsed.saturating_sub(Duration::from_micros(ping.held_us)));
+        self.read = 0;
+    }
+
+    /// Handles a greeting. Returns true if the other end has started over unasked, so that this one must do so too.
+    pub fn handle_greeting(&mut self, now: Instant) -> bool {
+        let before = std::mem::replace(&mut self.phase, Phase::Up);
+        if before != Phase::New {
+            self.enter(Phase::Up, now);
         }
+        before == Phase::Up
+    }
+
+    /// Handles the time of [`expires`](Self::expires). Returns false if the connection should be closed.
+    pub fn suspect(&mut self, now: Instant) -> bool {
+        let stays_open = self.phase == Phase::Up;
+        if stays_open {
+            (self.phase, self.echoed, self.expires) = (Phase::Suspected { since: now }, self.sent, now + LINGER);
+        }
+        stays_open
+    }
+
+    /// Returns true while the link counts as down, although its connection is open.
+    pub fn is_suspected(&self) -> bool {
+        matches!(self.phase, Phase::Suspected { .. })
+    }
+
+    /// Returns true while arriving messages date from before a suspicion, and must be dropped.
+    pub fn is_stale(&self) -> bool {
+        !matches!(self.phase, Phase::New | Phase::Up)
     }
 
     /// Replaces the timeout. A longer one counts at once, and a shorter one from the next proof on.
     pub fn set_timeout(&mut self, timeout: Duration) {
-        self.timeout = timeout;
+        self.floor = timeout;
         self.extend(self.proved + timeout);
     }
 
@@ -118,106 +235,54 @@ impl Liveness {
 
     /// Returns true if the last ping was sent `age` ago, or earlier.
     pub fn is_ping_older(&self, age: Duration, now: Instant) -> bool {
-        now.saturating_duration_since(self.sent_at[slot(self.sent)]) >= age
+        now.saturating_duration_since(self.sent_at) >= age
     }
 
     /// Returns the time from a message to its answer, without the other end's wait before it answers.
     pub fn round_trip(&self) -> Option<Duration> {
         self.round_trip
     }
-}
 
-fn slot(sequence: u64) -> usize {
-    (sequence % REMEMBERED as u64) as usize
-}
+    /// Returns what the measurements say about the link.
+    pub fn health(&self, now: Instant) -> LinkHealth {
+        let granted = if self.is_stale() { Duration::ZERO } else { self.expires - self.proved };
+        // What the size of the mesh adds says nothing about this link.
+        let measured = self.patience.at(self.timeout, now).max(self.timeout + granted.saturating_sub(self.floor));
+        self.symptoms.judge(measured.min(self.timeout * MAX_PATIENCE), now)
+    }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+    fn patience_at(&self, now: Instant) -> Duration {
+        self.patience.at(self.timeout, now).max(self.floor)
+    }
 
-    const TIMEOUT: Duration = Duration::from_secs(1);
-    const HEARTBEAT: Duration = Duration::from_millis(250);
+    /// Starts over after an outage, across which nothing is measured (Karn's rule).
+    fn enter(&mut self, phase: Phase, now: Instant) {
+        self.pending.clear();
+        (self.phase, self.proved, self.expires) = (phase, now, now + self.patience_at(now));
+    }
 
-    #[test]
-    fn a_link_that_echoes_never_expires() {
-        let start = testkit::start();
-        let (mut a, mut b) = (Liveness::new(TIMEOUT, start), Liveness::new(TIMEOUT, start));
-        let mut now = start;
-        for _ in 0..100 {
-            let (from_a, from_b) = (a.next_ping(0, now), b.next_ping(0, now));
-            a.handle_ping(from_b, now);
-            b.handle_ping(from_a, now);
-            now += HEARTBEAT;
-            assert!(a.expires() > now && b.expires() > now);
+    /// Measures no ping from before a pause of this process.
+    fn discount_sleep(&mut self, now: Instant) {
+        if self.sent_at + self.floor < now {
+            self.pending.clear();
         }
     }
 
-    #[test]
-    fn a_link_that_works_one_way_only_expires_at_both_ends() {
-        let start = testkit::start();
-        let (mut a, mut b) = (Liveness::new(TIMEOUT, start), Liveness::new(TIMEOUT, start));
-        for n in 0..8 {
-            let now = start + HEARTBEAT * n;
-            let heard = a.next_ping(0, now);
-            let _lost = b.next_ping(0, now);
-            b.handle_ping(heard, now);
-        }
-        assert_eq!((a.expires(), b.expires()), (start + TIMEOUT, start + TIMEOUT));
-    }
-
-    #[test]
-    fn an_old_or_an_invented_echo_proves_nothing() {
-        let start = testkit::start();
-        let mut life = Liveness::new(TIMEOUT, start);
-        life.next_ping(0, start);
-        let later = start + HEARTBEAT;
-        life.handle_ping(Ping { sequence: 1, echo: 1, held_us: 0, table: 0 }, later);
-        for (sequence, echo) in [(2, 1), (3, 0), (4, 2), (5, u64::MAX)] {
-            life.handle_ping(Ping { sequence, echo, held_us: 0, table: 0 }, later + HEARTBEAT);
-            assert_eq!(life.expires(), later + TIMEOUT);
+    fn note_progress(&mut self, now: Instant) {
+        if !self.is_stale() {
+            self.extend((now + self.patience_at(now)).min(self.proved + self.timeout * MAX_PATIENCE));
         }
     }
 
-    #[test]
-    fn a_longer_timeout_counts_at_once_and_a_shorter_one_after_the_next_proof() {
-        let start = testkit::start();
-        let mut life = Liveness::new(TIMEOUT, start);
-        life.set_timeout(TIMEOUT * 4);
-        life.set_timeout(TIMEOUT);
-        life.set_timeout(TIMEOUT * 3);
-        assert_eq!(life.expires(), start + TIMEOUT * 4);
-        life.set_timeout(TIMEOUT);
-        life.next_ping(0, start);
-        life.handle_ping(Ping { sequence: 1, echo: 1, held_us: 0, table: 0 }, start + HEARTBEAT);
-        assert_eq!(life.expires(), start + HEARTBEAT + TIMEOUT);
-    }
-
-    #[test]
-    fn the_round_trip_leaves_out_what_the_other_end_waited() {
-        let start = testkit::start();
-        let mut life = Liveness::new(TIMEOUT, start);
-        life.next_ping(0, start);
-        let back = start + Duration::from_micros(200_300);
-        life.handle_ping(Ping { sequence: 1, echo: 1, held_us: 200_000, table: 0 }, back);
-        assert_eq!(life.round_trip(), Some(Duration::from_micros(300)));
-    }
-
-    #[test]
-    fn the_other_end_heard_this_one_when_the_answered_ping_was_sent_and_not_when_the_answer_came() {
-        let start = testkit::start();
-        let mut life = Liveness::new(TIMEOUT, start);
-        let sent = start + HEARTBEAT;
-        life.next_ping(0, sent);
-        life.next_ping(0, sent + HEARTBEAT);
-        life.handle_ping(Ping { sequence: 1, echo: 1, held_us: 0, table: 0 }, sent + TIMEOUT);
-        assert_eq!(life.heard(), sent);
-    }
-
-    #[test]
-    fn numbers_at_the_end_of_their_range_do_no_harm() {
-        let now = testkit::start();
-        let mut life = Liveness::new(TIMEOUT, now);
-        life.handle_ping(Ping { sequence: u64::MAX, echo: u64::MAX, held_us: u64::MAX, table: 0 }, now);
-        assert_eq!(life.next_ping(0, now).echo, u64::MAX);
+    fn note_proof(&mut self, ping: Ping, now: Instant) {
+        if let Some(answered) = self.pending.iter().find(|pending| pending.sequence == ping.echo) {
+            let elapsed = now.saturating_duration_since(answered.sent_at);
+            let round_trip = elapsed.saturating_sub(Duration::from_micros(ping.held_us));
+            (self.heard, self.round_trip) = (answered.sent_at, Some(round_trip));
+            self.patience.measure(round_trip, now);
+            self.symptoms.note_round_trip(round_trip, answered.is_behind_bulk || self.read >= BULK_BYTES);
+        }
+        self.pending.retain(|pending| pending.sequence > ping.echo);
+        (self.echoed, self.proved, self.expires) = (ping.echo, now, now + self.patience_at(now));
     }
 }

@@ -70,6 +70,8 @@ pub struct Overlay {
     met: BTreeSet<PeerId>,
     /// Neighbours that were out of reach until they greeted. Their first change announces them to the others.
     unannounced: BTreeSet<PeerId>,
+    /// Peers that have restarted since the last announcement.
+    reborn: BTreeSet<PeerId>,
     /// The run of each peer to which this peer has a link.
     linked: BTreeMap<PeerId, Incarnation>,
     /// The reason why this peer's link to another ended.
@@ -101,6 +103,7 @@ impl Overlay {
             untold: BTreeMap::new(),
             met: BTreeSet::new(),
             unannounced: BTreeSet::new(),
+            reborn: BTreeSet::new(),
             linked: BTreeMap::new(),
             ended: BTreeMap::new(),
             detours: Detours::default(),
@@ -119,7 +122,10 @@ impl Overlay {
         let is_welcome = !self.leaving && !self.barred.contains(&peer.id);
         let Some(number) = self.table.place(peer.id).filter(|number| *number != ME && is_welcome) else { return };
         match self.table.known(number).map(|known| known.info.incarnation) {
-            Some(known) if known < peer.incarnation => self.restarted(number),
+            Some(known) if known < peer.incarnation => {
+                self.reborn.insert(peer.id);
+                self.restarted(number);
+            }
             // That run has ended already, as far as this peer knows.
             Some(known) if known > peer.incarnation => return,
             _ => {}

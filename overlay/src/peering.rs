@@ -16,9 +16,11 @@
 mod access;
 mod backoff;
 mod book;
+mod dialling;
 mod dials;
 mod links;
 mod outcome;
+mod probes;
 #[cfg(test)]
 mod tests;
 
@@ -28,18 +30,16 @@ use std::time::{Duration, Instant};
 
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
-use tracing::trace;
 
 use self::access::Access;
-use self::backoff::Absence;
 use self::book::{Book, Target};
 pub use self::dials::DialId;
 use self::dials::Dials;
 use self::links::Links;
-use self::outcome::Outcome;
+use self::probes::Probes;
 use crate::event::{Event, Unreachable};
 use crate::peer::{Address, Incarnation, PeerId, PeerInfo};
-use crate::refusal::{DialError, DialFailure, Refusal};
+use crate::refusal::Refusal;
 
 /// The lead of the lower id, so that two members that hear of each other at the same time don't both dial.
 const COURTESY: Duration = Duration::from_millis(500);
@@ -49,9 +49,6 @@ const REDIAL_JITTER: Duration = Duration::from_millis(20);
 
 /// The time over which expired links are made anew, so that they end one by one and the overlay finds a way around.
 const RENEWAL_SPREAD: Duration = Duration::from_secs(2);
-
-/// The most socket addresses of one name that are dialled, so that no name makes a group search a whole network.
-const MAX_SOCKET_ADDRESSES: usize = 8;
 
 /// A request to the caller.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -71,7 +68,8 @@ pub struct Connection {
     pub to: SocketAddr,
     /// The member that is expected there; `None` if any will do.
     pub expected: Option<PeerId>,
-    /// The time at which the connection has failed with [`DialError::TimedOut`], unless it has an outcome by then.
+    /// The time at which the connection has failed with [`TimedOut`](crate::DialError::TimedOut), unless it has
+    /// an outcome by then.
     pub deadline: Instant,
 }
 
@@ -85,6 +83,8 @@ pub struct Peering {
     book: Book,
     links: Links,
     dials: Dials,
+    /// `None` unless the caller asks for them.
+    probes: Option<Probes>,
     access: Access,
     leaving: bool,
     actions: VecDeque<Action>,
@@ -102,6 +102,7 @@ impl Peering {
             book: Book::default(),
             links: Links::default(),
             dials: Dials::default(),
+            probes: None,
             access: Access::default(),
             leaving: false,
             actions: VecDeque::new(),
@@ -123,7 +124,7 @@ impl Peering {
     }
 
     /// Dials a member until it is linked, and again whenever it is lost, ever more rarely. The dials end when the
-    /// member leaves, cannot come back, or another peer answers at its address.
+    /// member leaves, or another peer answers at its address.
     ///
     /// If two members hear of each other at the same time, the higher id leaves the lower one the first dial for half a
     /// second. An `eager` peer dials at once all the same, because the member has not heard of it.
@@ -142,6 +143,34 @@ impl Peering {
         }
     }
 
+    /// Dials a member of an earlier run. Until it is linked, failures are reported as those of a seed.
+    pub fn remember(&mut self, peer: PeerId, address: Address, now: Instant) {
+        self.add_member(peer, address, true, now);
+        self.book.note_remembered(peer);
+    }
+
+    /// Replaces the further addresses at which a known member is dialled.
+    pub fn set_alternates(&mut self, peer: PeerId, addresses: &[Address], now: Instant) {
+        self.book.set_alternates(peer, addresses);
+        self.book.alternates(peer).collect::<Vec<_>>().into_iter().for_each(|target| self.pursue(target, now));
+    }
+
+    /// Dials linked members now and then, to find those that are [`undialable`](Self::undialable).
+    #[must_use]
+    pub fn with_probes(self) -> Self {
+        Self { probes: Some(Probes::default()), ..self }
+    }
+
+    /// Returns the reachable members that this peer cannot dial.
+    pub fn undialable(&self) -> Vec<PeerId> {
+        self.probes.iter().flat_map(|probes| probes.undialable(|peer| self.book.addresses(peer).count())).collect()
+    }
+
+    /// Replaces the voters, which are dialled every few seconds for as long as they are missing.
+    pub fn set_voters(&mut self, voters: BTreeSet<PeerId>) {
+        self.book.set_voters(voters);
+    }
+
     /// Stops dialling a member. A link that is up stays.
     pub fn forget_member(&mut self, peer: PeerId) {
         self.book.forget_member(peer);
@@ -150,7 +179,8 @@ impl Peering {
     /// Makes a link anew. The peer stays linked until the new connection replaces the old one.
     pub fn renew(&mut self, peer: &PeerInfo, now: Instant) {
         if self.links.expire(peer.id) {
-            self.book.add_member(peer.id, peer.address.clone(), |peer| self.links.contains(peer));
+            let address = self.book.addresses(peer.id).next().unwrap_or(&peer.address).clone();
+            self.book.add_member(peer.id, address, |peer| self.links.contains(peer));
             let due = now + RENEWAL_SPREAD.mul_f64(self.random.random());
             self.pursue(Target::Member(peer.id), due);
         }
@@ -194,70 +224,9 @@ impl Peering {
         self.book.targets().filter_map(|target| self.wanted(&target).cloned())
     }
 
-    // Dials.
-
-    /// Handles the socket addresses behind an address, or the reason why there are none.
-    pub fn handle_resolved(&mut self, address: &Address, found: Result<Vec<SocketAddr>, String>, now: Instant) {
-        let found = found.and_then(|found| if found.is_empty() { Err("no address".into()) } else { Ok(found) });
-        for target in self.dials.resolved(address) {
-            match &found {
-                // A seed may be the only way into a group. Nobody should delay it.
-                Ok(found) if matches!(target, Target::Seed(_)) => self.connect(target, address, found, now),
-                Ok(found) => self.dials.queue(target, address.clone(), found.clone()),
-                Err(error) => self.fail(target, address, DialError::Resolve(error.clone()), now),
-            }
-        }
-        self.connect_next(now);
-    }
-
-    /// Handles the outcome of one connection: the peer at its other end, or the reason why it did not become a link.
-    /// `is_reachable` tells if a peer is reachable, over a link or through others.
-    pub fn handle_dialled(
-        &mut self,
-        dial: DialId,
-        reached: Result<PeerId, DialFailure>,
-        is_reachable: impl Fn(PeerId) -> bool,
-        now: Instant,
-    ) {
-        match reached {
-            Err((DialError::Refused(Refusal::Outdated), _)) => self.handle_copy(),
-            Err((DialError::Refused(Refusal::Barred), by)) => self.events.push_back(Event::Barred { by }),
-            _ => {}
-        }
-        let Some((target, address, outcome)) = self.dials.note(dial, reached) else { return };
-        match (&target, outcome.answered) {
-            (Target::Member(peer), _) => self.judge_member(*peer, &address, &outcome, is_reachable(*peer)),
-            (Target::Seed(_), Some(answered)) => self.book.note_found(&address, answered),
-            (Target::Seed(_), None) => {}
-        }
-        match outcome.reached {
-            Ok(_) if self.wanted(&target).is_none() => self.dials.end(&target),
-            // During the pause, a connection that the other end dialled may become the link.
-            Ok(_) => self.dials.pause(target, Absence::Sought, self.random.random(), now),
-            Err(error) => self.fail(target, &address, error, now),
-        }
-        self.connect_next(now);
-    }
-
-    /// Begins all dials that are due. An early call changes nothing.
-    pub fn handle_timeout(&mut self, now: Instant) {
-        for address in self.dials.take_unresolved(now) {
-            self.events.push_back(Event::SeedFailed { address, error: DialError::Unresolved });
-        }
-        while let Some(target) = self.dials.take_due(now) {
-            let Some(address) = self.wanted(&target).cloned() else {
-                self.dials.end(&target);
-                continue;
-            };
-            if self.dials.look_up(target, &address, now + self.timeout) {
-                self.actions.push_back(Action::Resolve(address));
-            }
-        }
-    }
-
     /// Returns the time at which something is due next.
     pub fn poll_timeout(&self) -> Option<Instant> {
-        self.dials.poll_timeout()
+        self.probes.iter().filter_map(Probes::poll_timeout).chain(self.dials.poll_timeout()).min()
     }
 
     /// Returns the next request to the caller.
@@ -300,7 +269,7 @@ impl Peering {
     pub fn handle_consent(&mut self, peer: &PeerInfo, now: Instant) -> bool {
         let is_link = self.may_link(peer.id) && self.links.decide(self.me, peer, now);
         if is_link {
-            self.book.note_linked(peer.id);
+            self.note_linked(peer.id, now);
         }
         is_link
     }
@@ -313,9 +282,29 @@ impl Peering {
         }
         let is_link = self.links.follow(peer, token, now);
         if is_link {
-            self.book.note_linked(peer.id);
+            self.note_linked(peer.id, now);
         }
         is_link
+    }
+
+    /// Returns true if a stranger has consented at the address of the `expected` member. The caller refuses it, so that
+    /// a reused address merges no groups.
+    pub fn is_stranger(&self, answering: &PeerInfo, expected: Option<PeerId>) -> bool {
+        expected.is_some_and(|expected| self.book.is_stranger(answering, expected))
+    }
+
+    /// Handles a link that was reported down and has proved itself again. Returns true if it is the link once more.
+    pub fn handle_resumed(&mut self, peer: &PeerInfo, now: Instant) -> bool {
+        let is_link = self.may_link(peer.id) && self.links.resume(peer, now);
+        if is_link {
+            self.note_linked(peer.id, now);
+        }
+        is_link
+    }
+
+    /// Notes the other end of a link that is going down, and the `patience` that it needed. Redials get as much.
+    pub fn note_last_link(&mut self, peer: &PeerInfo, patience: Duration) {
+        self.book.note_last_link(peer, patience);
     }
 
     /// Ends the consent to a dial, because its dialler decided against it or never decided.
@@ -329,9 +318,11 @@ impl Peering {
         let Some(link) = self.links.remove(peer) else { return };
         match reason {
             Unreachable::Left => self.book.forget_member(peer),
-            Unreachable::Ended => self.book.note_ended(peer, link.incarnation),
+            Unreachable::Ended => self.book.note_ended(peer),
             _ => {}
         }
+        self.book.note_missing(peer);
+        self.probes.iter_mut().for_each(|probes| probes.forget(peer));
         // A link that breaks soon after it came up is dialled after a longer pause.
         let is_young = now.saturating_duration_since(link.since) < self.timeout;
         let spread = if is_young { self.timeout } else { REDIAL_JITTER };
@@ -342,6 +333,11 @@ impl Peering {
                 self.dials.begin_anew(target, due);
             }
         }
+        self.book
+            .alternates(peer)
+            .collect::<Vec<_>>()
+            .into_iter()
+            .for_each(|target| self.pursue(target, due + COURTESY));
         if was_full {
             self.pursue_all(due);
         }
@@ -349,6 +345,7 @@ impl Peering {
 
     /// Handles the loss of a peer to which no path leads any longer.
     pub fn handle_unreachable(&mut self, peer: PeerId) {
+        self.probes.iter_mut().for_each(|probes| probes.forget(peer));
         if self.book.take_vacated(peer) {
             self.report_gone(peer);
         }
@@ -359,6 +356,11 @@ impl Peering {
         if self.incarnation != Incarnation::only(self.me) {
             self.events.push_back(Event::IdInUse);
         }
+    }
+
+    fn note_linked(&mut self, peer: PeerId, now: Instant) {
+        self.book.note_linked(peer);
+        self.probes.iter_mut().for_each(|probes| probes.note_linked(peer, now));
     }
 
     fn may_link(&self, peer: PeerId) -> bool {
@@ -383,62 +385,6 @@ impl Peering {
     fn pursue_all(&mut self, now: Instant) {
         let targets: Vec<_> = self.book.targets().collect();
         targets.into_iter().for_each(|target| self.pursue(target, now));
-    }
-
-    /// Connects to the next targets, as long as there is room. Others may have dialled this peer while they waited.
-    fn connect_next(&mut self, now: Instant) {
-        while let Some((target, address, found)) = self.dials.take_next() {
-            if self.wanted(&target).is_some() {
-                self.connect(target, &address, &found, now);
-            } else {
-                self.dials.end(&target);
-            }
-        }
-    }
-
-    fn connect(&mut self, target: Target, address: &Address, found: &[SocketAddr], now: Instant) {
-        let expected = match &target {
-            Target::Member(peer) => Some(*peer),
-            Target::Seed(_) => None,
-        };
-        let found = &found[..found.len().min(MAX_SOCKET_ADDRESSES)];
-        let dial = self.dials.connect(target, address.clone(), found.len());
-        let deadline = now + self.timeout;
-        let connections = found.iter().map(|to| Connection { dial, to: *to, expected, deadline });
-        self.actions.extend(connections.map(Action::Connect));
-    }
-
-    /// Reports a failed dial of a seed, and pauses before the next dial of the target.
-    fn fail(&mut self, target: Target, address: &Address, error: DialError, now: Instant) {
-        trace!(?target, %error, "dial failed");
-        let absence = match (&target, &error) {
-            (Target::Seed(_), _) => Absence::Sought,
-            (Target::Member(_), DialError::NobodyThere) => Absence::Gone,
-            (Target::Member(_), _) => Absence::Silent,
-        };
-        if let Target::Seed(_) = target {
-            if error == DialError::Refused(Refusal::Oneself) {
-                self.book.remove_seed(address);
-            }
-            self.events.push_back(Event::SeedFailed { address: address.clone(), error });
-        }
-        self.dials.pause(target, absence, self.random.random(), now);
-    }
-
-    /// Finds out if a member's process is gone: another peer answers at its address, or nobody does after the member
-    /// ended its connection.
-    fn judge_member(&mut self, peer: PeerId, address: &Address, outcome: &Outcome, is_reachable: bool) {
-        let is_gone = match outcome {
-            Outcome { answered: Some(answered), .. } if *answered != peer => {
-                self.book.vacate(peer, address, is_reachable) && !is_reachable
-            }
-            // While others still reach the member, the question waits for the next dial.
-            Outcome { reached: Err(DialError::NobodyThere), .. } => !is_reachable && self.book.take_ended(peer),
-            _ => false,
-        };
-        if is_gone {
-            self.report_gone(peer);
-        }
     }
 
     fn report_gone(&mut self, peer: PeerId) {

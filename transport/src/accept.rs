@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::{Either, select};
-use overlay::{DialError, Refusal};
+use overlay::{DialError, Patience, Refusal};
 use tracing::debug;
 
 use crate::clock;
@@ -16,7 +16,8 @@ use crate::runtime::{self, TcpListener, TcpStream};
 use crate::shared::Shared;
 use crate::tcp::next_connection;
 
-/// The longest time from the first byte of a connection to the link or the refusal, however slowly the bytes come.
+/// The longest time from the first byte of a connection to the link or the refusal, however slowly the bytes come. A
+/// peer that has proved the secret over a slow link gets more.
 const STRANGER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Accepts connections until the mesh begins to close.
@@ -39,7 +40,7 @@ pub(crate) async fn accept(shared: Arc<Shared>, listener: TcpListener) {
 
 /// Takes an accepted connection from its first byte to the link, or refuses it.
 async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, token: u64) {
-    let deadline = Instant::now() + STRANGER_TIMEOUT;
+    let began = Instant::now();
     let other = |name| OtherEnd::peer(Some(from), name);
     let greeted = runtime::timeout(STRANGER_TIMEOUT, greet(shared, stream, token)).await;
     let handshaken = match greeted.unwrap_or(Err((DialError::TimedOut, None))) {
@@ -58,7 +59,9 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
     }
     let (info, expected) = (&handshaken.hello.peer, handshaken.hello.expected);
     let (peer, name) = (info.id, info.name.clone());
-    let limit = shared.beat.patience(shared.timeout).min(deadline.saturating_duration_since(Instant::now()));
+    let patience = Patience::for_round_trip(began.elapsed(), shared.timeout);
+    let usual = shared.beat.patience(shared.timeout).min(STRANGER_TIMEOUT.saturating_sub(began.elapsed()));
+    let limit = usual + (patience - shared.timeout);
     if let Err(refusal) = shared.peering(|peering, now| peering.handle_hello(info, expected, token, now)) {
         debug!(%peer, %refusal, "refused");
         other(&name).rejected(refusal);
@@ -67,14 +70,17 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
         runtime::timeout(limit, refused).await;
         return;
     }
+    let is_probe = shared.link(peer).is_some();
     let secrets = lock(&shared.door).secrets().clone();
     let consent = runtime::timeout(limit, handshake::consent(handshaken, &shared.local, &secrets)).await;
     match consent.unwrap_or(Err(DialError::TimedOut)) {
-        Ok(handshaken) => shared.handle_up(handshaken, token),
+        Ok(handshaken) => shared.handle_up(handshaken, token, patience),
         Err(error) => {
             shared.peering(|peering, _| peering.handle_withdrawal(peer, token));
             debug!(%peer, %error, "the dialler decided otherwise");
-            other(&name).closed(clause(&error));
+            if !is_probe || error != DialError::Refused(Refusal::Duplicate) {
+                other(&name).closed(clause(&error));
+            }
         }
     }
 }

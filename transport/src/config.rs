@@ -13,8 +13,8 @@ use crate::error::ConfigError;
 pub struct Config {
     /// The address to listen on. Port 0 takes any free one.
     pub listen: SocketAddr,
-    /// The address that others dial; by default the one that this peer listens on. It must be given if the peer listens
-    /// on an address that is not its own (`0.0.0.0`, `::`).
+    /// The address that others dial; by default the one that this peer listens on. A peer that listens on
+    /// `0.0.0.0` or `::` learns its addresses: see [`Mesh::addresses`](crate::Mesh::addresses).
     pub advertise: Option<Address>,
     /// The name of the group, 1 to 64 bytes. Peers of different groups refuse each other.
     pub group: String,
@@ -31,8 +31,8 @@ pub struct Config {
     pub priority: u16,
     /// The interval between pings on a link. Halving it doubles the idle traffic; `timeout` should hold at least three.
     pub heartbeat: Duration,
-    /// The longest time for a dial, without a proof of life, or with a queue that is stuck. A lower value finds a hung
-    /// peer sooner, and takes down more links to peers that are merely busy.
+    /// The longest time for a dial, or without a proof of life. A slow or lossy link gets up to ten times as long. A lower
+    /// value finds a hung peer sooner, and takes down more links to peers that are merely busy.
     pub timeout: Duration,
 }
 

@@ -114,8 +114,8 @@ impl Shared {
         }
     }
 
-    /// Runs a link until it ends, and returns the reason. If it `renews` another one, the peer stays in reach.
-    pub(crate) async fn run_link(self: &Arc<Self>, link: Arc<Link>, opener: Opener, renews: bool) -> Unreachable {
+    /// Runs a link until it ends. If it `renews` another one, the peer stays in reach.
+    pub(crate) async fn run_link(self: &Arc<Self>, link: Arc<Link>, opener: Opener, renews: bool) {
         let (peer, mut outlet) = (link.peer.id, self.outlet());
         info!(%peer, name = link.peer.name, "linked");
         link.other().accepted();
@@ -123,12 +123,16 @@ impl Shared {
             // Messages on the link before may be lost.
             [false, true].into_iter().for_each(|direct| self.emit(Event::Path { peer, direct }));
         }
-        self.reach(|overlay| overlay.handle_link_up(&link.peer, Instant::now()));
-        self.announce_when_due();
-        let mut reader = Reader::new(link.clone(), opener);
+        self.announce_up(&link);
+        let (mut reader, mut is_announced) = (Reader::new(link.clone(), opener), true);
         let reason = loop {
             self.wait_for_application().await;
-            match reader.next().await {
+            let received = reader.next().await;
+            is_announced = self.follow_liveness(&link, &received, is_announced);
+            let is_stale = !is_announced || link.liveness().is_stale();
+            match received {
+                Received::Silence => {}
+                Received::Frames(_) | Received::Relayed(..) | Received::Links(_) if is_stale => {}
                 Received::Frames(frames) => {
                     if !outlet.emit_frames(peer, frames).await {
                         link.end(Unreachable::Left);
@@ -145,7 +149,7 @@ impl Shared {
                     self.reach(|overlay| overlay.handle_farewell(peer, farewell, version, Instant::now()));
                     link.end(Unreachable::Left);
                 }
-                Received::Ended(reason) => break reason,
+                Received::Ended(reason) => break if is_announced { reason } else { Unreachable::Silent },
             }
         };
         info!(%peer, name = link.peer.name, %reason, "link ended");
@@ -155,10 +159,46 @@ impl Shared {
             link.other().closed(reason);
         }
         if !link.is_renewed() {
-            self.reach(|overlay| overlay.handle_link_down(peer, reason, Instant::now()));
-            self.announce_when_due();
+            self.announce_down(&link, reason);
         }
-        reason
+        if is_announced {
+            self.redial(&link, reason);
+        }
+    }
+
+    /// Takes a link out of the mesh while it is suspected, and back in once it resumes. Returns true if it is in.
+    fn follow_liveness(self: &Arc<Self>, link: &Arc<Link>, received: &Received, is_announced: bool) -> bool {
+        let is_greeting = matches!(received, Received::Links(Links { message: Message::Greeting(_), .. }));
+        let starts_over = is_greeting && link.liveness().handle_greeting(Instant::now());
+        let is_suspected = link.liveness().is_suspected();
+        if is_suspected && is_announced {
+            self.announce_down(link, Unreachable::Silent);
+            self.redial(link, Unreachable::Silent);
+            if self.decide(|peering, _| peering.is_leaving()) {
+                link.end(Unreachable::Silent);
+            }
+        } else if !is_suspected && !is_announced {
+            if !link.is_up() || !self.peering(|peering, now| peering.handle_resumed(&link.peer, now)) {
+                link.end(Unreachable::Silent);
+                return false;
+            }
+            info!(peer = %link.peer.id, name = link.peer.name, "link resumed");
+            self.announce_up(link);
+        } else if starts_over {
+            self.announce_down(link, Unreachable::Replaced);
+            self.announce_up(link);
+        }
+        !is_suspected
+    }
+
+    fn announce_up(self: &Arc<Self>, link: &Link) {
+        self.reach(|overlay| overlay.handle_link_up(&link.peer, Instant::now()));
+        self.announce_when_due();
+    }
+
+    fn announce_down(self: &Arc<Self>, link: &Link, reason: Unreachable) {
+        self.reach(|overlay| overlay.handle_link_down(link.peer.id, reason, Instant::now()));
+        self.announce_when_due();
     }
 
     /// Checks a neighbour's link states, and passes on to the overlay what is proved.

@@ -4,10 +4,10 @@ use std::future;
 use std::io;
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use futures::future::{Either, select};
-use overlay::{Action, Connection, DialError, DialFailure, PeerId, Refusal};
+use overlay::{Action, Connection, DialError, DialFailure, MAX_PATIENCE, Patience, PeerId, Refusal};
 use tracing::debug;
 
 use crate::connection_log::OtherEnd;
@@ -63,15 +63,23 @@ async fn carry_out(shared: Arc<Shared>, action: Action) {
 /// Makes one connection, from the dial to the link.
 async fn connect(shared: &Arc<Shared>, connection: &Connection) -> Result<PeerId, DialFailure> {
     let Connection { to, expected, deadline, .. } = *connection;
-    let limit = deadline.saturating_duration_since(Instant::now());
+    let began = Instant::now();
+    let limit = deadline.saturating_duration_since(began);
     let stream = runtime::timeout(limit, TcpStream::connect(to)).await.unwrap_or(Err(io::ErrorKind::TimedOut.into()));
     let stream = stream.map_err(|error| (connect_error(error), None))?;
-    let greeted = runtime::timeout(limit * PATIENCE, greet(shared, stream, expected)).await;
+    let patience = Patience::for_round_trip(began.elapsed(), shared.timeout);
+    let limit = (limit * PATIENCE).clamp(patience, shared.timeout * MAX_PATIENCE);
+    let greeted = runtime::timeout(limit, greet(shared, stream, expected, patience)).await;
     greeted.unwrap_or(Err((DialError::TimedOut, None)))
 }
 
 /// Takes a connection from the hello to the link.
-async fn greet(shared: &Arc<Shared>, stream: TcpStream, expected: Option<PeerId>) -> Result<PeerId, DialFailure> {
+async fn greet(
+    shared: &Arc<Shared>,
+    stream: TcpStream,
+    expected: Option<PeerId>,
+    patience: Duration,
+) -> Result<PeerId, DialFailure> {
     runtime::prepare(&stream);
     let (own_end, to) = (stream.local_addr().ok(), stream.peer_addr().ok());
     let secrets = lock(&shared.door).secrets().clone();
@@ -86,7 +94,11 @@ async fn greet(shared: &Arc<Shared>, stream: TcpStream, expected: Option<PeerId>
         handshake::refuse(handshaken.wire, &shared.local, refusal, None).await;
         return Err((DialError::Excluded, Some(peer)));
     }
-    match shared.handle_consent(handshaken) {
+    if shared.decide(|peering, _| peering.is_stranger(&handshaken.hello.peer, expected)) {
+        handshake::refuse(handshaken.wire, &shared.local, Refusal::Unexpected, None).await;
+        return Err((DialError::Refused(Refusal::Unexpected), Some(peer)));
+    }
+    match shared.handle_consent(handshaken, patience) {
         None => shared.check_advertised(own_end),
         Some(handshaken) => {
             debug!(%peer, "another connection to this peer stays");

@@ -34,6 +34,7 @@
 //! ```
 
 mod accept;
+mod addresses;
 mod batch;
 mod certificates;
 mod chunks;
@@ -74,6 +75,7 @@ mod tcp;
 mod tickets;
 mod wire;
 
+pub use crate::addresses::interface_addresses;
 pub use crate::batch::Batch;
 pub use crate::config::Config;
 pub use crate::connection_log::{CONNECTIONS, OtherEnd};

@@ -2,7 +2,7 @@
 
 use std::net::{Shutdown, SocketAddr};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
@@ -23,7 +23,8 @@ use crate::meter::Meter;
 use crate::pen::Pen;
 use crate::queue::{Next, Queue};
 use crate::relay::{self, RELAYED_BYTES};
-use crate::runtime::TcpStream;
+use crate::runtime::{self, TcpStream};
+use crate::signal::Signal;
 
 /// The longest urgent message, in bytes. Even if other peers relay it, it is one piece.
 pub const MAX_URGENT_BYTES: usize = PIECE_BYTES - RELAYED_BYTES;
@@ -39,7 +40,8 @@ pub(crate) struct Link {
     pub(crate) secret: SecretId,
     /// The secrets that the peer accepts.
     accepts: Mutex<Vec<SecretId>>,
-    address: Option<SocketAddr>,
+    /// The address of the other end.
+    pub(crate) address: Option<SocketAddr>,
     stream: TcpStream,
     outgoing: Mutex<Outgoing>,
     queued: AtomicWaker,
@@ -48,6 +50,8 @@ pub(crate) struct Link {
     meter: Arc<Meter>,
     timeout: Duration,
     liveness: Mutex<Liveness>,
+    /// The signal for the reader that the link is suspected.
+    pub(crate) suspicion: Signal,
     ended: OnceLock<Unreachable>,
     is_renewed: AtomicBool,
 }
@@ -88,6 +92,7 @@ impl Link {
         now: Instant,
     ) -> Self {
         let Neighbour { peer, secret, accepts } = neighbour;
+        runtime::limit_unsent(&stream, false);
         let pen = Some(Box::new(Pen::new(sealer, meter.clone())));
         Self {
             peer,
@@ -102,6 +107,7 @@ impl Link {
             meter,
             timeout,
             liveness: Mutex::new(Liveness::new(timeout, now)),
+            suspicion: Signal::default(),
             ended: OnceLock::new(),
             is_renewed: AtomicBool::new(false),
         }
@@ -207,9 +213,10 @@ impl Link {
 
     /// Sends a ping with the hash of the table of link states. It proves this end's life, and asks for the other's.
     pub(crate) fn ping(&self, table: u64, now: Instant) {
-        if let Some(pen) = lock(&self.outgoing).idle_pen() {
-            pen.rest();
-        }
+        self.change_outgoing(|outgoing| {
+            outgoing.idle_pen().into_iter().for_each(Pen::rest);
+            outgoing.queue.end_interval();
+        });
         let ping = lock(&self.liveness).next_ping(table, now);
         self.send_control(&Control::Ping(ping).to_bytes());
     }
@@ -254,8 +261,25 @@ impl Link {
         liveness.expires()
     }
 
-    pub(crate) fn extend(&self, until: Instant) {
-        lock(&self.liveness).extend(until);
+    /// Returns the proofs of life. The caller takes no other lock while it has them.
+    pub(crate) fn liveness(&self) -> MutexGuard<'_, Liveness> {
+        lock(&self.liveness)
+    }
+
+    /// Returns true if the link carries messages.
+    pub(crate) fn is_usable(&self) -> bool {
+        self.is_up() && !self.liveness().is_suspected()
+    }
+
+    /// Suspects a link that has expired, or closes it if that has not helped.
+    pub(crate) fn expire(&self, now: Instant) {
+        let stays_open = self.liveness().suspect(now);
+        if stays_open {
+            self.change_queue(Queue::let_go);
+            self.suspicion.give();
+        } else {
+            self.end(Unreachable::Silent);
+        }
     }
 
     pub(crate) fn behind_since(&self) -> Option<Instant> {
@@ -279,6 +303,7 @@ impl Link {
     /// Notes that this many bytes arrived.
     pub(crate) fn note_received(&self, bytes: usize) {
         self.meter.note_received(bytes);
+        self.liveness().handle_read(bytes, Instant::now());
     }
 
     /// Returns true if the other end has heard this one within a timeout. Otherwise it may have given this one up. On a
@@ -297,6 +322,7 @@ impl Link {
         let mut chunks = Vec::new();
         while let Some(mut pen) = self.next_write(&mut chunks).await {
             let bytes = chunks.iter().map(Bytes::len).sum();
+            self.liveness().handle_written(bytes);
             pen.reserve(bytes + chunks.len() * RECORD_OVERHEAD);
             chunks.drain(..).for_each(|chunk| pen.seal(&[&chunk]));
             if pen.write_all(&self.stream).await.is_err() {
@@ -338,8 +364,11 @@ impl Link {
     /// Changes the sending side, and updates the count of queues that hold up senders.
     fn change_outgoing<T>(&self, change: impl FnOnce(&mut Outgoing) -> T) -> T {
         let mut outgoing = lock(&self.outgoing);
-        let held = outgoing.queue.holding_since().is_some();
+        let (held, was_fast) = (outgoing.queue.holding_since().is_some(), outgoing.queue.is_fast());
         let changed = change(&mut outgoing);
+        if was_fast != outgoing.queue.is_fast() {
+            runtime::limit_unsent(&self.stream, !was_fast);
+        }
         self.congestion.note(held, outgoing.queue.holding_since().is_some());
         changed
     }
@@ -355,6 +384,7 @@ impl Link {
     /// rest before all other frames. Returns false, and does nothing, if something else waits.
     fn write_in_place(&self, outgoing: &mut Outgoing, frames: &[&[u8]]) -> bool {
         let Some(pen) = outgoing.idle_pen().filter(|_| self.is_up()) else { return false };
+        self.liveness().handle_written(frames.iter().map(|frame| frame.len()).sum());
         pen.seal(frames);
         pen.write_now(&self.stream);
         if !pen.is_dry() {

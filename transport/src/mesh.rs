@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
+use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -9,15 +10,15 @@ use std::time::{Duration, Instant};
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{Either, Shared as SharedFuture, select};
-use overlay::{Address, Class, Farewell, Overlay, PeerId, PeerInfo, Route, Unreachable};
+use overlay::{Address, Class, Farewell, LinkHealth, Overlay, PeerId, PeerInfo, Route, Unreachable};
 use secure::{SecretId, Secrets};
 
+use crate::addresses::Addresses;
 use crate::batch::Batch;
 use crate::config::Config;
 use crate::error::{ListenError, SendError};
 use crate::events::{Events, events};
 use crate::link::Link;
-use crate::local::LocalPeer;
 use crate::lock::lock;
 use crate::meter::Traffic;
 use crate::runtime;
@@ -69,11 +70,11 @@ impl Mesh {
         let listener =
             runtime::bind(config.listen).map_err(|source| ListenError::Bind { address: config.listen, source })?;
         let local = listener.local_addr().map_err(|source| ListenError::Bind { address: config.listen, source })?;
-        let address = config.advertise.clone().unwrap_or_else(|| Address::from(local));
+        let addresses = Addresses { listening: local, advertised: config.advertise.clone() };
         let (close, closing) = oneshot::channel();
         let (gone, is_gone) = oneshot::channel();
         let (outlet, events) = events(closing);
-        let shared = Arc::new(Shared::new(LocalPeer::new(&config, address), &config, outlet, is_gone));
+        let shared = Arc::new(Shared::new(addresses, &config, outlet, is_gone));
         let (bound, unbound) = oneshot::channel();
         let accepting = accept::accept(shared.clone(), listener);
         runtime::spawn(accepting.map(|()| drop(bound)));
@@ -88,6 +89,50 @@ impl Mesh {
     /// Returns this peer's description of itself, with the address that others dial.
     pub fn me(&self) -> &PeerInfo {
         &self.shared.local.info
+    }
+
+    /// Returns the addresses at which others can dial this peer now: at least one, the best first.
+    pub fn addresses(&self) -> Vec<Address> {
+        let links = if self.shared.addresses.are_learnt() { self.shared.links() } else { Vec::new() };
+        let in_use: Vec<_> = links.iter().filter_map(|link| Some(link.stream().local_addr().ok()?.ip())).collect();
+        self.shared.addresses.current(&in_use)
+    }
+
+    /// Returns true if this peer was given no address of its own, and follows the machine's interfaces.
+    pub fn learns_addresses(&self) -> bool {
+        self.shared.addresses.are_learnt()
+    }
+
+    /// Returns true if the machine no longer has the address on which this peer listens.
+    pub fn has_lost_address(&self) -> bool {
+        self.shared.addresses.is_lost()
+    }
+
+    /// Returns the IP address at which this peer sees a neighbour. Behind NAT, the neighbour cannot know it.
+    pub fn observed_address(&self, peer: PeerId) -> Option<IpAddr> {
+        Some(self.shared.link(peer)?.address?.ip().to_canonical())
+    }
+
+    /// Returns the health of the link to each neighbour.
+    pub fn health(&self) -> BTreeMap<PeerId, LinkHealth> {
+        let now = Instant::now();
+        self.shared.links().iter().map(|link| (link.peer.id, link.liveness().health(now))).collect()
+    }
+
+    /// Returns the reachable members that this peer cannot dial.
+    pub fn undialable(&self) -> Vec<PeerId> {
+        self.shared.decide(|peering, _| peering.undialable())
+    }
+
+    /// Dials a member of an earlier run, and accepts no stranger at its address. Until it is linked, failures are reported
+    /// as those of a seed.
+    pub fn remember(&self, peer: PeerId, address: Address) {
+        self.shared.peering(|peering, now| peering.remember(peer, address, now));
+    }
+
+    /// Replaces the further addresses at which a known member is dialled.
+    pub fn set_alternates(&self, peer: PeerId, addresses: &[Address]) {
+        self.shared.peering(|peering, now| peering.set_alternates(peer, addresses, now));
     }
 
     /// Returns the port on which this peer listens, whatever address others dial.
@@ -106,12 +151,17 @@ impl Mesh {
     }
 
     /// Dials a member until it is linked, and again whenever it is lost, ever more rarely. The dials end when the
-    /// member leaves, cannot come back, or another peer answers at its address.
+    /// member leaves, or another peer answers at its address.
     ///
     /// If two members hear of each other at the same time, the higher id leaves the lower one the first dial for half a
     /// second. With `eager` the mesh dials at once all the same, for a peer that has not heard of this one.
     pub fn add_member(&self, peer: PeerId, address: Address, eager: bool) {
         self.shared.peering(|peering, now| peering.add_member(peer, address, eager, now));
+    }
+
+    /// Replaces the voters, which are dialled every few seconds for as long as they are missing.
+    pub fn set_voters(&self, voters: BTreeSet<PeerId>) {
+        self.shared.decide(|peering, _| peering.set_voters(voters));
     }
 
     /// Stops dialling a member. A link that is up stays.
@@ -259,7 +309,7 @@ impl Mesh {
     pub fn abort(&self) {
         self.shared.peering(|peering, _| peering.leave());
         drop(lock(&self.close).take());
-        for link in self.shared.links() {
+        for link in self.shared.connections() {
             link.end(Unreachable::Ended);
         }
         self.shared.end_events();
@@ -282,9 +332,9 @@ impl Mesh {
         drop(lock(&self.close).take());
         let _ = self.unbound.clone().await;
         let version = self.shared.overlay(Overlay::leave);
-        let links = self.shared.links();
+        let links = self.shared.connections();
         for link in &links {
-            link.say_goodbye(farewell, version);
+            if link.is_usable() { link.say_goodbye(farewell, version) } else { link.end(Unreachable::Silent) }
         }
         // The other end answers a goodbye by closing the connection: by then it has read everything.
         runtime::timeout(limit, self.shared.all_emitted()).await;

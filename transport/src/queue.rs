@@ -1,13 +1,13 @@
 //! The frames that wait for one link (pure).
 //!
 //! The queue has two lanes: urgent frames (elections, pings) overtake bulk (everything else). Both lie in chunks of
-//! whole frames, and one write takes a few chunks. A message longer than a piece is cut, so an urgent frame waits for
-//! one write at most.
+//! whole frames, and one write takes one chunk, or a few on a fast link. A message longer than a piece is cut, so an
+//! urgent frame waits for one write at most.
 //!
 //! A queue holds at most [`MAX_QUEUE_BYTES`] of bulk and refuses more; the layers above repair that loss. Above
 //! [`HIGH_WATER_BYTES`] the queue is *behind*. Well-behaved senders then wait until it is below [`LOW_WATER_BYTES`],
 //! but no longer than the `timeout`: a slow link must not hold up everybody else. If a queue that is behind writes less
-//! than [`PROGRESS_BYTES`] in a `timeout`, the link goes down. A slow link that makes progress stays up.
+//! than [`PROGRESS_BYTES`] within the link's patience, the link goes down. A slow link that makes progress stays up.
 
 use std::time::Instant;
 
@@ -36,8 +36,11 @@ const MAX_URGENT_QUEUE_BYTES: usize = 1024 * 1024;
 /// The most bytes of frames in one write. Beyond this a system call's cost no longer shows.
 const WRITE_BYTES: usize = 4 * CHUNK_BYTES;
 
-/// The bytes that a queue which is behind must write within a `timeout`: one write, whose last chunk may be short.
+/// The bytes that a queue which is behind must write within the link's patience: one write, whose last chunk may be short.
 const PROGRESS_BYTES: usize = WRITE_BYTES - CHUNK_BYTES;
+
+/// The bytes written between two pings that show a link to be fast: 8 Mbit/s at the default heartbeat.
+const FAST_BYTES: usize = 256 * 1024;
 
 /// The next step of the writer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -62,6 +65,8 @@ pub(crate) struct Queue {
     holding_since: Option<Instant>,
     /// The number of bytes written since `behind_since`.
     written_behind: usize,
+    /// The bytes written since the last ping, and between the two before.
+    recent: [usize; 2],
     /// The last frame of all, which comes after everything else.
     farewell: Option<Bytes>,
     stage: Stage,
@@ -167,7 +172,7 @@ impl Queue {
         if self.stage == Stage::Ending && self.farewell.is_none() {
             return Next::End;
         }
-        let mut room = WRITE_BYTES;
+        let mut room = if self.is_fast() { WRITE_BYTES } else { CHUNK_BYTES };
         for lane in [&mut self.urgent, &mut self.bulk] {
             let before = room;
             while let Some(chunk) = lane.pop(room) {
@@ -186,6 +191,7 @@ impl Queue {
     pub(crate) fn wrote(&mut self, bytes: usize, now: Instant) {
         self.writing = 0;
         self.written_behind += bytes;
+        self.recent[0] += bytes;
         if self.bulk_bytes() < LOW_WATER_BYTES {
             self.behind_since = None;
             self.holding_since = None;
@@ -193,6 +199,16 @@ impl Queue {
             self.behind_since = Some(now);
             self.written_behind = 0;
         }
+    }
+
+    /// Ends the interval between two pings, over which the speed is measured.
+    pub(crate) fn end_interval(&mut self) {
+        self.recent = [0, self.recent[0]];
+    }
+
+    /// Returns true if the link has lately been so fast that long writes delay nothing.
+    pub(crate) fn is_fast(&self) -> bool {
+        self.recent.iter().any(|bytes| *bytes >= FAST_BYTES)
     }
 
     /// Returns the time since which the queue has been behind without writing as much as one whole write.
@@ -320,6 +336,8 @@ mod tests {
     fn an_urgent_frame_waits_for_one_write_of_a_long_queue_at_most() {
         let mut queue = Queue::default();
         queue.push_bulk(Kind::Bulk, &vec![7; MAX_MESSAGE_BYTES], Instant::now()).unwrap();
+        assert_eq!(next(&mut queue).1.len(), CHUNK_BYTES, "one chunk, until the link has proved fast");
+        queue.wrote(FAST_BYTES, Instant::now());
         let (_, first) = next(&mut queue);
         assert!(first.len() > WRITE_BYTES - CHUNK_BYTES && first.len() <= WRITE_BYTES);
         queue.push_urgent(Kind::Urgent, b"vote").unwrap();

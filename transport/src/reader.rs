@@ -1,10 +1,12 @@
 //! The receiving side of a link: it opens the records, and takes their frames apart.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
 use futures::AsyncReadExt;
+use futures::future::{Either, select};
 use overlay::{Class, DecodeError, Farewell, MAX_MESSAGE_BYTES, Unreachable};
 use secure::{MAX_RECORD_BYTES, Opened, Opener, RecordError};
 use tracing::{debug, trace};
@@ -37,6 +39,8 @@ pub(crate) enum Received {
     Hash(u64),
     /// The other end's goodbye, with the version of its last link state. Nothing follows.
     Farewell(Farewell, u64),
+    /// The link has just become suspected.
+    Silence,
     /// The end of the link, with the reason.
     Ended(Unreachable),
 }
@@ -108,7 +112,12 @@ impl Reader {
                 Err(error) => Some(error),
             };
             match error {
-                None => self.read().await,
+                None => {
+                    let link = self.link.clone();
+                    if let Either::Left(_) = select(pin!(link.suspicion.given()), pin!(self.read())).await {
+                        return Received::Silence;
+                    }
+                }
                 Some(error) => {
                     debug!(peer = %self.link.peer.id, %error, "malformed bytes");
                     self.link.end(Unreachable::Malformed);
@@ -117,7 +126,7 @@ impl Reader {
         }
     }
 
-    /// Reads once, and opens all whole records. All frames before them were taken.
+    /// Reads once, and opens all whole records. All frames before them were taken. It is safe to cancel.
     async fn read(&mut self) {
         self.unheld += 1;
         if self.unheld >= UNHELD {

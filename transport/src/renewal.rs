@@ -21,7 +21,7 @@ pub(crate) fn replace_secrets(shared: &Arc<Shared>, secrets: Secrets) {
     let accepts = Control::Accepts(ids(&secrets)).to_bytes();
     lock(&shared.door).replace(secrets);
     shared.tickets_changed.give();
-    shared.links().iter().for_each(|link| link.send_control(&accepts));
+    shared.connections().iter().for_each(|link| link.send_control(&accepts));
     for link in outdated(shared) {
         shared.peering(|peering, now| peering.renew(&link.peer, now));
     }
@@ -35,5 +35,5 @@ pub(crate) fn replace_secrets(shared: &Arc<Shared>, secrets: Secrets) {
 /// Returns the links that were made with a secret that is gone.
 fn outdated(shared: &Shared) -> Vec<Arc<Link>> {
     let accepted = ids(lock(&shared.door).secrets());
-    shared.links().into_iter().filter(|link| !accepted.contains(&link.secret)).collect()
+    shared.connections().into_iter().filter(|link| !accepted.contains(&link.secret)).collect()
 }

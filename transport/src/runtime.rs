@@ -22,6 +22,9 @@ use tracing::debug;
 /// can no longer overtake. On a slow line a long message would then starve the pings.
 const UNSENT_BYTES: u32 = 64 * 1024;
 
+/// The same for a link that has not shown itself to be fast.
+const THIN_UNSENT_BYTES: u32 = 4 * 1024;
+
 /// The most connections that the kernel holds before the mesh accepts them: a group that joins at once.
 const BACKLOG: i32 = 1024;
 
@@ -93,12 +96,19 @@ pub async fn resolve(address: &Address) -> io::Result<Vec<SocketAddr>> {
 
 /// Sets the options that every connection needs: the kernel sends small frames at once and buffers few unsent bytes.
 pub(crate) fn prepare(stream: &TcpStream) {
-    let socket = SockRef::from(stream);
-    let prepared = socket.set_tcp_nodelay(true);
-    #[cfg(any(target_os = "android", target_os = "linux"))]
-    let prepared = prepared.and(socket.set_tcp_notsent_lowat(UNSENT_BYTES));
-    if let Err(error) = prepared {
+    if let Err(error) = SockRef::from(stream).set_tcp_nodelay(true) {
         debug!(%error, "a connection stays as it is by default");
+    }
+    limit_unsent(stream, true);
+}
+
+/// Sets how many unsent bytes the kernel holds, on systems that have such a limit.
+#[cfg_attr(not(any(target_os = "android", target_os = "linux")), expect(unused_variables))]
+pub(crate) fn limit_unsent(stream: &TcpStream, is_fast: bool) {
+    let bytes = if is_fast { UNSENT_BYTES } else { THIN_UNSENT_BYTES };
+    #[cfg(any(target_os = "android", target_os = "linux"))]
+    if let Err(error) = SockRef::from(stream).set_tcp_notsent_lowat(bytes) {
+        debug!(%error, "a connection keeps its default buffer");
     }
 }
 

@@ -17,6 +17,7 @@ use overlay::{Action, Overlay, PROTOCOL_VERSION, PeerId, Peering, Unreachable};
 use secure::{Channel, PlainRefusal, RelayKeys};
 use tracing::{debug, warn};
 
+use crate::addresses::Addresses;
 use crate::certificates::Certificates;
 use crate::config::Config;
 use crate::congestion::Congestion;
@@ -41,6 +42,7 @@ const APPLICATION_POLL_INTERVAL: Duration = Duration::from_millis(10);
 #[derive(Debug)]
 pub(crate) struct Shared {
     pub(crate) local: LocalPeer,
+    pub(crate) addresses: Addresses,
     pub(crate) door: Mutex<Door>,
     pub(crate) certificates: Mutex<Certificates>,
     pub(crate) relay_keys: Mutex<RelayKeys>,
@@ -65,7 +67,7 @@ pub(crate) struct Shared {
 
 #[derive(Debug)]
 struct Registry {
-    /// The rules by which this peer dials others and links them. It knows of the same links as `links`.
+    /// The rules by which this peer dials others and links them. It knows of the `links` that are not suspected.
     peering: Peering,
     links: BTreeMap<PeerId, Entry>,
     /// Accepted connections that have not proved a secret, or wait for an answer to their proof.
@@ -103,10 +105,11 @@ fn excuse(mut stream: &TcpStream) {
 }
 
 impl Shared {
-    pub(crate) fn new(local: LocalPeer, config: &Config, events: EventSender, gone: oneshot::Receiver<()>) -> Self {
+    pub(crate) fn new(addresses: Addresses, config: &Config, events: EventSender, gone: oneshot::Receiver<()>) -> Self {
         let Config { heartbeat, timeout, .. } = *config;
+        let local = LocalPeer::new(config, addresses.current(&[]).swap_remove(0));
         let registry = Registry {
-            peering: Peering::new(&local.info, timeout, rand::random()),
+            peering: Peering::new(&local.info, timeout, rand::random()).with_probes(),
             links: BTreeMap::new(),
             silent: Strangers::new(MAX_SILENT),
             greeted: Strangers::new(MAX_GREETED),
@@ -127,6 +130,7 @@ impl Shared {
             tickets_changed: Signal::default(),
             is_warned: AtomicBool::new(false),
             local,
+            addresses,
             events,
             registry: Mutex::new(registry),
             gone: gone.shared(),
@@ -181,7 +185,8 @@ impl Shared {
         })
     }
 
-    fn decide<T>(&self, input: impl FnOnce(&mut Peering, Instant) -> T) -> T {
+    /// Like [`peering`](Self::peering), for an input that causes no dial.
+    pub(crate) fn decide<T>(&self, input: impl FnOnce(&mut Peering, Instant) -> T) -> T {
         let mut registry = lock(&self.registry);
         let decided = input(&mut registry.peering, Instant::now());
         while let Some(event) = registry.peering.poll_event() {
@@ -194,7 +199,7 @@ impl Shared {
     pub(crate) fn check_advertised(&self, own_end: Option<SocketAddr>) {
         let Some(own_end) = own_end.filter(|own_end| !own_end.ip().is_loopback()) else { return };
         let address = &self.local.info.address;
-        if address.is_local() && !self.is_warned.swap(true, Ordering::Relaxed) {
+        if address.is_local() && !self.addresses.are_learnt() && !self.is_warned.swap(true, Ordering::Relaxed) {
             warn!(
                 "members on other machines cannot dial {address}, and lose this one with the member it joined through: start it \
                  with --bind {}",
@@ -232,45 +237,57 @@ impl Shared {
     }
 
     /// Makes an accepted connection the link, as its dialler decided, unless a later run of the peer was quicker.
-    pub(crate) fn handle_up(self: &Arc<Self>, handshaken: Handshaken, token: u64) {
+    pub(crate) fn handle_up(self: &Arc<Self>, handshaken: Handshaken, token: u64, patience: Duration) {
         let mut registry = lock(&self.registry);
         if registry.peering.handle_up(&handshaken.hello.peer, token, Instant::now()) {
-            self.establish(registry, handshaken, Role::Acceptor);
+            self.establish(registry, handshaken, Role::Acceptor, patience);
         }
     }
 
     /// Makes a dialled connection the link after the other end's consent. Hands it back if another one stays.
-    pub(crate) fn handle_consent(self: &Arc<Self>, handshaken: Handshaken) -> Option<Handshaken> {
+    pub(crate) fn handle_consent(self: &Arc<Self>, handshaken: Handshaken, patience: Duration) -> Option<Handshaken> {
         let mut registry = lock(&self.registry);
         if !registry.peering.handle_consent(&handshaken.hello.peer, Instant::now()) {
             return Some(handshaken);
         }
-        self.establish(registry, handshaken, Role::Dialler);
+        self.establish(registry, handshaken, Role::Dialler, patience);
         None
     }
 
     // Links.
 
-    pub(crate) fn links(&self) -> Vec<Arc<Link>> {
+    /// Returns the links whose connections are open, suspected or not.
+    pub(crate) fn connections(&self) -> Vec<Arc<Link>> {
         let registry = lock(&self.registry);
         registry.links.values().filter(|entry| entry.link.is_up()).map(|entry| entry.link.clone()).collect()
     }
 
+    pub(crate) fn links(&self) -> Vec<Arc<Link>> {
+        self.connections().into_iter().filter(|link| link.is_usable()).collect()
+    }
+
     pub(crate) fn link(&self, peer: PeerId) -> Option<Arc<Link>> {
         let registry = lock(&self.registry);
-        registry.links.get(&peer).filter(|entry| entry.link.is_up()).map(|entry| entry.link.clone())
+        registry.links.get(&peer).filter(|entry| entry.link.is_usable()).map(|entry| entry.link.clone())
     }
 
     /// Ends the links to peers that may not be linked any longer.
     pub(crate) fn end_unwelcome_links(&self) {
-        for link in self.links() {
+        for link in self.connections() {
             let reason = self.peering(|peering, _| peering.end_of(link.peer.id));
             reason.into_iter().for_each(|reason| link.end(reason));
         }
     }
 
-    /// Makes a connection the link to its peer. It replaces an older link to the same peer.
-    fn establish(self: &Arc<Self>, mut registry: MutexGuard<'_, Registry>, handshaken: Handshaken, role: Role) {
+    /// Makes a connection the link to its peer. It replaces an older link to the same peer, and has `patience` for its
+    /// first proof.
+    fn establish(
+        self: &Arc<Self>,
+        mut registry: MutexGuard<'_, Registry>,
+        handshaken: Handshaken,
+        role: Role,
+        patience: Duration,
+    ) {
         let Handshaken { wire: Wire { stream, channel }, certificate, hello } = handshaken;
         let Channel { sealer, opener, secret, .. } = *channel;
         lock(&self.certificates).insert(certificate);
@@ -278,6 +295,7 @@ impl Shared {
         let (congestion, beat, meter) = (self.congestion.clone(), self.beat.clone(), self.meter.clone());
         let neighbour = Neighbour { peer: hello.peer, secret, accepts: hello.accepts };
         let link = Arc::new(Link::new(neighbour, (stream, sealer), self.timeout, congestion, beat, meter, now));
+        link.liveness().extend(now + patience);
         let (emit, told) = oneshot::channel();
         let entry = Entry { link: link.clone(), told: told.shared() };
         let replaced = registry.links.insert(link.peer.id, entry);
@@ -295,8 +313,8 @@ impl Shared {
             if let Some(old) = replaced {
                 let _ = old.told.await;
             }
-            let reason = shared.run_link(link.clone(), opener, renews).await;
-            shared.link_ended(&link, reason);
+            shared.run_link(link.clone(), opener, renews).await;
+            lock(&shared.registry).links.retain(|_, entry| !Arc::ptr_eq(&entry.link, &link));
             drop(emit);
         });
     }
@@ -304,7 +322,11 @@ impl Shared {
     /// Ends a link that another one replaces. Returns true if the peer stays in reach meanwhile, because the two only
     /// changed the secret.
     fn replace(&self, old: &Arc<Link>, new: &Link, role: Role) -> bool {
-        let renews = old.is_up() && old.peer.incarnation == new.peer.incarnation && old.secret != new.secret;
+        if old.peer.incarnation == new.peer.incarnation {
+            let former = old.liveness().clone();
+            new.liveness().succeed(&former);
+        }
+        let renews = old.is_usable() && old.peer.incarnation == new.peer.incarnation && old.secret != new.secret;
         if renews {
             old.renew();
         }
@@ -321,12 +343,13 @@ impl Shared {
         renews
     }
 
-    fn link_ended(&self, link: &Arc<Link>, reason: Unreachable) {
-        let peer = link.peer.id;
+    /// Dials the peer of a link that has gone down, unless another link has replaced it.
+    pub(crate) fn redial(&self, link: &Arc<Link>, reason: Unreachable) {
+        let (peer, health) = (link.peer.id, link.liveness().health(Instant::now()));
         self.meter.note_end(reason);
         let mut registry = lock(&self.registry);
         if registry.links.get(&peer).is_some_and(|entry| Arc::ptr_eq(&entry.link, link)) {
-            registry.links.remove(&peer);
+            registry.peering.note_last_link(&link.peer, health.patience);
             registry.peering.handle_link_down(peer, reason, Instant::now());
             self.dialling.give();
         }

@@ -14,7 +14,7 @@ use crate::shared::Shared;
 pub(crate) async fn pulse(shared: Arc<Shared>) {
     let mut next_beat = Instant::now() + shared.heartbeat;
     loop {
-        let links = shared.links();
+        let links = shared.connections();
         shared.beat.set_size(links.len(), shared.overlay(|overlay| overlay.others()));
         let earliest = links.iter().map(|link| link.expires()).min();
         drop(links);
@@ -28,7 +28,7 @@ pub(crate) async fn pulse(shared: Arc<Shared>) {
         if struck || now >= next_beat {
             shared.reach(|overlay| overlay.handle_timeout(now));
             let table = shared.overlay(Overlay::table_hash);
-            let pings = shared.links().iter().filter(|link| link.ping_on_beat(table, now)).count();
+            let pings = shared.connections().iter().filter(|link| link.ping_on_beat(table, now)).count();
             if pings > 0 || now >= next_beat {
                 // The caller that struck this beat will strike the next one, unless it is gone.
                 let delay = if struck { shared.heartbeat / 8 } else { Duration::ZERO };
@@ -47,16 +47,16 @@ pub(crate) async fn pulse(shared: Arc<Shared>) {
 /// starved, and so heard nothing. It reads what waits in the sockets before it calls any peer silent.
 fn take_down(shared: &Shared, slept: bool) {
     let now = Instant::now();
-    for link in shared.links() {
+    for link in shared.connections() {
         if slept {
-            link.extend(now + shared.heartbeat * 2);
+            link.liveness().extend(now + shared.heartbeat * 2);
         }
         link.hold_no_longer_than(shared.timeout, now);
-        let stuck =
-            !slept && link.behind_since().is_some_and(|since| now.saturating_duration_since(since) > shared.timeout);
+        let patience = link.liveness().health(now).patience;
+        let stuck = !slept && link.behind_since().is_some_and(|since| now.saturating_duration_since(since) > patience);
         if link.expires() <= now {
             info!(peer = %link.peer.id, name = link.peer.name, "silent: the link is taken down");
-            link.end(Unreachable::Silent);
+            link.expire(now);
         } else if stuck {
             info!(peer = %link.peer.id, name = link.peer.name, "too slow: the link is taken down");
             link.end(Unreachable::Slow);

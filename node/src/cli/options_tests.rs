@@ -69,7 +69,6 @@ fn what_is_wrong_is_said_on_one_line_with_the_option_and_the_value() {
         ("--leader a:1 b:2", "b:2"),
         ("--bind localhost", "`localhost` is not an IP address"),
         ("--bind 0.0.0.0", "--insecure"),
-        ("--bind 0.0.0.0 --insecure", "--advertise"),
         ("--advertise x:y", "--advertise"),
         ("--advertise x --port 0", "`x` has no port"),
         ("--log-mode 755", "`755` is not a mode"),

@@ -31,6 +31,11 @@ fn push(news: &mut News, audience: FixedBitSet, state: LinkState) {
 impl Overlay {
     /// Announces the changes in this peer's own links to all neighbours.
     pub(super) fn announce(&mut self) {
+        // A link names no run. To a peer that still has the state of the former one, it would bring that back.
+        for peer in std::mem::take(&mut self.reborn) {
+            let news = self.neighbour(peer).and_then(|of| Some((self.audience(of, of), vec![self.table.state(of)?])));
+            self.send_news(news.into_iter().collect());
+        }
         let (from, to) = (self.announced, self.own_version());
         self.announced = to;
         let touched = std::mem::take(&mut self.touched);

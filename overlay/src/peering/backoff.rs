@@ -11,14 +11,20 @@ const LONGEST: Duration = Duration::from_secs(5);
 /// The longest pause if nobody listens at the address. A peer that starts there again dials the others by itself.
 const LONGEST_GONE: Duration = Duration::from_secs(3600);
 
-/// The longest pause is this long per target, once there are many. So one member dials at most four times a second.
-const SHARE: Duration = Duration::from_millis(400);
+/// The longest pause is this long per target, once there are many. Beside the missed ones, a member then dials fewer
+/// than five times a second.
+const SHARE: Duration = Duration::from_secs(1);
+
+/// The longest pause for a missed member among many targets. It has less jitter, to keep both delay and rate low.
+const LONGEST_MISSED: Duration = Duration::from_secs(8);
 
 /// The way in which a target is missing.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Absence {
     /// The application asked to join through that address, or a peer that answers there has no link yet.
     Sought,
+    /// A voter or one of the latest peers, whatever its address answers.
+    Missed,
     /// A member does not answer.
     Silent,
     /// A member's address refuses: nobody listens there.
@@ -29,27 +35,35 @@ pub(super) enum Absence {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BackOff {
     next: Duration,
+    failures: u32,
 }
 
 impl Default for BackOff {
     fn default() -> Self {
-        Self { next: FIRST }
+        Self { next: FIRST, failures: 0 }
     }
 }
 
 impl BackOff {
+    /// Returns the number of timeouts that the next dial may take. Some wait longer, since the round trip is unknown.
+    pub(super) fn timeouts(&self) -> u32 {
+        if self.failures % 4 == 1 { 3 } else { 1 }
+    }
+
     /// Returns the next pause, while `targets` are dialled. The number `share`, from 0 to 1, picks a value between half
     /// the pause and all of it. So peers that lost each other at the same moment don't dial in step.
     pub(super) fn pause(&mut self, absence: Absence, targets: usize, share: f64) -> Duration {
         let crowd = SHARE * u32::try_from(targets).unwrap_or(u32::MAX);
         let longest = match absence {
             Absence::Sought => LONGEST,
+            Absence::Missed => (crowd / 2).clamp(LONGEST, LONGEST_MISSED),
             Absence::Silent => LONGEST.max(crowd),
             Absence::Gone => LONGEST_GONE.max(crowd),
         };
         let pause = self.next.min(longest);
-        self.next = pause * 2;
-        pause.mul_f64(0.5 + share / 2.0)
+        (self.next, self.failures) = (pause * 2, self.failures.wrapping_add(1));
+        let least = if absence == Absence::Missed && pause > LONGEST { 0.75 } else { 0.5 };
+        pause.mul_f64(least + share * (1.0 - least))
     }
 }
 

@@ -1,11 +1,21 @@
 //! The targets to dial and their addresses: known members, and *seeds*, the addresses to join through.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
 
-use crate::peer::{Address, Incarnation, PeerId};
+use crate::peer::{Address, PeerId, PeerInfo};
 
 /// The most members' addresses in the book. Beyond it the book forgets the oldest one that is not linked.
 const MAX_ADDRESSES: usize = 4096;
+
+/// The number of latest peers that are dialled every few seconds for as long as they are missing.
+const LATEST: usize = 16;
+
+/// The number of missing peers whose order is kept, since those that are linked again make room for earlier ones.
+const MAX_LATEST: usize = 256;
+
+/// The most addresses of a member beside its main one.
+const MAX_ALTERNATES: usize = 4;
 
 /// A target to dial.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -14,6 +24,20 @@ pub(super) enum Target {
     Seed(Address),
     /// A member, at the address that the book has for it.
     Member(PeerId),
+    /// A member, at another address that it may have.
+    Alternate(PeerId, Address),
+    /// A linked member, only to find out whether it can be dialled at this address.
+    Probe(PeerId, Address),
+}
+
+impl Target {
+    /// Returns the member that must answer. At a seed, any will do.
+    pub(super) fn expected(&self) -> Option<PeerId> {
+        match self {
+            Self::Seed(_) => None,
+            Self::Member(peer) | Self::Alternate(peer, _) | Self::Probe(peer, _) => Some(*peer),
+        }
+    }
 }
 
 /// A member with its address.
@@ -22,6 +46,21 @@ struct Member {
     address: Address,
     /// The place in the order in which the members came.
     number: u64,
+    alternates: Vec<Address>,
+    /// The address at which it last answered.
+    answered_at: Option<Address>,
+    /// True if it is known only from an earlier run.
+    is_remembered: bool,
+    /// Its name and the patience on its last link.
+    name: Option<String>,
+    patience: Duration,
+}
+
+impl Member {
+    fn new(address: Address, number: u64) -> Self {
+        let (alternates, answered_at, is_remembered, name, patience) = Default::default();
+        Self { address, number, alternates, answered_at, is_remembered, name, patience }
+    }
 }
 
 /// The targets of one peer. The caller says which of them are linked.
@@ -32,8 +71,11 @@ pub(super) struct Book {
     next: u64,
     /// Each seed with the peer to which it led. The seed is dialled again when that peer is lost.
     seeds: BTreeMap<Address, Option<PeerId>>,
-    /// Members that closed or reset their connection, with their runs. If their address now refuses, they are gone.
-    ended: BTreeMap<PeerId, Incarnation>,
+    /// Members that closed or reset their connection. If their address now refuses, they are probably gone.
+    ended: BTreeSet<PeerId>,
+    /// The members that were last lost or heard of and are not linked, the latest first.
+    latest: VecDeque<PeerId>,
+    voters: BTreeSet<PeerId>,
     /// Members that were still reachable when another peer answered at their address: nobody had noticed their end yet.
     vacated: BTreeSet<PeerId>,
 }
@@ -62,16 +104,67 @@ impl Book {
 
     /// Adds a member. Returns true if the book had another address for it.
     pub(super) fn add_member(&mut self, peer: PeerId, address: Address, is_linked: impl Fn(PeerId) -> bool) -> bool {
-        let has_moved = self.members.get(&peer).is_some_and(|known| known.address != address);
-        let number = self.members.get(&peer).map_or(self.next, |known| known.number);
-        self.next = self.next.max(number + 1);
-        self.members.insert(peer, Member { address, number });
+        if let Some(known) = self.members.get_mut(&peer) {
+            return std::mem::replace(&mut known.address, address) != known.address;
+        }
+        self.members.insert(peer, Member::new(address, self.next));
+        self.next += 1;
+        if !is_linked(peer) {
+            self.note_missing(peer);
+        }
         if self.members.len() > MAX_ADDRESSES {
-            let unlinked = self.members.iter().filter(|(peer, _)| !is_linked(**peer));
+            let unlinked = self.members.iter().filter(|(peer, _)| !is_linked(**peer) && !self.voters.contains(peer));
             let oldest = unlinked.min_by_key(|(_, member)| member.number).map(|(peer, _)| *peer);
             oldest.map(|peer| self.members.remove(&peer));
         }
-        has_moved
+        false
+    }
+
+    /// Replaces the other addresses of a member.
+    pub(super) fn set_alternates(&mut self, peer: PeerId, addresses: &[Address]) {
+        self.update(peer, |member| member.alternates = addresses.iter().take(MAX_ALTERNATES + 1).cloned().collect());
+    }
+
+    /// Returns the addresses of a member, the main one first.
+    pub(super) fn addresses(&self, peer: PeerId) -> impl Iterator<Item = &Address> {
+        self.members.get(&peer).into_iter().flat_map(|Member { address, alternates, .. }| {
+            [address].into_iter().chain(alternates.iter().filter(move |other| *other != address).take(MAX_ALTERNATES))
+        })
+    }
+
+    pub(super) fn alternates(&self, peer: PeerId) -> impl Iterator<Item = Target> {
+        self.addresses(peer).skip(1).map(move |address| Target::Alternate(peer, address.clone()))
+    }
+
+    pub(super) fn note_remembered(&mut self, peer: PeerId) {
+        self.update(peer, |member| member.is_remembered = true);
+    }
+
+    pub(super) fn is_remembered(&self, peer: PeerId) -> bool {
+        self.members.get(&peer).is_some_and(|member| member.is_remembered)
+    }
+
+    pub(super) fn note_answer(&mut self, peer: PeerId, address: &Address) {
+        self.update(peer, |member| member.answered_at = Some(address.clone()));
+    }
+
+    pub(super) fn note_last_link(&mut self, peer: &PeerInfo, patience: Duration) {
+        self.update(peer.id, |member| (member.name, member.patience) = (Some(peer.name.clone()), patience));
+    }
+
+    pub(super) fn patience(&self, peer: PeerId) -> Duration {
+        self.members.get(&peer).map_or(Duration::ZERO, |member| member.patience)
+    }
+
+    /// Returns true if a stranger answers in the place of a member. One with the member's name is no stranger: that is
+    /// how a member without a data directory comes back.
+    pub(super) fn is_stranger(&self, answering: &PeerInfo, expected: PeerId) -> bool {
+        let differs = |member: &Member| member.is_remembered || member.name.iter().any(|name| *name != answering.name);
+        !self.members.contains_key(&answering.id) && self.members.get(&expected).is_some_and(differs)
+    }
+
+    fn update(&mut self, peer: PeerId, change: impl FnOnce(&mut Member)) {
+        self.members.get_mut(&peer).map(change);
     }
 
     /// Returns true if a peer may be linked although it expected another member at this address. Either it is a known
@@ -90,13 +183,17 @@ impl Book {
     /// Returns all seeds and members.
     pub(super) fn targets(&self) -> impl Iterator<Item = Target> {
         let seeds = self.seeds.keys().cloned().map(Target::Seed);
-        seeds.chain(self.members.keys().copied().map(Target::Member))
+        seeds.chain(self.members.keys().flat_map(|peer| self.alternates(*peer).chain([Target::Member(*peer)])))
     }
 
     /// Returns the address to dial for a target, or `None` if the target needs no dial.
     pub(super) fn wanted(&self, target: &Target, is_linked: impl Fn(PeerId) -> bool) -> Option<&Address> {
         match target {
             Target::Member(peer) => self.members.get(peer).filter(|_| !is_linked(*peer)).map(|member| &member.address),
+            Target::Alternate(peer, at) => {
+                self.addresses(*peer).skip(1).find(|other| *other == at && !is_linked(*peer))
+            }
+            Target::Probe(peer, at) => self.addresses(*peer).find(|other| *other == at && is_linked(*peer)),
             Target::Seed(address) => {
                 let (address, found) = self.seeds.get_key_value(address)?;
                 (!found.is_some_and(is_linked)).then_some(address)
@@ -106,32 +203,53 @@ impl Book {
 
     /// Notes that a member is linked, and forgets everything about the end of its earlier run.
     pub(super) fn note_linked(&mut self, peer: PeerId) {
+        self.update(peer, |member| member.is_remembered = false);
+        self.latest.retain(|other| *other != peer);
         self.ended.remove(&peer);
         self.vacated.remove(&peer);
     }
 
-    /// Notes that a member, in this run, closed or reset its connection.
-    pub(super) fn note_ended(&mut self, peer: PeerId, incarnation: Incarnation) {
-        self.ended.insert(peer, incarnation);
+    /// Makes a member the latest of the missing ones.
+    pub(super) fn note_missing(&mut self, peer: PeerId) {
+        self.latest.retain(|other| *other != peer);
+        self.latest.push_front(peer);
+        self.latest.retain(|other| self.members.contains_key(other));
+        self.latest.truncate(MAX_LATEST);
+    }
+
+    pub(super) fn set_voters(&mut self, voters: BTreeSet<PeerId>) {
+        self.voters = voters;
+    }
+
+    /// Returns true for the likely addresses of a voter, and of one of the latest missing members.
+    pub(super) fn is_missed(&self, target: &Target) -> bool {
+        let answered_at = |peer| self.members.get(peer)?.answered_at.as_ref();
+        let peer = match target {
+            Target::Member(peer) => peer,
+            Target::Alternate(peer, address) if answered_at(peer) == Some(address) => peer,
+            _ => return false,
+        };
+        self.voters.contains(peer) || self.latest.iter().take(LATEST).any(|other| other == peer)
+    }
+
+    /// Notes that a member closed or reset its connection.
+    pub(super) fn note_ended(&mut self, peer: PeerId) {
+        self.ended.insert(peer);
         if self.ended.len() > MAX_ADDRESSES {
             self.ended.pop_first();
         }
     }
 
-    /// Returns true, once, if a member whose address refuses had ended its connection: then its process is gone.
-    /// Forgets the member if it cannot come back.
+    /// Returns true, once, if a member whose address refuses had ended its connection: then its process is probably gone.
+    /// It stays in the book, because a firewall that sends resets looks just the same.
     pub(super) fn take_ended(&mut self, peer: PeerId) -> bool {
-        let ended = self.ended.remove(&peer);
-        if ended == Some(Incarnation::only(peer)) {
-            self.members.remove(&peer);
-        }
-        ended.is_some()
+        self.ended.remove(&peer)
     }
 
-    /// Notes that another peer answers at a member's address. Returns true if the member still had that address: then
+    /// Notes that another peer answers at a member's address. Returns true if that was its only address: then
     /// its process is gone. If the member is reachable all the same, the others have not noticed its end yet.
     pub(super) fn vacate(&mut self, peer: PeerId, address: &Address, is_reachable: bool) -> bool {
-        if self.members.get(&peer).map(|member| &member.address) != Some(address) {
+        if !self.addresses(peer).eq([address]) {
             return false;
         }
         self.members.remove(&peer);
@@ -171,16 +289,13 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_kept_no_identity_is_forgotten_once_its_process_is_gone() {
-        let mut book = Book::default();
-        for (run, comes_back) in [(None, false), (Some(Incarnation(7)), true)] {
-            let peer = PeerId::random();
-            book.add_member(peer, address(1), |_| false);
-            assert!(!book.take_ended(peer), "it never had a link");
-            book.note_ended(peer, run.unwrap_or(Incarnation::only(peer)));
-            assert!(book.take_ended(peer) && !book.take_ended(peer));
-            assert_eq!(book.wanted(&Target::Member(peer), |_| false).is_some(), comes_back);
-        }
+    fn a_member_whose_process_seems_gone_stays_in_the_book() {
+        let (mut book, peer) = (Book::default(), PeerId::random());
+        book.add_member(peer, address(1), |_| false);
+        assert!(!book.take_ended(peer), "it never had a link");
+        book.note_ended(peer);
+        assert!(book.take_ended(peer) && !book.take_ended(peer));
+        assert!(book.wanted(&Target::Member(peer), |_| false).is_some());
     }
 
     #[test]

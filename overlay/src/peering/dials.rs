@@ -27,8 +27,8 @@ pub(super) struct Dials {
     /// The targets that pause, by the time of their next dial.
     pausing: BTreeSet<(Instant, Target)>,
     lookups: BTreeMap<Address, Lookup>,
-    /// The targets that wait for their turn to be connected to.
-    queue: VecDeque<(Target, Address, Vec<SocketAddr>)>,
+    /// The targets that wait for their turn to be connected to: the missed ones, and the others.
+    queues: [VecDeque<(Target, Address, Vec<SocketAddr>)>; 2],
     connecting: BTreeMap<DialId, Connecting>,
     last: DialId,
 }
@@ -112,15 +112,20 @@ impl Dials {
         self.lookups.remove(address).unwrap_or_default().targets
     }
 
-    /// Lets a target with the socket addresses `found` wait for its turn.
-    pub(super) fn queue(&mut self, target: Target, address: Address, found: Vec<SocketAddr>) {
-        self.queue.push_back((target, address, found));
+    /// Lets a target with the socket addresses `found` wait for its turn. A missed one goes before the long dead.
+    pub(super) fn queue(&mut self, target: Target, address: Address, found: Vec<SocketAddr>, is_missed: bool) {
+        self.queues[usize::from(!is_missed)].push_back((target, address, found));
+    }
+
+    /// Returns the number of timeouts that the next dial of a target may take.
+    pub(super) fn timeouts(&self, target: &Target) -> u32 {
+        self.back_offs.get(target).map_or(1, BackOff::timeouts)
     }
 
     /// Takes the next target to connect to, unless too many are being connected to.
     pub(super) fn take_next(&mut self) -> Option<(Target, Address, Vec<SocketAddr>)> {
-        let members = self.connecting.values().filter(|connecting| matches!(connecting.target, Target::Member(_)));
-        if members.count() < MAX_CONNECTING { self.queue.pop_front() } else { None }
+        let members = self.connecting.values().filter(|connecting| connecting.target.expected().is_some());
+        if members.count() < MAX_CONNECTING { self.queues.iter_mut().find_map(VecDeque::pop_front) } else { None }
     }
 
     /// Lets a target wait for the outcomes of `connections`.

@@ -74,11 +74,10 @@ impl Links {
 
     /// Decides as the dialler, `me`, with the acceptor's consent. Returns true if the connection is the link now.
     pub(super) fn decide(&mut self, me: PeerId, peer: &PeerInfo, now: Instant) -> bool {
-        let has_consented = self.consented.range((peer.id, 0)..=(peer.id, u64::MAX)).next().is_some();
         let stays = match self.up.get(&peer.id) {
             None if self.is_full() => false,
             Some(link) if !link.gives_way_to(peer.incarnation) => false,
-            _ => !has_consented || me < peer.id,
+            _ => !self.has_consented(peer.id) || me < peer.id,
         };
         if stays {
             self.add(peer, now);
@@ -95,6 +94,19 @@ impl Links {
             self.add(peer, now);
         }
         stays
+    }
+
+    /// Takes a suspected link back, unless another connection has replaced it or is about to.
+    pub(super) fn resume(&mut self, peer: &PeerInfo, now: Instant) -> bool {
+        let stays = !self.contains(peer.id) && !self.has_consented(peer.id) && !self.is_full();
+        if stays {
+            self.add(peer, now);
+        }
+        stays
+    }
+
+    fn has_consented(&self, peer: PeerId) -> bool {
+        self.consented.range((peer, 0)..=(peer, u64::MAX)).next().is_some()
     }
 
     pub(super) fn remove(&mut self, peer: PeerId) -> Option<Link> {

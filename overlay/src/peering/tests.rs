@@ -2,7 +2,9 @@
 
 use uuid::Uuid;
 
+use super::dialling::MAX_SOCKET_ADDRESSES;
 use super::*;
+use crate::{DialError, DialFailure};
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -118,16 +120,16 @@ fn a_member_that_dials_first_is_not_dialled() {
 }
 
 #[test]
-fn a_member_that_is_gone_is_dialled_ever_more_rarely_and_a_seed_every_few_seconds() {
+fn a_recent_member_and_a_seed_are_dialled_every_few_seconds_whatever_the_error() {
     let hours = |dialler: &mut Dialler, error: DialError| {
         let within = |at: &Duration| *at < Duration::from_secs(4 * 3600);
         std::iter::from_fn(|| dialler.dial(Err((error.clone(), None)))).take_while(within).count()
     };
-    for (error, fewest, most) in [(DialError::NobodyThere, 16, 27), (DialError::TimedOut, 2880, 5800)] {
+    for error in [DialError::NobodyThere, DialError::TimedOut] {
         let mut dialler = Dialler::new(1);
         dialler.peering.add_member(id(2), address(2), true, dialler.now);
         let dials = hours(&mut dialler, error.clone());
-        assert!((fewest..most).contains(&dials), "{error}: {dials} dials of a member");
+        assert!((2880..5800).contains(&dials), "{error}: {dials} dials of a member");
         let mut dialler = Dialler::new(1);
         dialler.peering.add_seed(address(2), dialler.now);
         let dials = hours(&mut dialler, error.clone());
@@ -153,7 +155,7 @@ fn a_member_that_came_back_by_itself_and_is_lost_again_is_dialled_as_if_it_had_n
     let mut dialler = Dialler::new(1);
     dialler.peering.add_member(id(2), address(2), true, dialler.now);
     let last = std::iter::from_fn(|| dialler.dial(nobody())).nth(20).unwrap();
-    assert!(dialler.peering.poll_timeout().unwrap() - (dialler.start + last) > Duration::from_secs(1000));
+    assert!(dialler.peering.poll_timeout().unwrap() - (dialler.start + last) > Duration::from_secs(2));
     dialler.peering.handle_hello(&info(2), Some(id(1)), 7, dialler.now).unwrap();
     assert!(dialler.peering.handle_up(&info(2), 7, dialler.now));
     dialler.now += TIMEOUT * 2;
@@ -397,4 +399,49 @@ fn a_member_connects_to_eight_others_at_once_and_to_a_seed_besides() {
     }
     dialler.note(first[0].dial, nobody());
     assert_eq!(dialler.connection().unwrap().expected, Some(id(12)));
+}
+
+#[test]
+fn a_thousand_dead_members_cost_under_five_dials_a_second_and_hide_no_voter() {
+    let mut dialler = Dialler::new(1);
+    dialler.peering.set_voters((2..8).map(id).collect());
+    (2..1002).for_each(|number| dialler.peering.add_member(id(number), info(number).address, true, dialler.now));
+    let mut dialled = Vec::new();
+    while dialler.now < dialler.start + TIMEOUT * 2_000 {
+        let connection = dialler.connection().unwrap();
+        dialler.note(connection.dial, Err((DialError::TimedOut, None)));
+        dialled.extend(connection.expected.filter(|_| dialler.start + TIMEOUT * 1_000 < dialler.now));
+    }
+    assert!(dialled.len() < 5_000, "{}", dialled.len());
+    let is_missed = |number| dialled.iter().filter(|peer| **peer == id(number)).count() >= 1_000 / 8;
+    assert_eq!([2, 8, 985, 986].map(is_missed), [true, false, false, true]);
+}
+
+#[test]
+fn only_a_member_or_its_namesake_may_answer_at_its_address() {
+    let (mut dialler, stranger) = (Dialler::new(1), PeerInfo { name: "eve".into(), ..info(9) });
+    dialler.link(2);
+    dialler.peering.note_last_link(&info(2), TIMEOUT);
+    dialler.peering.remember(id(3), address(3), dialler.now);
+    let refuses = |answering, expected| dialler.peering.is_stranger(&answering, Some(id(expected)));
+    assert!(refuses(stranger, 2) && refuses(info(9), 3));
+    assert!(!refuses(info(9), 2) && !refuses(info(3), 3));
+}
+
+#[test]
+fn a_linked_member_is_undialable_once_all_its_addresses_have_failed_twice() {
+    let mut dialler = Dialler::new(1);
+    dialler.peering = dialler.peering.with_probes();
+    dialler.link(2);
+    dialler.reachable.push(id(2));
+    dialler.peering.set_alternates(id(2), &[address(7)], dialler.now);
+    for port in [2, 7, 2, 7] {
+        assert_eq!(dialler.peering.undialable(), []);
+        let probe = dialler.connection().unwrap();
+        assert_eq!(probe.to.port(), port);
+        dialler.note(probe.dial, nobody());
+    }
+    assert_eq!(dialler.peering.undialable(), [id(2)]);
+    dialler.dial(Ok(id(2)));
+    assert_eq!(dialler.peering.undialable(), []);
 }

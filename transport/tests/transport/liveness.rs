@@ -169,7 +169,9 @@ fn a_peer_that_stops_reading(echoes: bool) -> Unreachable {
     c.messages_until(a.id(), b"meanwhile");
     let reason = a.until_unreachable(id(2));
     let taken = begun.elapsed();
-    assert!(taken < BRISK + HEARTBEAT + SLACK, "after {taken:?}");
+    // The echoes fall ever further behind, as on a link that gets slower.
+    let patience = if echoes { BRISK * overlay::MAX_PATIENCE } else { BRISK };
+    assert!(taken < patience + HEARTBEAT + SLACK, "after {taken:?}");
     assert!(block_on(timeout(DEADLINE, a.mesh.uncongested())).is_some() && !a.mesh.is_congested());
     pinging.store(true, SeqCst);
     exchange(&mut a, &mut b, b"afterwards");

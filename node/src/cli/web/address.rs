@@ -1,7 +1,7 @@
 //! The links to the page, and the file that keeps their tokens for the next run.
 
 use std::fs;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 
 use super::token::Token;
@@ -9,9 +9,6 @@ use crate::cli::links::Links;
 
 /// The file in the data directory. Only its owner can read it.
 const FILE: &str = "web-link";
-
-/// An address of the range for documentation: no packet ever goes there.
-const ELSEWHERE: (Ipv4Addr, u16) = (Ipv4Addr::new(192, 0, 2, 1), 9);
 
 /// The tokens of both links. With a data directory they are those of the last run, so that open pages come back.
 #[derive(Clone, Copy, Debug)]
@@ -42,7 +39,8 @@ impl Tokens {
         let others = match page.ip() {
             ip if ip.is_loopback() => here.clone(),
             ip if ip.is_unspecified() => {
-                advertised.map_or_else(|| outer_address().map_or(here.clone(), host), Into::into)
+                let outer = || transport::interface_addresses().into_iter().find(IpAddr::is_ipv4);
+                advertised.map_or_else(|| outer().map_or(here.clone(), host), Into::into)
             }
             ip => advertised.map_or_else(|| host(ip), Into::into),
         };
@@ -58,23 +56,6 @@ pub(super) fn keep(links: &Links, data_dir: &Path) {
     if let Err(error) = fs::write(data_dir.join(FILE), format!("{}\n{}\n", links.owner, links.users)) {
         tracing::warn!(%error, "the links to the page cannot be kept: they change with the next start");
     }
-}
-
-/// Returns the address from which this machine would call others. If its networks lead nowhere, as a hotspot does, it is
-/// the address there.
-fn outer_address() -> Option<IpAddr> {
-    let way_out = || {
-        let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
-        // This sends nothing. It only looks up the way.
-        socket.connect(ELSEWHERE).ok()?;
-        Some(socket.local_addr().ok()?.ip()).filter(|ip| !ip.is_unspecified())
-    };
-    way_out().or_else(|| local_network(if_addrs::get_if_addrs().ok()?.iter().map(if_addrs::Interface::ip)))
-}
-
-/// Returns the first of a machine's addresses that others in its networks can call.
-fn local_network(addresses: impl IntoIterator<Item = IpAddr>) -> Option<IpAddr> {
-    addresses.into_iter().find(|ip| matches!(ip, IpAddr::V4(ip) if !ip.is_loopback() && !ip.is_link_local()))
 }
 
 #[cfg(test)]
@@ -93,13 +74,6 @@ mod tests {
         assert_eq!(of("[::1]:80", None), ["http://[::1]"; 2]);
         assert_eq!(of("0.0.0.0:80", Some("alice.lan")), ["http://localhost", "http://alice.lan"]);
         assert_eq!(of("192.0.2.7:80", None), ["http://192.0.2.7"; 2]);
-    }
-
-    #[test]
-    fn in_a_network_that_leads_nowhere_a_machine_has_its_address_there() {
-        let machine = ["127.0.0.1", "::1", "fe80::1", "169.254.3.4", "10.42.0.1"].map(|ip| ip.parse().unwrap());
-        assert_eq!(local_network(machine), Some(machine[4]));
-        assert_eq!(local_network(machine[..4].iter().copied()), None);
     }
 
     #[test]
