@@ -34,6 +34,16 @@ impl<P: Copy + Ord + Debug> Leadership<P> {
         &self.config
     }
 
+    /// Replaces the timeout. A longer one counts for the leader's present silence too.
+    pub(crate) fn set_timeout(&mut self, timeout: Duration) {
+        if let State::Following(following) = &mut self.state {
+            let extended = following.silent_at + timeout.saturating_sub(self.config.timeout);
+            following.silent_at =
+                following.silent_at.max(extended.min(following.heard + timeout + self.config.heartbeat));
+        }
+        self.config.timeout = timeout;
+    }
+
     pub(crate) fn state(&self) -> &State<P> {
         &self.state
     }

@@ -58,7 +58,13 @@ impl<P: Copy + Ord + Debug> Bully<P> {
             return false;
         };
         let age = now.saturating_duration_since(following.heard);
-        self.view.reaches(following.leader) && age <= self.leadership.config().two_heartbeats()
+        self.view.reaches(following.leader) && age <= self.two_heartbeats()
+    }
+
+    /// Returns the time of two heartbeats, and what slow links add to it.
+    fn two_heartbeats(&self) -> Duration {
+        let config = self.leadership.config();
+        config.two_heartbeats() + (config.timeout - self.timeout)
     }
 
     /// Returns the reason why `leader` leads from now on.
@@ -94,7 +100,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     /// link it is two heartbeats.
     pub(super) fn silence_borne(&self, leader: P) -> Duration {
         let config = self.leadership.config();
-        if self.view.is_unlinked(leader) { config.two_heartbeats() } else { config.timeout + config.heartbeat }
+        if self.view.is_unlinked(leader) { self.two_heartbeats() } else { config.timeout + config.heartbeat }
     }
 
     /// Returns the time to ask the leader to yield.

@@ -9,7 +9,7 @@ use super::entries::Entries;
 use super::entry::{Config, Entry, Peer, RunningHash};
 use super::limits::{MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES};
 use super::lineage::Lineage;
-use super::message::{Lesson, LogMessage, Snapshot};
+use super::message::{Lesson, Snapshot};
 use super::piece::Piece;
 use crate::{Applied, Regime};
 
@@ -149,9 +149,9 @@ impl<P: Peer> Chain<P> {
     }
 
     /// Returns a message with the entries after `from`, as many as fit. Returns none if the chain is empty.
-    pub(super) fn lesson(&self, from: u64) -> Option<LogMessage<P>> {
+    pub(super) fn lesson(&self, from: u64) -> Option<Lesson<P>> {
         let (hash, entries) = (self.hash_at(from), within_message(self.after(from)));
-        Some(LogMessage::Learn(Lesson { regime: self.regime()?, from, hash, entries, decided: self.decided() }))
+        Some(Lesson { regime: self.regime()?, from, hash, entries, decided: self.decided() })
     }
 
     /// Returns the entries in memory, each piece with the place of its first entry.
@@ -206,10 +206,15 @@ impl<P: Peer> Chain<P> {
 
 /// Returns as many of the entries as fit one message, but at least the first ones.
 pub(crate) fn within_message<P>(pieces: impl Iterator<Item = Piece<P>>) -> Entries<P> {
+    within(MAX_MESSAGE_BYTES, pieces)
+}
+
+/// Returns the first pieces, up to a weight. The very first always fits.
+pub(super) fn within<P>(weight: usize, pieces: impl Iterator<Item = Piece<P>>) -> Entries<P> {
     let mut entries = Entries::default();
     for piece in pieces {
-        let is_full = entries.weight() + piece.weight() > MAX_MESSAGE_BYTES
-            || entries.len() + piece.count() > MAX_MESSAGE_ENTRIES as u64;
+        let is_full =
+            entries.weight() + piece.weight() > weight || entries.len() + piece.count() > MAX_MESSAGE_ENTRIES as u64;
         if is_full && !entries.is_empty() {
             break;
         }

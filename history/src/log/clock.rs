@@ -7,4 +7,6 @@ use std::time::{Duration, Instant};
 pub(super) struct Clock {
     pub(super) now: Instant,
     pub(super) heartbeat: Duration,
+    /// The time that an answer may take: four heartbeats, or more over slow links.
+    pub(super) patience: Duration,
 }

@@ -7,7 +7,6 @@ use super::chain::within_message;
 use super::clock::Clock;
 use super::effects::Effects;
 use super::entry::{Peer, RunningHash};
-use super::limits::MAX_SYNC_BYTES;
 use super::message::{Beat, LogMessage, SyncPiece};
 use super::peers::Peers;
 use super::quorum::Weight;
@@ -118,8 +117,16 @@ impl<P: Peer> Leading<P> {
         self.beat_due |= replica.decide(|voter| self.acked(voter), effects);
     }
 
-    /// Sends a follower the entries that its log lacks. A follower that lacks too many has to fetch them first.
-    pub(super) fn sync(&mut self, to: P, theirs: Reported<P>, replica: &Replica<P>, effects: &mut Effects<P>) {
+    /// Sends a follower the entries that its log lacks. A follower that lacks more than a `window` of decided ones has
+    /// to fetch them first.
+    pub(super) fn sync(
+        &mut self,
+        to: P,
+        theirs: Reported<P>,
+        window: usize,
+        replica: &Replica<P>,
+        effects: &mut Effects<P>,
+    ) {
         let Reported { accepted, len, decided, hash } = theirs;
         let (chain, ballot, total) = (replica.chain(), self.ballot, replica.len());
         // Two logs agree as far as both know entries to be decided, and as far as both accepted them under one ballot.
@@ -138,12 +145,8 @@ impl<P: Peer> Leading<P> {
         if start < chain.base() || !is_agreed {
             return;
         }
-        let weights = chain.after(start).map(|piece| piece.weight());
-        let sums = weights.scan(0, |sum, weight| {
-            *sum += weight;
-            (*sum <= 2 * MAX_SYNC_BYTES).then_some(*sum)
-        });
-        if sums.last().is_some_and(|lacks| lacks > MAX_SYNC_BYTES) {
+        if chain.after(start).try_fold(window, |room, piece| room.checked_sub(piece.weight())).is_none() {
+            self.progress.entry(to).or_default().sent = None;
             return;
         }
         let mut from = start;
@@ -194,7 +197,7 @@ impl<P: Peer> Leading<P> {
             && taught >= replica.chain().base()
             && let Some(lesson) = replica.chain().lesson(taught)
         {
-            effects.send_all(learners.clone(), lesson);
+            effects.send_all(learners.clone(), LogMessage::Learn(lesson));
         }
         if beats {
             effects.send_all(learners, LogMessage::Beat(Beat { ballot, regime, len, decided, sync: false, sure }));
@@ -212,7 +215,9 @@ impl<P: Peer> Leading<P> {
     fn send_accepts(&mut self, targets: &BTreeSet<P>, replica: &Replica<P>, effects: &mut Effects<P>) -> BTreeSet<P> {
         let (ballot, decided, len) = (self.ballot, replica.decided(), replica.len());
         let mut missing: BTreeMap<u64, Vec<P>> = BTreeMap::new();
-        for (peer, progress) in self.progress.iter_mut().filter(|(peer, _)| targets.contains(peer)) {
+        for (peer, progress) in &mut self.progress {
+            // A follower that misses entries while it is away asks for them, and gets them at its own pace.
+            progress.sent.take_if(|sent| *sent < len && !targets.contains(peer));
             if let Some(sent) = progress.sent.as_mut().filter(|sent| **sent < len) {
                 missing.entry(std::mem::replace(sent, len)).or_default().push(*peer);
             }

@@ -155,7 +155,7 @@ impl<P: Peer> Learner<'_, P> {
         if waits || !self.peers.members().is_reachable(peer) {
             return None;
         }
-        self.catch_up.fetching = Some(Fetching { peer, until: self.clock.now + 4 * self.clock.heartbeat });
+        self.catch_up.fetching = Some(Fetching { peer, until: self.clock.now + self.clock.patience });
         let (from, hash) = match self.way_to(regime, peer) {
             Some(way) => way.next(self.replica.chain()),
             None => (self.replica.decided(), self.replica.chain().hash()),
@@ -171,7 +171,7 @@ impl<P: Peer> Learner<'_, P> {
         }
         match chain.hash_at(after.min(decided)) {
             Some(mine) if mine == hash && after <= decided => {
-                chain.lesson(after).into_iter().for_each(|lesson| self.effects.send(from, lesson));
+                chain.lesson(after).into_iter().for_each(|lesson| self.teach(from, lesson));
             }
             // The peer has another log, or a longer one. It gets a hash of this log, and searches for the common part.
             Some(mine) => {
@@ -200,7 +200,12 @@ impl<P: Peer> Learner<'_, P> {
         // The store's entries after `decided` were only accepted at the time of the request. Voters may have decided
         // others since.
         entries.truncate(decided.saturating_sub(from));
-        self.effects.send(to, LogMessage::Learn(Lesson { regime, from, hash: None, entries, decided }));
+        self.teach(to, Lesson { regime, from, hash: None, entries, decided });
+    }
+
+    fn teach(&mut self, to: P, mut lesson: Lesson<P>) {
+        self.peers.pacing.fit(to, &mut lesson, self.clock.now);
+        self.effects.send(to, LogMessage::Learn(lesson));
     }
 
     /// Returns true if this log learns from `peer`: it leads, or this log asked it last.
@@ -218,9 +223,13 @@ impl<P: Peer> Learner<'_, P> {
         if !self.is_taught_by(from) {
             return None;
         }
-        self.catch_up.end_fetch(from);
         if !entries.is_sound(after) {
             return None;
+        }
+        // The leader's news and repeated answers come beside the lesson that is under way. Asking again would double it.
+        let goes_on = (after..after + entries.len()).contains(&self.replica.decided());
+        if goes_on || entries.is_empty() || self.replica.regime() != Some(regime) {
+            self.catch_up.end_fetch(from);
         }
         if self.way_to(regime, from).is_some() {
             self.go_on_giving_way(lesson);

@@ -1,6 +1,6 @@
 //! The state machine of one member's log: it hands each input to the parts that it concerns.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 
@@ -44,7 +44,7 @@ impl<P: Peer> Log<P> {
         replica.review_snapshot(&config, false, &mut effects);
         Self {
             config,
-            clock: Clock { now, heartbeat: config.heartbeat },
+            clock: Clock { now, heartbeat: config.heartbeat, patience: 4 * config.heartbeat },
             replica,
             peers: Peers::new(me, now),
             lead: Lead::new(),
@@ -144,6 +144,19 @@ impl<P: Peer> Log<P> {
     /// The caller reads them after all writes that it polled before.
     pub fn handle_read(&mut self, read: Read<P>, entries: Entries<P>, now: Instant) {
         self.step(now, |log| log.learner().on_read(read, entries));
+    }
+
+    /// Stops this peer from raising a ballot, except in a takeover, or lets it again. One that no quorum can answer would
+    /// only unseat a healthy leader later.
+    pub fn hold_back(&mut self, is_held_back: bool, now: Instant) {
+        if self.lead.is_held_back != is_held_back {
+            self.step(now, |log| log.lead.is_held_back = is_held_back);
+        }
+    }
+
+    /// Sets how much longer than usual an answer may take, because links are slow.
+    pub fn set_slack(&mut self, slack: Duration) {
+        self.clock.patience = 4 * self.clock.heartbeat + slack;
     }
 
     /// Advances the time to `now`. An early call changes nothing.

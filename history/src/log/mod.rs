@@ -69,6 +69,7 @@ mod machine;
 mod members;
 mod message;
 mod output;
+mod pacing;
 mod peers;
 mod piece;
 mod promises;

@@ -10,6 +10,7 @@ use super::entry::Peer;
 use super::limits::TAKEOVER_TIMEOUT;
 use super::members::{Loss, Members};
 use super::message::{LogMessage, Standing};
+use super::pacing::Pacing;
 use super::quorum::Weight;
 use super::replica::Replica;
 use super::standings::Standings;
@@ -26,6 +27,7 @@ pub(super) struct Peers<P> {
     standings: Standings<P>,
     /// The disks of this peer and of those in reach, members or not.
     disks: BTreeMap<P, DiskState>,
+    pub(super) pacing: Pacing<P>,
     /// The elected leader.
     leader: Option<P>,
     /// The content of the elected leader's last heartbeat.
@@ -50,6 +52,7 @@ impl<P: Peer> Peers<P> {
             members: Members::new(now),
             standings: Standings::new(),
             disks: BTreeMap::new(),
+            pacing: Pacing::new(),
             leader: None,
             shown: None,
         }
@@ -113,6 +116,7 @@ impl<P: Peer> Peers<P> {
     pub(super) fn lose(&mut self, peer: P, loss: Loss, now: Instant) {
         self.members.lose(peer, loss, now);
         self.standings.forget(peer);
+        self.pacing.forget(peer);
     }
 
     pub(super) fn note_disk(&mut self, peer: P, disk: DiskState) {

@@ -7,7 +7,7 @@ use super::effects::{AfterSync, Effects, Review};
 use super::entries::Entries;
 use super::entry::{Config, Entry, Peer};
 use super::leader::{Leading, Reported};
-use super::limits::{MAX_UNDECIDED_BYTES, MAX_VOTERS, TAKEOVER_TIMEOUT};
+use super::limits::{MAX_SYNC_BYTES, MAX_UNDECIDED_BYTES, MAX_VOTERS, TAKEOVER_TIMEOUT};
 use super::message::Promise;
 use super::output::{Alarm, LogEvent};
 use super::peers::Peers;
@@ -26,6 +26,8 @@ pub(super) struct Lead<P> {
     is_stopped: bool,
     /// The time to prepare again after a refusal.
     retry_at: Option<Instant>,
+    /// True while only a takeover may raise a ballot.
+    pub(super) is_held_back: bool,
     /// The exactly-once table after the whole log, decided or not. Only a leader keeps it up to date.
     proposed: Option<Applied>,
 }
@@ -49,7 +51,14 @@ pub(super) struct Proposer<'a, P> {
 
 impl<P: Peer> Lead<P> {
     pub(super) fn new() -> Self {
-        Self { role: Role::Following, elected_at: None, is_stopped: false, retry_at: None, proposed: None }
+        Self {
+            role: Role::Following,
+            elected_at: None,
+            is_stopped: false,
+            retry_at: None,
+            is_held_back: false,
+            proposed: None,
+        }
     }
 
     /// Handles the result of an election. `is_elected` is true if it names this peer.
@@ -92,7 +101,9 @@ impl<P: Peer> Lead<P> {
     /// Returns the time at which a leader next has something to do.
     pub(super) fn deadline(&self) -> Option<Instant> {
         match &self.role {
-            Role::Following => self.retry_at.filter(|_| self.elected_at.is_some() && !self.is_stopped),
+            Role::Following => {
+                self.retry_at.filter(|_| self.elected_at.is_some() && !self.is_stopped && !self.is_held_back)
+            }
             Role::Preparing(preparing) => Some(preparing.next_beat()),
             Role::Leading(leading) => Some(leading.next_beat()),
         }
@@ -129,7 +140,7 @@ impl<P: Peer> Proposer<'_, P> {
         let is_due = |at: Instant| at <= self.clock.now;
         match &mut self.lead.role {
             Role::Following if self.lead.elected_at.is_some() && !self.lead.is_stopped => {
-                if self.lead.retry_at.is_none_or(is_due) {
+                if !self.lead.is_held_back && self.lead.retry_at.is_none_or(is_due) {
                     self.prepare(false);
                 }
                 None
@@ -249,7 +260,7 @@ impl<P: Peer> Proposer<'_, P> {
         let mut leading = Leading::new(ballot, prior, self.replica.decided(), self.clock.now);
         for (peer, Promise { accepted, len, decided, .. }) in promises.into_iter().filter(|(peer, _)| *peer != me) {
             let hash = self.replica.chain().hash_at(decided);
-            leading.sync(peer, Reported { accepted, len, decided, hash }, self.replica, self.effects);
+            leading.sync(peer, Reported { accepted, len, decided, hash }, MAX_SYNC_BYTES, self.replica, self.effects);
         }
         self.lead.role = Role::Leading(leading);
         self.lead.proposed = Some(self.replica.applied_to_all());
@@ -320,7 +331,7 @@ impl<P: Peer> Proposer<'_, P> {
             && leading.ballot() == ballot
             && leading.targets(self.replica, self.peers).contains(&from)
         {
-            leading.sync(from, theirs, self.replica, self.effects);
+            leading.sync(from, theirs, self.peers.pacing.window(from), self.replica, self.effects);
         }
     }
 

@@ -199,8 +199,12 @@ impl<P: Peer> Replica<P> {
 
     /// Returns the voters of every configuration that is live in this log.
     pub(super) fn live_voters(&self) -> BTreeSet<P> {
-        let live = self.live_in(self.acceptor.len(), &Entries::default());
-        live.into_iter().flat_map(|config| config.voters).collect()
+        self.live_configs().into_iter().flat_map(|config| config.voters).collect()
+    }
+
+    /// Returns every configuration that may be in force.
+    pub(super) fn live_configs(&self) -> Vec<Config<P>> {
+        self.live_in(self.acceptor.len(), &Entries::default())
     }
 
     /// Notes a ballot that a peer has seen.

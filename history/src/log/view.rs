@@ -61,6 +61,26 @@ impl<P: Peer> Log<P> {
         self.replica.chain().config().is_some_and(|(_, config)| config.carries(Weight::Strict, agrees))
     }
 
+    /// Returns true if the voters that `agree` are a majority of every configuration that may be in force. No other
+    /// leader can be established without one of them.
+    pub fn has_majorities(&self, agree: impl Fn(P) -> bool) -> bool {
+        self.replica.live_configs().iter().all(|config| config.carries(Weight::Strict, &agree))
+    }
+
+    /// Returns false if this peer and the voters that `answer` are too few to establish a leader.
+    pub fn could_lead_with(&self, answer: impl Fn(P) -> bool) -> bool {
+        let (live, counts) = (self.replica.live_configs(), |voter| voter == self.me() || answer(voter));
+        live.is_empty() || live.iter().any(|config| config.carries(Weight::TieBroken, counts))
+    }
+
+    /// Returns the present voters whose death would cost the quorum for good, since the rest could not remove them.
+    pub fn indispensable_voters(&self) -> Vec<P> {
+        let Some((_, config)) = self.replica.chain().config() else { return Vec::new() };
+        let is_present = |voter| self.peers.can_vote(voter, &self.replica);
+        let survives = |dead: P| config.carries(Weight::TieBroken, |voter| voter != dead && is_present(voter));
+        config.voters.iter().copied().filter(|voter| is_present(*voter) && !survives(*voter)).collect()
+    }
+
     /// Returns the first decided place in memory, or one beyond the last if there is none.
     pub fn first_in_memory(&self) -> u64 {
         self.replica.chain().base() + 1
