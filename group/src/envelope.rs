@@ -3,10 +3,12 @@
 //! Each is a frame of its own: the byte [`ENVELOPE`], a `u16` tag, and the content. Members of version 0.1.0 drop all
 //! such frames, and later ones drop the tags they do not know. The content of a tag never changes.
 
-use history::{DiskState, Holes, Offer, Regime};
+use history::{Ballot, DiskState, Holes, Offer, Regime};
 use overlay::{DecodeError, PeerId, decode, encode};
 use serde::{Deserialize, Serialize};
 
+use crate::condition::Condition;
+use crate::lease::Renewal;
 use crate::name::Name;
 
 /// The first byte of a frame that holds an [`Envelope`].
@@ -14,6 +16,9 @@ pub(crate) const ENVELOPE: u8 = 2;
 
 /// The bit of [`Hello::features`] for a peer that sends and understands tags 1 to 3.
 pub(crate) const RECOVERY: u64 = 1;
+
+/// The same for tags 4 to 6.
+pub(crate) const NETWORKS: u64 = 2;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Envelope {
@@ -25,6 +30,12 @@ pub(crate) enum Envelope {
     Voters(Vec<(PeerId, Name)>),
     /// Tag 3, to the leader: displaced lines. The sender repeats them until its log has them.
     Offers(Vec<Offer>),
+    /// Tag 4, urgent, from the leader to the voters: a request to renew its lease.
+    Renewal(Renewal),
+    /// Tag 5, urgent, in answer: the sender had promised no higher ballot when this round arrived.
+    Grant(Ballot<PeerId>, u64),
+    /// Tag 6, after each hello and whenever it changes.
+    Condition(Condition),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -56,6 +67,9 @@ impl Envelope {
             Self::Disk(report) => encode(&(ENVELOPE, 1_u16, report)),
             Self::Voters(names) => encode(&(ENVELOPE, 2_u16, names)),
             Self::Offers(offers) => encode(&(ENVELOPE, 3_u16, offers)),
+            Self::Renewal(renewal) => encode(&(ENVELOPE, 4_u16, renewal)),
+            Self::Grant(ballot, round) => encode(&(ENVELOPE, 5_u16, ballot, round)),
+            Self::Condition(condition) => encode(&(ENVELOPE, 6_u16, condition)),
         }
     }
 
@@ -66,6 +80,9 @@ impl Envelope {
             [0, 1, content @ ..] => decode(content).map(Self::Disk),
             [0, 2, content @ ..] => decode(content).map(Self::Voters),
             [0, 3, content @ ..] => decode(content).map(Self::Offers),
+            [0, 4, content @ ..] => decode(content).map(Self::Renewal),
+            [0, 5, content @ ..] => decode(content).map(|(ballot, round)| Self::Grant(ballot, round)),
+            [0, 6, content @ ..] => decode(content).map(Self::Condition),
             _ => Err(DecodeError::FrameKind(ENVELOPE)),
         }
     }
@@ -73,24 +90,36 @@ impl Envelope {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use std::time::Duration;
+
     use history::Session;
     use uuid::Uuid;
 
     use super::*;
+    use crate::lease::Outstanding;
 
     /// One envelope of each tag, with its bytes.
-    pub(crate) fn golden() -> [(Envelope, String); 4] {
+    pub(crate) fn golden() -> [(Envelope, String); 7] {
         let (uuid, id) = (Uuid::from_bytes([7; 16]), "07".repeat(16));
         let mut state = DiskState::default();
         state.has_history = true;
         let disk = DiskReport { state, salvaged: None, former_id: Some(PeerId::new(uuid)) };
         let (voter, offer) = ((PeerId::new(uuid), "a".parse().unwrap()), Offer::Withheld(Session::new(uuid), 1..2));
         let (one, two) = ("0000000000000001", "0000000000000002");
+        let (peer, zero, second) = (PeerId::new(uuid), "0".repeat(16), Duration::from_secs(1));
+        let (ballot, ballot_hex) =
+            (Ballot { regime: Regime::founded(peer), round: 1, peer }, format!("{zero}{id}{one}{id}"));
+        let renewal =
+            Renewal { ballot, round: 2, noted: Some((1, Outstanding { length: second, holder: Some(peer) })) };
+        let condition = Condition { has_slow_disk: true, timeout: second, lossy: vec![peer], ..Condition::default() };
         [
             (Envelope::Hello(Hello { version: "1".into(), features: RECOVERY }), format!("020000{one}31{one}")),
             (Envelope::Disk(disk), format!("0200010100000001{id}")),
             (Envelope::Voters(vec![voter]), format!("020002{one}{id}{one}61")),
             (Envelope::Offers(vec![offer]), format!("020003{one}00000001{id}{one}{two}")),
+            (Envelope::Renewal(renewal), format!("020004{ballot_hex}{two}01{one}{one}0000000001{id}")),
+            (Envelope::Grant(ballot, 2), format!("020005{ballot_hex}{two}")),
+            (Envelope::Condition(condition), format!("020006{zero}0001{one}00000000{zero}{one}{id}{zero}{zero}")),
         ]
     }
 

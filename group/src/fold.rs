@@ -12,6 +12,7 @@ use tracing::error;
 
 use crate::body::Body;
 use crate::leaders::{self, Leaders};
+use crate::lease::Record;
 use crate::proposals::{self, Proposals};
 use crate::text;
 
@@ -27,6 +28,7 @@ pub(crate) struct Fold {
     at: u64,
     /// True if `state` still contains entries that the log has taken back.
     stale: bool,
+    pub(crate) lease: Record,
 }
 
 /// The state after the entries up to some place. A snapshot keeps it in this form.
@@ -81,6 +83,7 @@ impl Fold {
             (self.base, self.stale) = (State::default(), true);
             self.since.clear();
         }
+        self.lease.decide(index, piece);
         let mut changed = self.refold();
         self.at = index.number() + piece.count() - 1;
         // Most lines are chat.
@@ -100,6 +103,7 @@ impl Fold {
     /// Takes back the entry at a place, which is the last one.
     pub(crate) fn undecide(&mut self, index: u64) {
         self.at = self.at.min(index.saturating_sub(1));
+        self.lease = Record::UnknownThrough(self.at);
         while self.since.back().is_some_and(|(place, _)| *place >= index) {
             self.since.pop_back();
             self.stale = true;
@@ -129,7 +133,7 @@ impl Fold {
             }
         }
         self.since.clear();
-        (self.at, self.stale) = (index, true);
+        (self.at, self.stale, self.lease) = (index, true, Record::UnknownThrough(index));
         self.refold()
     }
 

@@ -6,6 +6,7 @@ mod direct;
 mod engine;
 mod forgers;
 mod inspect;
+mod layers;
 mod members;
 mod membership;
 mod now;
@@ -13,7 +14,6 @@ mod outbox;
 mod outgoing;
 mod output;
 mod peers;
-mod recovery;
 mod requests;
 mod retention;
 mod settings;
@@ -22,10 +22,10 @@ mod takeover;
 mod tests;
 mod timeline;
 mod users;
-mod versions;
 mod voting;
 
-use std::time::Instant;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use history::{DisplacedRead, Entries, MessageId, Read, Say};
@@ -33,15 +33,16 @@ use overlay::{Address, DialError, PeerId, PeerInfo, Unreachable};
 
 use self::engine::Engine;
 pub use self::inspect::{Listed, Sizes};
+pub use self::layers::Recovered;
 pub use self::now::Now;
 pub use self::outgoing::Outgoing;
 pub use self::output::{Direct, Output, Task};
-pub use self::recovery::Recovered;
 pub use self::requests::Done;
 pub use self::retention::Memory;
 pub use self::settings::{Restored, Settings};
 pub use self::timeline::{HistoryQuery, Searchable, own_entry};
 use crate::body::{Body, Line};
+use crate::condition::Condition;
 use crate::error::{BacklogFull, Ended, MsgError, SayError, TakeoverError};
 use crate::message::Request;
 use crate::name::Name;
@@ -97,6 +98,27 @@ impl Group {
         self.at(now).handle_seed_failed(address, error);
     }
 
+    /// Takes the [patience](overlay::LinkHealth::patience) of the link to each neighbour. Call it before a timeout.
+    ///
+    /// The group's own timeouts follow the link to the leader, or the median one: a single slow member slows nobody else.
+    pub fn handle_patience(&mut self, links: &BTreeMap<PeerId, Duration>, now: Now) {
+        let Engine { members, cx, layers, timeout, .. } = self.at(now);
+        let mut sorted: Vec<_> = links.values().collect();
+        sorted.sort_unstable();
+        let to_leader = members.election().leader().and_then(|leader| links.get(&leader));
+        if let Some(patience) = sorted.get(sorted.len().saturating_sub(1) / 2).copied().max(to_leader) {
+            layers.patience = *patience;
+            members.election_mut().handle_patience(*patience, now.instant);
+            cx.timeline.history_mut().log_mut().set_slack(sorted[sorted.len() - 1].saturating_sub(*timeout));
+        }
+    }
+
+    /// Takes this member's condition, and tells the others if it has changed. Call it every second or two.
+    pub fn handle_condition(&mut self, condition: Condition, now: Now) {
+        let Engine { layers, members, cx, .. } = self.at(now);
+        layers.survey.handle(members.me().id, condition, members, cx);
+    }
+
     /// Notes that all writes up to this ticket would survive a crash.
     pub fn handle_written(&mut self, ticket: u64, now: Now) {
         self.at(now).handle_history(|history| history.handle_written(ticket, now.instant));
@@ -126,12 +148,12 @@ impl Group {
     /// Returns a read of the lines that the disk saved when it cut decided entries. Poll it after the last output, and
     /// serve it after all writes so far.
     pub fn poll_displaced(&mut self) -> Option<DisplacedRead> {
-        self.engine.recovery.poll_read()
+        self.engine.layers.recovery.poll_read()
     }
 
     /// Takes the result of such a read: see [`history::Salvage::handle_read`].
     pub fn handle_displaced(&mut self, read: DisplacedRead, page: Option<Vec<Say>>, now: Now) {
-        self.engine.recovery.handle_read(read, page, now.instant);
+        self.engine.layers.recovery.handle_read(read, page, now.instant);
         self.at(now).settle();
     }
 

@@ -95,6 +95,7 @@ pub mod body;
 mod calc;
 #[cfg(test)]
 mod clock;
+mod condition;
 mod deprecated;
 mod envelope;
 mod error;
@@ -105,6 +106,7 @@ pub mod fuzz;
 mod group;
 mod key;
 mod leaders;
+mod lease;
 mod limits;
 mod message;
 mod name;
@@ -120,6 +122,7 @@ mod words;
 
 pub use crate::body::user_id;
 pub use crate::calc::ExpressionError;
+pub use crate::condition::Condition;
 pub use crate::deprecated::*;
 pub use crate::error::{
     AllowError, AppendError, BacklogFull, CalcError, CastError, Ended, HistoryError, LeaderError, MsgError,
@@ -131,6 +134,7 @@ pub use crate::group::{
     Direct, Done, Group, HistoryQuery, Listed, Memory, Now, Outgoing, Output, Recovered, Restored, Searchable,
     Settings, Sizes, Task, own_entry,
 };
+pub use crate::lease::Lease;
 pub use crate::limits::{
     MAX_CAST_BYTES, MAX_ENTRY_BYTES, MAX_OPEN_PROPOSALS, MAX_REQUEST_BYTES, MAX_REQUEST_NAME_BYTES, MAX_REQUEST_NAMES,
 };

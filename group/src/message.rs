@@ -216,6 +216,7 @@ impl Message {
             Self::Claims(_) => "Claims",
             Self::Compact(_) => "Compact",
             Self::Decisions(_) => "Decisions",
+            Self::Envelope(Envelope::Renewal(_) | Envelope::Grant(..)) => "Lease",
             Self::Envelope(_) => "Envelope",
         }
     }
@@ -236,7 +237,7 @@ impl Message {
     /// Returns the class of the message: urgent messages overtake the others.
     pub(crate) fn class(&self) -> Class {
         match self {
-            Self::Election(_) => Class::Urgent,
+            Self::Election(_) | Self::Envelope(Envelope::Renewal(_) | Envelope::Grant(..)) => Class::Urgent,
             _ => Class::Bulk,
         }
     }

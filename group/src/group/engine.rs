@@ -3,36 +3,34 @@
 //! Each part owns its fields. It gets the lower parts that it needs as arguments. It returns the changes that concern
 //! higher parts, and the [`Engine`] passes them on.
 
-use std::time::Instant;
+mod receive;
 
-use bytes::Bytes;
+use std::time::{Duration, Instant};
+
 use history::{Author, History, MessageId};
 use overlay::{Address, DialError, PeerId, PeerInfo, Unreachable};
-use tracing::{debug, info, trace, warn};
+use tracing::{info, warn};
 
 use super::context::Context;
 use super::direct::DirectMessages;
 use super::forgers::Forgers;
+use super::layers::{Layers, Recovered};
 use super::members::{Members, MembersEvent};
 use super::membership::{self, Membership};
 use super::now::Now;
 use super::outbox::Outbox;
 use super::output::Output;
 use super::peers::run_of;
-use super::recovery::{Recovered, Recovery};
 use super::requests::{self, Done, Replies, Requests};
 use super::settings::Settings;
 use super::timeline::{Timeline, TimelineEvent};
 use super::users::Users;
-use super::versions::Versions;
 use super::voting::Voting;
 use super::{admission, takeover};
 use crate::body::Body;
-use crate::envelope::Envelope;
 use crate::error::{BacklogFull, MsgError, TakeoverError};
-use crate::message::{self, Claim, Incoming, Message, Request, Response};
+use crate::message::{Claim, Message, Request, Response};
 use crate::name::Name;
-use crate::news::News;
 
 /// The parts of one member, the lowest first.
 #[derive(Clone, Debug)]
@@ -54,8 +52,8 @@ pub(super) struct Engine {
     /// Proposals and votes.
     pub(super) voting: Voting,
     pub(super) forgers: Forgers,
-    pub(super) versions: Versions,
-    pub(super) recovery: Recovery,
+    pub(super) layers: Layers,
+    pub(super) timeout: Duration,
 }
 
 impl Engine {
@@ -63,18 +61,20 @@ impl Engine {
         let members = Members::new(&settings, now.instant);
         let membership = Membership::new(&settings, now.instant);
         let direct = DirectMessages::new(run_of(&settings.me).private_session());
+        let (forgers, layers, timeout) = (Forgers::default(), Layers::new(&settings), settings.timeout);
         let founds = settings.seeds.is_empty();
         let mut outbox = Outbox::default();
         let (timeline, fold) = Timeline::new(settings, &mut outbox, now.instant);
         let cx = Context { now, timeline, outbox };
         let (requests, replies) = (Requests::default(), Replies::default());
         let (users, voting) = (Users::default(), Voting::new(fold));
-        let (forgers, versions, recovery) = Default::default();
         let mut engine =
-            Self { cx, members, membership, requests, replies, users, direct, voting, forgers, versions, recovery };
+            Self { cx, members, membership, requests, replies, users, direct, voting, forgers, layers, timeout };
+        engine.cx.timeline.history_mut().log_mut().hold_back(true, now.instant);
         if founds {
             membership::found(&mut engine.members, &engine.cx);
             engine.drain();
+            engine.review_lead(false);
         }
         engine
     }
@@ -84,103 +84,13 @@ impl Engine {
     pub(super) fn recover(&mut self, recovered: Recovered) {
         self.members.remember_names(recovered.names);
         self.cx.timeline.note_shown(recovered.displaced);
-        self.recovery.start(recovered.former_id, self.cx.now.instant);
+        self.layers.recovery.start(recovered.former_id, self.cx.now.instant);
         self.settle();
-    }
-
-    pub(super) fn handle_frames(&mut self, from: PeerId, frames: Vec<Bytes>) {
-        let mut casts = Vec::new();
-        for frame in frames {
-            match message::read_frame(frame) {
-                Ok(Incoming::Cast(bytes)) => casts.push(bytes),
-                Ok(Incoming::Message(message)) => {
-                    self.deliver_casts(from, std::mem::take(&mut casts));
-                    trace!(%from, ?message, "received");
-                    self.handle_message(from, *message);
-                    self.follow_members();
-                }
-                // A peer's bad input is not our error.
-                Err(error) => debug!(%from, %error, "not a message"),
-            }
-        }
-        self.deliver_casts(from, casts);
-        self.settle();
-    }
-
-    fn deliver_casts(&mut self, from: PeerId, casts: Vec<Bytes>) {
-        if !casts.is_empty() && self.members.is_listed(from) {
-            self.cx.outbox.emit_all(News::casts(from, casts));
-        }
-    }
-
-    fn handle_message(&mut self, from: PeerId, message: Message) {
-        let Self { cx, members, membership, .. } = self;
-        let now = cx.now.instant;
-        let is_stranger = message.is_for_members() && !members.is_listed(from);
-        if !members.peers().reaches(from) || is_stranger || members.register().is_barred(from) {
-            return;
-        }
-        match message {
-            Message::Have(version) => membership.handle_version(from, version, members, cx),
-            Message::Pull => membership.send_roster(from),
-            Message::Roster(roster) => membership.handle_roster(from, roster, members, cx),
-            Message::Change(change) => membership.handle_change(from, &change, members, cx),
-            Message::Join(join) => membership.handle_join(from, join, members, cx),
-            Message::Welcome(welcome) => {
-                if membership.handle_welcome(from, welcome, members, cx) {
-                    self.drain();
-                    membership::begin(&mut self.members, &mut self.cx);
-                }
-            }
-            Message::Refused { user, refusal, .. } if user == members.me().id => membership.handle_refused(refusal, cx),
-            Message::Refused { user, name, refusal } if members.election().leader() == Some(from) => {
-                self.users.handle_refused(user, &name, refusal, members, cx);
-            }
-            Message::Refused { .. } => {}
-            Message::Election(message) => {
-                members.election_mut().handle_message(from, message, now);
-                // Later messages may depend on the new leader.
-                self.drain();
-            }
-            // The application would not see a private line, and its sender must not believe that.
-            Message::Pool(_) | Message::Log(_) | Message::Compact(_) | Message::Private(_)
-                if !membership.is_member() => {}
-            Message::Pool(message) => cx.timeline.history_mut().handle_pool_message(from, message, now),
-            Message::Log(message) => cx.timeline.history_mut().handle_log_message(from, *message, now),
-            Message::Compact(accept) => cx.timeline.history_mut().handle_compact(from, *accept, now),
-            Message::Private(line) if !members.peers().is_private_session(from, line.id.session) => {
-                self.forgers.report(from, members.peers());
-            }
-            Message::Private(line) => self.direct.handle_private(from, line, members, cx),
-            Message::PrivateAck(id) => self.direct.handle_ack(from, id, &mut cx.outbox),
-            Message::Request(id, request) => self.serve(from, id, &request),
-            Message::Response(id, response) => self.requests.handle_response(from, id, response, cx),
-            Message::Envelope(Envelope::Hello(hello)) => {
-                if self.versions.handle_hello(from, &hello) {
-                    self.greet(from);
-                }
-            }
-            Message::Envelope(Envelope::Disk(report)) => self.recovery.handle_report(from, report, cx),
-            Message::Envelope(Envelope::Voters(names)) => members.remember_names(names),
-            Message::Envelope(Envelope::Offers(offers)) => cx.timeline.history_mut().handle_offers(offers, now),
-            Message::Claims(claims) => self.follow_claims(from, claims),
-            Message::Decisions(decisions) => {
-                members.learn_decisions(&decisions);
-                if members.leads() {
-                    admission::recall_decisions(members, cx);
-                }
-            }
-        }
-    }
-
-    fn greet(&mut self, peer: PeerId) {
-        Versions::greet(peer, &mut self.cx.outbox);
-        self.recovery.greet(peer, &self.members, &mut self.cx);
     }
 
     pub(super) fn handle_reachable(&mut self, peer: PeerInfo, direct: bool) {
         let id = peer.id;
-        self.greet(id);
+        self.layers.handle_reachable(&peer, &self.members, &mut self.cx);
         self.members.handle_reachable(peer, direct, &mut self.cx);
         self.follow_members();
         self.direct.handle_path(id, &self.members, &mut self.cx);
@@ -189,7 +99,7 @@ impl Engine {
     }
 
     pub(super) fn handle_path(&mut self, peer: PeerId, direct: bool) {
-        self.greet(peer);
+        self.layers.greet(peer, &self.members, &mut self.cx);
         self.members.handle_path(peer, direct, &mut self.cx);
         if !direct {
             // Messages on the link that ended may be lost.
@@ -203,9 +113,8 @@ impl Engine {
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, why: Unreachable) {
         self.membership.handle_unreachable(peer, self.cx.now.instant);
         self.forgers.handle_unreachable(peer);
-        self.versions.handle_unreachable(peer);
         self.members.handle_unreachable(peer, why, &mut self.cx);
-        self.recovery.handle_unreachable(peer, &mut self.cx);
+        self.layers.handle_unreachable(peer, why, &mut self.cx);
         self.follow_members();
         self.requests.handle_lost(peer);
         self.settle();
@@ -252,8 +161,11 @@ impl Engine {
 
     pub(super) fn handle_timeout(&mut self) {
         let now = self.cx.now.instant;
+        let beats = self.members.election().poll_timeout().is_some_and(|due| due <= now);
         self.members.election_mut().handle_timeout(now);
         self.drain();
+        self.review_lead(false);
+        self.layers.handle_timeout(self.voting.lease(), beats, &self.members, &mut self.cx);
         self.cx.timeline.handle_timeout(now);
         self.direct.handle_timeout(&self.members, &mut self.cx);
         self.requests.handle_timeout(&mut self.cx);
@@ -277,7 +189,7 @@ impl Engine {
             self.users.poll_timeout(),
             self.direct.poll_timeout(),
             self.voting.poll_timeout(),
-            self.recovery.poll_timeout(),
+            self.layers.poll_timeout(),
         ];
         parts.into_iter().flatten().min()
     }
@@ -296,6 +208,7 @@ impl Engine {
                 has_more = self.cx.flush_log();
                 // The log's events may cause more writes: a leader's notes, a snapshot.
                 self.drain();
+                self.review_lead(false);
             }
             self.pursue_departure(false);
         }
@@ -344,6 +257,9 @@ impl Engine {
     }
 
     pub(super) fn leave(&mut self) {
+        // The release goes into the log before the configuration that lets this member go.
+        self.drain();
+        self.review_lead(true);
         if self.membership.leave(&mut self.members, &mut self.cx) {
             self.settle();
         }
@@ -358,13 +274,21 @@ impl Engine {
         }
         self.pursue_membership();
         self.drain();
-        self.recovery.review(&self.versions, &self.members, &mut self.cx);
+        self.layers.review(&self.members, &mut self.cx);
         self.voting.review(&self.members, &mut self.cx);
         self.voting.put_notes(&self.members, &mut self.cx);
         self.drain();
+        self.review_lead(false);
         self.ask_leader();
         self.cx.timeline.name_missing(self.members.peers(), &mut self.cx.outbox);
         self.pursue_departure(false);
+    }
+
+    /// Lets the ballot and the lease follow the log, all of whose events must have been handled.
+    fn review_lead(&mut self, leaves: bool) {
+        let leaves = leaves || self.membership.is_leaving();
+        self.layers.review_lead(self.voting.lease(), leaves, &mut self.members, &mut self.cx);
+        self.drain();
     }
 
     /// Takes the next step into a group. Returns true if this peer founds one.
@@ -429,6 +353,7 @@ impl Engine {
             TimelineEvent::Undecided(index) => voting.handle_undecided(index),
             TimelineEvent::Skipped { index, state } => voting.handle_skipped(index, &state, members, cx),
             TimelineEvent::SnapshotDue(index) => {
+                self.layers.leasing.handle_snapshot(index.number());
                 if !cx.timeline.history_mut().keep_state(index, voting.kept()) {
                     warn!(%index, "there is no snapshot here");
                 }

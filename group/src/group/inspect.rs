@@ -6,16 +6,20 @@ use overlay::{Address, Incarnation, PeerId, PeerInfo};
 
 use super::Group;
 use super::engine::Engine;
+use super::layers::VERSION;
 use super::timeline::{HistoryQuery, Lookup, Searchable};
-use super::versions::VERSION;
+use crate::condition::Condition;
 use crate::error::HistoryError;
 use crate::event::{self, Leader, Member};
+use crate::lease::Lease;
 use crate::name::Name;
 use crate::proposals::Proposal;
 use crate::register::Register;
 use crate::reply::Page;
 use crate::roster::{Roster, UserId};
 use crate::text;
+use std::collections::BTreeMap;
+use std::time::Instant;
 
 /// The places of the backlog that texts leave free while they can wait.
 const RESERVED_LINES: u64 = 64;
@@ -167,7 +171,7 @@ impl Group {
 
     /// Returns the version that this peer or a reachable one runs.
     pub fn version_of(&self, peer: PeerId) -> Option<&str> {
-        let theirs = || self.engine.members.peers().reaches(peer).then(|| self.engine.versions.of(peer));
+        let theirs = || self.engine.members.peers().reaches(peer).then(|| self.engine.layers.versions.of(peer));
         if peer == self.me().id { Some(VERSION) } else { theirs() }
     }
 
@@ -181,7 +185,7 @@ impl Group {
 
     /// Returns true while the disk may have displaced lines that the group can still confirm.
     pub fn is_salvaging(&self) -> bool {
-        self.engine.recovery.is_salvaging()
+        self.engine.layers.recovery.is_salvaging()
     }
 
     /// Returns the last index up to which this run got a snapshot instead of the entries.
@@ -235,6 +239,16 @@ impl Group {
     pub fn fence(&self) -> Option<Ballot<PeerId>> {
         let Engine { cx, members, .. } = &self.engine;
         cx.timeline.fence(members.meets_strangers()).filter(|_| self.leader().is_some_and(|leader| leader.me))
+    }
+
+    /// Returns the lease, if this member holds it at the moment `now`.
+    pub fn lease(&self, now: Instant) -> Option<Lease> {
+        self.engine.layers.leasing.lease(self.history().log(), now).filter(|_| self.has_quorum())
+    }
+
+    /// Returns the conditions of this peer and of the reachable ones. Version 0.1.0 sends none.
+    pub fn conditions(&self) -> &BTreeMap<PeerId, Condition> {
+        &self.engine.layers.survey.conditions
     }
 
     /// Returns the voters that this peer cannot reach, or that have gone over to another history.

@@ -84,6 +84,10 @@ impl Peers {
         self.reachable.get(&peer).map(|reached| &reached.info)
     }
 
+    pub(super) fn info_mut(&mut self, peer: PeerId) -> Option<&mut PeerInfo> {
+        self.reachable.get_mut(&peer).map(|reached| &mut reached.info)
+    }
+
     /// Returns the run of a reachable peer.
     pub(super) fn run(&self, peer: PeerId) -> Option<Incarnation> {
         self.info(peer).map(|info| info.incarnation)

@@ -11,7 +11,7 @@ use std::time::Instant;
 
 use election::{Bully, Epoch};
 use history::Loss;
-use overlay::{PeerId, PeerInfo, Unreachable};
+use overlay::{Address, PeerId, PeerInfo, Unreachable};
 
 use self::barring::Barring;
 pub(super) use self::event::MembersEvent;
@@ -149,6 +149,13 @@ impl Members {
 
     pub(super) fn remember_names(&mut self, names: Vec<(PeerId, Name)>) {
         self.peers.remember(names);
+    }
+
+    /// Notes that a reachable peer, or this one, has another address than in its hello.
+    pub(super) fn note_address(&mut self, peer: PeerId, address: Address) {
+        if let Some(info) = if peer == self.me.id { Some(&mut self.me) } else { self.peers.info_mut(peer) } {
+            info.address = address;
+        }
     }
 
     pub(super) fn peers(&self) -> &Peers {

@@ -22,6 +22,9 @@ use crate::roster::{Change, Roster, RosterVersion};
 /// The interval at which a peer compares its roster and its history with those of random peers.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(1);
 
+/// The bytes a second at which a welcome is assumed to travel before it is sent again: 128 kbit/s.
+const WELCOME_RATE: f64 = 16_000.0;
+
 /// The state of the exchange.
 #[derive(Clone, Debug)]
 pub(super) struct Exchange {
@@ -30,6 +33,8 @@ pub(super) struct Exchange {
     preceding: Option<RosterVersion>,
     /// The newcomers to welcome with the next change.
     welcomes: BTreeSet<PeerId>,
+    /// The time until which each welcome may still be on its way. A newcomer asks every heartbeat meanwhile.
+    welcomed: BTreeMap<PeerId, Instant>,
     /// The peers that get the whole roster next, once each however often they ask.
     receivers: BTreeSet<PeerId>,
     /// The peers that have not answered a request for their roster, each with the time of that request.
@@ -44,6 +49,7 @@ impl Exchange {
             heartbeat: settings.heartbeat,
             preceding: None,
             welcomes: BTreeSet::new(),
+            welcomed: BTreeMap::new(),
             receivers: BTreeSet::new(),
             pulled: BTreeMap::new(),
             compare_at: now + COMPARE_INTERVAL,
@@ -127,6 +133,19 @@ impl Exchange {
         self.welcomes.insert(newcomer);
     }
 
+    /// Repeats a welcome, unless the last one may still be on its way.
+    pub(super) fn welcome_again(&mut self, newcomer: PeerId, now: Instant) {
+        if self.welcomed.get(&newcomer).is_none_or(|until| *until <= now) {
+            self.welcome(newcomer);
+        }
+    }
+
+    /// Forgets what was on its way to or from a peer.
+    pub(super) fn handle_unreachable(&mut self, peer: PeerId) {
+        self.end_pull(peer);
+        self.welcomed.remove(&peer);
+    }
+
     /// Sends a peer the whole roster, with the next outputs.
     pub(super) fn send_roster(&mut self, to: PeerId) {
         self.receivers.insert(to);
@@ -149,6 +168,9 @@ impl Exchange {
         }
         if let Some(roster) = members.roster().filter(|_| !welcomes.is_empty()) {
             let (baseline, decided, recent) = cx.timeline.welcome();
+            let bytes: usize = recent.iter().map(|(_, say)| say.body.len()).sum();
+            let until = cx.now.instant + Duration::from_secs_f64(bytes as f64 / WELCOME_RATE);
+            self.welcomed.extend(welcomes.iter().map(|peer| (*peer, until)));
             let (roster, absent) = (roster.clone(), members.presence().absent());
             cx.outbox.multicast(welcomes, Message::Welcome(Welcome { roster, absent, baseline, decided, recent }));
         }

@@ -36,6 +36,7 @@ pub(super) struct Joining {
     heartbeat: Duration,
     /// The deadline for becoming a member; a founder is one at once.
     deadline: Instant,
+    began: Instant,
     /// True if it was a member before. Then it goes on alone rather than not at all.
     returns: bool,
     /// The last error of each address, if there was one.
@@ -62,6 +63,7 @@ impl Joining {
             priority: settings.me.priority,
             heartbeat: settings.heartbeat,
             deadline: now + settings.join_timeout,
+            began: now,
             returns: settings.disk.as_ref().is_some_and(|disk| !disk.log.is_empty()),
             attempts: settings.seeds.iter().map(|address| (address.clone(), None)).collect(),
             newcomers: BTreeMap::new(),
@@ -181,7 +183,9 @@ impl Joining {
 
     /// Returns true if a returning member has reached no group in time, and goes on alone with what it has.
     fn goes_on_alone(&self, now: Instant) -> bool {
-        self.returns && self.members.is_empty() && self.deadline <= now && !self.is_turned_away()
+        let has_tried_all = self.newcomers.is_empty() && self.attempts.values().all(Option::is_some);
+        let is_due = self.deadline <= now || has_tried_all && self.began + GO_ALONE_AFTER <= now;
+        self.returns && self.members.is_empty() && is_due && !self.is_turned_away()
     }
 
     /// Returns true if a member of the group refuses this very peer.

@@ -184,7 +184,7 @@ impl Membership {
 
     /// Notes that a peer is out of reach.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, now: Instant) {
-        self.exchange.end_pull(peer);
+        self.exchange.handle_unreachable(peer);
         if let Stage::Joining(joining) = &mut self.stage {
             joining.handle_lost(peer, now);
         }
@@ -352,7 +352,7 @@ impl Membership {
         }
         let Some(peer) = members.peers().info(from).cloned() else { return };
         if members.lists_run_of(from) {
-            return self.exchange.welcome(from);
+            return self.exchange.welcome_again(from, cx.now.instant);
         }
         // A newcomer that has been reachable for less time than it takes to notice the end of a member.
         let noticed = self.timeout + self.heartbeat * 2;

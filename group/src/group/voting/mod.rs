@@ -21,6 +21,7 @@ use crate::error::{ProposeError, VoteError};
 use crate::event::{Event, LeftReason};
 use crate::fold::Fold;
 use crate::leaders::Leaders;
+use crate::lease::Record;
 use crate::name::Name;
 use crate::proposals::{Open, Proposal, ProposalState};
 
@@ -78,6 +79,11 @@ impl Voting {
     /// Returns the record of leaders.
     pub(super) fn leaders(&self) -> &Leaders {
         self.fold.leaders()
+    }
+
+    /// Returns what the decided entries say about leases.
+    pub(super) fn lease(&self) -> Record {
+        self.fold.lease
     }
 
     /// Returns the state for a snapshot.

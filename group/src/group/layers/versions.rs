@@ -4,23 +4,23 @@ use std::collections::BTreeMap;
 
 use overlay::PeerId;
 
-use super::outbox::Outbox;
-use crate::envelope::{Envelope, Hello, RECOVERY};
+use crate::envelope::{Envelope, Hello, NETWORKS, RECOVERY};
+use crate::group::outbox::Outbox;
 use crate::message::Message;
 use crate::text;
 
 /// The version of this member.
-pub(super) const VERSION: &str = env!("CARGO_PKG_VERSION");
+pub(in crate::group) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The only version that speaks this protocol and sends no hello.
 const BASE_VERSION: &str = "0.1.0";
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Versions(BTreeMap<PeerId, Hello>);
+pub(in crate::group) struct Versions(BTreeMap<PeerId, Hello>);
 
 impl Versions {
     pub(super) fn greet(peer: PeerId, outbox: &mut Outbox) {
-        let hello = Hello { version: VERSION.into(), features: RECOVERY };
+        let hello = Hello { version: VERSION.into(), features: RECOVERY | NETWORKS };
         outbox.send(peer, Message::Envelope(Envelope::Hello(hello)));
     }
 
@@ -35,7 +35,7 @@ impl Versions {
         self.0.remove(&peer);
     }
 
-    pub(super) fn of(&self, peer: PeerId) -> &str {
+    pub(in crate::group) fn of(&self, peer: PeerId) -> &str {
         self.0.get(&peer).map_or(BASE_VERSION, |hello| &hello.version)
     }
 

@@ -8,13 +8,13 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use history::{DiskState, DisplacedRead, Holes, Limits, Regime, Salvage, Say, Session};
-use overlay::PeerId;
+use overlay::{Address, PeerId};
 
-use super::context::Context;
-use super::members::Members;
 use super::versions::Versions;
 use crate::body::Body;
 use crate::envelope::{DiskReport, Envelope, RECOVERY};
+use crate::group::context::Context;
+use crate::group::members::Members;
 use crate::message::Message;
 use crate::name::Name;
 
@@ -34,6 +34,8 @@ const DISK_GRACE: Duration = Duration::from_secs(60);
 pub struct Recovered {
     /// The last [`Group::names`](crate::Group::names).
     pub names: Vec<(PeerId, Name)>,
+    /// The addresses of earlier members, the latest last. The driver dials each for that member only.
+    pub absent: Vec<(PeerId, Address)>,
     /// The numbers of each session's displaced lines, which the application saw in an earlier run.
     pub displaced: BTreeMap<Session, Range<u64>>,
     /// The id that this member had before members had keys.
@@ -41,7 +43,7 @@ pub struct Recovered {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Recovery {
+pub(in crate::group) struct Recovery {
     /// `None` unless the driver reads displaced lines.
     salvage: Option<Salvage<PeerId>>,
     former_id: Option<PeerId>,
@@ -54,7 +56,7 @@ pub(super) struct Recovery {
 }
 
 impl Recovery {
-    pub(super) fn start(&mut self, former_id: Option<PeerId>, now: Instant) {
+    pub(in crate::group) fn start(&mut self, former_id: Option<PeerId>, now: Instant) {
         (self.salvage, self.former_id) = (Some(Salvage::new(now)), former_id);
     }
 
@@ -86,7 +88,7 @@ impl Recovery {
         cx.timeline.history_mut().handle_disk(peer, DiskState::default(), cx.now.instant);
     }
 
-    pub(super) fn handle_read(&mut self, read: DisplacedRead, page: Option<Vec<Say>>, now: Instant) {
+    pub(in crate::group) fn handle_read(&mut self, read: DisplacedRead, page: Option<Vec<Say>>, now: Instant) {
         if let Some(salvage) = &mut self.salvage {
             salvage.handle_read(read, page, now);
         }
@@ -109,7 +111,7 @@ impl Recovery {
         self.succeed_former_ids(members, cx);
     }
 
-    pub(super) fn poll_read(&mut self) -> Option<DisplacedRead> {
+    pub(in crate::group) fn poll_read(&mut self) -> Option<DisplacedRead> {
         self.salvage.as_mut()?.poll_read()
     }
 
@@ -117,7 +119,7 @@ impl Recovery {
         self.salvage.as_ref()?.poll_timeout()
     }
 
-    pub(super) fn is_salvaging(&self) -> bool {
+    pub(in crate::group) fn is_salvaging(&self) -> bool {
         self.salvage.as_ref().is_some_and(|salvage| salvage.finished().is_none_or(|(_, holes)| !holes.is_empty()))
     }
 

@@ -1,0 +1,94 @@
+//! The part that each message from a peer goes to.
+
+use bytes::Bytes;
+use overlay::PeerId;
+use tracing::{debug, trace};
+
+use super::Engine;
+use crate::group::{admission, membership};
+use crate::message::{self, Incoming, Message};
+use crate::news::News;
+
+impl Engine {
+    pub(in crate::group) fn handle_frames(&mut self, from: PeerId, frames: Vec<Bytes>) {
+        let mut casts = Vec::new();
+        for frame in frames {
+            match message::read_frame(frame) {
+                Ok(Incoming::Cast(bytes)) => casts.push(bytes),
+                Ok(Incoming::Message(message)) => {
+                    self.deliver_casts(from, std::mem::take(&mut casts));
+                    trace!(%from, ?message, "received");
+                    self.handle_message(from, *message);
+                    self.follow_members();
+                }
+                // A peer's bad input is not our error.
+                Err(error) => debug!(%from, %error, "not a message"),
+            }
+        }
+        self.deliver_casts(from, casts);
+        self.settle();
+    }
+
+    fn deliver_casts(&mut self, from: PeerId, casts: Vec<Bytes>) {
+        if !casts.is_empty() && self.members.is_listed(from) {
+            self.cx.outbox.emit_all(News::casts(from, casts));
+        }
+    }
+
+    fn handle_message(&mut self, from: PeerId, message: Message) {
+        let Self { cx, members, membership, .. } = self;
+        let now = cx.now.instant;
+        let is_stranger = message.is_for_members() && !members.is_listed(from);
+        if !members.peers().reaches(from) || is_stranger || members.register().is_barred(from) {
+            return;
+        }
+        self.layers.pre_vote.handle_contact(from);
+        match message {
+            Message::Have(version) => membership.handle_version(from, version, members, cx),
+            Message::Pull => membership.send_roster(from),
+            Message::Roster(roster) => membership.handle_roster(from, roster, members, cx),
+            Message::Change(change) => membership.handle_change(from, &change, members, cx),
+            Message::Join(join) => membership.handle_join(from, join, members, cx),
+            Message::Welcome(welcome) => {
+                if membership.handle_welcome(from, welcome, members, cx) {
+                    self.drain();
+                    membership::begin(&mut self.members, &mut self.cx);
+                }
+            }
+            Message::Refused { user, refusal, .. } if user == members.me().id => membership.handle_refused(refusal, cx),
+            Message::Refused { user, name, refusal } if members.election().leader() == Some(from) => {
+                self.users.handle_refused(user, &name, refusal, members, cx);
+            }
+            Message::Refused { .. } => {}
+            Message::Election(message) => {
+                self.layers.handle_election(from, message, members, now);
+                // Later messages may depend on the new leader.
+                self.drain();
+            }
+            // The application would not see a private line, and its sender must not believe that.
+            Message::Pool(_) | Message::Log(_) | Message::Compact(_) | Message::Private(_)
+                if !membership.is_member() => {}
+            Message::Pool(message) => cx.timeline.history_mut().handle_pool_message(from, message, now),
+            Message::Log(message) => {
+                self.layers.observe(from, &message, cx);
+                cx.timeline.history_mut().handle_log_message(from, *message, now);
+            }
+            Message::Compact(accept) => cx.timeline.history_mut().handle_compact(from, *accept, now),
+            Message::Private(line) if !members.peers().is_private_session(from, line.id.session) => {
+                self.forgers.report(from, members.peers());
+            }
+            Message::Private(line) => self.direct.handle_private(from, line, members, cx),
+            Message::PrivateAck(id) => self.direct.handle_ack(from, id, &mut cx.outbox),
+            Message::Request(id, request) => self.serve(from, id, &request),
+            Message::Response(id, response) => self.requests.handle_response(from, id, response, cx),
+            Message::Envelope(envelope) => self.layers.handle_envelope(from, envelope, members, cx),
+            Message::Claims(claims) => self.follow_claims(from, claims),
+            Message::Decisions(decisions) => {
+                members.learn_decisions(&decisions);
+                if members.leads() {
+                    admission::recall_decisions(members, cx);
+                }
+            }
+        }
+    }
+}

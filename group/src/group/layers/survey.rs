@@ -1,0 +1,65 @@
+//! The exchange of the members' conditions. Through it, a changed address gets into the roster.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use overlay::PeerId;
+
+use crate::condition::Condition;
+use crate::envelope::Envelope;
+use crate::group::context::Context;
+use crate::group::members::Members;
+use crate::message::Message;
+use crate::roster::{Edit, Home};
+
+/// The time after which an unchanged condition is sent again, because a relay may lose it.
+const REFRESH: Duration = Duration::from_secs(20);
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::group) struct Survey {
+    /// Those of the reachable peers and of this one.
+    pub(in crate::group) conditions: BTreeMap<PeerId, Condition>,
+    sent_at: Option<Instant>,
+}
+
+impl Survey {
+    pub(super) fn greet(&self, peer: PeerId, members: &Members, cx: &mut Context) {
+        if let Some(own) = self.conditions.get(&members.me().id) {
+            cx.outbox.send(peer, Message::Envelope(Envelope::Condition(own.clone())));
+        }
+    }
+
+    /// Takes the condition of a peer, or of this one.
+    pub(in crate::group) fn handle(
+        &mut self,
+        from: PeerId,
+        condition: Condition,
+        members: &mut Members,
+        cx: &mut Context,
+    ) {
+        let (condition, now) = (condition.bounded(), cx.now.instant);
+        let is_due =
+            self.conditions.get(&from) != Some(&condition) || self.sent_at.is_none_or(|at| at + REFRESH <= now);
+        if from == members.me().id && is_due {
+            self.sent_at = Some(now);
+            let everybody = members.peers().reachable().collect();
+            cx.outbox.multicast(everybody, Message::Envelope(Envelope::Condition(condition.clone())));
+        }
+        condition.addresses.first().into_iter().for_each(|address| members.note_address(from, address.clone()));
+        self.conditions.insert(from, condition);
+        if members.leads() {
+            self.update_roster(members, cx);
+        }
+    }
+
+    fn update_roster(&self, members: &mut Members, cx: &mut Context) {
+        let moved = |(peer, condition): (&PeerId, &Condition)| {
+            let (address, home) = (condition.addresses.first()?, members.roster()?.home(*peer)?);
+            (home.address != *address).then(|| Edit::Member(*peer, Home { address: address.clone(), ..home.clone() }))
+        };
+        for edit in self.conditions.iter().filter_map(moved).collect::<Vec<_>>() {
+            members.edit(edit);
+            members.refresh(&[], cx);
+        }
+    }
+}
