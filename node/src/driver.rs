@@ -8,6 +8,7 @@ mod backpressure;
 mod calls;
 mod commands;
 mod inputs;
+mod monitor;
 mod outputs;
 mod readers;
 mod replies;
@@ -28,6 +29,7 @@ pub(crate) use self::calls::{Call, Context};
 pub(crate) use self::commands::{Msg, Submit, UserCommand, take_together};
 pub(crate) use self::inputs::UserInputs;
 use self::inputs::{Input, Inputs, Open, Source};
+use self::monitor::Monitor;
 use self::outputs::Outputs;
 pub(crate) use self::readers::Reader;
 use self::readers::Readers;
@@ -80,6 +82,7 @@ pub(crate) struct Driver {
     outputs: Outputs,
     handlers: Handlers,
     reporter: Reporter,
+    monitor: Monitor,
     name: Name,
     join_timeout: Duration,
     gateway: oneshot::Receiver<()>,
@@ -97,6 +100,7 @@ impl Driver {
             outputs: Outputs::new((mesh, casts), storage, readers, Replies::new(started)),
             handlers: Handlers::default(),
             reporter: Reporter::default(),
+            monitor: Monitor::new(config.timeout),
             name: config.name.clone(),
             join_timeout: config.join_timeout,
             gateway,
@@ -130,8 +134,11 @@ impl Driver {
     fn catch_up(&mut self) -> Now {
         let now = now();
         if self.group.poll_timeout().is_some_and(|due| due <= now.instant) {
+            let patience = self.outputs.mesh().health().into_iter().map(|(peer, link)| (peer, link.patience));
+            self.group.handle_patience(&patience.collect(), now);
             self.group.handle_timeout(now);
         }
+        self.monitor.look(&mut self.group, self.outputs.mesh(), self.outputs.storage.as_ref(), now);
         now
     }
 

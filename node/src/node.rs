@@ -18,9 +18,11 @@ use transport::Mesh;
 use crate::access::Access;
 use crate::cast::Casts;
 use crate::config::Config;
+use crate::diagnosis::Finding;
 use crate::driver::{Call, Context, Msg, Submit, UserCommand, take_together};
 use crate::error::StartError;
 use crate::events::Events;
+use crate::handlers::Fence;
 use crate::handlers::{Handler, Job};
 use crate::inbox::PrivateLines;
 use crate::reports::{Details, Reports};
@@ -429,6 +431,26 @@ impl Node {
     /// This member has left.
     pub async fn details(&self) -> Result<Details, Ended> {
         self.call(|cx| cx.details()).await
+    }
+
+    /// Returns the fencing token if this member holds the leader's lease at this moment. No two members of one history
+    /// hold it at once, provided that none runs version 0.1.0 and their clocks drift by less than 2 %.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn lease(&self) -> Result<Option<Fence>, Ended> {
+        let lease = self.call(|cx| cx.lease()).await?;
+        Ok(lease.filter(|lease| transport::clock::now() < lease.until).map(|lease| Fence(lease.ballot)))
+    }
+
+    /// Returns the faults and risks in the part of the group that this member reaches, the most serious first.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn diagnose(&self) -> Result<Vec<Finding>, Ended> {
+        self.call(|cx| cx.findings()).await
     }
 
     /// Returns a stream of the news that [`Events`] has no variant for. A program that builds state from entries should

@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_channel::{Receiver, Sender};
 use futures::channel::oneshot;
 use group::{Group, Member, Memory, Restored, Settings};
-use overlay::{Address, Farewell, Incarnation, PeerInfo};
+use overlay::{Address, Farewell, Incarnation, PeerId, PeerInfo};
 use transport::{ListenError, Mesh, PlainListener, runtime};
 
 use crate::cast::Casts;
@@ -27,6 +27,9 @@ const LINE_QUEUE: usize = 1024;
 /// The most calls that may wait before their callers do. This is more than the open questions of a front end, because
 /// those must keep their order.
 const CALL_QUEUE: usize = 1280;
+
+/// Other members with their last addresses, the latest last.
+type AddressBook = Vec<(PeerId, Address)>;
 
 /// A running member: what does not change while it runs, and the ways to its driver.
 pub(crate) struct Started {
@@ -54,7 +57,8 @@ pub(crate) async fn start(config: Config) -> Result<Started, StartError> {
             (Some((storage, events)), Some(kept))
         }
     };
-    let (transport, leaders, last, restored) = identity(&config, kept);
+    let (transport, mut remembered, last, restored) = identity(&config, kept);
+    let leaders: Vec<_> = config.leaders.iter().chain(remembered.iter().map(|(_, address)| address)).cloned().collect();
     let ports = ports::to_try(&config, last.as_ref(), !leaders.is_empty());
     let (mesh, links) = match ports::listen(transport, ports).await {
         Ok(listening) => listening,
@@ -68,13 +72,12 @@ pub(crate) async fn start(config: Config) -> Result<Started, StartError> {
         runtime::spawn(tickets::keep(directory, mesh.clone()));
     }
     let me = mesh.me().clone();
-    let mut group = Group::new(settings(&config, &mesh, leaders.clone(), restored), now());
+    let mut group = Group::new(settings(&config, &mesh, leaders, restored), now());
     if let Some((storage, _)) = &storage {
+        remembered.splice(..0, storage.recovered().absent);
         group.recover(storage.recovered(), now());
     }
-    for address in leaders {
-        mesh.add_seed(address);
-    }
+    dial(&mesh, &config.leaders, remembered);
     let (call_sender, calls) = async_channel::bounded(CALL_QUEUE);
     let (line_sender, lines) = async_channel::bounded(LINE_QUEUE);
     let (user_sender, users) = users(me.id);
@@ -109,6 +112,15 @@ pub(crate) async fn start(config: Config) -> Result<Started, StartError> {
     Ok(Started { me, gateway: address, admitted_with, calls, lines, users, casts, mesh, events })
 }
 
+/// Dials the addresses to join through, and the members of earlier runs.
+fn dial(mesh: &Mesh, seeds: &[Address], remembered: AddressBook) {
+    seeds.iter().for_each(|address| mesh.add_seed(address.clone()));
+    for (peer, address) in remembered.into_iter().filter(|(_, address)| !seeds.contains(address)) {
+        // An id from before members had keys changes with the upgrade, so only the address can identify its owner.
+        if peer.uuid().get_version_num() == 8 { mesh.remember(peer, address) } else { mesh.add_seed(address) }
+    }
+}
+
 /// Releases the data directory of a member that does not start, so that the caller may try again at once.
 async fn release(storage: Option<(Storage, Receiver<store::Event>)>) {
     if let Some((storage, _events)) = storage {
@@ -130,20 +142,18 @@ fn serve_clients(
     Ok((vec![reader], gateway))
 }
 
-/// Returns the settings of the mesh, the addresses to join through, and the last address of this member. Also returns
+/// Returns the settings of the mesh, the members of the last run, and the last address of this member. Also returns
 /// the state from which the group goes on.
 fn identity(
     config: &Config,
     kept: Option<Kept>,
-) -> (transport::Config, Vec<Address>, Option<Address>, Option<Restored>) {
-    let (mut transport, mut leaders) = (mesh_config(config), config.leaders.clone());
+) -> (transport::Config, AddressBook, Option<Address>, Option<Restored>) {
+    let mut transport = mesh_config(config);
     let Some(Kept { identity, incarnation, addresses, address, restored }) = kept else {
-        return (transport, leaders, None, None);
+        return (transport, Vec::new(), None, None);
     };
     (transport.identity, transport.incarnation) = (identity, incarnation);
-    let remembered: Vec<_> = addresses.into_iter().filter(|address| !leaders.contains(address)).collect();
-    leaders.extend(remembered);
-    (transport, leaders, address, Some(restored))
+    (transport, addresses, address, Some(restored))
 }
 
 fn settings(config: &Config, mesh: &Mesh, seeds: Vec<Address>, disk: Option<Restored>) -> Settings {

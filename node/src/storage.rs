@@ -100,7 +100,7 @@ pub(crate) struct Kept {
     pub(crate) identity: Identity,
     pub(crate) incarnation: Incarnation,
     /// The addresses of the other members.
-    pub(crate) addresses: Vec<Address>,
+    pub(crate) addresses: Vec<(PeerId, Address)>,
     /// The address that the member told others to dial last time.
     pub(crate) address: Option<Address>,
     pub(crate) restored: Restored,
@@ -155,8 +155,7 @@ impl Storage {
             timeout,
         };
         let id = identity.id();
-        let (own, others): (Vec<_>, Vec<_>) = addresses.into_iter().partition(|(peer, _)| *peer == id);
-        let addresses = others.into_iter().map(|(_, address)| address).collect();
+        let (own, addresses): (Vec<_>, Vec<_>) = addresses.into_iter().partition(|(peer, _)| *peer == id);
         let address = own.into_iter().map(|(_, address)| address).next();
         let restored = Restored { log: durable, pool, recent, epoch, register };
         Ok((storage, events, Kept { identity, incarnation, addresses, address, restored }))

@@ -10,6 +10,9 @@ use super::columns::{self, Log};
 use super::displaced::Ledger;
 use super::{names, schema};
 
+/// The most peers in the address book. The one that has been absent longest goes first.
+const MAX_REMEMBERED: u32 = 256;
+
 /// The database, as its only writer uses it.
 #[derive(Debug)]
 pub(super) struct Database {
@@ -105,6 +108,13 @@ fn apply(transaction: &Transaction<'_>, batch: &Batch, log: &mut Log, displaced:
         columns::write_roster(transaction, roster)?;
     }
     if let Some(addresses) = &batch.addresses {
+        // An id from before members had keys is no UUID of version 8, and never comes back.
+        let keep = "INSERT OR REPLACE INTO address_book
+                    SELECT peer, address FROM addresses WHERE substr(hex(peer), 13, 1) = '8'";
+        transaction.execute(keep, [])?;
+        let trim = "DELETE FROM address_book WHERE rowid IN
+                    (SELECT rowid FROM address_book ORDER BY rowid DESC LIMIT -1 OFFSET ?)";
+        transaction.execute(trim, [MAX_REMEMBERED])?;
         transaction.prepare_cached("DELETE FROM addresses")?.execute([])?;
         let mut add = transaction.prepare_cached("INSERT OR REPLACE INTO addresses (peer, address) VALUES (?, ?)")?;
         for (peer, address) in addresses {

@@ -203,7 +203,7 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
         Some(key) => columns::write_identity(&database.connection, id, incarnation).map(|()| key)?,
         None => give_key(files, &mut database, &mut durable, (id, incarnation))?,
     };
-    let addresses = addresses(&database.connection)?;
+    let addresses = addresses(&database.connection, "addresses")?;
     database.connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, false)?;
     let first = database.log.bounds.base;
     Ok((database, Found { identity, incarnation, durable, first, pool, roster, addresses }))
@@ -221,6 +221,8 @@ fn read_key(files: &Files, id: PeerId) -> Result<Option<Identity>, Trouble> {
 fn recovered(Database { connection, displaced, .. }: &Database) -> Result<Recovered, Trouble> {
     let former_id = connection.query_row("SELECT id FROM former_identity", [], |row| row.get(0)).optional()?;
     let mut recovered = Recovered::default();
+    recovered.absent =
+        addresses(connection, "address_book WHERE peer NOT IN (SELECT peer FROM addresses) ORDER BY rowid")?;
     recovered.names = names::read(connection)?;
     recovered.displaced.clone_from(&displaced.sessions);
     recovered.former_id = former_id.map(|id| PeerId::new(uuid::Uuid::from_bytes(id)));
@@ -320,8 +322,8 @@ fn load_entries(connection: &Connection, table: &str, after: u64, last: u64) -> 
 }
 
 /// Reads the members' addresses. They are only hints, so invalid ones are ignored.
-fn addresses(connection: &Connection) -> Result<Vec<(PeerId, Address)>, Trouble> {
-    let mut statement = connection.prepare("SELECT peer, address FROM addresses")?;
+fn addresses(connection: &Connection, rows: &str) -> Result<Vec<(PeerId, Address)>, Trouble> {
+    let mut statement = connection.prepare(&format!("SELECT peer, address FROM {rows}"))?;
     let mut rows = statement.query([])?;
     let mut addresses = Vec::new();
     while let Some(row) = rows.next()? {

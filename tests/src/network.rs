@@ -70,6 +70,13 @@ impl Network {
         launch.inside(namespace).port(PORT).with("--bind", &host.address).switch("--insecure")
     }
 
+    /// Puts a peer on the host of its name, where it listens on all addresses.
+    #[must_use]
+    pub fn place_unbound(&self, launch: Launch) -> Launch {
+        let namespace = self.namespace(launch.name());
+        launch.inside(namespace).port(PORT).with("--bind", "0.0.0.0").switch("--insecure")
+    }
+
     /// The words with which a command begins that runs on a host.
     pub fn within(&self, host: &str) -> [String; 4] {
         ["ip".into(), "netns".into(), "exec".into(), self.namespace(host)]
@@ -104,6 +111,28 @@ impl Network {
     /// Ends all cuts and splits.
     pub fn mend(&self) {
         self.at_switch("nft", "flush set bridge mesh cut");
+    }
+
+    /// Replaces the nftables rules for the packets that arrive at a host.
+    pub fn filter(&self, host: &str, rules: &[&str]) {
+        let chain = "flush ruleset; add table ip own; add chain ip own in { type filter hook input priority 0; }";
+        let rules: Vec<_> = rules.iter().map(|rule| format!("add rule ip own in {rule}")).collect();
+        self.run_at(host, &format!("nft {chain}; {}", rules.join("; ")));
+    }
+
+    /// Gives a host another address in the same network.
+    pub fn renumber(&self, host: &str, address: &str) {
+        self.run_at(host, "ip address flush dev eth0");
+        self.run_at(host, &format!("ip address add {address}/24 dev eth0"));
+    }
+
+    /// Runs a command on a host.
+    ///
+    /// # Panics
+    ///
+    /// If it fails.
+    pub fn run_at(&self, host: &str, command: &str) {
+        run(&format!("{} {command}", self.within(host).join(" "))).unwrap_or_else(|error| panic!("{error}"));
     }
 
     /// Pulls a host's cable out of the switch.

@@ -129,6 +129,8 @@ pub(crate) static COMMANDS: &[Definition] = &[
         Ok(Command::Status)
     })
     .in_shell(&[], "Show its links, its leader, and whether there is a quorum"),
+    define("doctor", "", "faults and risks in the group's network, each with its remedy", |_| Ok(Command::Doctor))
+        .in_shell(&[], "Check the group's network, and exit with 1 if there are findings"),
     define("web", "", "the link with which others join in a browser, also as a QR code", |_| Ok(Command::Web)),
     define("events", "", "shows what happens from now on", |_| Ok(Command::Events))
         .in_shell(&[], "Show what happens, until the member leaves"),
@@ -233,6 +235,7 @@ pub(crate) enum Command {
         lost: Vec<String>,
     },
     Status,
+    Doctor,
     /// The link to this member's page for others.
     Web,
     /// The events from now on. Most front ends show them anyway.
@@ -270,7 +273,7 @@ impl Command {
                 (Question, false)
             }
             Self::Members | Self::History(_) | Self::Search { .. } | Self::Calc { .. } => (Question, true),
-            Self::Invite { .. } | Self::Takeover { .. } => (MembersOnly, false),
+            Self::Invite { .. } | Self::Takeover { .. } | Self::Doctor => (MembersOnly, false),
             Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } => (MembersOnly, true),
         }
     }
@@ -318,7 +321,7 @@ impl Command {
             Self::Members => Reply::Members(node.members().await?),
             Self::Leader => {
                 let Status { leader, fence, .. } = node.status().await?;
-                Reply::Leader { leader, fence }
+                Reply::Leader { leader, fence, lease: node.lease().await?.is_some() }
             }
             Self::Leaders => Reply::Leaders { leaders: node.leaders().await? },
             Self::History(query @ HistoryQuery::From(..)) => {
@@ -364,6 +367,7 @@ impl Command {
                 status: node.status().await?.into(),
                 details: Some(node.details().await?),
             },
+            Self::Doctor => Reply::Diagnosis { findings: node.diagnose().await? },
             Self::Web => {
                 let link = &links().ok_or(CommandError::NoPage)?.users;
                 Reply::Web { link, qr: qr::rows(link).unwrap_or_default() }

@@ -77,13 +77,15 @@ fn the_members_are_listed_with_their_leader() {
 fn while_nobody_leads_the_fields_of_the_leader_are_null() {
     let carol = Leader { id: id(), name: name("carol"), epoch: 3, me: false, reason: "the oldest".into(), since: at() };
     let shown = json!({
-        "id": ID, "name": "carol", "epoch": 3, "me": false, "since": AT, "reason": "the oldest", "fence": null
+        "id": ID, "name": "carol", "epoch": 3, "me": false, "since": AT, "reason": "the oldest", "fence": null,
+        "lease": false
     });
-    has(Reply::Leader { leader: Some(carol), fence: None }, shown);
+    has(Reply::Leader { lease: false, leader: Some(carol), fence: None }, shown);
     let nobody = json!({
-        "id": null, "name": null, "epoch": null, "me": false, "since": null, "reason": null, "fence": null
+        "id": null, "name": null, "epoch": null, "me": false, "since": null, "reason": null, "fence": null,
+        "lease": false
     });
-    has(Reply::Leader { leader: None, fence: None }, nobody);
+    has(Reply::Leader { lease: false, leader: None, fence: None }, nobody);
 }
 
 #[test]

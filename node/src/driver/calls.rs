@@ -5,7 +5,7 @@ use std::iter;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::BoxFuture;
-use group::{Entry, Group, HistoryError, HistoryQuery, Member, Name, Now, Page};
+use group::{Entry, Group, HistoryError, HistoryQuery, Lease, Member, Name, Now, Page};
 use history::Index;
 use overlay::PeerId;
 use secure::Secret;
@@ -13,7 +13,9 @@ use store::Shortage;
 use transport::{Mesh, runtime};
 
 use super::commands::UserCommand;
+use super::monitor;
 use super::outputs::Outputs;
+use crate::diagnosis::Finding;
 use crate::handlers::{Fence, Handlers};
 use crate::reports::{Details, Reporter};
 use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
@@ -38,7 +40,16 @@ pub(crate) struct Context<'a> {
 
 impl Context<'_> {
     pub(crate) fn status(&self) -> Status {
-        status(self.group, self.outputs.mesh(), self.outputs.storage.as_ref())
+        let status = status(self.group, self.outputs.mesh(), self.outputs.storage.as_ref());
+        Status { fence: status.fence.or(self.lease().map(|lease| Fence(lease.ballot))), ..status }
+    }
+
+    pub(crate) fn lease(&self) -> Option<Lease> {
+        self.group.lease(self.now.instant)
+    }
+
+    pub(crate) fn findings(&self) -> Vec<Finding> {
+        monitor::findings(self.group, self.outputs.mesh())
     }
 
     pub(crate) fn details(&self) -> Details {

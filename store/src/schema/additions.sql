@@ -21,3 +21,9 @@ CREATE TABLE IF NOT EXISTS names (
 CREATE TABLE IF NOT EXISTS former_identity (
   id BLOB NOT NULL
 ) STRICT;
+
+-- The last addresses of peers, present or not. The latest has the highest rowid.
+CREATE TABLE IF NOT EXISTS address_book (
+  peer BLOB NOT NULL UNIQUE,
+  address TEXT NOT NULL
+) STRICT;

@@ -90,6 +90,26 @@ fn the_guide_restores_a_group_that_lost_every_disk() {
 }
 
 #[test]
+fn members_remember_each_other_after_a_time_alone_and_do_not_wait_out_the_join_timeout() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+    let [alice, bob] = ["alice", "bob"].map(|name| {
+        stored(mesh.launch(name).port(mesh_tests::ports::free()).with("--join-timeout", "1h"), home.path())
+    });
+    let address = mesh.start(alice.clone()).address();
+    mesh.start(bob.clone().leader(address)).ready();
+    until_voters(&mesh, 2);
+    mesh.live().iter().for_each(|peer| peer.kill());
+    for launch in [&alice, &bob] {
+        let alone = mesh.start(launch.clone());
+        alone.ready();
+        alone.tell(json!({"do": "leave"}));
+        alone.process().exit_code();
+    }
+    mesh.start(alice).ready();
+    mesh.start(bob).meets("alice");
+}
+
+#[test]
 fn a_returning_member_says_that_its_peer_may_run_an_earlier_version() {
     let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
     let launch = stored(mesh.launch("alice"), home.path());

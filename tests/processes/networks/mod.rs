@@ -5,8 +5,10 @@
 mod cutting;
 mod deciding;
 mod discovering;
+mod firewalls;
 mod leading;
 mod meeting;
+mod moving;
 mod pulling;
 mod site;
 mod splitting;

@@ -10,7 +10,8 @@ use super::text::{format, history, phrases, proposals};
 use crate::cli::qr;
 use crate::text::{self, escape};
 use crate::{
-    Address, Details, Fence, Leader, Members, MessageId, Node, Page, PeerId, Proposal, ProposalState, Status, Timestamp,
+    Address, Details, Fence, Finding, Leader, Members, MessageId, Node, Page, PeerId, Proposal, ProposalState, Status,
+    Timestamp,
 };
 
 /// The outcome of a command.
@@ -42,6 +43,8 @@ pub(crate) enum Reply {
         #[serde(flatten, serialize_with = "fields::of_leader")]
         leader: Option<Leader>,
         fence: Option<Fence>,
+        /// True if this member holds the lease.
+        lease: bool,
     },
     Leaders {
         leaders: Vec<Leader>,
@@ -97,6 +100,9 @@ pub(crate) enum Reply {
         #[serde(flatten)]
         details: Option<Details>,
     },
+    Diagnosis {
+        findings: Vec<Finding>,
+    },
     Web {
         link: &'static str,
         /// The rows of the QR code: `1` for a dark module.
@@ -139,6 +145,11 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Proposals { proposals }) => proposals::all(proposals),
         Ok(Reply::Removed { id, notice, name }) => {
             format!("{} is removed (@allow {id} lets it back in); {notice}", escape(name))
+        }
+        Ok(Reply::Diagnosis { findings }) if findings.is_empty() => "no findings: the group looks healthy".into(),
+        Ok(Reply::Diagnosis { findings }) => {
+            let shown = |found: &Finding| format!("{}\n  remedy: {}", escape(&found.problem), found.remedy);
+            findings.iter().map(shown).collect::<Vec<_>>().join("\n")
         }
         Ok(Reply::Allowed { peer }) => format!("{peer} may join again"),
         Ok(Reply::TakenOver { lost }) => format!("going on without {}", lost.join(", ")),

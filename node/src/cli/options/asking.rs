@@ -17,7 +17,7 @@ const ABOUT: &str = "Asks a member that you run on this machine. The other membe
 const EXIT_CODES: &str = "\
 EXIT CODES:
     0  done; with --check, the member leads
-    1  the member refuses; with --check, another one leads
+    1  the member refuses; with --check, another one leads; doctor has findings
     2  unusable arguments, or several members run here
     3  nobody leads with a quorum
     4  no member answers";

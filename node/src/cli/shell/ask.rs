@@ -54,7 +54,7 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
         Some(_) if reply["entries"].is_array() => print(&pages::shown(&line, name == "search")?)?,
         shown => shown.map_or(Ok(()), print)?,
     }
-    Ok(0)
+    Ok(u8::from(reply["findings"].get(0).is_some()))
 }
 
 /// Asks a member for an invitation that one newcomer can use, for so many seconds.
@@ -71,7 +71,8 @@ pub(crate) fn invitation(target: &Target, seconds: u64) -> Result<Invitation, Fa
 /// it.
 fn check(leader: &Value) -> u8 {
     match (&leader["me"], &leader["id"], &leader["fence"]) {
-        (Value::Bool(true), _, Value::String(_)) => LEADS,
+        // Version 0.1.0 says nothing of a lease.
+        (Value::Bool(true), _, Value::String(_)) if leader["lease"] != false => LEADS,
         (Value::Bool(false), Value::String(_), _) => FOLLOWS,
         _ => NOBODY_LEADS,
     }
@@ -107,6 +108,7 @@ mod tests {
     fn only_a_leader_with_a_quorum_counts_as_one() {
         for (leader, code) in [
             (json!({ "id": "a", "me": true, "fence": "00" }), 0),
+            (json!({ "id": "a", "me": true, "fence": "00", "lease": false }), 3),
             (json!({ "id": "a", "me": true, "fence": null }), 3),
             (json!({ "id": "b", "me": false, "fence": "00" }), 1),
             (json!({ "id": "b", "me": false, "fence": null }), 1),

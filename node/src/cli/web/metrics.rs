@@ -14,7 +14,6 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
-use super::health::Question;
 use super::process;
 use crate::{Event, Link, Member, MessageId, Name, Node, PeerId, Status, Syncs, Traffic};
 
@@ -179,7 +178,7 @@ impl Scrape<'_> {
     fn fill(&self, registry: &mut Registry) {
         let Self { status, members, .. } = self;
         let mut one = |name, help, value| number(registry, name, help, value);
-        let leads = Question::Leader.answer(status);
+        let leads = status.quorum && status.fence.is_some();
         one("is_leader", "1 if this member leads with a quorum", f64::from(leads));
         one("has_leader", "1 if this member knows a leader", f64::from(status.leader.is_some()));
         one("epoch", "The greatest epoch that this member knows", status.epoch as f64);

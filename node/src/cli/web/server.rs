@@ -16,7 +16,7 @@ use super::callers::{Caller, Callers};
 use super::commands::Commands;
 use super::files;
 use super::guard::{self, Guard, Refusal};
-use super::health::{Question, Reign, facts};
+use super::health::{Question, facts};
 use super::journal::{Journal, Reader};
 use super::latest::Latest;
 use super::metrics::{Metrics, Scrape};
@@ -83,7 +83,6 @@ pub(super) struct Server {
     pub(super) journal: Rc<RefCell<Journal>>,
     pub(super) news: RefCell<News>,
     pub(super) latest: Rc<Latest>,
-    pub(super) reign: RefCell<Reign>,
     pub(super) metrics: RefCell<Metrics>,
     /// The open streams of events.
     pub(super) streams: Tally,
@@ -135,7 +134,6 @@ impl Server {
     pub(super) fn handle_event(&self, event: &Event) {
         let now = Instant::now();
         self.metrics.borrow_mut().handle_event(event, now);
-        self.reign.borrow_mut().handle_event(event, now);
         let (only, lines) = self.news.borrow_mut().handle_event(event);
         let mut journal = self.journal.borrow_mut();
         lines.into_iter().for_each(|line| journal.push(only, line));
@@ -143,8 +141,9 @@ impl Server {
 
     async fn health(&self, question: Question, names: bool) -> Response<Content> {
         let Some(status) = self.status().await else { return answer::refusal(GONE) };
-        let is_early = question == Question::Leader && !self.reign.borrow().is_settled(&status, Instant::now());
-        let code = if question.answer(&status) && !is_early { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+        let has_lease =
+            question == Question::Leader && status.fence.is_some() && self.node.lease().await == Ok(status.fence);
+        let code = if question.answer(&status, has_lease) { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
         answer::json(code, facts(&status, names), None)
     }
 

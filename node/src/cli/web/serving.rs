@@ -18,7 +18,6 @@ use super::commands::Commands;
 use super::connection::{Clock, Connection};
 use super::doors::Doors;
 use super::guard::Guard;
-use super::health::Reign;
 use super::journal::Journal;
 use super::latest::Latest;
 use super::metrics::Metrics;
@@ -71,7 +70,6 @@ pub(super) async fn run(
 async fn server(node: Node, tokens: Tokens, guard: Guard, spawner: LocalSpawner) -> Result<Server, Ended> {
     let status = node.status().await?;
     let leader = status.leader.as_ref().map(|leader| leader.id);
-    let reign = RefCell::new(Reign::new(&status, Instant::now()));
     let mut news = News::default();
     news.handle_event(&Event::Leader(status.leader.clone()));
     news.handle_event(&Event::Quorum { held: status.quorum, missing: status.missing });
@@ -90,7 +88,7 @@ async fn server(node: Node, tokens: Tokens, guard: Guard, spawner: LocalSpawner)
     };
     let (news, metrics) = (RefCell::new(news), RefCell::new(metrics));
     let (streams, openings) = (Tally::default(), Tally::default());
-    Ok(Server { node, guard, callers, commands, journal, news, latest, reign, metrics, streams, openings })
+    Ok(Server { node, guard, callers, commands, journal, news, latest, metrics, streams, openings })
 }
 
 /// Puts all events into the journal, until the member leaves.

@@ -1,0 +1,247 @@
+//! What is wrong with a group's network, or could be soon, and what to do about it (pure).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use group::{Condition, Name};
+use overlay::{Address, PeerId};
+use serde::Serialize;
+
+/// A fault or a risk, with its remedy.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Finding {
+    /// The kind, for programs.
+    pub kind: FindingKind,
+    /// The members concerned. Where one of them is at fault, it comes first.
+    pub members: Vec<Name>,
+    /// What is wrong, for people.
+    pub problem: String,
+    /// What to do about it.
+    pub remedy: &'static str,
+}
+
+/// The kinds of findings, the most serious first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FindingKind {
+    /// Too many voters are missing to confirm anything.
+    NoQuorum,
+    /// A member's machine no longer has the address on which it listens.
+    AddressLost,
+    /// A link seems to drop large packets only.
+    MtuBlackHole,
+    /// A member's death would split the group.
+    SinglePointOfFailure,
+    /// A voter's death would cost the quorum.
+    QuorumAtRisk,
+    /// Nobody can dial a member.
+    Undialable,
+    /// Some members cannot dial another.
+    CannotDial,
+    /// A link often loses or delays packets.
+    LossyLink,
+    /// A member's disk is slow or has failed.
+    SlowDisk,
+    /// Members run different versions.
+    MixedVersions,
+    /// Members have different timeouts.
+    MixedTimeouts,
+}
+
+impl FindingKind {
+    fn remedy(self) -> &'static str {
+        match self {
+            Self::NoQuorum => "bring the missing voters back, or type @takeover if they are gone for good",
+            Self::AddressLost => "restart it with --bind 0.0.0.0, which follows changes of address",
+            Self::MtuBlackHole => {
+                "lower the tunnel's MTU, clamp the MSS, or set net.ipv4.tcp_mtu_probing=1 on both hosts"
+            }
+            Self::SinglePointOfFailure => "run a second member that everybody can dial, or connect the hosts by a VPN",
+            Self::QuorumAtRisk => "run at least three members on separate hosts, and bring back any that are missing",
+            Self::Undialable | Self::CannotDial => "open or forward its TCP port, and check its --bind and --advertise",
+            Self::LossyLink => "check the Wi-Fi, VPN or load on both hosts, and raise --timeout if members drop out",
+            Self::SlowDisk => "check its free space and its load, or move its --data-dir to a local SSD",
+            Self::MixedVersions => "upgrade the older members, one at a time",
+            Self::MixedTimeouts => "restart the members one at a time with the same --timeout",
+        }
+    }
+}
+
+impl Finding {
+    /// Returns true if the member `me` should warn of this without being asked.
+    pub(crate) fn is_warning_for(&self, me: &Name) -> bool {
+        match self.kind {
+            FindingKind::SinglePointOfFailure => true,
+            FindingKind::MtuBlackHole => self.members.contains(me),
+            FindingKind::AddressLost | FindingKind::Undialable => self.members.first() == Some(me),
+            _ => false,
+        }
+    }
+}
+
+impl fmt::Display for Finding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.problem, self.remedy)
+    }
+}
+
+/// What one member knows about a reachable member, or about itself.
+#[derive(Clone, Debug)]
+pub(crate) struct Host {
+    pub(crate) name: Name,
+    pub(crate) address: Address,
+    pub(crate) version: String,
+    pub(crate) neighbours: BTreeSet<PeerId>,
+    /// `None` for version 0.1.0.
+    pub(crate) condition: Option<Condition>,
+    /// True if the quorum would not survive its death.
+    pub(crate) is_indispensable: bool,
+}
+
+type Hosts = BTreeMap<PeerId, Host>;
+
+/// Returns all findings, the most serious first. `missing` has the missing voters if there is no quorum.
+pub(crate) fn diagnose(hosts: &Hosts, missing: Option<Vec<Name>>) -> Vec<Finding> {
+    let mut all = Vec::new();
+    for (id, Host { name, condition, is_indispensable, .. }) in hosts {
+        let mut note = |applies: bool, kind, problem: &str| {
+            all.extend(applies.then(|| finding(kind, vec![name.clone()], problem.replace("{}", name.as_str()))));
+        };
+        let has = |trouble: fn(&Condition) -> bool| condition.as_ref().is_some_and(trouble);
+        let is_at_risk = *is_indispensable && hosts.len() > 1 && missing.is_none();
+        note(is_at_risk, FindingKind::QuorumAtRisk, "the group would lose its quorum without {}");
+        note(
+            is_cut_vertex(*id, hosts),
+            FindingKind::SinglePointOfFailure,
+            "the group depends on {}, and would split without it",
+        );
+        note(
+            has(|own| own.has_lost_address),
+            FindingKind::AddressLost,
+            "the address that {} listens on has disappeared",
+        );
+        note(has(|own| own.has_slow_disk), FindingKind::SlowDisk, "the disk of {} is slow or has failed");
+        all.extend(dial_failures(*id, hosts));
+    }
+    all.extend(missing.map(|voters| {
+        finding(FindingKind::NoQuorum, voters.clone(), format!("there is no quorum without {}", list(&voters)))
+    }));
+    all.extend(links(hosts, |own| &own.lossy, FindingKind::LossyLink, "loses or delays packets"));
+    all.extend(links(
+        hosts,
+        |own| &own.black_holes,
+        FindingKind::MtuBlackHole,
+        "seems to drop large packets (an MTU black hole)",
+    ));
+    all.extend(mixed(hosts, |host| Some(host.version.clone()), FindingKind::MixedVersions, "versions"));
+    let timeout = |host: &Host| Some(format!("{:?}", host.condition.as_ref()?.timeout));
+    all.extend(mixed(hosts, timeout, FindingKind::MixedTimeouts, "timeouts"));
+    all.sort_by(|a, b| (a.kind, &a.members).cmp(&(b.kind, &b.members)));
+    all.dedup();
+    all
+}
+
+fn finding(kind: FindingKind, members: Vec<Name>, problem: String) -> Finding {
+    Finding { kind, members, problem, remedy: kind.remedy() }
+}
+
+fn names<'a>(hosts: impl IntoIterator<Item = &'a Host>) -> Vec<Name> {
+    hosts.into_iter().map(|host| host.name.clone()).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+fn list(names: &[Name]) -> String {
+    names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
+}
+
+/// Returns true if some members reach each other only through this one.
+fn is_cut_vertex(id: PeerId, hosts: &Hosts) -> bool {
+    let mut unreached: Vec<_> = hosts.keys().filter(|other| **other != id).collect();
+    let mut frontier: Vec<_> = unreached.pop().into_iter().collect();
+    while let Some(next) = frontier.pop() {
+        frontier.extend(unreached.extract_if(.., |other| hosts[next].neighbours.contains(other)));
+    }
+    !unreached.is_empty()
+}
+
+fn dial_failures(id: PeerId, hosts: &Hosts) -> Option<Finding> {
+    let Host { name, address, .. } = &hosts[&id];
+    let callers = names(hosts.values().filter(|host| host.condition.iter().any(|own| own.undialable.contains(&id))));
+    let (kind, problem) = match callers.len() {
+        0 => return None,
+        count if count + 1 == hosts.len() => (FindingKind::Undialable, format!("nobody can dial {name} at {address}")),
+        _ => (FindingKind::CannotDial, format!("{} cannot dial {name} at {address}", list(&callers))),
+    };
+    Some(finding(kind, [vec![name.clone()], callers].concat(), problem))
+}
+
+/// Returns a finding for each link that one of its ends lists.
+fn links(hosts: &Hosts, listed: fn(&Condition) -> &Vec<PeerId>, kind: FindingKind, trouble: &str) -> Vec<Finding> {
+    let pairs = hosts.values().flat_map(|host| {
+        host.condition.iter().flat_map(listed).filter_map(|other| Some((&host.name, &hosts.get(other)?.name)))
+    });
+    let ordered = pairs.map(|(a, b)| (a.min(b), a.max(b)));
+    ordered
+        .map(|(a, b)| finding(kind, vec![a.clone(), b.clone()], format!("the link between {a} and {b} {trouble}")))
+        .collect()
+}
+
+/// Returns a finding if the members differ in a setting.
+fn mixed(hosts: &Hosts, setting: fn(&Host) -> Option<String>, kind: FindingKind, what: &str) -> Option<Finding> {
+    let values: BTreeSet<_> = hosts.values().filter_map(setting).collect();
+    let with = |value| list(&names(hosts.values().filter(|host| setting(host).as_ref() == Some(value))));
+    let each: Vec<_> = values.iter().map(|value| format!("{value} ({})", with(value))).collect();
+    (each.len() > 1).then(|| finding(kind, names(hosts.values()), format!("the {what} differ: {}", each.join("; "))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn id(name: char) -> PeerId {
+        PeerId::new(uuid::Uuid::from_u128(name.into()))
+    }
+
+    /// Returns healthy members `a` to `d` with these links.
+    fn linked(links: &str) -> Hosts {
+        let host = |name: char| Host {
+            name: name.to_string().parse().unwrap(),
+            address: "h:1".parse().unwrap(),
+            version: "2".into(),
+            neighbours: links.split(' ').filter(|link| link.contains(name)).flat_map(str::chars).map(id).collect(),
+            condition: Some(Condition::default()),
+            is_indispensable: false,
+        };
+        ('a'..='d').map(|name| (id(name), host(name))).collect()
+    }
+
+    #[test]
+    fn a_member_is_a_single_point_of_failure_if_no_path_leads_around_it() {
+        for (links, expected) in [("ab bc cd da", ""), ("ab ac ad", "a"), ("ab bc cd", "b, c")] {
+            let found: Vec<_> = diagnose(&linked(links), None).into_iter().flat_map(|found| found.members).collect();
+            assert_eq!(list(&found), expected);
+        }
+    }
+
+    #[test]
+    fn each_trouble_is_reported_once_with_the_most_serious_first() {
+        let mut hosts = linked("abcd");
+        for (name, other) in [('a', 'b'), ('b', 'a')] {
+            let own = hosts.get_mut(&id(name)).unwrap().condition.as_mut().unwrap();
+            (own.lossy, own.undialable, own.has_slow_disk) = (vec![id(other)], vec![id('c')], name == 'a');
+        }
+        hosts
+            .entry(id('d'))
+            .and_modify(|old| (old.version, old.condition, old.is_indispensable) = ("1".into(), None, true));
+        let problems: Vec<_> = diagnose(&hosts, None).into_iter().map(|found| found.problem).collect();
+        let expected = [
+            "the group would lose its quorum without d",
+            "a, b cannot dial c at h:1",
+            "the link between a and b loses or delays packets",
+            "the disk of a is slow or has failed",
+            "the versions differ: 1 (d); 2 (a, b, c)",
+        ];
+        assert_eq!(problems, expected);
+    }
+}

@@ -1,0 +1,122 @@
+//! The regular look at this member's addresses, links and disk, and the warnings that follow from it.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
+
+use group::{Condition, Group, Listed, Now};
+use overlay::{Address, LinkHealth, PeerId};
+use store::Syncs;
+use tracing::warn;
+use transport::Mesh;
+
+use crate::diagnosis::{Finding, Host, diagnose};
+use crate::storage::Storage;
+
+/// The least time between two looks. They happen when the driver wakes anyway.
+const LOOK_INTERVAL: Duration = Duration::from_millis(900);
+
+/// The time between two diagnoses. A warning needs two in a row, so that links which are coming up cause none.
+const WARN_INTERVAL: Duration = Duration::from_secs(3);
+
+/// The mean time of a write from which a disk is slow.
+const SLOW_WRITE: Duration = Duration::from_millis(100);
+
+/// The number of writes over which that mean is taken.
+const WRITES: u32 = 4;
+
+#[derive(Debug, Default)]
+pub(super) struct Monitor {
+    timeout: Duration,
+    next_look: Option<Instant>,
+    next_diagnosis: Option<Instant>,
+    /// The number and the total time of the writes when the disk was last judged, and whether it was slow.
+    writes: (u64, Duration, bool),
+    /// The current warnings, each with the number of diagnoses that have found it.
+    warnings: BTreeMap<String, u8>,
+}
+
+impl Monitor {
+    pub(super) fn new(timeout: Duration) -> Self {
+        Self { timeout, ..Self::default() }
+    }
+
+    /// Passes what the mesh has measured to the group, and what the group has heard to the mesh.
+    pub(super) fn look(&mut self, group: &mut Group, mesh: &Mesh, storage: Option<&Storage>, now: Now) {
+        if self.next_look > Some(now.instant) {
+            return;
+        }
+        self.next_look = Some(now.instant + LOOK_INTERVAL);
+        let mut own = condition(group, mesh);
+        own.timeout = self.timeout;
+        own.has_slow_disk = storage.is_some_and(|storage| self.is_slow(&storage.syncs()) || !storage.details().fit);
+        group.handle_condition(own, now);
+        mesh.set_voters(group.history().log().voters().into_iter().collect());
+        for (peer, theirs) in group.conditions().iter().filter(|(_, theirs)| !theirs.addresses.is_empty()) {
+            mesh.set_alternates(*peer, &theirs.addresses);
+        }
+        if self.next_diagnosis <= Some(now.instant) {
+            self.next_diagnosis = Some(now.instant + WARN_INTERVAL);
+            self.warn(findings(group, mesh).iter().filter(|finding| finding.is_warning_for(group.name())));
+        }
+    }
+
+    fn is_slow(&mut self, syncs: &Syncs) -> bool {
+        let count: u64 = syncs.counts.iter().sum();
+        if let Ok(new @ WRITES..) = u32::try_from(count - self.writes.0) {
+            self.writes = (count, syncs.sum, syncs.sum - self.writes.1 >= SLOW_WRITE * new);
+        }
+        self.writes.2
+    }
+
+    fn warn<'a>(&mut self, findings: impl Iterator<Item = &'a Finding>) {
+        let before = std::mem::take(&mut self.warnings);
+        for text in findings.map(Finding::to_string) {
+            let count = before.get(&text).map_or(1, |count| count.saturating_add(1));
+            if count == 2 {
+                warn!("{}", group::text::escape(&text));
+            }
+            self.warnings.insert(text, count);
+        }
+    }
+}
+
+fn condition(group: &Group, mesh: &Mesh) -> Condition {
+    let (mut own, health) = (Condition::default(), mesh.health());
+    let with =
+        |trouble: fn(&LinkHealth) -> bool| health.keys().copied().filter(|peer| trouble(&health[peer])).collect();
+    (own.lossy, own.black_holes) = (with(|link| link.is_lossy), with(|link| link.has_black_hole));
+    (own.undialable, own.has_lost_address) = (mesh.undialable(), mesh.has_lost_address());
+    let observe = |(peer, theirs): (&PeerId, &Condition)| {
+        let (best, ip) = (theirs.addresses.first()?, mesh.observed_address(*peer)?);
+        (!ip.is_loopback() && best.host_and_port().0.parse() != Ok(ip)).then_some((*peer, ip))
+    };
+    own.observed = group.conditions().iter().filter_map(observe).collect();
+    if mesh.learns_addresses() {
+        own.addresses = mesh.addresses();
+        // Behind NAT, the address that peers see works if the port is forwarded.
+        let seen =
+            group.conditions().values().flat_map(|theirs| &theirs.observed).filter(|(peer, _)| *peer == group.me().id);
+        let mut seen = seen.map(|(_, ip)| Address::from(SocketAddr::new(*ip, mesh.port())));
+        let outer = seen.find(|address| !own.addresses.contains(address));
+        own.addresses.extend(outer);
+    }
+    own
+}
+
+/// Diagnoses the part of the group that this member reaches.
+pub(super) fn findings(group: &Group, mesh: &Mesh) -> Vec<Finding> {
+    let (mut edges, indispensable) = (mesh.edges(), group.history().log().indispensable_voters());
+    let host = |Listed { rank, name, address, .. }: Listed<'_>| {
+        let host = Host {
+            name: name.clone(),
+            address: address.clone(),
+            version: group.version_of(rank.peer)?.to_owned(),
+            neighbours: edges.remove(&rank.peer)?,
+            condition: group.conditions().get(&rank.peer).cloned(),
+            is_indispensable: indispensable.contains(&rank.peer),
+        };
+        Some((rank.peer, host))
+    };
+    diagnose(&group.roster().filter_map(host).collect(), (!group.has_quorum()).then(|| group.missing_voters()))
+}
