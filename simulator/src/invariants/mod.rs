@@ -31,6 +31,8 @@
 //! | I15 | the seldom things happen in the suite | [`coverage`] |
 //! | I16 | with no link state under way, reachability is symmetric and transitive | [`equivalence`] |
 //! | | the exactly-once table is the fold of the log, with a snapshot or without | [`tables`] |
+//! | | members that could reach each other for 30 s are one group | [`reunion`] |
+//! | | no two members of one history hold the lease at once | `sim/checks.rs` |
 //! | | epochs never go back | [`epochs`] |
 //! | | one leader per epoch | [`leaders`] |
 //! | | names and ranks are unique among the admitted; a version of the roster is one roster | [`rosters`] |
@@ -70,6 +72,7 @@ pub mod privates;
 pub mod proposals;
 pub mod requests;
 pub mod rest;
+pub mod reunion;
 pub mod rosters;
 pub mod salvaged;
 pub mod spread;

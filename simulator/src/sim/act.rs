@@ -18,6 +18,8 @@ pub enum Act {
     Restart(Whom, Identity, Duration),
     /// Its machine loses its power, and boots so much later with its disk intact or wiped.
     Reboot(Whom, Identity, Duration),
+    /// Its machine gets another IP address.
+    Move(Whom),
     /// It is stopped: its timers will be late.
     Pause(Whom),
     /// It goes on.

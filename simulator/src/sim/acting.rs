@@ -39,6 +39,7 @@ impl World {
             | Act::PowerOff(whom)
             | Act::Restart(whom, ..)
             | Act::Reboot(whom, ..)
+            | Act::Move(whom)
             | Act::Pause(whom)
             | Act::Resume(whom)
             | Act::Leave(whom)
@@ -71,6 +72,7 @@ impl World {
             Act::PowerOff(_) => self.power_off(place),
             Act::Restart(_, identity, after) => self.restart(place, *identity, *after),
             Act::Reboot(_, identity, after) => self.restart_after_power_cut(place, *identity, *after),
+            Act::Move(_) => self.change_address(place),
             Act::Pause(_) => self.pause(place),
             Act::Resume(_) => self.resume(place),
             Act::Leave(_) => self.leave(place),
@@ -110,7 +112,7 @@ impl World {
     pub fn place(&mut self) -> Place {
         let place = Place::at(self.sites.len());
         let name = format!("p{}", place.index()).parse().expect("a short word");
-        self.sites.push(Site { name, powered: true, runs: 0 });
+        self.sites.push(Site { name, powered: true, runs: 0, moves: 0 });
         self.peers.push(None);
         place
     }

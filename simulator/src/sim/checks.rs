@@ -4,8 +4,9 @@ use std::fmt;
 
 use super::trace::Entry;
 use super::world::World;
-use super::{HEARTBEAT, Place};
-use crate::invariants::{equivalence, salvaged};
+use super::{HEARTBEAT, Mutation, Place};
+use crate::invariants::{equivalence, reunion, salvaged};
+use overlay::PeerId;
 
 /// The number of entries of the trace that a failure prints.
 const STORY: usize = 120;
@@ -15,6 +16,9 @@ impl World {
     pub(super) fn check_some(&mut self) {
         if self.next_check <= self.clock.now {
             self.next_check = self.clock.now + HEARTBEAT * 2;
+            self.running().into_iter().for_each(|place| self.monitor(place));
+            let reunited = self.reunion.check(self.apart(), self.clock.now);
+            self.must_all(reunited);
             self.check_all();
         }
     }
@@ -28,6 +32,45 @@ impl World {
         if self.links_are_quiet() {
             let reach = self.reach();
             self.must_all(equivalence::check(&reach));
+        }
+    }
+
+    /// Returns the pairs of members that are not in one group, although the first could dial the second.
+    pub(super) fn apart(&self) -> Vec<(PeerId, PeerId)> {
+        let member = |place| self.peer(place).filter(|peer| !peer.paused && peer.group.is_member());
+        let is_removed = |id| self.peers.iter().flatten().any(|peer| peer.peering.refusal(id).is_some());
+        let mut pairs = Vec::new();
+        for (from, peer) in self.running().into_iter().filter_map(|place| Some((place, member(place)?))) {
+            let partners = peer.group.partners();
+            for (id, address) in peer.known.iter().filter(|(id, _)| **id != peer.info.id && !partners.contains(id)) {
+                let to = Place::of(address);
+                if member(to).is_some_and(|other| other.info.id == *id)
+                    && (peer.known.len() <= reunion::LATEST || peer.group.history().log().voters().contains(id))
+                    && self.is_valid(address)
+                    && self.can_dial(from, to)
+                    && ![*id, peer.info.id].into_iter().any(is_removed)
+                {
+                    pairs.push((peer.info.id, *id));
+                }
+            }
+        }
+        pairs
+    }
+
+    /// Returns true if a process would answer yes on `/leader`.
+    pub fn holds_lease(&self, place: Place) -> bool {
+        let is_naive = self.is_mutated(&Mutation::NoLease);
+        self.mind(place).is_some_and(|group| group.lease(self.now()).is_some() || is_naive && group.fence().is_some())
+    }
+
+    /// Checks that no other member of the same history holds the lease if this one does, not even a stopped one.
+    pub(super) fn check_lease(&self, place: Place) {
+        let history = |place| self.mind(place)?.history().log().regime();
+        let is_rival = |other: &Place| *other != place && self.holds_lease(*other) && history(*other) == history(place);
+        if self.holds_lease(place)
+            && let Some(other) = self.running().into_iter().find(is_rival)
+        {
+            self.fail(&format!("{place} and {other} both hold the lease"));
         }
     }
 

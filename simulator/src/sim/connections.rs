@@ -1,8 +1,6 @@
 //! Connections from the dial to the link, and to the end: what the transport's sockets do. All decisions are those of
 //! the processes' [`Peering`](overlay::Peering).
 
-use std::net::SocketAddr;
-
 use overlay::{Action, Class, Connection, DialError, DialFailure, DialId, PeerId, Refusal, Unreachable};
 
 use super::Place;
@@ -18,8 +16,10 @@ impl World {
         let Some(peer) = self.peer_mut(place) else { return };
         match action {
             Action::Resolve(address) => {
-                let (_, port) = address.host_and_port();
-                peer.peering.handle_resolved(&address, Ok(vec![SocketAddr::from(([10, 0, 0, 1], port))]), now);
+                let found = self.resolve(&address);
+                self.peer_mut(place)
+                    .into_iter()
+                    .for_each(|peer| peer.peering.handle_resolved(&address, Ok(vec![found]), now));
             }
             Action::Connect(connection) => {
                 let (run, to) = (peer.run, Place::of(&connection.to.into()));
@@ -42,19 +42,23 @@ impl World {
             let oneself = (DialError::Refused(Refusal::Oneself), Some(dialler.2.id));
             return self.input_later(from, back, Input::Dialled(dial, Err(oneself)));
         }
-        if !self.sites[to.index()].powered || !self.passes(from, to) || !self.passes(to, from) {
+        if self.resets(from, to) {
+            return self.input_later(from, back, Input::Dialled(dial, Err((DialError::NobodyThere, None))));
+        }
+        if !self.sites[to.index()].powered || !self.can_dial(from, to) || connection.to != self.socket_address(to) {
             return;
         }
         let Some(acceptor) = self.peer(to) else {
             return self.input_later(from, back, Input::Dialled(dial, Err((DialError::NobodyThere, None))));
         };
         let id = self.links.len();
-        self.links.push(Link::new(dial, dialler, (to, acceptor.run, acceptor.info.clone()), self.now()));
+        self.links.push(Link::new(connection, dialler, (to, acceptor.run, acceptor.info.clone()), self.now()));
         for place in [from, to] {
             if let Some(peer) = self.peer_mut(place) {
                 peer.connections.insert(id);
             }
         }
+        self.measure(id);
         self.look_after(id);
         self.input(to, Input::Arrival(id, 1, Payload::Hello(expected)));
     }
@@ -71,8 +75,10 @@ impl World {
     /// The dialler reads the answer.
     pub(super) fn answered(&mut self, id: LinkId, answer: Result<(), Refusal>) {
         let (now, [dialler, acceptor]) = (self.now(), &self.links[id].ends);
-        let (place, acceptor) = (dialler.place, acceptor.info.clone());
+        let (place, acceptor, expected) = (dialler.place, acceptor.info.clone(), self.links[id].expected);
         let Some(peer) = self.peer_mut(place) else { return };
+        let answer =
+            answer.and(if peer.peering.is_stranger(&acceptor, expected) { Err(Refusal::Unexpected) } else { Ok(()) });
         let is_link = answer.is_ok() && peer.peering.handle_consent(&acceptor, now);
         if is_link {
             self.transmit(id, 0, Class::Urgent, Payload::Up);
@@ -116,11 +122,13 @@ impl World {
     pub(super) fn link_down(&mut self, id: LinkId, end: usize, why: Unreachable) {
         let now = self.now();
         let (place, other) = (self.links[id].ends[end].place, self.links[id].ends[1 - end].info.id);
+        let (info, patience) = (self.links[id].ends[1 - end].info.clone(), self.patience(id));
         self.note(Entry::Down(place, other, why));
         let Some(peer) = self.peer_mut(place) else { return };
         peer.overlay.handle_link_down(other, why, now);
         if peer.links.get(&other) == Some(&id) {
             peer.links.remove(&other);
+            peer.peering.note_last_link(&info, patience);
             peer.peering.handle_link_down(other, why, now);
         }
         self.carry_out(place);

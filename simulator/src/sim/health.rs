@@ -5,11 +5,45 @@ use std::time::Duration;
 use overlay::{Class, Unreachable};
 
 use super::link::{LinkId, Payload};
+use super::peer::Input;
 use super::rules::Verdict;
 use super::world::{Happening, World};
 use super::{HEARTBEAT, Place, TIMEOUT};
 
 impl World {
+    pub(super) fn patience(&self, id: LinkId) -> Duration {
+        self.links[id].patience.at(TIMEOUT, self.now())
+    }
+
+    /// Lets a link measure the distance between its ends.
+    pub(super) fn measure(&mut self, id: LinkId) {
+        let [a, b] = self.links[id].ends.each_ref().map(|end| end.place);
+        let far = |from, to| if let Verdict::Far(time) = self.verdict(from, to) { *time } else { Duration::ZERO };
+        let round_trip = far(a, b) + far(b, a);
+        self.links[id].patience.measure(round_trip, self.clock.now);
+    }
+
+    /// Measures all links, and tells each process what its own need.
+    pub(super) fn measure_all(&mut self) {
+        if !std::mem::take(&mut self.is_patient)
+            && !self.active.iter().any(|rule| matches!(rule.verdict, Verdict::Far(_)))
+        {
+            return;
+        }
+        for place in self.running() {
+            let Some(links) = self.peer(place).map(|peer| peer.links.clone()) else { continue };
+            for id in links.values().copied() {
+                if self.links[id].sick_since.is_none() && self.end_at(id, place) == 0 {
+                    self.measure(id);
+                }
+                self.is_patient |= self.patience(id) > TIMEOUT;
+            }
+            let patience = links.iter().map(|(peer, id)| (*peer, self.patience(*id))).collect();
+            self.input(place, Input::Patience(patience));
+        }
+        self.note_loss();
+    }
+
     /// Returns true if a link proves no life.
     pub(super) fn is_sick(&self, id: LinkId) -> bool {
         let [a, b] = &self.links[id].ends;
@@ -21,11 +55,12 @@ impl World {
             return false;
         }
         let late = |verdict: &Verdict| match verdict {
-            Verdict::Drop => TIMEOUT,
+            Verdict::Drop => self.patience(id),
+            Verdict::Far(time) => *time,
             Verdict::Delay(range) => range.end,
             _ => Duration::ZERO,
         };
-        late(self.verdict(a.place, b.place)) + late(self.verdict(b.place, a.place)) + HEARTBEAT >= TIMEOUT
+        late(self.verdict(a.place, b.place)) + late(self.verdict(b.place, a.place)) + HEARTBEAT >= self.patience(id)
     }
 
     /// Sees whether a link still lives; each end takes down one that has not, a timeout later.
@@ -42,8 +77,8 @@ impl World {
         link.sick_since = sick.then_some(now);
         if sick {
             // The last proof of its life is up to a heartbeat old.
-            self.expire_later(id, 0, TIMEOUT - HEARTBEAT);
-            self.expire_later(id, 1, TIMEOUT - HEARTBEAT);
+            self.expire_later(id, 0, self.patience(id) - HEARTBEAT);
+            self.expire_later(id, 1, self.patience(id) - HEARTBEAT);
         }
     }
 

@@ -43,8 +43,13 @@ impl World {
         let disk = self.disk_for(id);
         // Without a disk it never comes back as the same peer, and everybody can see that.
         let incarnation = if disk.is_some() { incarnation } else { Incarnation::only(id) };
-        let me =
-            PeerInfo { id, incarnation, name: name.to_string(), address: place.address(), priority: start.priority };
+        let me = PeerInfo {
+            id,
+            incarnation,
+            name: name.to_string(),
+            address: self.socket_address(place).into(),
+            priority: start.priority,
+        };
         let settings = Settings {
             disk: disk.as_ref().map(Disk::restored),
             me: me.clone(),
@@ -57,7 +62,7 @@ impl World {
             memory: self.memory,
         };
         let now = Now { instant: self.now(), wall: self.clock.wall(0) };
-        let mut peering = Peering::new(&me, TIMEOUT, self.number());
+        let mut peering = Peering::new(&me, TIMEOUT, self.number()).with_probes();
         settings.seeds.iter().for_each(|seed| peering.add_seed(seed.clone(), now.instant));
         let mut group = Group::new(settings, now);
         disk.iter().for_each(|disk| group.recover(disk.recovered(), now));
@@ -69,6 +74,7 @@ impl World {
             links: Default::default(),
             connections: Default::default(),
             peering,
+            known: Default::default(),
             paused: false,
             paused_at: None,
             held: Default::default(),

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Instant;
 
 use bytes::Bytes;
-use overlay::{Class, DialId, Farewell, LinkState, Message, PeerId, PeerInfo, Refusal, Relay};
+use overlay::{Class, Connection, DialId, Farewell, LinkState, Message, Patience, PeerId, PeerInfo, Refusal, Relay};
 
 use super::Place;
 
@@ -62,6 +62,8 @@ pub(super) struct Link {
     pub(super) ends: [End; 2],
     /// The dial that it belongs to, while its dialler waits for what becomes of it.
     pub(super) dial: Option<DialId>,
+    pub(super) expected: Option<PeerId>,
+    pub(super) patience: Patience,
     /// The time since which it has proved no life.
     pub(super) sick_since: Option<Instant>,
     /// The number of changes of its health.
@@ -70,7 +72,7 @@ pub(super) struct Link {
 
 impl Link {
     pub(super) fn new(
-        dial: DialId,
+        connection: &Connection,
         dialler: (Place, u32, Rc<PeerInfo>),
         acceptor: (Place, u32, Rc<PeerInfo>),
         now: Instant,
@@ -87,7 +89,14 @@ impl Link {
             caught: 0,
             behind_since: None,
         };
-        Self { ends: [end(dialler), end(acceptor)], dial: Some(dial), sick_since: None, turns: 0 }
+        Self {
+            ends: [end(dialler), end(acceptor)],
+            dial: Some(connection.dial),
+            expected: connection.expected,
+            patience: Patience::default(),
+            sick_since: None,
+            turns: 0,
+        }
     }
 
     /// Returns true if both ends are done with it.

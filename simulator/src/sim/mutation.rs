@@ -23,4 +23,8 @@ pub enum Mutation {
     NoFsync,
     /// Disks do not offer the lines that they saved when a history gave way.
     NoSalvage,
+    /// A member whose address refuses is forgotten.
+    RefusalIsProof,
+    /// A leader that has a fencing token says that it leads, without a lease.
+    NoLease,
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use overlay::{Class, Unreachable};
+use overlay::{Class, MAX_PATIENCE, Unreachable};
 
 use super::link::{LinkId, Payload};
 use super::peer::Input;
@@ -12,10 +12,11 @@ use super::{Place, TIMEOUT};
 
 /// A queue of bulk holds this much, in bytes; what does not fit is lost.
 const QUEUE_LIMIT: u64 = 4 << 20;
-/// A queue above this that shrinks by less within the timeout takes its link down.
+/// A queue above this takes its link down unless it writes [`PROGRESS`] bytes in ten timeouts.
 const HIGH_WATER: u64 = 256 << 10;
+const PROGRESS: u64 = 48 << 10;
 /// The most bulk that is ahead of an urgent frame, in bytes: what the kernel was given.
-const KERNEL: u64 = 128 << 10;
+const KERNEL: u64 = 20 << 10;
 /// The cost of a frame beside its bytes.
 const OVERHEAD: u64 = 9;
 
@@ -53,11 +54,42 @@ impl World {
         self.active =
             self.rules.iter().filter(|(during, _)| during.contains(&now)).map(|(_, rule)| rule.clone()).collect();
         self.rules.retain(|(during, _)| during.end > now);
-        let lossy = self.active.iter().any(|rule| matches!(rule.verdict, Verdict::Lose(_) | Verdict::Throttle(_)));
-        self.invariants.spread.note_loss(lossy, now);
+        self.note_loss();
         for id in 0..self.links.len() {
             self.look_after(id);
             self.release(id);
+            if self.resets(self.links[id].ends[0].place, self.links[id].ends[1].place) {
+                self.sever(id);
+            }
+        }
+    }
+
+    /// Tells the invariants whether messages may be lost or very late at the moment.
+    pub(super) fn note_loss(&mut self) {
+        let is_lossy = |rule: &Rule| matches!(rule.verdict, Verdict::Lose(_) | Verdict::Throttle(_) | Verdict::Far(_));
+        self.invariants.spread.note_loss(self.is_patient || self.active.iter().any(is_lossy), self.clock.now);
+    }
+
+    pub(super) fn resets(&self, a: Place, b: Place) -> bool {
+        [self.verdict(a, b), self.verdict(b, a)].contains(&&Verdict::Reset)
+    }
+
+    /// Returns true if a dial gets through.
+    pub(super) fn can_dial(&self, from: Place, to: Place) -> bool {
+        self.passes(from, to)
+            && self.passes(to, from)
+            && *self.verdict(from, to) != Verdict::NoDial
+            && !self.resets(from, to)
+    }
+
+    /// Resets a connection at both ends, and drops what is under way.
+    pub(super) fn sever(&mut self, id: LinkId) {
+        for end in [0, 1] {
+            let here = &mut self.links[id].ends[end];
+            if !here.is_closed && !std::mem::replace(&mut here.is_reset, true) {
+                self.links_under_way += 1;
+                self.at(self.now(), Happening::Arrive(id, end, Class::Urgent, Payload::End));
+            }
         }
     }
 
@@ -76,6 +108,7 @@ impl World {
             if self.draw() < self.weather.share { self.weather.seldom.clone() } else { self.weather.usual.clone() };
         let more = match self.verdict(from, to) {
             Verdict::Delay(range) => range.clone(),
+            Verdict::Far(time) => *time..*time,
             _ => Duration::ZERO..Duration::ZERO,
         };
         self.between(usual) + self.between(more)
@@ -140,6 +173,9 @@ impl World {
         let busy = &mut end.busy[class as usize];
         *busy = (now + waits + takes(bytes)).max(*busy);
         let when = *busy;
+        if payload.is_control() {
+            return self.put_under_way(id, to, class, payload);
+        }
         if backlog > HIGH_WATER && end.behind_since.is_none() {
             end.behind_since = Some(now);
             self.at(now + TIMEOUT, Happening::Behind(id, to, rate));
@@ -152,7 +188,7 @@ impl World {
         let end = &mut self.links[id].ends[to];
         end.behind_since = None;
         let ahead = end.busy[Class::Bulk as usize].saturating_duration_since(self.clock.now);
-        let stuck = rate * TIMEOUT.as_secs() < HIGH_WATER;
+        let stuck = rate * (TIMEOUT * MAX_PATIENCE).as_secs() < PROGRESS;
         if stuck && ahead.as_micros() as u64 * rate / 1_000_000 > HIGH_WATER {
             self.take_down(id, 1 - to, Unreachable::Slow);
         }

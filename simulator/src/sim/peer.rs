@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use group::{Done, Group};
 use history::{Entries, Read};
-use overlay::{DialFailure, DialId, Overlay, PeerId, PeerInfo, Peering};
+use overlay::{Address, DialFailure, DialId, Overlay, PeerId, PeerInfo, Peering};
 
 use super::disk::Disk;
 use super::link::{LinkId, Payload};
@@ -24,6 +24,8 @@ pub(super) enum Input {
     Written(u64),
     /// The entries that it read.
     Read(Read<PeerId>, Entries<PeerId>),
+    /// The patience of each of its links.
+    Patience(BTreeMap<PeerId, Duration>),
     /// The disk keeps up, or no longer does.
     DiskFit(bool),
     /// A page of the lines that its disk saved from a cut.
@@ -44,6 +46,8 @@ pub(super) struct Peer {
     pub(super) links: BTreeMap<PeerId, LinkId>,
     /// Those and the ones that are on their way up or down.
     pub(super) connections: BTreeSet<LinkId>,
+    /// Every member that it has ever been told to dial, whatever its address book has kept.
+    pub(super) known: BTreeMap<PeerId, Address>,
     pub(super) paused: bool,
     pub(super) paused_at: Option<Instant>,
     /// The inputs that came while it was paused.

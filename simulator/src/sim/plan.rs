@@ -168,7 +168,7 @@ impl Dice {
         }
     }
 
-    /// A story comes in between, in one plan of two.
+    /// A story comes in between, in three plans of four.
     fn story(&mut self, seed: u64) {
         let Some(story) = stories::story(seed, self.peers) else { return };
         let at = SmallRng::seed_from_u64(seed ^ 29).random_range(self.peers..=self.steps.len());

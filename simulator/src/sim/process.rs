@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use group::{Group, Now, Output};
-use overlay::Event;
-use overlay::PeerId;
+use overlay::{Event, PeerId, Unreachable};
 
 use super::disk::Job;
 use super::link::LinkId;
@@ -45,6 +44,7 @@ impl World {
             Input::Written(ticket) => self.hand(place, |group, now| group.handle_written(ticket, now)),
             Input::Read(read, entries) => self.hand(place, |group, now| group.handle_read(read, entries, now)),
             Input::Done(from, id, done) => self.hand(place, |group, now| group.handle_done(from, id, done, now)),
+            Input::Patience(links) => self.hand(place, |group, now| group.handle_patience(&links, now)),
             Input::DiskFit(fit) => self.hand(place, |group, now| {
                 group.handle_disk(fit, now);
                 group.handle_disk_failure(!fit, now);
@@ -57,7 +57,7 @@ impl World {
     }
 
     /// Hands something to a mind.
-    fn hand(&mut self, place: Place, what: impl FnOnce(&mut Group, Now)) {
+    pub(super) fn hand(&mut self, place: Place, what: impl FnOnce(&mut Group, Now)) {
         self.command(place, what);
         self.carry_out(place);
     }
@@ -96,6 +96,7 @@ impl World {
     /// All prove their links in one rhythm, as the members of a mesh do.
     pub(super) fn beat(&mut self) {
         self.at(self.clock.now + HEARTBEAT, Happening::Beat);
+        self.measure_all();
         let mut said = Vec::new();
         for place in self.running() {
             let silent = self.is_paused(place) || self.is_mutated(&Mutation::OneSidedEdges(place));
@@ -163,6 +164,7 @@ impl World {
         let look = Look { run: peer.run, group: &peer.group, overlay: &peer.overlay };
         let seen = self.invariants.look(&look, self.clock.now);
         self.must(place, seen);
+        self.check_lease(place);
         self.wake_when_due(place);
     }
 
@@ -180,7 +182,7 @@ impl World {
 
     /// Brings the news of the overlay and the dialler to the mind.
     pub(super) fn tell_mind(&mut self, place: Place, event: Event) {
-        let now = self.group_now(place);
+        let (now, forgets) = (self.group_now(place), self.is_mutated(&Mutation::RefusalIsProof));
         let Some(peer) = self.peer_mut(place) else { return };
         let run = peer.run;
         match event {
@@ -203,6 +205,9 @@ impl World {
             Event::Unreachable { peer: id, reason } => {
                 peer.group.handle_unreachable(id, reason, now);
                 peer.peering.handle_unreachable(id);
+                if forgets && reason == Unreachable::Gone {
+                    peer.peering.forget_member(id);
+                }
                 self.note(Entry::Lost(place, id, reason));
                 self.invariants.spread.note_lost(run, id);
                 self.invariants.privates.note_lost(run, id, now.instant);
@@ -223,6 +228,7 @@ impl World {
             Output::Dial { peer: member, address, eager } => {
                 let now = self.now();
                 let Some(peer) = self.peer_mut(place) else { return };
+                peer.known.insert(member, address.clone());
                 return peer.peering.add_member(member, address, eager, now);
             }
             Output::Write(write) => return self.put_to_disk(place, Job::Write(write)),

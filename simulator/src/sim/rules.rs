@@ -32,6 +32,12 @@ pub enum Verdict {
     Lose(f64),
     /// So many bytes pass in a second.
     Throttle(u64),
+    /// A firewall answers with resets: links end, and dials are refused.
+    Reset,
+    /// Dials get no answer and links carry on, as when the receiver is behind NAT.
+    NoDial,
+    /// The way takes this much longer. Unlike a sudden [`Delay`](Self::Delay), links measure it and adapt.
+    Far(Duration),
 }
 
 /// A fault, and whom it befalls. Of several rules that fit, the first counts.
@@ -73,6 +79,12 @@ impl Rule {
     pub fn split(left: &[Place], right: &[Place], during: Range<Duration>) -> [Self; 2] {
         [(left, right), (right, left)]
             .map(|(from, to)| Self::new(Who::Of(from.to_vec()), Who::Of(to.to_vec()), during.clone(), Verdict::Drop))
+    }
+
+    /// Two rules for everything to and from one place.
+    pub fn around(place: Place, during: Range<Duration>, verdict: &Verdict) -> [Self; 2] {
+        [(Who::One(place), Who::All), (Who::All, Who::One(place))]
+            .map(|(from, to)| Self::new(from, to, during.clone(), verdict.clone()))
     }
 
     pub(super) fn fits(&self, from: Place, to: Place) -> bool {

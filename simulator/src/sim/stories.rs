@@ -1,5 +1,5 @@
 //! Stories that single faults seldom tell: foundations that meet, sleepers whose group forgets itself, roamers between
-//! groups, takeovers that die, power cuts.
+//! groups, takeovers that die, power cuts, real networks.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use rand::{RngExt, SeedableRng};
 
 use super::Place;
 use super::act::{Act, Identity, Start, Whom};
-use super::rules::Rule;
+use super::rules::{Rule, Verdict, Who};
 
 /// The acts of a story, each with the time since the step before.
 pub(super) type Steps = Vec<(Duration, Act)>;
@@ -20,7 +20,7 @@ struct Teller {
     steps: Steps,
 }
 
-/// A story for one plan of two, in which so many peers are.
+/// A story for three plans of four, in which so many peers are.
 pub(super) fn story(seed: u64, peers: usize) -> Option<Steps> {
     let mut random = SmallRng::seed_from_u64(seed ^ 28);
     let which = random.random_range(0..12);
@@ -31,6 +31,7 @@ pub(super) fn story(seed: u64, peers: usize) -> Option<Steps> {
         2 => teller.roamer(),
         3 => teller.dead_takeover(),
         4 | 5 => teller.power_cut(),
+        6..=8 => teller.real_network(),
         _ => return None,
     }
     Some(teller.steps)
@@ -132,6 +133,35 @@ impl Teller {
                 _ => {}
             }
             self.after(2_800, 4_000, Act::ResumeAny);
+        }
+    }
+
+    /// Resets, thin and long links, NAT, new addresses and crash loops, which may overlap.
+    fn real_network(&mut self) {
+        // The first rule that fits counts, so a general one would hide these.
+        self.now(Act::Heal);
+        for _ in 0..self.random.random_range(1..5) {
+            let place = self.places[self.random.random_range(0..self.places.len())];
+            let during = Duration::ZERO..self.ms(500, 12_000);
+            let around = |verdict| Rule::around(place, during.clone(), &verdict).map(Act::Rule);
+            match self.random.random_range(0..6) {
+                0 => around(Verdict::Reset).into_iter().for_each(|act| self.now(act)),
+                1 => around(Verdict::Far(self.ms(50, 300))).into_iter().for_each(|act| self.now(act)),
+                2 => {
+                    around(Verdict::Throttle(32_000)).into_iter().for_each(|act| self.now(act));
+                    (0..10).for_each(|_| self.after(0, 100, Act::Say(Whom::Leader, 4_000)));
+                }
+                3 => {
+                    self.now(Act::Rule(Rule::new(Who::All, Who::One(place), during, Verdict::NoDial)));
+                    self.after(0, 500, Act::Break(Whom::At(place), Whom::Leader));
+                }
+                4 => self.now(Act::Move(Whom::At(place))),
+                _ => (0..3).for_each(|_| {
+                    self.after(300, 3_000, Act::Restart(Whom::At(place), Identity::Kept, super::HEARTBEAT))
+                }),
+            }
+            self.talk();
+            self.after(0, 4_000, Act::ResumeAny);
         }
     }
 

@@ -179,6 +179,9 @@ impl World {
         if let Some(place) = self.running().into_iter().find(|place| self.is_about_to_link(*place)) {
             return Err(format!("{place} dials somebody who is there"));
         }
+        if let Some((one, other)) = self.apart().first() {
+            return Err(format!("{one} could reach {other}"));
+        }
         for mut part in self.parts() {
             if self.invariants.gave_way {
                 part.iter_mut().for_each(|stand| stand.log.waiting = 0);
@@ -193,7 +196,7 @@ impl World {
     fn is_about_to_link(&self, place: Place) -> bool {
         let Some(peer) = self.peer(place) else { return false };
         let answers = |address: &Address| Place::of(address) != place && self.peer(Place::of(address)).is_some();
-        peer.peering.missing().any(|address| answers(&address))
+        peer.peering.missing().any(|address| answers(&address) && self.is_valid(&address))
     }
 
     /// Checks that everybody has heard all that it must have heard.

@@ -21,6 +21,7 @@ use super::rules::Rule;
 use super::trace::Trace;
 use super::{HEARTBEAT, Place};
 use crate::invariants::Invariants;
+use crate::invariants::reunion::Reunion;
 
 /// Something to come.
 #[derive(Debug)]
@@ -60,6 +61,8 @@ pub(super) struct Site {
     pub(super) powered: bool,
     /// The number of processes that ran here.
     pub(super) runs: u32,
+    /// The number of times that its IP address has changed.
+    pub(super) moves: u8,
 }
 
 /// The time for which messages are under way.
@@ -97,6 +100,9 @@ pub struct World {
     pub(super) rules: Vec<(Range<Instant>, Rule)>,
     /// The rules that are in force.
     pub(super) active: Vec<Rule>,
+    /// True while some link has more patience than the timeout.
+    pub(super) is_patient: bool,
+    pub(super) reunion: Reunion,
     pub(super) weather: Weather,
     /// The number of messages of link states under way, and the time at which the last one was sent or came.
     pub(super) links_under_way: usize,
@@ -143,6 +149,8 @@ impl World {
             queue: Queue::default(),
             rules: Vec::new(),
             active: Vec::new(),
+            is_patient: false,
+            reunion: Reunion::default(),
             weather: Weather { usual: Duration::ZERO..ms(4), seldom: ms(5)..ms(60), share: 0.02 },
             links_under_way: 0,
             links_moved_at: clock.now,
@@ -275,6 +283,7 @@ impl World {
 }
 
 impl Place {
+    /// Returns its host name, which follows a change of its IP address.
     pub(super) fn address(self) -> Address {
         let address = format!("h:{}", self.index() + 1);
         address.parse().expect("a host and a port")

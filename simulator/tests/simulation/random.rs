@@ -107,6 +107,11 @@ fn play(seed: u64) -> Coverage {
     // A line that follows one which nobody has any more is held for five seconds, wherever it came last.
     world.run_until(HOLD, Duration::from_millis(100), |world| world.all_heard().is_ok());
     must(&world, world.all_heard());
+    let is_waiting =
+        |place: &Place| world.mind(*place).is_some_and(|mind| mind.fence().is_some()) && !world.holds_lease(*place);
+    if let Some(place) = everybody.into_iter().find(is_waiting) {
+        world.fail(&format!("{place} leads in peace and has no lease"));
+    }
     world.coverage()
 }
 

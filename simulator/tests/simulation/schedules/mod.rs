@@ -7,6 +7,7 @@ mod deaths;
 mod history;
 mod joining;
 mod meetings;
+mod networks;
 mod partial;
 mod quorums;
 mod recovery;

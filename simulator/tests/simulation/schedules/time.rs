@@ -83,7 +83,7 @@ fn a_link_that_takes_too_little_is_taken_down_and_what_it_did_not_take_comes_rou
     let mut world = World::new(1);
     let places = world.group_of(4);
     let calm = Calm::of(&world);
-    world.rule(Rule::new(Who::One(places[0]), Who::One(places[3]), for_(secs(4)), Verdict::Throttle(20_000)));
+    world.rule(Rule::new(Who::One(places[0]), Who::One(places[3]), for_(secs(4)), Verdict::Throttle(4_000)));
     for _ in 0..10 {
         world.say(places[0], 60_000);
     }

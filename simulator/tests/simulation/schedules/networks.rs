@@ -1,0 +1,154 @@
+//! Resets, thin and long links, new addresses and crash loops.
+
+use simulator::sim::{HEARTBEAT, Identity, Mutation, Place, Rule, Start, TIMEOUT, Verdict, Who, World};
+
+use super::{Calm, confirmed, for_, group_with_disks, ms, must_confirm_all, secs, talk};
+
+/// Returns a group of three whose founder has left, so that no seed leads anywhere.
+fn without_founder(seed: u64) -> (World, Vec<Place>) {
+    let mut world = World::new(seed);
+    let mut places = world.group_of(4);
+    world.run(secs(10));
+    world.leave(places.remove(0));
+    world.run(secs(3));
+    (world, places)
+}
+
+fn is_one_group(world: &World) -> bool {
+    let all = world.running();
+    world.leader().is_some()
+        && all.iter().all(|place| world.mind(*place).is_some_and(|mind| mind.members().len() == all.len()))
+}
+
+#[test]
+fn a_group_is_one_within_ten_seconds_after_any_outage() {
+    for length in [3, 20, 260, 3_600] {
+        for verdict in [Verdict::Drop, Verdict::Reset] {
+            let (mut world, places) = without_founder(length);
+            world.rules(Rule::around(places[2], for_(secs(length)), &verdict));
+            world.run(secs(length));
+            assert!(world.run_until(secs(10), ms(50), is_one_group).is_some(), "{verdict:?} for {length} s");
+        }
+    }
+}
+
+#[test]
+#[should_panic = "they stay apart"]
+fn forgetting_a_member_that_refuses_is_noticed() {
+    let (mut world, places) = without_founder(0);
+    world.fail_quietly();
+    world.mutate(Mutation::RefusalIsProof);
+    world.rules(Rule::around(places[2], for_(secs(3)), &Verdict::Reset));
+    world.run(secs(40));
+}
+
+#[test]
+fn a_follower_that_stalls_does_not_interrupt_the_lease() {
+    for seed in 0..20 {
+        let (mut world, places) = group_with_disks(seed, 3);
+        let fence = world.mind(places[0]).unwrap().fence();
+        let verdict = if seed % 2 == 0 { Verdict::Drop } else { Verdict::Reset };
+        world.rules(Rule::around(places[1 + seed as usize / 2 % 2], for_(ms(1_500 + 400 * seed)), &verdict));
+        assert_eq!(world.run_until(secs(20), ms(5), |world| !world.holds_lease(places[0])), None, "seed {seed}");
+        assert_eq!(world.mind(places[0]).unwrap().fence(), fence);
+    }
+}
+
+/// The others see their links to the leader end, and the leader sees nothing.
+fn reset_behind_the_leaders_back(world: &mut World, places: &[Place]) {
+    world.rules(Rule::around(places[0], for_(secs(9)), &Verdict::Drop));
+    places[1..].iter().for_each(|place| world.break_link(*place, places[0]));
+    let took = world.run_until(secs(5), ms(1), |world| world.holds_lease(places[1])).expect("a successor");
+    assert!((TIMEOUT..TIMEOUT + HEARTBEAT).contains(&took), "{took:?}");
+}
+
+#[test]
+fn a_successor_waits_out_a_lease_that_was_not_released() {
+    let (mut world, places) = group_with_disks(0, 3);
+    reset_behind_the_leaders_back(&mut world, &places);
+}
+
+#[test]
+#[should_panic = "both hold the lease"]
+fn leading_without_a_lease_is_noticed() {
+    let (mut world, places) = group_with_disks(0, 3);
+    world.fail_quietly();
+    world.mutate(Mutation::NoLease);
+    reset_behind_the_leaders_back(&mut world, &places);
+}
+
+#[test]
+fn a_leader_that_leaves_or_is_outranked_releases_its_lease() {
+    for leaves in [true, false] {
+        let (mut world, places) = group_with_disks(0, 3);
+        let heir = if leaves { places[1] } else { world.place() };
+        if leaves {
+            world.leave(places[0])
+        } else {
+            world.start(&Start { priority: 9, ..Start::joining(heir, &places) })
+        }
+        world.run_until(secs(5), ms(1), |world| !world.holds_lease(places[0])).unwrap();
+        assert!(world.run_until(TIMEOUT / 2, ms(1), |world| world.holds_lease(heir)).is_some(), "leaves: {leaves}");
+    }
+}
+
+#[test]
+fn a_member_in_a_crash_loop_leads_again_once_it_is_stable_or_the_lead_is_vacant() {
+    for (identity, falls_vacant) in [(Identity::Kept, false), (Identity::Lost, true)] {
+        let (mut world, places) = group_with_disks(0, 3);
+        let flaky = world.place();
+        world.start(&Start { priority: 9, ..Start::joining(flaky, &places) });
+        world.run(secs(5));
+        for crashes in 1..9 {
+            world.restart(flaky, identity, secs(1));
+            world.run(secs(7));
+            assert_eq!(world.leader() == Some(flaky), crashes < 3, "after {crashes} crashes");
+        }
+        if falls_vacant {
+            world.crash(world.leader().unwrap());
+        }
+        world.run(if falls_vacant { HEARTBEAT } else { secs(56) });
+        assert_eq!(world.leader(), Some(flaky));
+    }
+}
+
+#[test]
+fn members_that_have_both_moved_find_each_other() {
+    let (mut world, places) = without_founder(0);
+    for place in &places[1..] {
+        world.change_address(*place);
+        world.run(secs(5));
+    }
+    world.crash(places[0]);
+    world.run(secs(2));
+    assert!(is_one_group(&world) && world.is_linked(places[1], places[2]));
+}
+
+#[test]
+fn a_distant_group_rides_out_a_stall() {
+    let (mut world, places) = group_with_disks(0, 5);
+    let calm = Calm::of(&world);
+    world.rules(Rule::around(places[0], secs(10)..secs(13), &Verdict::Drop));
+    world.rule(Rule::new(Who::All, Who::All, for_(secs(60)), Verdict::Far(ms(150))));
+    talk(&mut world, secs(30));
+    calm.must_last(&world);
+}
+
+#[test]
+fn a_catch_up_fills_a_thin_link_and_sends_nothing_twice() {
+    for (rate, away) in [(32_000, 3), (32_000, 9), (125_000, 9)] {
+        let (mut world, places) = group_with_disks(0, 3);
+        world.rules(Rule::around(places[2], for_(secs(away)), &Verdict::Drop));
+        world.rules(Rule::around(places[2], for_(secs(99)), &Verdict::Throttle(rate)));
+        for n in 0..500 {
+            world.run(ms(if n == 0 { 1_200 } else { 2 }));
+            world.say(places[1], 2_000);
+        }
+        world.run_until(secs(20), ms(10), |world| world.reaches(places[0], places[2])).unwrap();
+        world.forget_counts();
+        let (goal, limit) = (confirmed(&world, places[0]), secs(1_400_000 / rate));
+        assert!(world.run_until(limit, ms(50), |world| confirmed(world, places[2]) >= goal).is_some(), "{rate} B/s");
+        must_confirm_all(&mut world);
+        assert!(world.counters().bytes < 1_400_000, "{rate} B/s: {:?}", world.counters());
+    }
+}
