@@ -20,6 +20,7 @@ docs/internals/performance.md explains the rows.
   --json             prints an object of JSON for each row
   --quick            two runs of shorter phases: to see that it works, not to compare
   --scenarios        instead times the tests that have a speed goal, one by one, and fails if one misses it
+  --networks [PART]  instead measures outages, thin links and a lossy WAN in namespaces (outages, thin, wan); as root
   --help             this text
 ";
 

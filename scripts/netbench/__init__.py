@@ -1,0 +1,1 @@
+"""Benchmarks on emulated networks: see `scripts/bench --networks`."""
