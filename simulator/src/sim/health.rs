@@ -41,7 +41,6 @@ impl World {
             let patience = links.iter().map(|(peer, id)| (*peer, self.patience(*id))).collect();
             self.input(place, Input::Patience(patience));
         }
-        self.note_loss();
     }
 
     /// Returns true if a link proves no life.

@@ -67,7 +67,8 @@ impl World {
     /// Tells the invariants whether messages may be lost or very late at the moment.
     pub(super) fn note_loss(&mut self) {
         let is_lossy = |rule: &Rule| matches!(rule.verdict, Verdict::Lose(_) | Verdict::Throttle(_) | Verdict::Far(_));
-        self.invariants.spread.note_loss(self.is_patient || self.active.iter().any(is_lossy), self.clock.now);
+        let lingers = self.is_patient || self.now() < self.throttled_until;
+        self.invariants.spread.note_loss(lingers || self.active.iter().any(is_lossy), self.clock.now);
     }
 
     pub(super) fn resets(&self, a: Place, b: Place) -> bool {
@@ -173,6 +174,7 @@ impl World {
         let busy = &mut end.busy[class as usize];
         *busy = (now + waits + takes(bytes)).max(*busy);
         let when = *busy;
+        self.throttled_until = self.throttled_until.max(when);
         if payload.is_control() {
             return self.put_under_way(id, to, class, payload);
         }

@@ -335,5 +335,6 @@ impl World {
             self.resume(place);
             self.free_disk(place);
         }
+        self.run(self.throttled_until.saturating_duration_since(self.now()));
     }
 }

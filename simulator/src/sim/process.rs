@@ -97,6 +97,7 @@ impl World {
     pub(super) fn beat(&mut self) {
         self.at(self.clock.now + HEARTBEAT, Happening::Beat);
         self.measure_all();
+        self.note_loss();
         let mut said = Vec::new();
         for place in self.running() {
             let silent = self.is_paused(place) || self.is_mutated(&Mutation::OneSidedEdges(place));

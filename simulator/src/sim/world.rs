@@ -102,6 +102,8 @@ pub struct World {
     pub(super) active: Vec<Rule>,
     /// True while some link has more patience than the timeout.
     pub(super) is_patient: bool,
+    /// The time at which the last throttled message arrives. It keeps its pace when its rule ends.
+    pub(super) throttled_until: Instant,
     pub(super) reunion: Reunion,
     pub(super) weather: Weather,
     /// The number of messages of link states under way, and the time at which the last one was sent or came.
@@ -150,6 +152,7 @@ impl World {
             rules: Vec::new(),
             active: Vec::new(),
             is_patient: false,
+            throttled_until: clock.now,
             reunion: Reunion::default(),
             weather: Weather { usual: Duration::ZERO..ms(4), seldom: ms(5)..ms(60), share: 0.02 },
             links_under_way: 0,
