@@ -61,6 +61,14 @@ impl Member {
         let (alternates, answered_at, is_remembered, name, patience) = Default::default();
         Self { address, number, alternates, answered_at, is_remembered, name, patience }
     }
+
+    /// Drops one of several addresses.
+    fn give_up(&mut self, address: &Address) {
+        self.alternates.retain(|other| other != address);
+        if let Some(next) = self.alternates.first().filter(|_| self.address == *address) {
+            self.address = next.clone();
+        }
+    }
 }
 
 /// The targets of one peer. The caller says which of them are linked.
@@ -250,6 +258,7 @@ impl Book {
     /// its process is gone. If the member is reachable all the same, the others have not noticed its end yet.
     pub(super) fn vacate(&mut self, peer: PeerId, address: &Address, is_reachable: bool) -> bool {
         if !self.addresses(peer).eq([address]) {
+            self.update(peer, |member| member.give_up(address));
             return false;
         }
         self.members.remove(&peer);

@@ -71,6 +71,10 @@ impl Peering {
         }
         match (&target, outcome.answered) {
             (Target::Member(peer), _) => self.judge_member(*peer, &address, &outcome, is_reachable(*peer)),
+            // A member in reach would only announce that address again.
+            (Target::Alternate(peer, _), Some(_)) if !is_reachable(*peer) => {
+                self.judge_member(*peer, &address, &outcome, false)
+            }
             (Target::Seed(_), Some(answered)) => self.book.note_found(&address, answered),
             _ => {}
         }

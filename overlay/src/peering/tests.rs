@@ -445,3 +445,14 @@ fn a_linked_member_is_undialable_once_all_its_addresses_have_failed_twice() {
     dialler.dial(Ok(id(2)));
     assert_eq!(dialler.peering.undialable(), []);
 }
+
+#[test]
+fn a_member_is_forgotten_only_when_others_answer_at_all_its_addresses() {
+    let mut dialler = Dialler::new(1);
+    dialler.peering.add_member(id(2), address(2), true, dialler.now);
+    dialler.peering.set_alternates(id(2), &[address(7)], dialler.now);
+    dialler.dial(Ok(id(8)));
+    assert!(dialler.peering.missing().eq([address(7)]));
+    dialler.dial(Ok(id(9)));
+    assert_eq!((dialler.peering.missing().count(), dialler.events()), (0, vec![gone(2)]));
+}

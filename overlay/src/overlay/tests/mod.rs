@@ -410,3 +410,16 @@ fn a_barred_peer_is_reached_by_nobody_who_knows_that_even_through_others() {
     net.repair();
     assert_eq!(net.ways(1), [(2, 2), (3, 3), (4, 4)], "somebody let it back in");
 }
+
+#[test]
+fn a_link_to_a_new_run_does_not_bring_back_the_former_one() {
+    let mut net = Net::full(3);
+    net.peers.remove(&id(3));
+    (1..3).for_each(|n| net.cut(n, 3, ENDED));
+    net.settle();
+    net.events(1);
+    net.start(3, 2);
+    net.link(2, 3);
+    net.settle();
+    assert_eq!(net.events(1), [Event::Reachable { peer: info(3, 2), direct: false }]);
+}
