@@ -85,7 +85,9 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     /// above both, and the other follows. Before that, the other sends a heartbeat, so that the first one knows of the
     /// meeting. If they were in contact all along, one was silent, and the newer epoch stands.
     fn meet(&mut self, rival: Epoch<P>, standing: (u32, Rank<P>), now: Instant) {
-        let (apart, is_newer) = (self.was_apart(rival.leader, now), self.leadership.lags(rival));
+        // A rival that brings half the members at most has been cut off, even if this leader never missed it.
+        let was_cut_off = standing.0.saturating_mul(2) < self.view.weight(now);
+        let (apart, is_newer) = (was_cut_off || self.was_apart(rival.leader, now), self.leadership.lags(rival));
         if apart && self.view.own_rank().map(|rank| (self.view.weight(now), rank)) > Some(standing) {
             return self.take(Turn::Claim(Reason::Merged(rival.leader)), now);
         }

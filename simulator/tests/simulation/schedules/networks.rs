@@ -54,6 +54,16 @@ fn a_follower_that_stalls_does_not_interrupt_the_lease() {
     }
 }
 
+#[test]
+fn a_follower_that_is_back_before_it_was_missed_does_not_unseat_the_leader() {
+    for seed in 0..10 {
+        let (mut world, places) = group_with_disks(seed, 3);
+        world.rules(Rule::cut(places[1], places[2], for_(secs(3))));
+        places[..2].iter().for_each(|place| world.break_link(places[2], *place));
+        assert_eq!(world.run_until(secs(9), ms(5), |world| !world.holds_lease(places[0])), None, "seed {seed}");
+    }
+}
+
 /// The others see their links to the leader end, and the leader sees nothing.
 fn reset_behind_the_leaders_back(world: &mut World, places: &[Place]) {
     world.rules(Rule::around(places[0], for_(secs(9)), &Verdict::Drop));
