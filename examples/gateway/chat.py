@@ -20,6 +20,7 @@ and otherwise takes another.
 
 import atexit
 import os
+import re
 import selectors
 import socket
 import struct
@@ -37,6 +38,7 @@ OTHER_NAMES = 20  # how many others are asked for
 QUIET = 10  # seconds without a word from the peer, after which it is asked who is there
 PATIENCE = 5  # seconds that it has to answer
 LONGEST = 65535
+PASTE_PAUSE = 1  # seconds without input that end a paste whose last mark was erased
 PASTE_BEGIN, PASTE_END = "\033[200~", "\033[201~"  # a terminal in bracketed paste mode puts these around a paste
 
 
@@ -122,6 +124,8 @@ class Chat:
         self.asked_at = None  # when it was asked who is there only to see whether it lives
         self.typed = b""
         self.pasted = ""  # the lines of an unfinished paste
+        self.typed_at = 0
+        self.discards = False  # true until the rest of a refused paste has passed
         self.pending = []  # lines that were typed before it was a member
         self.leaving = None  # since when; a client that is still joining leaves after that
         self.left = False
@@ -266,7 +270,14 @@ class Chat:
         return all(self.typed_line(line.decode(errors="replace")) for line in lines)
 
     def typed_line(self, line):
+        is_late, self.typed_at = time.monotonic() > self.typed_at + PASTE_PAUSE, time.monotonic()
+        is_edited = self.pasted and (PASTE_BEGIN in line.partition(PASTE_END)[0] or is_late and PASTE_END not in line)
         line, self.pasted = self.pasted + line, ""
+        is_misplaced = re.search(re.escape(PASTE_END) + r"\s*[@/]msg", line)
+        self.discards = is_edited or is_misplaced or self.discards and not is_late
+        if self.discards:
+            self.show("! nothing was sent: a paste cannot be edited, and @msg goes before it")
+            return True
         if line.rfind(PASTE_BEGIN) > line.rfind(PASTE_END):
             self.pasted = line + "\n"
             return True

@@ -67,15 +67,31 @@ listen() {
   done
 }
 
+# gather_paste: adds the rest of a bracketed paste to $line, and removes its marks. Fails if the last mark was erased
+gather_paste() {
+  local more since begin=$'\e[200~' end=$'\e[201~'
+  while [[ ${line##*"$end"} == *"$begin"* ]]; do
+    since=$SECONDS
+    IFS= read -r -u 4 more || return 1
+    if [[ ${more%%"$end"*} == *"$begin"* ]]; then return 1; fi
+    if ((SECONDS > since + 1)) && [[ $more != *"$end"* ]]; then return 1; fi
+    line+=$'\n'$more
+  done
+  if [[ $line =~ "$end"[[:space:]]*[@/]msg ]]; then return 1; fi
+  line=${line//"$begin"/}
+  line=${line//"$end"/}
+}
+
 # speak: sends each line of the input, and leaves at its end
 speak() {
-  local line more begin=$'\e[200~' end=$'\e[201~'
+  local line
   while IFS= read -r -u 4 line || [[ -n $line ]]; do
-    # A terminal in bracketed paste mode marks a paste, which is one message however many lines it has.
-    while [[ ${line##*"$end"} == *"$begin"* ]] && IFS= read -r -u 4 more; do line+=$'\n'$more; done
-    line=${line//"$begin"/}
-    line=${line//"$end"/}
-    if [[ $line =~ ^[[:space:]]+([@/][mM][sS][gG].*) ]]; then line=${BASH_REMATCH[1]}; fi
+    if ! gather_paste; then
+      printf '! nothing was sent: a paste cannot be edited, and @msg goes before it\n'
+      while read -r -t 1 -u 4 line; do :; done
+      continue
+    fi
+    if [[ $line =~ ^[^[:graph:]]+([@/][mM][sS][gG].*) ]]; then line=${BASH_REMATCH[1]}; fi
     if [[ $line == /[!/]* ]]; then line=@${line#/}; fi
     case $line in
       '') ;;

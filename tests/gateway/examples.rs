@@ -111,6 +111,8 @@ fn the_clients_keep_a_private_paste_private() {
         }
         dora.types("\x1b[200~// one\n  two\x1b[201~");
         mesh.peer("alice").hears("// one\n  two");
+        dora.types("\x1b[200~its end was erased\n@msg alice k3\n\x1b[200~next\x1b[201~");
+        dora.shows("! nothing was sent: a paste cannot be edited, and @msg goes before it");
     }
 }
 
