@@ -30,6 +30,8 @@ pub struct Condition {
     pub lossy: Vec<PeerId>,
     /// The neighbours whose large packets seem not to arrive.
     pub black_holes: Vec<PeerId>,
+    /// The neighbours whose round trip takes more than half its timeout.
+    pub distant: Vec<PeerId>,
     /// The neighbours that learn their addresses, and that it sees at another than their best one.
     pub observed: Vec<(PeerId, IpAddr)>,
 }
@@ -43,7 +45,7 @@ impl Condition {
         }
         cut(&mut self.addresses, MAX_ADDRESSES);
         cut(&mut self.observed, MAX_LISTED);
-        [&mut self.undialable, &mut self.lossy, &mut self.black_holes]
+        [&mut self.undialable, &mut self.lossy, &mut self.black_holes, &mut self.distant]
             .into_iter()
             .for_each(|list| cut(list, MAX_LISTED));
         self

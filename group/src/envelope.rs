@@ -119,7 +119,7 @@ pub(crate) mod tests {
             (Envelope::Offers(vec![offer]), format!("020003{one}00000001{id}{one}{two}")),
             (Envelope::Renewal(renewal), format!("020004{ballot_hex}{two}01{one}{one}0000000001{id}")),
             (Envelope::Grant(ballot, 2), format!("020005{ballot_hex}{two}")),
-            (Envelope::Condition(condition), format!("020006{zero}0001{one}00000000{zero}{one}{id}{zero}{zero}")),
+            (Envelope::Condition(condition), format!("020006{zero}0001{one}00000000{zero}{one}{id}{zero}{zero}{zero}")),
         ]
     }
 

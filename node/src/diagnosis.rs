@@ -42,6 +42,8 @@ pub enum FindingKind {
     CannotDial,
     /// A link often loses or delays packets.
     LossyLink,
+    /// A link's round trip is too long to renew a lease in time.
+    TimeoutTooShort,
     /// A member's disk is slow or has failed.
     SlowDisk,
     /// Members run different versions.
@@ -62,6 +64,7 @@ impl FindingKind {
             Self::QuorumAtRisk => "run at least three members on separate hosts, and bring back any that are missing",
             Self::Undialable | Self::CannotDial => "open or forward its TCP port, and check its --bind and --advertise",
             Self::LossyLink => "check the Wi-Fi, VPN or load on both hosts, and raise --timeout if members drop out",
+            Self::TimeoutTooShort => "raise --timeout to four round trips, or /leader may answer no everywhere",
             Self::SlowDisk => "check its free space and its load, or move its --data-dir to a local SSD",
             Self::MixedVersions => "upgrade the older members, one at a time",
             Self::MixedTimeouts => "restart the members one at a time with the same --timeout",
@@ -74,7 +77,7 @@ impl Finding {
     pub(crate) fn is_warning_for(&self, me: &Name) -> bool {
         match self.kind {
             FindingKind::SinglePointOfFailure => true,
-            FindingKind::MtuBlackHole => self.members.contains(me),
+            FindingKind::MtuBlackHole | FindingKind::TimeoutTooShort => self.members.contains(me),
             FindingKind::AddressLost | FindingKind::Undialable => self.members.first() == Some(me),
             _ => false,
         }
@@ -134,6 +137,12 @@ pub(crate) fn diagnose(hosts: &Hosts, missing: Option<Vec<Name>>) -> Vec<Finding
         |own| &own.black_holes,
         FindingKind::MtuBlackHole,
         "seems to drop large packets (an MTU black hole)",
+    ));
+    all.extend(links(
+        hosts,
+        |own| &own.distant,
+        FindingKind::TimeoutTooShort,
+        "has a round trip of over half the timeout",
     ));
     all.extend(mixed(hosts, |host| Some(host.version.clone()), FindingKind::MixedVersions, "versions"));
     let timeout = |host: &Host| Some(format!("{:?}", host.condition.as_ref()?.timeout));
@@ -230,6 +239,7 @@ mod tests {
         for (name, other) in [('a', 'b'), ('b', 'a')] {
             let own = hosts.get_mut(&id(name)).unwrap().condition.as_mut().unwrap();
             (own.lossy, own.undialable, own.has_slow_disk) = (vec![id(other)], vec![id('c')], name == 'a');
+            own.distant = vec![id(other)];
         }
         hosts
             .entry(id('d'))
@@ -239,6 +249,7 @@ mod tests {
             "the group would lose its quorum without d",
             "a, b cannot dial c at h:1",
             "the link between a and b loses or delays packets",
+            "the link between a and b has a round trip of over half the timeout",
             "the disk of a is slow or has failed",
             "the versions differ: 1 (d); 2 (a, b, c)",
         ];

@@ -86,6 +86,7 @@ pub struct Liveness {
     proved: Instant,
     /// The time at which this end sent that ping.
     heard: Instant,
+    progressed: Instant,
     expires: Instant,
     round_trip: Option<Duration>,
     patience: Patience,
@@ -110,6 +111,7 @@ impl Liveness {
             echoed: 0,
             proved: now,
             heard: now,
+            progressed: now,
             expires: now + timeout,
             round_trip: None,
             patience: Patience::default(),
@@ -269,6 +271,7 @@ impl Liveness {
     }
 
     fn note_progress(&mut self, now: Instant) {
+        self.progressed = now;
         if !self.is_stale() {
             self.extend((now + self.patience_at(now)).min(self.proved + self.timeout * MAX_PATIENCE));
         }
@@ -280,7 +283,8 @@ impl Liveness {
             let round_trip = elapsed.saturating_sub(Duration::from_micros(ping.held_us));
             (self.heard, self.round_trip) = (answered.sent_at, Some(round_trip));
             self.patience.measure(round_trip, now);
-            self.symptoms.note_round_trip(round_trip, answered.is_behind_bulk || self.read >= BULK_BYTES);
+            let is_loaded = self.pending.iter().any(|pending| pending.is_behind_bulk) || self.proved < self.progressed;
+            self.symptoms.note_round_trip(round_trip, is_loaded);
         }
         self.pending.retain(|pending| pending.sequence > ping.echo);
         (self.echoed, self.proved, self.expires) = (ping.echo, now, now + self.patience_at(now));

@@ -47,8 +47,7 @@ impl Monitor {
             return;
         }
         self.next_look = Some(now.instant + LOOK_INTERVAL);
-        let mut own = condition(group, mesh);
-        own.timeout = self.timeout;
+        let mut own = condition(group, mesh, self.timeout);
         own.has_slow_disk = storage.is_some_and(|storage| self.is_slow(&storage.syncs()) || !storage.details().fit);
         group.handle_condition(own, now);
         mesh.set_voters(group.history().log().voters().into_iter().collect());
@@ -81,11 +80,12 @@ impl Monitor {
     }
 }
 
-fn condition(group: &Group, mesh: &Mesh) -> Condition {
+fn condition(group: &Group, mesh: &Mesh, timeout: Duration) -> Condition {
     let (mut own, health) = (Condition::default(), mesh.health());
     let with =
-        |trouble: fn(&LinkHealth) -> bool| health.keys().copied().filter(|peer| trouble(&health[peer])).collect();
-    (own.lossy, own.black_holes) = (with(|link| link.is_lossy), with(|link| link.has_black_hole));
+        |trouble: &dyn Fn(&LinkHealth) -> bool| health.keys().copied().filter(|peer| trouble(&health[peer])).collect();
+    (own.lossy, own.black_holes) = (with(&|link| link.is_lossy), with(&|link| link.has_black_hole));
+    (own.timeout, own.distant) = (timeout, with(&|link| link.base_round_trip > timeout / 2));
     (own.undialable, own.has_lost_address) = (mesh.undialable(), mesh.has_lost_address());
     let observe = |(peer, theirs): (&PeerId, &Condition)| {
         let (best, ip) = (theirs.addresses.first()?, mesh.observed_address(*peer)?);

@@ -17,6 +17,8 @@ const BLACK_HOLE_MEMORY: Duration = Duration::from_secs(120);
 pub struct LinkHealth {
     /// The time that an answer over this link may take at present.
     pub patience: Duration,
+    /// Its round trip when nothing is lost or queued; zero until that is measured.
+    pub base_round_trip: Duration,
     /// True if it often loses or delays packets.
     pub is_lossy: bool,
     /// True if it seems to drop large packets only.
@@ -38,8 +40,10 @@ impl Symptoms {
     pub(super) fn note_round_trip(&mut self, round_trip: Duration, is_loaded: bool) {
         let usual = self.usual.unwrap_or(round_trip);
         self.loaded = self.loaded << 1 | u8::from(is_loaded);
-        self.late = self.late << 1 | u128::from(self.loaded.count_ones() < 2 && round_trip > usual + LATE);
-        self.usual = Some(round_trip.min((usual * 31 + round_trip) / 32));
+        let is_quiet = self.loaded.count_ones() < 2;
+        // The echoes just before bulk shows may have waited behind it too.
+        self.late = if is_quiet { self.late << 1 | u128::from(round_trip > usual + LATE) } else { self.late >> 4 << 5 };
+        self.usual = Some(round_trip.min(if is_quiet { (usual * 31 + round_trip) / 32 } else { usual }));
     }
 
     pub(super) fn note_black_hole(&mut self, now: Instant) {
@@ -50,6 +54,11 @@ impl Symptoms {
         // Late echoes in a row come from one stall.
         let stalls = self.late & !(self.late >> 1);
         let has_black_hole = self.black_hole_at.is_some_and(|at| now < at + BLACK_HOLE_MEMORY);
-        LinkHealth { patience, is_lossy: stalls.count_ones() >= LOSSY, has_black_hole }
+        LinkHealth {
+            patience,
+            base_round_trip: self.usual.unwrap_or_default(),
+            is_lossy: stalls.count_ones() >= LOSSY,
+            has_black_hole,
+        }
     }
 }

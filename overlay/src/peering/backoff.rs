@@ -18,6 +18,9 @@ const SHARE: Duration = Duration::from_secs(1);
 /// The longest pause for a missed member among many targets. It has less jitter, to keep both delay and rate low.
 const LONGEST_MISSED: Duration = Duration::from_secs(8);
 
+/// The number of timeouts for a dial that allows for a long round trip.
+pub(super) const PATIENT_DIAL: u32 = 3;
+
 /// The way in which a target is missing.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Absence {
@@ -47,7 +50,7 @@ impl Default for BackOff {
 impl BackOff {
     /// Returns the number of timeouts that the next dial may take. Some wait longer, since the round trip is unknown.
     pub(super) fn timeouts(&self) -> u32 {
-        if self.failures % 4 == 1 { 3 } else { 1 }
+        if self.failures % 4 == 1 { PATIENT_DIAL } else { 1 }
     }
 
     /// Returns the next pause, while `targets` are dialled. The number `share`, from 0 to 1, picks a value between half

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 use std::time::Instant;
 
-use super::backoff::{Absence, BackOff};
+use super::backoff::{Absence, BackOff, PATIENT_DIAL};
 use super::book::Target;
 use super::outcome::{Outcome, sum_up};
 use crate::peer::{Address, PeerId};
@@ -119,7 +119,10 @@ impl Dials {
 
     /// Returns the number of timeouts that the next dial of a target may take.
     pub(super) fn timeouts(&self, target: &Target) -> u32 {
-        self.back_offs.get(target).map_or(1, BackOff::timeouts)
+        match target {
+            Target::Probe(..) => PATIENT_DIAL,
+            _ => self.back_offs.get(target).map_or(1, BackOff::timeouts),
+        }
     }
 
     /// Takes the next target to connect to, unless too many are being connected to.

@@ -15,7 +15,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 const RETRY: Duration = Duration::from_secs(20);
 
 /// The same for one that could.
-const RECHECK: Duration = Duration::from_secs(300);
+const RECHECK: Duration = Duration::from_secs(30);
 
 /// The failed dials of each of its addresses after which a member counts as undialable.
 const FAILURES: usize = 2;

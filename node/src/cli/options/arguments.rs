@@ -106,7 +106,7 @@ pub(super) struct Arguments {
     #[structopt(long, value_name = "IP", parse(try_from_str = zoned))]
     bind: Option<(IpAddr, u32)>,
 
-    /// The address that other members dial [default: the listening address]
+    /// The address that other members dial [default: the listening address; on 0.0.0.0, the machine's own]
     #[structopt(long, value_name = "HOST:PORT", validator = |text| member(&text).map(drop))]
     advertise: Option<String>,
 
@@ -114,7 +114,8 @@ pub(super) struct Arguments {
     #[structopt(long, value_name = "MS", parse(try_from_str = milliseconds))]
     heartbeat: Option<Duration>,
 
-    /// The longest silence before a peer counts as lost, in milliseconds; at least twice the heartbeat [default: 1000]
+    /// The silence after which a peer counts as lost, in milliseconds; at least twice the heartbeat. Slow links get up
+    /// to ten times as long [default: 1000]
     #[structopt(long, value_name = "MS", parse(try_from_str = milliseconds))]
     timeout: Option<Duration>,
 
