@@ -141,6 +141,7 @@ impl Peering {
         } else {
             self.pursue(target, now + delay);
         }
+        self.pursue_alternates(peer, now + delay);
     }
 
     /// Dials a member of an earlier run. Until it is linked, failures are reported as those of a seed.
@@ -152,7 +153,7 @@ impl Peering {
     /// Replaces the further addresses at which a known member is dialled.
     pub fn set_alternates(&mut self, peer: PeerId, addresses: &[Address], now: Instant) {
         self.book.set_alternates(peer, addresses);
-        self.book.alternates(peer).collect::<Vec<_>>().into_iter().for_each(|target| self.pursue(target, now));
+        self.pursue_alternates(peer, now);
     }
 
     /// Dials linked members now and then, to find those that are [`undialable`](Self::undialable).
@@ -333,11 +334,7 @@ impl Peering {
                 self.dials.begin_anew(target, due);
             }
         }
-        self.book
-            .alternates(peer)
-            .collect::<Vec<_>>()
-            .into_iter()
-            .for_each(|target| self.pursue(target, due + COURTESY));
+        self.pursue_alternates(peer, due + COURTESY);
         if was_full {
             self.pursue_all(due);
         }
@@ -379,6 +376,11 @@ impl Peering {
         if self.wanted(&target).is_some() {
             self.dials.begin(target, due);
         }
+    }
+
+    fn pursue_alternates(&mut self, peer: PeerId, due: Instant) {
+        let targets: Vec<_> = self.book.alternates(peer).collect();
+        targets.into_iter().for_each(|target| self.pursue(target, due));
     }
 
     /// Dials all targets that need it, since peers that were refused may be welcome again.

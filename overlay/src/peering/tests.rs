@@ -456,3 +456,12 @@ fn a_member_is_forgotten_only_when_others_answer_at_all_its_addresses() {
     dialler.dial(Ok(id(9)));
     assert_eq!((dialler.peering.missing().count(), dialler.events()), (0, vec![gone(2)]));
 }
+
+#[test]
+fn an_outdated_roster_does_not_end_the_dials_of_an_announced_address() {
+    let mut dialler = Dialler::new(1);
+    dialler.peering.add_member(id(2), address(7), true, dialler.now);
+    dialler.peering.set_alternates(id(2), &[address(7)], dialler.now);
+    dialler.peering.add_member(id(2), address(2), true, dialler.now);
+    assert_eq!(std::iter::from_fn(|| dialler.connection()).map(|dial| dial.to.port()).collect::<Vec<_>>(), [2, 7]);
+}

@@ -11,9 +11,9 @@ const NO_DIALS: &str = "tcp flags == syn drop";
 #[test]
 fn resets_do_not_split_a_group_for_good() {
     let Some(Site { network, mesh, .. }) = &Site::of(&NAMES[..3]) else { return };
-    until_voters(&mesh, 3);
+    until_voters(mesh, 3);
     mesh.peer("alice").kill();
-    until_voters(&mesh, 2);
+    until_voters(mesh, 2);
     mesh.agree();
     let rest = &NAMES[1..3];
     rest.iter().for_each(|name| network.filter(name, &["tcp flags & rst == 0 reject with tcp reset"]));
