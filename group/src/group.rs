@@ -43,6 +43,7 @@ pub use self::settings::{Restored, Settings};
 pub use self::timeline::{HistoryQuery, Searchable, own_entry};
 use crate::body::{Body, Line};
 use crate::condition::Condition;
+use crate::envelope::Envelope;
 use crate::error::{BacklogFull, Ended, MsgError, SayError, TakeoverError};
 use crate::message::Request;
 use crate::name::Name;
@@ -116,7 +117,7 @@ impl Group {
     /// Takes this member's condition, and tells the others if it has changed. Call it every second or two.
     pub fn handle_condition(&mut self, condition: Condition, now: Now) {
         let Engine { layers, members, cx, .. } = self.at(now);
-        layers.survey.handle(members.me().id, condition, members, cx);
+        layers.handle_envelope(members.me().id, Envelope::Condition(condition), members, cx);
     }
 
     /// Notes that all writes up to this ticket would survive a crash.

@@ -287,8 +287,9 @@ impl Engine {
     /// Lets the ballot and the lease follow the log, all of whose events must have been handled.
     fn review_lead(&mut self, leaves: bool) {
         let leaves = leaves || self.membership.is_leaving();
-        self.layers.review_lead(self.voting.lease(), leaves, &mut self.members, &mut self.cx);
-        self.drain();
+        if self.layers.review_lead(self.voting.lease(), leaves, &mut self.members, &mut self.cx) {
+            self.drain();
+        }
     }
 
     /// Takes the next step into a group. Returns true if this peer founds one.

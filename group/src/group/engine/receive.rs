@@ -10,7 +10,7 @@ use crate::message::{self, Incoming, Message};
 use crate::news::News;
 
 impl Engine {
-    pub(in crate::group) fn handle_frames(&mut self, from: PeerId, frames: Vec<Bytes>) {
+    pub(crate) fn handle_frames(&mut self, from: PeerId, frames: Vec<Bytes>) {
         let mut casts = Vec::new();
         for frame in frames {
             match message::read_frame(frame) {

@@ -26,7 +26,7 @@ const MARGIN: Duration = Duration::from_millis(50);
 const REPEAT_AFTER: u64 = 100;
 
 #[derive(Clone, Debug)]
-pub(in crate::group) struct Leasing {
+pub(crate) struct Leasing {
     /// This member's lease, as it notes it.
     own: Outstanding,
     interval: Duration,
@@ -68,7 +68,7 @@ impl Leasing {
         Self { own, interval: heartbeat.min(own.length / 4), term: None, heard: None }
     }
 
-    pub(in crate::group) fn lease(&self, log: &Log<PeerId>, now: Instant) -> Option<Lease> {
+    pub(crate) fn lease(&self, log: &Log<PeerId>, now: Instant) -> Option<Lease> {
         let term = self.term.as_ref().filter(|term| term.is_held && log.established() == Some(term.ballot))?;
         let ((_, begins), until) = term.earlier.zip(term.rounds.until)?;
         (begins..until).contains(&now).then_some(Lease { ballot: term.ballot, until })
@@ -87,10 +87,12 @@ impl Leasing {
             self.renew(record, members, cx);
         }
         let log = cx.timeline.history().log();
-        let (earlier, wait) = self.earlier(record, log);
+        let has_inherited =
+            self.term.as_ref().is_some_and(|term| term.earlier.is_none() && term.noted.1 <= log.decided());
+        let inherited = has_inherited.then(|| self.earlier(record, log));
         let Some(term) = &mut self.term else { return };
         let is_confirmed = term.noted.1 <= log.decided();
-        if term.earlier.is_none() && is_confirmed {
+        if let Some((earlier, wait)) = inherited {
             term.earlier = Some((earlier, term.established + wait));
             // Only a founder that has never had a second voter knows that no earlier note can still be decided.
             let is_foundation = record == Record::Never && log.config().is_some_and(|(index, _)| index == 1);
@@ -113,7 +115,7 @@ impl Leasing {
     }
 
     /// Repeats the note behind a snapshot, so that a member which restarts from that knows it.
-    pub(in crate::group) fn handle_snapshot(&mut self, index: u64) {
+    pub(crate) fn handle_snapshot(&mut self, index: u64) {
         if let Some(term) = self.term.as_mut().filter(|term| term.noted.1 + REPEAT_AFTER <= index) {
             term.noted.0 = None;
         }

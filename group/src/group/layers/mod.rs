@@ -127,14 +127,23 @@ impl Layers {
         self.recovery.review(&self.versions, members, cx);
     }
 
-    /// Lets the log lead, takes the lease or releases it, and yields the lead once a release is confirmed.
-    pub(super) fn review_lead(&mut self, record: Record, leaves: bool, members: &mut Members, cx: &mut Context) {
+    /// Lets the log lead, takes the lease or releases it, and yields the lead once a release is confirmed. Returns
+    /// true if the election has had an input.
+    pub(super) fn review_lead(
+        &mut self,
+        record: Record,
+        leaves: bool,
+        members: &mut Members,
+        cx: &mut Context,
+    ) -> bool {
         self.pre_vote.review(self.patience / 2, members, cx);
         self.leasing.review(record, leaves || self.request.is_some(), members, cx);
         let waits = cx.timeline.has_quorum() && self.leasing.is_noting(cx.timeline.history().log());
-        if let Some((from, message, _)) = self.request.take_if(|(.., until)| !waits || *until <= cx.now.instant) {
-            members.election_mut().handle_message(from, message, cx.now.instant);
-        }
+        let Some((from, message, _)) = self.request.take_if(|(.., until)| !waits || *until <= cx.now.instant) else {
+            return false;
+        };
+        members.election_mut().handle_message(from, message, cx.now.instant);
+        true
     }
 
     /// Does the work that is due. `beats` is true if the election's timer was.

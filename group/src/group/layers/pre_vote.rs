@@ -13,10 +13,10 @@ use crate::group::members::Members;
 
 /// The time of this member's election, and the reachable peers that it has heard since.
 #[derive(Clone, Debug, Default)]
-pub(in crate::group) struct PreVote(Option<(Instant, BTreeSet<PeerId>)>);
+pub(crate) struct PreVote(Option<(Instant, BTreeSet<PeerId>)>);
 
 impl PreVote {
-    pub(in crate::group) fn handle_contact(&mut self, peer: PeerId) {
+    pub(crate) fn handle_contact(&mut self, peer: PeerId) {
         self.0.iter_mut().for_each(|(_, heard)| _ = heard.insert(peer));
     }
 

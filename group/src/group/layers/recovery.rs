@@ -43,7 +43,7 @@ pub struct Recovered {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(in crate::group) struct Recovery {
+pub(crate) struct Recovery {
     /// `None` unless the driver reads displaced lines.
     salvage: Option<Salvage<PeerId>>,
     former_id: Option<PeerId>,
@@ -56,7 +56,7 @@ pub(in crate::group) struct Recovery {
 }
 
 impl Recovery {
-    pub(in crate::group) fn start(&mut self, former_id: Option<PeerId>, now: Instant) {
+    pub(crate) fn start(&mut self, former_id: Option<PeerId>, now: Instant) {
         (self.salvage, self.former_id) = (Some(Salvage::new(now)), former_id);
     }
 
@@ -88,7 +88,7 @@ impl Recovery {
         cx.timeline.history_mut().handle_disk(peer, DiskState::default(), cx.now.instant);
     }
 
-    pub(in crate::group) fn handle_read(&mut self, read: DisplacedRead, page: Option<Vec<Say>>, now: Instant) {
+    pub(crate) fn handle_read(&mut self, read: DisplacedRead, page: Option<Vec<Say>>, now: Instant) {
         if let Some(salvage) = &mut self.salvage {
             salvage.handle_read(read, page, now);
         }
@@ -111,7 +111,7 @@ impl Recovery {
         self.succeed_former_ids(members, cx);
     }
 
-    pub(in crate::group) fn poll_read(&mut self) -> Option<DisplacedRead> {
+    pub(crate) fn poll_read(&mut self) -> Option<DisplacedRead> {
         self.salvage.as_mut()?.poll_read()
     }
 
@@ -119,7 +119,7 @@ impl Recovery {
         self.salvage.as_ref()?.poll_timeout()
     }
 
-    pub(in crate::group) fn is_salvaging(&self) -> bool {
+    pub(crate) fn is_salvaging(&self) -> bool {
         self.salvage.as_ref().is_some_and(|salvage| salvage.finished().is_none_or(|(_, holes)| !holes.is_empty()))
     }
 

@@ -16,9 +16,9 @@ use crate::roster::{Edit, Home};
 const REFRESH: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Debug, Default)]
-pub(in crate::group) struct Survey {
+pub(crate) struct Survey {
     /// Those of the reachable peers and of this one.
-    pub(in crate::group) conditions: BTreeMap<PeerId, Condition>,
+    pub(crate) conditions: BTreeMap<PeerId, Condition>,
     sent_at: Option<Instant>,
 }
 
@@ -30,13 +30,7 @@ impl Survey {
     }
 
     /// Takes the condition of a peer, or of this one.
-    pub(in crate::group) fn handle(
-        &mut self,
-        from: PeerId,
-        condition: Condition,
-        members: &mut Members,
-        cx: &mut Context,
-    ) {
+    pub(super) fn handle(&mut self, from: PeerId, condition: Condition, members: &mut Members, cx: &mut Context) {
         let (condition, now) = (condition.bounded(), cx.now.instant);
         let is_due =
             self.conditions.get(&from) != Some(&condition) || self.sent_at.is_none_or(|at| at + REFRESH <= now);

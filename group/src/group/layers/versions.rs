@@ -10,13 +10,13 @@ use crate::message::Message;
 use crate::text;
 
 /// The version of this member.
-pub(in crate::group) const VERSION: &str = env!("CARGO_PKG_VERSION");
+pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The only version that speaks this protocol and sends no hello.
 const BASE_VERSION: &str = "0.1.0";
 
 #[derive(Clone, Debug, Default)]
-pub(in crate::group) struct Versions(BTreeMap<PeerId, Hello>);
+pub(crate) struct Versions(BTreeMap<PeerId, Hello>);
 
 impl Versions {
     pub(super) fn greet(peer: PeerId, outbox: &mut Outbox) {
@@ -35,7 +35,7 @@ impl Versions {
         self.0.remove(&peer);
     }
 
-    pub(in crate::group) fn of(&self, peer: PeerId) -> &str {
+    pub(crate) fn of(&self, peer: PeerId) -> &str {
         self.0.get(&peer).map_or(BASE_VERSION, |hello| &hello.version)
     }
 
