@@ -19,6 +19,9 @@ impl FromStr for PublicUrl {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let invalid = |why| format!("`{text}` {why}: write it like https://ops.example.org/chat/");
+        if !text.is_ascii() || text.split('/').any(|part| part == "." || part == "..") {
+            return Err(invalid("has a dot segment or a character beyond ASCII, which browsers would rewrite"));
+        }
         let url: Uri = text.trim().parse().map_err(|_| invalid("is not a URL"))?;
         let (scheme, default_port) = match url.scheme_str() {
             Some("http") => ("http", ":80"),
@@ -30,7 +33,7 @@ impl FromStr for PublicUrl {
         if text.contains(['?', '#']) || authority.contains('@') {
             return Err(invalid("has a user, a query or a fragment"));
         }
-        if host.is_empty() || authority != host && url.port().is_none() {
+        if host.is_empty() || authority != host && url.port().is_none_or(|port| port.as_str().starts_with('0')) {
             return Err(invalid("has no valid host and port"));
         }
         let origin = format!("{scheme}://{}", authority.strip_suffix(default_port).unwrap_or(&authority));
@@ -51,8 +54,18 @@ mod tests {
             let url: PublicUrl = text.parse().unwrap();
             assert_eq!([url.origin, url.prefix], parts);
         }
-        for text in ["", "ops.example", "ftp://a", "https://a/#token", "https://me@a", "https://a:99999", "https://:1"]
-        {
+        for text in [
+            "https://a:0",
+            "https://a/../b",
+            "https://a/é",
+            "",
+            "ops.example",
+            "ftp://a",
+            "https://a/#token",
+            "https://me@a",
+            "https://a:99999",
+            "https://:1",
+        ] {
             assert!(text.parse::<PublicUrl>().is_err(), "{text}");
         }
     }

@@ -38,12 +38,16 @@ impl Guard {
     }
 
     /// Returns true if a request came through a proxy, so that its socket's address says nothing about its sender.
-    pub(super) fn is_forwarded(&self, headers: &HeaderMap) -> bool {
+    pub(super) fn is_forwarded(&self, Parts { headers, version, .. }: &Parts) -> bool {
         let is_mark =
             |name: &str| name.starts_with("x-forwarded-") || ["forwarded", "via", "x-real-ip"].contains(&name);
         let is_public = |url: &PublicUrl| {
             let host = only(headers, HOST).unwrap_or_default().to_lowercase();
-            host == url.host || url.origin.ends_with(&format!("//{host}")) || only(headers, ORIGIN) == Some(&url.origin)
+            // By default nginx adds no header, but speaks HTTP/1.0, which no browser does.
+            *version == http::Version::HTTP_10
+                || host == url.host
+                || url.origin.ends_with(&format!("//{host}"))
+                || only(headers, ORIGIN) == Some(&url.origin)
         };
         headers.keys().any(|name| is_mark(name.as_str())) || self.public.as_ref().is_some_and(is_public)
     }
@@ -183,5 +187,13 @@ mod tests {
         assert_eq!(token(&headers).unwrap().to_string(), "0f".repeat(16));
         headers.append(AUTHORIZATION, "Bearer x".parse().unwrap());
         assert!(token(&headers).is_none());
+    }
+
+    #[test]
+    fn behind_a_public_url_an_unmarked_http_1_0_request_is_forwarded() {
+        let guard = Guard::new(Vec::new(), "https://ops.example".parse().ok());
+        let request = |version| http::Request::builder().version(version).body(()).unwrap().into_parts().0;
+        assert!(guard.is_forwarded(&request(http::Version::HTTP_10)));
+        assert!(!guard.is_forwarded(&request(http::Version::HTTP_11)));
     }
 }

@@ -99,7 +99,7 @@ impl Server {
         recognize: impl FnOnce(),
     ) -> Response<Content> {
         let (head, body) = request.into_parts();
-        let is_here = ends.is_here() && !self.guard.is_forwarded(&head.headers);
+        let is_here = ends.is_here() && !self.guard.is_forwarded(&head);
         let caller = guard::token(&head.headers).and_then(|token| self.callers.find(token, is_here));
         if caller.is_some() {
             recognize();
