@@ -102,7 +102,12 @@ impl Node {
         &self.about.name
     }
 
-    /// Returns the address that others dial.
+    /// Returns the best address for others to dial now. It can change if this member listens on `0.0.0.0` or `::`.
+    pub fn current_address(&self) -> Address {
+        self.mesh.addresses().swap_remove(0)
+    }
+
+    /// Returns the address that others dial, as of the start.
     pub fn address(&self) -> &Address {
         &self.about.address
     }

@@ -49,7 +49,7 @@ pub(crate) fn invite(node: &Node) -> String {
 /// Returns an invitation with what a person must know about it. A newcomer needs none if the group has no secret.
 pub(crate) fn invitation(node: &Node) -> Vec<Shown> {
     let Some(invitation) = node.access().invitation() else {
-        return vec![format::way_in(node.address(), node.group())];
+        return vec![format::way_in(&node.current_address(), node.group())];
     };
     let notices = phrases::notices(&invitation, None).into_iter().map(|notice| Shown::News(format!("**{notice}**")));
     notices.chain([Shown::Command(invitation.to_text().to_string())]).collect()
