@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use mesh_tests::places::{history, place_of, until_nobody_misses, until_voters};
+use mesh_tests::places::{eventually, history, place_of, until_nobody_misses, until_voters};
 use mesh_tests::{Cluster, Launch};
 use rustix::process::Signal;
 use serde_json::json;
@@ -94,6 +94,10 @@ impl Group {
         self.mesh.agree();
         until_voters(&self.mesh, 3);
         until_nobody_misses(&self.mesh);
+        eventually("alice says that she leads", || {
+            let leader = self.mesh.peer("alice").ask(json!({"do": "leader"}));
+            leader["fence"].is_string() && leader["lease"] != false
+        });
         for (name, next) in NAMES.into_iter().zip(NAMES.into_iter().cycle().skip(1)) {
             let last = self.chat(&[name]);
             self.mesh.live().into_iter().for_each(|peer| _ = place_of(peer, &last));

@@ -65,16 +65,14 @@ impl Network {
     /// Puts a peer on the host of its name.
     #[must_use]
     pub fn place(&self, launch: Launch) -> Launch {
-        let host = self.host(launch.name());
-        let namespace = self.namespace(launch.name());
-        launch.inside(namespace).port(PORT).with("--bind", &host.address).switch("--insecure")
+        self.place_on(&self.host(launch.name()).address, launch)
     }
 
-    /// Puts a peer on the host of its name, where it listens on all addresses.
+    /// Puts a peer on the host of its name, where it listens on `bind`.
     #[must_use]
-    pub fn place_unbound(&self, launch: Launch) -> Launch {
+    pub fn place_on(&self, bind: &str, launch: Launch) -> Launch {
         let namespace = self.namespace(launch.name());
-        launch.inside(namespace).port(PORT).with("--bind", "0.0.0.0").switch("--insecure")
+        launch.inside(namespace).port(PORT).with("--bind", bind).switch("--insecure")
     }
 
     /// The words with which a command begins that runs on a host.

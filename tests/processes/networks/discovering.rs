@@ -158,3 +158,13 @@ fn a_member_that_others_dial_elsewhere_announces_the_port_on_which_it_listens() 
     mesh.start(searching(&network, &mesh, "bob")).ready();
     told(mesh.peer("bob"), "found the group of alice at 10.77.0.1:8000");
 }
+
+#[test]
+fn a_member_on_all_ipv6_addresses_finds_one_on_ipv4() {
+    let Some(network) = Network::of(["alice", "bob"]) else { return };
+    let mut mesh = Cluster::empty();
+    for (name, any) in [("alice", "0.0.0.0"), ("bob", "::")] {
+        mesh.start(network.place_on(any, mesh.launch(name)).switch("--discover")).ready();
+    }
+    mesh.agree();
+}

@@ -9,7 +9,7 @@ fn members_that_listen_on_all_addresses_follow_a_change() {
     let Some(network) = Network::of(NAMES[..3].iter().copied()) else { return };
     let mut mesh = Cluster::empty();
     for name in &NAMES[..3] {
-        mesh.start(network.place_unbound(mesh.through_first(name))).ready();
+        mesh.start(network.place_on("0.0.0.0", mesh.through_first(name))).ready();
     }
     assert_eq!(mesh.peer("bob").address(), "10.77.0.2:8000");
     network.renumber("bob", "10.77.0.20");
