@@ -1,5 +1,7 @@
 //! The handle of a running member, for a program.
 
+mod inspect;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -18,16 +20,12 @@ use transport::Mesh;
 use crate::access::Access;
 use crate::cast::Casts;
 use crate::config::Config;
-use crate::diagnosis::Finding;
 use crate::driver::{Call, Context, Msg, Submit, UserCommand, take_together};
 use crate::error::StartError;
 use crate::events::Events;
-use crate::handlers::Fence;
 use crate::handlers::{Handler, Job};
 use crate::inbox::PrivateLines;
-use crate::reports::{Details, Reports};
 use crate::start::{Started, start};
-use crate::status::Status;
 use crate::user::{User, Users};
 
 /// The most entries in one answer.
@@ -418,54 +416,6 @@ impl Node {
     /// This member has left.
     pub async fn leaders(&self) -> Result<Vec<Leader>, Ended> {
         self.call(|cx| cx.group.leaders()).await
-    }
-
-    /// Returns the status of this peer.
-    ///
-    /// # Errors
-    ///
-    /// This member has left.
-    pub async fn status(&self) -> Result<Status, Ended> {
-        self.call(|cx| cx.status()).await
-    }
-
-    /// Returns the members' versions and the state of the data directory.
-    ///
-    /// # Errors
-    ///
-    /// This member has left.
-    pub async fn details(&self) -> Result<Details, Ended> {
-        self.call(|cx| cx.details()).await
-    }
-
-    /// Returns the fencing token if this member holds the leader's lease at this moment. No two members of one history
-    /// hold it at once, provided that none runs version 0.1.0 and their clocks drift by less than 2 %.
-    ///
-    /// # Errors
-    ///
-    /// This member has left.
-    pub async fn lease(&self) -> Result<Option<Fence>, Ended> {
-        let lease = self.call(|cx| cx.lease()).await?;
-        Ok(lease.filter(|lease| transport::clock::now() < lease.until).map(|lease| Fence(lease.ballot)))
-    }
-
-    /// Returns the faults and risks in the part of the group that this member reaches, the most serious first.
-    ///
-    /// # Errors
-    ///
-    /// This member has left.
-    pub async fn diagnose(&self) -> Result<Vec<Finding>, Ended> {
-        self.call(|cx| cx.findings()).await
-    }
-
-    /// Returns a stream of the news that [`Events`] has no variant for. A program that builds state from entries should
-    /// watch it for [`Report::Missed`](crate::Report::Missed).
-    ///
-    /// # Errors
-    ///
-    /// This member has left.
-    pub async fn reports(&self) -> Result<Reports, Ended> {
-        self.call(|cx| cx.reporter.subscribe()).await
     }
 
     /// Brings a user into the chat: a person who takes part through this member, and has no peer of their own. A bridge
