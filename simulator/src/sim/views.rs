@@ -182,6 +182,10 @@ impl World {
         if let Some((one, other)) = self.apart().first() {
             return Err(format!("{one} could reach {other}"));
         }
+        let mut listed = self.peers.iter().flatten().flat_map(|peer| peer.group.roster());
+        if let Some(moved) = listed.find(|member| !self.is_valid(member.address)) {
+            return Err(format!("a roster has a former address of {}", moved.name));
+        }
         for mut part in self.parts() {
             if self.invariants.gave_way {
                 part.iter_mut().for_each(|stand| stand.log.waiting = 0);

@@ -43,6 +43,12 @@ impl Survey {
         self.conditions.insert(from, condition);
         if members.leads() {
             self.update_roster(members, cx);
+        } else if from == members.me().id
+            && let Some(roster) = members.roster().filter(|roster| members.peers().reaches(roster.leader()))
+            && roster.home(from).is_some_and(|home| home.address != members.me().address)
+        {
+            // The leader may have missed the move.
+            self.greet(roster.leader(), members, cx);
         }
     }
 

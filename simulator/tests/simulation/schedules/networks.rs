@@ -135,6 +135,17 @@ fn members_that_have_both_moved_find_each_other() {
 }
 
 #[test]
+fn a_new_address_is_repeated_until_the_roster_has_it() {
+    let (mut world, places) = without_founder(0);
+    world.change_address(places[2]);
+    world.run(ms(50));
+    world.mutate(Mutation::Swallow("Envelope"));
+    world.run(secs(3));
+    world.mend();
+    assert!(world.must_settle() < secs(2));
+}
+
+#[test]
 fn a_distant_group_rides_out_a_stall() {
     let (mut world, places) = group_with_disks(0, 5);
     let calm = Calm::of(&world);
