@@ -70,8 +70,6 @@ pub struct Overlay {
     met: BTreeSet<PeerId>,
     /// Neighbours that were out of reach until they greeted. Their first change announces them to the others.
     unannounced: BTreeSet<PeerId>,
-    /// Peers that have restarted since the last announcement.
-    reborn: BTreeSet<PeerId>,
     /// The run of each peer to which this peer has a link.
     linked: BTreeMap<PeerId, Incarnation>,
     /// The reason why this peer's link to another ended.
@@ -103,7 +101,6 @@ impl Overlay {
             untold: BTreeMap::new(),
             met: BTreeSet::new(),
             unannounced: BTreeSet::new(),
-            reborn: BTreeSet::new(),
             linked: BTreeMap::new(),
             ended: BTreeMap::new(),
             detours: Detours::default(),
@@ -123,7 +120,7 @@ impl Overlay {
         let Some(number) = self.table.place(peer.id).filter(|number| *number != ME && is_welcome) else { return };
         match self.table.known(number).map(|known| known.info.incarnation) {
             Some(known) if known < peer.incarnation => {
-                self.reborn.insert(peer.id);
+                self.announce_run(peer);
                 self.restarted(number);
             }
             // That run has ended already, as far as this peer knows.

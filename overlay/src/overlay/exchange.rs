@@ -31,11 +31,6 @@ fn push(news: &mut News, audience: FixedBitSet, state: LinkState) {
 impl Overlay {
     /// Announces the changes in this peer's own links to all neighbours.
     pub(super) fn announce(&mut self) {
-        // A link names no run. To a peer that still has the state of the former one, it would bring that back.
-        for peer in std::mem::take(&mut self.reborn) {
-            let news = self.neighbour(peer).and_then(|of| Some((self.audience(of, of), vec![self.table.state(of)?])));
-            self.send_news(news.into_iter().collect());
-        }
         let (from, to) = (self.announced, self.own_version());
         self.announced = to;
         let touched = std::mem::take(&mut self.touched);
@@ -45,6 +40,13 @@ impl Overlay {
             let change = Change { peer: self.me, incarnation: self.incarnation, from, to, links };
             self.send_all(&self.table.listed(ME).clone(), Message::Changes(vec![change]));
         }
+    }
+
+    /// Sends all neighbours the empty state with which a peer's new run began. A link names no run, so the news of one
+    /// would otherwise bring the former run back for a moment.
+    pub(super) fn announce_run(&mut self, peer: &PeerInfo) {
+        let first = LinkState { peer: peer.clone(), version: 0, neighbours: Vec::new(), farewell: None };
+        self.send_all(&self.table.listed(ME).clone(), Message::States(vec![first]));
     }
 
     /// Returns the neighbours that need a state of `of` that `from` sent: those with a link to neither of the two.
