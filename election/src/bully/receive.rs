@@ -86,8 +86,9 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     /// meeting. If they were in contact all along, one was silent, and the newer epoch stands.
     fn meet(&mut self, rival: Epoch<P>, standing: (u32, Rank<P>), now: Instant) {
         // A rival that brings half the members at most has been cut off, even if this leader never missed it.
-        let was_cut_off = standing.0.saturating_mul(2) < self.view.weight(now);
-        let (apart, is_newer) = (was_cut_off || self.was_apart(rival.leader, now), self.leadership.lags(rival));
+        let is_newer = self.leadership.lags(rival);
+        let was_cut_off = is_newer && standing.0.saturating_mul(2) < self.view.weight(now);
+        let apart = was_cut_off || self.was_apart(rival.leader, now);
         if apart && self.view.own_rank().map(|rank| (self.view.weight(now), rank)) > Some(standing) {
             return self.take(Turn::Claim(Reason::Merged(rival.leader)), now);
         }
