@@ -193,7 +193,7 @@ fn one_drawing_shows_who_is_linked_to_whom_however_many_there_are() {
     browser.run(
         "const ask = fetch; window.fetch = async (path, options) => {
            const response = await ask(path, options);
-           if (path !== '/do' || JSON.parse(options.body).do !== 'status') return response;
+           if (path !== 'do' || JSON.parse(options.body).do !== 'status') return response;
            const status = await response.json(), names = Array.from({length: window.size}, (_, n) => n ? `m${n}` : 'alice');
            const apart = [[0, 1], [1, 0], [2, 3]].map(String);
            const linked = (row, column) => row !== column && !apart.includes(String([row, column]));
