@@ -56,7 +56,7 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
             self.streams.push(Kept { lines, came: now });
         }
         self.fetches.advance(session, self.streams.next(session), now);
-        self.missing.forget(session);
+        self.missing.advance(session, self.streams.next(session), now);
         self.pass_gap(session, numbers.end, now);
         self.leave_below(session, numbers.end, now);
     }

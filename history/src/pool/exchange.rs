@@ -153,7 +153,7 @@ impl<P: Copy + Ord> Pool<P> {
             return;
         }
         self.lamport = self.lamport.max(last);
-        self.missing.forget(session);
+        self.missing.advance(session, numbers.end, now);
         // The pool may have shown the lines up to its floor before it forgot their session.
         let expired =
             if begun { 0 } else { self.streams.floor().saturating_add(1).saturating_sub(first).min(lines.count()) };

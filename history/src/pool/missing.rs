@@ -101,7 +101,18 @@ impl<P: Copy + Ord> Missing<P> {
         self.sessions.values().filter(|wait| wait.asked.is_none()).map(|wait| wait.since + GIVE_UP).min()
     }
 
-    /// Forgets `session`, because a line of it came.
+    /// Notes that the lines of `session` below `next` have come. A report that all later ones are lost still stands, with
+    /// a new wait, because nobody would repeat it.
+    pub(super) fn advance(&mut self, session: Session, next: u64, now: Instant) {
+        let Some(wait) = self.sessions.get_mut(&session) else { return };
+        wait.offers.retain(|_, range| range.lo == range.hi && next < range.lo);
+        wait.since = now;
+        if wait.offers.is_empty() || wait.asked.is_some() {
+            self.forget(session);
+        }
+    }
+
+    /// Ends the wait for `session`.
     pub(super) fn forget(&mut self, session: Session) {
         if !self.sessions.is_empty() {
             self.sessions.remove(&session);
