@@ -164,7 +164,11 @@ pub(super) fn compare_decisions(with: PeerId, theirs: &Roster, members: &mut Mem
 pub(super) fn recall_decisions(members: &mut Members, cx: &mut Context) {
     let Some(roster) = members.roster() else { return };
     // The leader may have died before it told the others, who may then follow the very peer that this member bars.
-    let (is_leaderless, nothing) = (members.election().leader().is_none(), Default::default());
+    // This member then has no leader, or still asks about one that it has heard is superseded.
+    let [followed, heard] =
+        [members.election().epoch(), members.election().last_epoch()].map(|epoch| epoch.map(|epoch| epoch.counter));
+    let is_superseded = followed < heard && !members.election().is_leader();
+    let (is_leaderless, nothing) = (members.election().leader().is_none() || is_superseded, Default::default());
     let mut lacked = members.known_register().news_for(if is_leaderless { &nothing } else { roster.register() });
     // Without a number it is from before members kept the later decision, to let the peer back in.
     lacked.retain(|decision| decision.number > 0);
