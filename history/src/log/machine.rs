@@ -88,12 +88,13 @@ impl<P: Peer> Log<P> {
 
     /// Compares the decided entries here with a peer's. The caller does this now and then, with a reachable peer chosen
     /// at random. While a leader has a quorum, its heartbeats do more than this. A peer that has not sent its standing
-    /// goes first, since that message may be lost.
+    /// is asked too, since that message may be lost.
     pub fn compare(&mut self, peer: P, now: Instant) {
         self.step(now, |log| {
             let (members, standings) = (log.peers.members(), log.peers.standings());
-            let peer = members.reachable().find(|other| standings.get(*other).is_none()).unwrap_or(peer);
-            if members.is_reachable(peer) {
+            let unheard =
+                members.reachable().find(|other| standings.get(*other).is_none()).filter(|other| *other != peer);
+            for peer in unheard.into_iter().chain(members.is_reachable(peer).then_some(peer)) {
                 log.peers.report(peer, &log.replica, &mut log.effects);
             }
         });

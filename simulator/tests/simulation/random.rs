@@ -55,10 +55,11 @@ fn whatever_happens_a_group_comes_to_rest_as_one() {
 }
 
 /// Three lose a disk's report on a relay. In the next two, the lead changes when only one member has heard of a
-/// removal. In the last, some lines arrive after the news that the rest of their session is lost.
+/// removal. Then some lines arrive after the news that the rest of their session is lost. In the last, a peer that
+/// never answers must not use up all comparisons of the log.
 #[test]
 fn rare_schedules_come_to_rest() {
-    for seed in [901_003_014, 901_003_759, 901_017_151, 901_006_988, 908_008_678, 908_008_133] {
+    for seed in [901_003_014, 901_003_759, 901_017_151, 901_006_988, 908_008_678, 908_008_133, 909_010_665] {
         played(seed).unwrap();
     }
 }
