@@ -229,7 +229,9 @@ impl<P: Peer> History<P> {
         }
         // A leader has every confirmed line of its history. If it lacks a confirmed line, the sender confirmed that
         // line in a history that it has left.
-        if is_elsewhere || self.queue.leads() {
+        // The same holds for lines that the leader has passed over, and only its answer to a pull tells that they are lost.
+        let is_leader = self.log.accepted().is_some_and(|ballot| ballot.peer == from && self.log.follows(ballot));
+        if is_elsewhere || self.queue.leads() || is_leader {
             self.pool.handle_message_from_elsewhere(from, message, now);
         } else {
             self.pool.handle_message(from, message, now);

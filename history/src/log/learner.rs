@@ -66,6 +66,10 @@ impl<P: Peer> CatchUp<P> {
         Self { fetching: None, giving_way: None, gathering: None, sources: None }
     }
 
+    pub(super) fn seeks_source(&self, decided: u64, now: Instant) -> bool {
+        self.sources.as_ref().is_some_and(|sources| sources.is_under_way(decided, now))
+    }
+
     /// Ends a fetch from `peer`, because it has answered or is gone. The next fetch may go to another.
     pub(super) fn end_fetch(&mut self, peer: P) {
         self.fetching.take_if(|fetching| fetching.peer == peer);

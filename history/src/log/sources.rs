@@ -26,6 +26,10 @@ impl<P: Peer> Sources<P> {
         Self { after, began: now, lacking: BTreeSet::new(), asked: None }
     }
 
+    pub(super) fn is_under_way(&self, decided: u64, now: Instant) -> bool {
+        self.after == decided && now < self.began + SEARCH_TIMEOUT
+    }
+
     pub(super) fn rule_out(&mut self, peer: P) {
         self.lacking.insert(peer);
     }

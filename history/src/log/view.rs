@@ -248,4 +248,9 @@ impl<P: Peer> Log<P> {
     pub fn is_full(&self) -> bool {
         self.established().is_some() && !self.lead.has_room(&self.replica)
     }
+
+    /// Returns true while this log puts off a snapshot, to look for a peer that still has the entries themselves.
+    pub fn seeks_source(&self, now: Instant) -> bool {
+        self.catch_up.seeks_source(self.decided(), now)
+    }
 }

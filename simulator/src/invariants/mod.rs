@@ -217,7 +217,8 @@ impl Invariants {
         self.forgets |= log.first_in_memory() > 1;
         // Whoever accepted a takeover does not drop that for a snapshot of the history before, unless a leader of that
         // shows itself.
-        if self.forgets && (log.meets_others() || log.accepted_regime() != log.regime()) {
+        // A member with a disk also puts a snapshot off, for a bounded time, while somebody may have the entries.
+        if self.forgets && (log.meets_others() || log.accepted_regime() != log.regime() || log.seeks_source(now)) {
             self.spread.note_apart(run, now);
         }
         if let Some(regime) = log.regime() {

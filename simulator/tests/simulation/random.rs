@@ -64,6 +64,18 @@ fn rare_schedules_come_to_rest() {
     }
 }
 
+/// The leader has passed over the last lines of a dead author. A follower that never saw them must be told so.
+#[test]
+fn lines_that_only_the_leader_knows_to_be_lost_are_reported() {
+    played(910_008_945).unwrap();
+}
+
+/// A member with a disk is shown a line late, because it first looks for a peer with more than a snapshot.
+#[test]
+fn the_search_for_old_entries_may_delay_a_line() {
+    played(910_009_189).unwrap();
+}
+
 /// A failure in a line.
 fn in_short(seed: u64, story: &str) -> String {
     format!("SIM_SEED={seed}: {}\n", story.trim_end().lines().last().unwrap_or_default())
