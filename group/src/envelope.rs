@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::condition::Condition;
 use crate::lease::Renewal;
 use crate::name::Name;
+use crate::private_line::PrivateLine;
 
 /// The first byte of a frame that holds an [`Envelope`].
 pub(crate) const ENVELOPE: u8 = 2;
@@ -19,6 +20,9 @@ pub(crate) const RECOVERY: u64 = 1;
 
 /// The same for tags 4 to 6.
 pub(crate) const NETWORKS: u64 = 2;
+
+/// The same for a peer whose driver runs the layers of [`extension`](crate::extension).
+pub(crate) const EXTENSIONS: u64 = 4;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Envelope {
@@ -36,6 +40,8 @@ pub(crate) enum Envelope {
     Grant(Ballot<PeerId>, u64),
     /// Tag 6, after each hello and whenever it changes.
     Condition(Condition),
+    /// Tag 7: a private message that has waited at the sender, with the name of an author who is no longer there.
+    Private(Name, PrivateLine),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -70,6 +76,7 @@ impl Envelope {
             Self::Renewal(renewal) => encode(&(ENVELOPE, 4_u16, renewal)),
             Self::Grant(ballot, round) => encode(&(ENVELOPE, 5_u16, ballot, round)),
             Self::Condition(condition) => encode(&(ENVELOPE, 6_u16, condition)),
+            Self::Private(name, line) => encode(&(ENVELOPE, 7_u16, name, line)),
         }
     }
 
@@ -83,6 +90,7 @@ impl Envelope {
             [0, 4, content @ ..] => decode(content).map(Self::Renewal),
             [0, 5, content @ ..] => decode(content).map(|(ballot, round)| Self::Grant(ballot, round)),
             [0, 6, content @ ..] => decode(content).map(Self::Condition),
+            [0, 7, content @ ..] => decode(content).map(|(name, line)| Self::Private(name, line)),
             _ => Err(DecodeError::FrameKind(ENVELOPE)),
         }
     }
@@ -99,7 +107,7 @@ pub(crate) mod tests {
     use crate::lease::Outstanding;
 
     /// One envelope of each tag, with its bytes.
-    pub(crate) fn golden() -> [(Envelope, String); 7] {
+    pub(crate) fn golden() -> [(Envelope, String); 8] {
         let (uuid, id) = (Uuid::from_bytes([7; 16]), "07".repeat(16));
         let mut state = DiskState::default();
         state.has_history = true;
@@ -112,7 +120,10 @@ pub(crate) mod tests {
         let renewal =
             Renewal { ballot, round: 2, noted: Some((1, Outstanding { length: second, holder: Some(peer) })) };
         let condition = Condition { has_slow_disk: true, timeout: second, lossy: vec![peer], ..Condition::default() };
+        let message = history::MessageId { session: Session::new(uuid), number: 2 };
+        let line = PrivateLine { id: message, from: peer, to: peer, sent_at: Default::default(), text: "b".into() };
         [
+            (Envelope::Private("a".parse().unwrap(), line), format!("020007{one}61{id}{two}{id}{id}{zero}{one}62")),
             (Envelope::Hello(Hello { version: "1".into(), features: RECOVERY }), format!("020000{one}31{one}")),
             (Envelope::Disk(disk), format!("0200010100000001{id}")),
             (Envelope::Voters(vec![voter]), format!("020002{one}{id}{one}61")),

@@ -45,6 +45,8 @@ use crate::body::{Body, Line};
 use crate::condition::Condition;
 use crate::envelope::Envelope;
 use crate::error::{BacklogFull, Ended, MsgError, SayError, TakeoverError};
+use crate::event::Private;
+use crate::extension::{self, Extension};
 use crate::message::Request;
 use crate::name::Name;
 
@@ -146,6 +148,19 @@ impl Group {
         self.at(now).recover(recovered);
     }
 
+    /// Announces that the driver runs [layers](crate::extension), before any input from the network. It must then take
+    /// all of [`poll_extension`](Self::poll_extension) before it carries out each output, and after the last.
+    pub fn enable_extensions(&mut self) {
+        let Engine { cx, .. } = &mut self.engine;
+        cx.outbox.enable_extensions();
+        cx.timeline.replay_annotations(&mut cx.outbox);
+    }
+
+    /// Returns the next input for the layers.
+    pub fn poll_extension(&mut self) -> Option<Extension> {
+        self.engine.cx.outbox.pop_extension()
+    }
+
     /// Returns a read of the lines that the disk saved when it cut decided entries. Poll it after the last output, and
     /// serve it after all writes so far.
     pub fn poll_displaced(&mut self) -> Option<DisplacedRead> {
@@ -197,6 +212,26 @@ impl Group {
         Ok(self.at(now).say(author, &Body::Line(Line { name, sent_at: now.wall, text }))?)
     }
 
+    /// Says a text as [`say`](Self::say) does, after an annotation of at most [`MAX_ENTRY_BYTES`](crate::MAX_ENTRY_BYTES)
+    /// with a tag and content that only a [layer](crate::extension) understands.
+    ///
+    /// # Errors
+    ///
+    /// As for [`say`](Self::say).
+    pub fn say_annotated(
+        &mut self,
+        user: PeerId,
+        text: String,
+        (tag, content): (u16, &[u8]),
+        now: Now,
+    ) -> Result<MessageId, SayError> {
+        let name = self.user_name(user).cloned().ok_or(Ended)?;
+        let timeline = &mut self.at(now).cx.timeline;
+        let author = timeline.run().speaking_for(user.uuid()).ok_or(Ended)?;
+        let body = Body::Line(Line { name, sent_at: now.wall, text });
+        Ok(timeline.say_annotated(author, extension::annotation_body(tag, content), &body, now.instant)?)
+    }
+
     /// Puts a program's own entry into the history. Every member emits [`Event::Entry`](crate::Event::Entry) when it
     /// has its place, and shows nothing before.
     ///
@@ -220,6 +255,23 @@ impl Group {
     pub fn msg(&mut self, user: PeerId, to: &str, text: String, now: Now) -> Result<MessageId, MsgError> {
         self.user_name(user).ok_or(Ended)?;
         self.at(now).msg(user, to, text)
+    }
+
+    /// Returns a new id for [`redeliver`](Self::redeliver).
+    pub fn next_private_id(&mut self) -> MessageId {
+        self.engine.direct.next_id()
+    }
+
+    /// Sends a private message that has waited at this peer, whose author may have left since. The outcome follows as
+    /// [`Output::Delivered`]. The recipient gets it once, even if it is sent again within a minute.
+    pub fn redeliver(&mut self, private: Private, now: Now) {
+        let Engine { direct, members, cx, .. } = self.at(now);
+        direct.redeliver(private, members, cx);
+    }
+
+    /// Says whether anybody reads the private messages to this member itself. Otherwise they count as not delivered.
+    pub fn set_attended(&mut self, is_attended: bool) {
+        self.engine.direct.set_attended(is_attended);
     }
 
     /// Asks the leader for another name for a user of this peer. The answer follows as [`Output::Renamed`] with the

@@ -100,6 +100,7 @@ mod deprecated;
 mod envelope;
 mod error;
 mod event;
+pub mod extension;
 mod fold;
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;
@@ -112,6 +113,7 @@ mod message;
 mod name;
 mod news;
 mod presence;
+mod private_line;
 mod proposals;
 mod register;
 mod reply;

@@ -3,8 +3,6 @@
 //! The first byte of a frame is its kind. After [`MESSAGE`] comes a [`Message`] in bincode; after [`CAST`] come the
 //! cast bytes, unchanged. Casts have a kind of their own because a flood of them is the heaviest load of a mesh.
 
-use std::fmt;
-
 use bytes::{Buf, Bytes};
 use history::{Baseline, CompactAccept, Index, Lineage, LogMessage, MessageId, Say};
 use overlay::{Class, DecodeError, PeerId, Unreachable};
@@ -13,10 +11,11 @@ use serde::{Deserialize, Serialize};
 use crate::calc::ExpressionError;
 use crate::envelope::{ENVELOPE, Envelope};
 use crate::error::{NameRefusal, RemoveRefusal};
+use crate::extension;
 use crate::name::Name;
+pub(crate) use crate::private_line::PrivateLine;
 use crate::register::Decision;
 use crate::roster::{Change, Roster, RosterVersion};
-use crate::timestamp::Timestamp;
 
 /// The first byte of a frame that holds a [`Message`].
 pub(crate) const MESSAGE: u8 = 0;
@@ -104,26 +103,6 @@ pub(crate) struct Welcome {
     pub(crate) recent: Vec<(Index, Say)>,
 }
 
-/// A private message as members send it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PrivateLine {
-    pub(crate) id: MessageId,
-    /// The author, a user of the sender.
-    pub(crate) from: PeerId,
-    /// The recipient, a user of the receiver.
-    pub(crate) to: PeerId,
-    pub(crate) sent_at: Timestamp,
-    pub(crate) text: String,
-}
-
-/// The output omits the text, because private text must not appear in a log file.
-impl fmt::Debug for PrivateLine {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { id, from, to, sent_at, text } = self;
-        write!(f, "PrivateLine {{ {id:?} from {from} to {to} at {sent_at:?}, {} bytes }}", text.len())
-    }
-}
-
 /// A request to the leader.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
@@ -176,6 +155,8 @@ pub(crate) enum Unserved {
 pub(crate) enum Incoming {
     Message(Box<Message>),
     Cast(Bytes),
+    /// The tag and content of an envelope for a layer above the group.
+    Extension(u16, Bytes),
 }
 
 impl Message {
@@ -228,7 +209,7 @@ impl Message {
             Self::Pool(message) => matches!(message, history::Message::Lines(_)),
             Self::Log(_) | Self::Compact(_) | Self::Private(_) | Self::Claims(_) | Self::Request(..) => true,
             Self::Decisions(_) => true,
-            Self::Envelope(envelope) => matches!(envelope, Envelope::Offers(_)),
+            Self::Envelope(envelope) => matches!(envelope, Envelope::Offers(_) | Envelope::Private(..)),
             Self::Have(_) | Self::Pull | Self::Roster(_) | Self::Change(_) | Self::Join(_) | Self::Welcome(_) => false,
             Self::Refused { .. } | Self::Election(_) | Self::PrivateAck(_) | Self::Response(..) => false,
         }
@@ -251,7 +232,10 @@ pub(crate) fn read_frame(mut frame: Bytes) -> Result<Incoming, DecodeError> {
             Ok(Incoming::Cast(frame))
         }
         Some(&MESSAGE) => Ok(Incoming::Message(Box::new(overlay::decode(&frame[1..])?))),
-        Some(&ENVELOPE) => Ok(Incoming::Message(Box::new(Message::Envelope(Envelope::read(&frame[1..])?)))),
+        Some(&ENVELOPE) => Ok(match extension::split(&frame.slice(1..)) {
+            Some((tag, content)) => Incoming::Extension(tag, content),
+            None => Incoming::Message(Box::new(Message::Envelope(Envelope::read(&frame[1..])?))),
+        }),
         Some(other) => Err(DecodeError::FrameKind(*other)),
         None => Err(DecodeError::FrameLength(0)),
     }

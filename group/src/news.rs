@@ -1,6 +1,7 @@
 //! Events on their way to the application. Those about the lines of one batch stay together, as do casts that came
 //! together. They become single events when somebody takes them.
 
+use std::ops::Range;
 use std::vec;
 
 use bytes::Bytes;
@@ -72,6 +73,12 @@ impl News {
     /// Returns true if these are messages: see [`Event::Message`].
     pub fn are_messages(&self) -> bool {
         matches!(&self.0, Kind::Event(Some(Event::Message(_))) | Kind::Messages(_))
+    }
+
+    /// Returns the messages that these events concern, if they are those of a batch.
+    pub fn batch(&self) -> Option<Range<MessageId>> {
+        let (Kind::Messages(Messages { id, left, .. }) | Kind::Confirmed(id, _, left)) = &self.0 else { return None };
+        Some(*id..MessageId { number: id.number.saturating_add(*left), ..*id })
     }
 
     /// Returns the number of events left.

@@ -277,6 +277,16 @@ impl Group {
         self.lookup().lines_in_memory(query)
     }
 
+    /// Returns the first place in memory, and the last lines there before a place.
+    pub fn lines_before(&self, before: Index, most: usize) -> (u64, Page) {
+        (self.history().log().first_in_memory(), self.lookup().lines_before(before, most))
+    }
+
+    /// Returns a message, confirmed or not, if memory has it.
+    pub fn find(&self, id: MessageId) -> Option<crate::reply::Line> {
+        self.lookup().find(id)
+    }
+
     /// Returns programs' own entries from a place on, at most this many.
     ///
     /// # Errors

@@ -2,10 +2,13 @@
 
 use std::collections::VecDeque;
 
+use bytes::Bytes;
+use history::MessageId;
 use overlay::PeerId;
 
 use super::output::Output;
 use crate::event::{Event, Member};
+use crate::extension::{self, Extension};
 use crate::message::Message;
 use crate::news::News;
 
@@ -15,6 +18,8 @@ pub(super) struct Outbox {
     outputs: VecDeque<Output>,
     /// True while the application knows that this peer is a member.
     is_member: bool,
+    /// The inputs for the layers above, if the driver runs any.
+    extensions: Option<VecDeque<Extension>>,
 }
 
 impl Outbox {
@@ -55,6 +60,32 @@ impl Outbox {
         if !to.is_empty() {
             self.push(Output::Send(to, message.into()));
         }
+    }
+
+    pub(super) fn enable_extensions(&mut self) {
+        self.extensions.get_or_insert_default();
+    }
+
+    pub(super) fn has_extensions(&self) -> bool {
+        self.extensions.is_some()
+    }
+
+    pub(super) fn extend(&mut self, extension: Extension) {
+        if let Some(extensions) = &mut self.extensions {
+            extensions.push_back(extension);
+        }
+    }
+
+    /// Passes an entry to the layers if it is an annotation, which concerns the next entry of its session.
+    pub(super) fn annotate(&mut self, id: MessageId, body: &[u8]) {
+        if let Some((tag, content)) = extension::annotation(body) {
+            let message = MessageId { number: id.number.saturating_add(1), ..id };
+            self.extend(Extension::Annotation(message, tag, Bytes::copy_from_slice(content)));
+        }
+    }
+
+    pub(super) fn pop_extension(&mut self) -> Option<Extension> {
+        self.extensions.as_mut()?.pop_front()
     }
 
     pub(super) fn pop(&mut self) -> Option<Output> {

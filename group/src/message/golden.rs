@@ -17,6 +17,7 @@ use super::*;
 use crate::error::RemoveRefusal;
 use crate::register::{Barred, Decision, Register};
 use crate::roster::{Edit, Home, User, UserId};
+use crate::timestamp::Timestamp;
 
 pub(super) fn peer() -> PeerId {
     PeerId::new(Uuid::from_u128(0x0a))

@@ -3,6 +3,7 @@
 use super::golden::{golden, said};
 use super::*;
 use crate::body::{Body, Line};
+use crate::timestamp::Timestamp;
 
 #[test]
 fn a_body_is_its_bytes_and_a_line_is_told_by_them() {

@@ -8,7 +8,7 @@ mod sent;
 
 use std::time::Instant;
 
-use history::{MessageId, Session};
+use history::{Author, MessageId, Session};
 use overlay::PeerId;
 
 use self::received::Received;
@@ -17,9 +17,11 @@ use super::context::Context;
 use super::members::Members;
 use super::outbox::Outbox;
 use super::output::{Direct, Output};
+use crate::envelope::Envelope;
 use crate::error::MsgError;
 use crate::event::{Event, Private};
 use crate::message::{Message, PrivateLine};
+use crate::name::Name;
 use crate::roster::UserId;
 use crate::text;
 
@@ -28,12 +30,14 @@ use crate::text;
 pub(super) struct DirectMessages {
     sent: Sent,
     received: Received,
+    /// False while nobody would ever read a message to this member itself.
+    is_attended: bool,
 }
 
 impl DirectMessages {
     /// Creates an empty set. `session` is for private messages only: the numbers of lines to everybody have no gaps.
     pub(super) fn new(session: Session) -> Self {
-        Self { sent: Sent::new(session), received: Received::default() }
+        Self { sent: Sent::new(session), received: Received::default(), is_attended: true }
     }
 
     /// Sends a text from a user of this peer to the user of a name.
@@ -47,34 +51,60 @@ impl DirectMessages {
     ) -> Result<MessageId, MsgError> {
         let to = members.find(to).ok_or_else(|| MsgError::UnknownMember(to.to_owned()))?;
         let id = self.sent.next_id();
-        let line = PrivateLine { id, from, to: to.user, sent_at: cx.now.wall, text };
-        if !self.sent.add(to.home, line.clone(), cx.now.instant) {
-            cx.outbox.push(Output::Delivered(id, false));
-        } else if to.home == members.me().id {
-            self.hand_over(line, to.home, members, cx);
-        }
-        self.send_due(members, cx);
+        self.send(to.home, PrivateLine { id, from, to: to.user, sent_at: cx.now.wall, text }, None, members, cx);
         Ok(id)
     }
 
-    /// Handles a private line for a user of this peer. The sender speaks for its own users alone. An author that the
-    /// roster lacks may be new there: its line comes again.
-    pub(super) fn handle_private(&mut self, sender: PeerId, line: PrivateLine, members: &Members, cx: &mut Context) {
-        if members.name_of(UserId { home: sender, user: line.from }).is_none() || text::check(&line.text).is_err() {
-            return;
+    pub(super) fn next_id(&mut self) -> MessageId {
+        self.sent.next_id()
+    }
+
+    /// Sends a message that has waited, and perhaps was sent before. Its author need not be here any longer.
+    pub(super) fn redeliver(&mut self, private: Private, members: &Members, cx: &mut Context) {
+        let Private { id, from: name, from_id: from, to, text, sent_at } = private;
+        let Some(to) = members.find(to.as_str()) else { return cx.outbox.push(Output::Delivered(id, false)) };
+        let name = members.name_of(UserId { home: members.me().id, user: from }).is_none().then_some(name);
+        self.send(to.home, PrivateLine { id, from, to: to.user, sent_at, text }, name, members, cx);
+    }
+
+    pub(super) fn set_attended(&mut self, is_attended: bool) {
+        self.is_attended = is_attended;
+    }
+
+    fn send(&mut self, home: PeerId, line: PrivateLine, name: Option<Name>, members: &Members, cx: &mut Context) {
+        let id = line.id;
+        if !self.sent.add(home, line.clone(), name.clone(), cx.now.instant) {
+            cx.outbox.push(Output::Delivered(id, false));
+        } else if home == members.me().id {
+            self.handle_private(home, line, name, members, cx);
         }
+        self.send_due(members, cx);
+    }
+
+    /// Handles a private line for a user of this peer. The sender speaks for its own users alone, and gives the `name` of
+    /// one who has left. An author that the roster lacks may be new there: its line comes again.
+    pub(super) fn handle_private(
+        &mut self,
+        sender: PeerId,
+        line: PrivateLine,
+        name: Option<Name>,
+        members: &Members,
+        cx: &mut Context,
+    ) {
+        let name = name.filter(|_| Author::new(sender.uuid(), 0).speaking_for(line.from.uuid()).is_some());
+        let Some(from) = members.name_of(UserId { home: sender, user: line.from }).cloned().or(name) else { return };
         if self.received.has(line.id) {
-            cx.outbox.send(sender, Message::PrivateAck(line.id));
-        } else {
-            self.hand_over(line, sender, members, cx);
+            self.acknowledge(sender, line.id, true, members, cx);
+        } else if text::check(&line.text).is_ok() {
+            self.hand_over(line, (sender, from), members, cx);
         }
     }
 
-    /// Delivers a line here. `sender` is the peer that waits for the outcome.
-    fn hand_over(&mut self, line: PrivateLine, sender: PeerId, members: &Members, cx: &mut Context) {
+    /// Delivers a line here. `sender` is the peer that waits for the outcome, and `from` the author's name.
+    fn hand_over(&mut self, line: PrivateLine, (sender, from): (PeerId, Name), members: &Members, cx: &mut Context) {
         let PrivateLine { id, from: from_id, to: user, sent_at, text } = line;
-        let names = [UserId { home: sender, user: from_id }, UserId { home: members.me().id, user }];
-        let [Some(from), Some(to)] = names.map(|id| members.name_of(id).cloned()) else {
+        let has_reader = self.is_attended || user != members.me().id;
+        let Some(to) = members.name_of(UserId { home: members.me().id, user }).filter(|_| has_reader).cloned() else {
             return self.handle_handed(sender, id, false, members, cx);
         };
         let private = Private { id, from, from_id, to, text, sent_at };
@@ -100,6 +130,10 @@ impl DirectMessages {
         if taken {
             self.received.handle_arrival(id, cx.now.instant);
         }
+        self.acknowledge(sender, id, taken, members, cx);
+    }
+
+    fn acknowledge(&mut self, sender: PeerId, id: MessageId, taken: bool, members: &Members, cx: &mut Context) {
         if sender == members.me().id {
             // Without an outcome for too long, the sender has heard that nobody knows.
             if self.sent.handle_ack(sender, id) {
@@ -144,9 +178,13 @@ impl DirectMessages {
     }
 
     fn send_due(&mut self, members: &Members, cx: &mut Context) {
-        for (to, line) in self.sent.take_due(cx.now.instant) {
+        for (to, line, name) in self.sent.take_due(cx.now.instant) {
             if to != members.me().id && members.peers().reaches(to) {
-                cx.outbox.send(to, Message::Private(line));
+                let message = match name {
+                    Some(name) => Message::Envelope(Envelope::Private(name, line)),
+                    None => Message::Private(line),
+                };
+                cx.outbox.send(to, message);
             }
         }
     }

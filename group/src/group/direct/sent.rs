@@ -7,6 +7,7 @@ use history::{MessageId, Session};
 use overlay::PeerId;
 
 use crate::message::PrivateLine;
+use crate::name::Name;
 
 /// The longest wait for an acknowledgement.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -23,6 +24,8 @@ struct Pending {
     /// The home of the recipient.
     to: PeerId,
     line: PrivateLine,
+    /// The name of an author who has left.
+    name: Option<Name>,
     send_at: Instant,
     deadline: Instant,
 }
@@ -48,11 +51,11 @@ impl Sent {
     }
 
     /// Takes a message to a user of a member. Returns false if too many are on their way.
-    pub(super) fn add(&mut self, to: PeerId, line: PrivateLine, now: Instant) -> bool {
+    pub(super) fn add(&mut self, to: PeerId, line: PrivateLine, name: Option<Name>, now: Instant) -> bool {
         if self.pending.len() >= MAX_PENDING {
             return false;
         }
-        self.pending.insert(line.id, Pending { to, line, send_at: now, deadline: now + DELIVERY_TIMEOUT });
+        self.pending.insert(line.id, Pending { to, line, name, send_at: now, deadline: now + DELIVERY_TIMEOUT });
         true
     }
 
@@ -62,11 +65,11 @@ impl Sent {
     }
 
     /// Returns the messages that are due. One whose receiver is out of reach waits for the next time.
-    pub(super) fn take_due(&mut self, now: Instant) -> Vec<(PeerId, PrivateLine)> {
+    pub(super) fn take_due(&mut self, now: Instant) -> Vec<(PeerId, PrivateLine, Option<Name>)> {
         let due = self.pending.values_mut().filter(|pending| pending.send_at <= now);
         due.map(|pending| {
             pending.send_at = now + RESEND_INTERVAL;
-            (pending.to, pending.line.clone())
+            (pending.to, pending.line.clone(), pending.name.clone())
         })
         .collect()
     }
@@ -120,7 +123,7 @@ mod tests {
         let mut sent = Sent::new(Session::new(Uuid::nil()));
         let sent_at = crate::Timestamp::default();
         let line = PrivateLine { id: sent.next_id(), from: bob, to: bob, sent_at, text: "psst".into() };
-        assert!(sent.add(bob, line.clone(), now));
+        assert!(sent.add(bob, line.clone(), None, now));
         let due = |sent: &mut Sent, at| sent.take_due(at).len();
         assert_eq!((due(&mut sent, now), due(&mut sent, now)), (1, 0));
         assert_eq!(sent.poll_timeout(), Some(now + RESEND_INTERVAL));

@@ -5,6 +5,8 @@ use overlay::PeerId;
 use tracing::{debug, trace};
 
 use super::Engine;
+use crate::envelope::Envelope;
+use crate::extension::Extension;
 use crate::group::{admission, membership};
 use crate::message::{self, Incoming, Message};
 use crate::news::News;
@@ -15,6 +17,11 @@ impl Engine {
         for frame in frames {
             match message::read_frame(frame) {
                 Ok(Incoming::Cast(bytes)) => casts.push(bytes),
+                Ok(Incoming::Extension(tag, content)) => {
+                    if self.members.peers().reaches(from) && !self.members.register().is_barred(from) {
+                        self.cx.outbox.extend(Extension::Envelope(from, tag, content));
+                    }
+                }
                 Ok(Incoming::Message(message)) => {
                     self.deliver_casts(from, std::mem::take(&mut casts));
                     trace!(%from, ?message, "received");
@@ -66,7 +73,11 @@ impl Engine {
                 self.drain();
             }
             // The application would not see a private line, and its sender must not believe that.
-            Message::Pool(_) | Message::Log(_) | Message::Compact(_) | Message::Private(_)
+            Message::Pool(_)
+            | Message::Log(_)
+            | Message::Compact(_)
+            | Message::Private(_)
+            | Message::Envelope(Envelope::Private(..))
                 if !membership.is_member() => {}
             Message::Pool(message) => cx.timeline.history_mut().handle_pool_message(from, message, now),
             Message::Log(message) => {
@@ -74,10 +85,15 @@ impl Engine {
                 cx.timeline.history_mut().handle_log_message(from, *message, now);
             }
             Message::Compact(accept) => cx.timeline.history_mut().handle_compact(from, *accept, now),
-            Message::Private(line) if !members.peers().is_private_session(from, line.id.session) => {
+            Message::Private(line) | Message::Envelope(Envelope::Private(_, line))
+                if !members.peers().is_private_session(from, line.id.session) =>
+            {
                 self.forgers.report(from, members.peers());
             }
-            Message::Private(line) => self.direct.handle_private(from, line, members, cx),
+            Message::Private(line) => self.direct.handle_private(from, line, None, members, cx),
+            Message::Envelope(Envelope::Private(name, line)) => {
+                self.direct.handle_private(from, line, Some(name), members, cx);
+            }
             Message::PrivateAck(id) => self.direct.handle_ack(from, id, &mut cx.outbox),
             Message::Request(id, request) => self.serve(from, id, &request),
             Message::Response(id, response) => self.requests.handle_response(from, id, response, cx),

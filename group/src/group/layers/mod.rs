@@ -23,7 +23,8 @@ use self::versions::Versions;
 use super::context::Context;
 use super::members::Members;
 use super::settings::Settings;
-use crate::envelope::{Envelope, NETWORKS};
+use crate::envelope::{EXTENSIONS, Envelope, NETWORKS};
+use crate::extension::Extension;
 use crate::lease::Record;
 
 #[derive(Clone, Debug)]
@@ -52,6 +53,9 @@ impl Layers {
         Versions::greet(peer, &mut cx.outbox);
         self.recovery.greet(peer, members, cx);
         self.survey.greet(peer, members, cx);
+        if self.versions.supports(peer, EXTENSIONS) {
+            cx.outbox.extend(Extension::Contact(peer));
+        }
     }
 
     pub(super) fn handle_reachable(&mut self, peer: &PeerInfo, members: &Members, cx: &mut Context) {
@@ -61,6 +65,7 @@ impl Layers {
 
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, why: Unreachable, cx: &mut Context) {
         self.versions.handle_unreachable(peer);
+        cx.outbox.extend(Extension::Lost(peer));
         self.recovery.handle_unreachable(peer, cx);
         self.pre_vote.handle_unreachable(peer);
         self.survey.conditions.remove(&peer);
@@ -89,6 +94,8 @@ impl Layers {
                 self.leasing.handle_grant(from, ballot, round, cx.timeline.history().log())
             }
             Envelope::Condition(condition) => self.survey.handle(from, condition, members, cx),
+            // The engine gives it to the part for private messages.
+            Envelope::Private(..) => {}
         }
     }
 

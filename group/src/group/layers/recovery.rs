@@ -11,8 +11,8 @@ use history::{DiskState, DisplacedRead, Holes, Limits, Regime, Salvage, Say, Ses
 use overlay::{Address, PeerId};
 
 use super::versions::Versions;
-use crate::body::Body;
 use crate::envelope::{DiskReport, Envelope, RECOVERY};
+use crate::extension;
 use crate::group::context::Context;
 use crate::group::members::Members;
 use crate::message::Message;
@@ -127,7 +127,7 @@ impl Recovery {
         let Some(salvage) = &mut self.salvage else { return };
         let (history, now) = (cx.timeline.history(), cx.now.instant);
         salvage.review(history.log(), now);
-        let offers = salvage.poll_offers(history.pool(), Body::is_line, now);
+        let offers = salvage.poll_offers(history.pool(), extension::is_chat, now);
         match members.election().leader().filter(|_| !offers.is_empty() && cx.timeline.has_quorum()) {
             Some(leader) if leader == members.me().id => cx.timeline.history_mut().handle_offers(offers, now),
             Some(leader) if versions.supports(leader, RECOVERY) && !history.log().is_elsewhere(leader) => {

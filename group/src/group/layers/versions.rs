@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use overlay::PeerId;
 
-use crate::envelope::{Envelope, Hello, NETWORKS, RECOVERY};
+use crate::envelope::{EXTENSIONS, Envelope, Hello, NETWORKS, RECOVERY};
 use crate::group::outbox::Outbox;
 use crate::message::Message;
 use crate::text;
@@ -20,7 +20,8 @@ pub(crate) struct Versions(BTreeMap<PeerId, Hello>);
 
 impl Versions {
     pub(super) fn greet(peer: PeerId, outbox: &mut Outbox) {
-        let hello = Hello { version: VERSION.into(), features: RECOVERY | NETWORKS };
+        let extensions = if outbox.has_extensions() { EXTENSIONS } else { 0 };
+        let hello = Hello { version: VERSION.into(), features: RECOVERY | NETWORKS | extensions };
         outbox.send(peer, Message::Envelope(Envelope::Hello(hello)));
     }
 

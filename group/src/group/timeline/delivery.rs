@@ -11,6 +11,7 @@ use super::query::{Lookup, message_of, own_entry};
 use super::recent::Recent;
 use crate::body::Body;
 use crate::event::Event;
+use crate::extension;
 use crate::group::outbox::Outbox;
 use crate::group::output::Output;
 use crate::news::News;
@@ -75,6 +76,7 @@ impl Delivery {
 
     /// Delivers the lines from before this peer was a member, or from before its last end.
     pub(super) fn deliver_earlier(&mut self, history: &History<PeerId>, outbox: &mut Outbox) {
+        self.replay_annotations(history, outbox);
         let recent = self.recent.deliver();
         for (index, say) in recent.iter().filter(|(_, say)| Body::is_line(&say.body)) {
             deliver(say, true, outbox);
@@ -86,6 +88,12 @@ impl Delivery {
             self.waiting.insert(say.id);
             deliver(&say, true, outbox);
         }
+    }
+
+    /// Gives the layers the annotations of those earlier lines.
+    pub(super) fn replay_annotations(&self, history: &History<PeerId>, outbox: &mut Outbox) {
+        let recent = self.recent.lines().into_iter().map(|(_, say)| say);
+        recent.chain(history.pool().lines()).for_each(|say| outbox.annotate(say.id, &say.body));
     }
 
     /// Handles an event of the pool.
@@ -120,6 +128,7 @@ impl Delivery {
         let places = (index.number()..).filter_map(Index::new);
         for (index, say) in places.zip(lines.lines()) {
             let waited = self.waiting.remove(&say.id);
+            outbox.annotate(say.id, &say.body);
             if !Body::is_line(&say.body) {
                 own_entry(index, &say).into_iter().for_each(|entry| outbox.emit(Event::Entry(entry)));
             } else if waited || !is_earlier {
@@ -151,7 +160,8 @@ impl Delivery {
         if let Entry::Line(say) = entry {
             // A returning member may have been welcomed into another history. Then the application knows the places of
             // that one.
-            if self.recent.was_shown(index) && !Body::is_of_proposals(&say.body) {
+            let has_events = !Body::is_of_proposals(&say.body) && extension::annotation(&say.body).is_none();
+            if self.recent.was_shown(index) && has_events {
                 self.unconfirm(say.id, index, outbox);
             }
             self.keep(say.clone().into(), outbox);
@@ -167,6 +177,7 @@ impl Delivery {
 
     /// Delivers lines, except those that the application got as earlier ones.
     fn deliver_new(&self, lines: &Batch, outbox: &mut Outbox) {
+        lines.ids().zip(lines.bodies()).for_each(|(id, body)| outbox.annotate(id, body));
         let are_new = !lines.ids().any(|id| self.recent.was_delivered(id));
         if are_new && let Some(messages) = News::messages(lines) {
             return outbox.emit_all(messages);

@@ -37,6 +37,9 @@ use crate::event::Event;
 use crate::fold::Fold;
 use crate::message::Message;
 
+/// More than the pool counts for an entry beside its body, in bytes.
+const ENTRY_OVERHEAD: usize = 1024;
+
 /// The part of a newcomer's [`Welcome`](crate::message::Welcome) that concerns the history: `baseline`, `decided` and
 /// `recent`.
 type WelcomedHistory = (Baseline, (Lineage<PeerId>, u64), Vec<(Index, Say)>);
@@ -177,7 +180,31 @@ impl Timeline {
     /// Puts an entry into the pool, from where it gets to everybody and into the log.
     pub(super) fn say(&mut self, author: Author, body: &Body, now: Instant) -> Result<MessageId, BacklogFull> {
         let body = overlay::encode(body).expect("a body of checked length is far shorter than a message may be");
-        self.history.say(Some(author), body.into(), now).map_err(|error| match error {
+        self.say_encoded(author, body.into(), now)
+    }
+
+    /// Puts an annotation and its message into the pool, both or neither: alone, it would annotate the next message.
+    pub(super) fn say_annotated(
+        &mut self,
+        author: Author,
+        annotation: Bytes,
+        body: &Body,
+        now: Instant,
+    ) -> Result<MessageId, BacklogFull> {
+        let (lines, bytes) = self.history.room();
+        if lines < 2 || bytes <= annotation.len() + ENTRY_OVERHEAD {
+            return Err(BacklogFull);
+        }
+        self.say_encoded(author, annotation, now)?;
+        self.say(author, body, now)
+    }
+
+    pub(super) fn replay_annotations(&self, outbox: &mut Outbox) {
+        self.delivery.replay_annotations(&self.history, outbox);
+    }
+
+    fn say_encoded(&mut self, author: Author, body: Bytes, now: Instant) -> Result<MessageId, BacklogFull> {
+        self.history.say(Some(author), body, now).map_err(|error| match error {
             SayError::BacklogFull(_) => BacklogFull,
             error => unreachable!("a body of checked length fits the pool: {error}"),
         })

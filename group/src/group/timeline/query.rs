@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use history::{Batch, History, Index, Lineage, Log, Pool, Say};
+use history::{Batch, History, Index, Lineage, Log, MessageId, Pool, Say};
 use overlay::PeerId;
 
 use super::recent::Recent;
@@ -81,6 +81,30 @@ impl<'a> Lookup<'a> {
         })
     }
 
+    /// Returns the last lines in memory before a place.
+    pub(crate) fn lines_before(self, before: Index, most: usize) -> Page {
+        let known =
+            self.log.lines().filter(|(index, _)| *index < before).flat_map(|(index, lines)| placed(index, lines));
+        let missing = self.recent.missing(self.log.decided()).map(|(index, say)| (index, say.clone()));
+        let earlier = known.chain(missing).rev().filter(|(index, _)| *index < before);
+        let mut lines: Vec<_> = earlier.filter_map(|(index, say)| line(Some(index), &say)).take(most + 1).collect();
+        let more = lines.len() > most;
+        lines.truncate(most);
+        lines.reverse();
+        Page { lines, more }
+    }
+
+    /// Returns a message, if memory has it.
+    pub(crate) fn find(self, id: MessageId) -> Option<Line> {
+        let holds = |lines: &Batch| lines.session() == id.session && lines.numbers().contains(&id.number);
+        let known =
+            self.log.lines().rev().filter(|(_, lines)| holds(lines)).flat_map(|(index, lines)| placed(index, lines));
+        let missing = self.recent.missing(self.log.decided()).map(|(index, say)| (index, say.clone()));
+        let mut all =
+            known.chain(missing).map(|(index, say)| (Some(index), say)).chain(self.pool.lines().map(|say| (None, say)));
+        all.find(|(_, say)| say.id == id).and_then(|(index, say)| line(index, &say))
+    }
+
     /// Returns the first place in memory, and the part of a page from there on.
     pub(crate) fn lines_in_memory(self, query: &HistoryQuery) -> (u64, Page) {
         let query = match query {
@@ -144,6 +168,17 @@ impl Searchable {
     /// Returns the first place of the copy: from there on it has all.
     pub fn first(&self) -> u64 {
         self.first
+    }
+
+    /// Returns the part of the copy before a place.
+    #[must_use]
+    pub fn before(mut self, before: Index) -> Self {
+        let cut = |(index, lines): (Index, Batch)| {
+            let start = lines.numbers().start;
+            Some((index, lines.numbered(start..start.saturating_add(before.number().checked_sub(index.number())?))?))
+        };
+        self.lines = self.lines.into_iter().filter_map(cut).collect();
+        self
     }
 
     /// Returns the last lines that have all these words, at most `last`.

@@ -1,0 +1,60 @@
+//! The place where layers above a [`Group`](crate::Group) plug in, so that a new feature edits none of its parts.
+//!
+//! A layer has two kinds of envelope. Between members it uses the tags from [`FIRST_TAG`] on: its driver sends frames
+//! that begin with a [`header`], and the group hands over those that arrive. In the history it
+//! [annotates](crate::Group::say_annotated) a message with the entry just before it. Members of version 0.1.0 drop the
+//! first kind, and store and pass on the second without showing it.
+
+use bytes::Bytes;
+use history::MessageId;
+use overlay::PeerId;
+
+use crate::envelope::ENVELOPE;
+
+/// The first tag of the envelopes between members that belong to layers.
+pub const FIRST_TAG: u16 = 256;
+
+/// The beginning of an envelope in the history: variant 4 of [`Body`](crate::body::Body), which no release can read.
+const IN_HISTORY: [u8; 4] = [0, 0, 0, 4];
+
+/// An input for the layers. It is there no later than any output that follows from it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Extension {
+    /// A peer with layers is reachable, or is reached another way, so that messages to it may have been lost. It may not
+    /// be a member yet.
+    Contact(PeerId),
+    /// A peer is unreachable.
+    Lost(PeerId),
+    /// The sender, tag and content of an envelope.
+    Envelope(PeerId, u16, Bytes),
+    /// A message, and the tag and content of its annotation. The same annotation may come several times.
+    Annotation(MessageId, u16, Bytes),
+}
+
+/// Returns the first bytes of a frame that holds an envelope between members.
+pub const fn header(tag: u16) -> [u8; 3] {
+    let [high, low] = tag.to_be_bytes();
+    [ENVELOPE, high, low]
+}
+
+/// Returns the tag and content of a body in the history, if it is an annotation.
+pub fn annotation(body: &[u8]) -> Option<(u16, &[u8])> {
+    let (tag, content) = body.strip_prefix(&IN_HISTORY)?.split_first_chunk()?;
+    Some((u16::from_be_bytes(*tag), content))
+}
+
+/// Returns true if a body is a chat message or its annotation, which stay together when histories merge.
+pub fn is_chat(body: &[u8]) -> bool {
+    crate::body::Body::is_line(body) || annotation(body).is_some()
+}
+
+pub(crate) fn annotation_body(tag: u16, content: &[u8]) -> Bytes {
+    [&IN_HISTORY[..], &tag.to_be_bytes(), content].concat().into()
+}
+
+/// Splits what follows the first byte of a frame into tag and content, if the envelope belongs to a layer.
+pub(crate) fn split(envelope: &Bytes) -> Option<(u16, Bytes)> {
+    let tag = u16::from_be_bytes(*envelope.first_chunk()?);
+    (tag >= FIRST_TAG).then(|| (tag, envelope.slice(2..)))
+}
