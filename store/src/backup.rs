@@ -124,16 +124,19 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
     )?;
     target.execute_batch(schema::ADDITIONS)?;
     target.execute_batch("CREATE TABLE backup AS SELECT datetime() AS taken_at")?;
-    for table in ["roster", "names", "former", "displaced"] {
+    // Retractions must outlive a restore. Guests' tokens and private messages do not belong in a backup.
+    let of_messages = format!("kind = '{}'", chat::Record::MESSAGE);
+    let whole = ["roster", "names", "former", "displaced"].map(|table| (table, "true"));
+    for (table, rows) in whole.into_iter().chain([("chat", &*of_messages)]) {
         if source.table_exists(None, table)? {
-            copy_table(source, target, table)?;
+            copy_table(source, target, table, rows)?;
         }
     }
     Ok(decided)
 }
 
-fn copy_table(source: &Connection, target: &Connection, table: &str) -> rusqlite::Result<()> {
-    let mut select = source.prepare(&format!("SELECT * FROM {table}"))?;
+fn copy_table(source: &Connection, target: &Connection, table: &str, rows: &str) -> rusqlite::Result<()> {
+    let mut select = source.prepare(&format!("SELECT * FROM {table} WHERE {rows}"))?;
     let width = select.column_count();
     let mut insert = target.prepare(&format!("INSERT INTO {table} VALUES ({})", vec!["?"; width].join(",")))?;
     let mut rows =

@@ -1,5 +1,6 @@
 //! Commits: each writes a group of batches in one transaction.
 
+use chat::Record;
 use group::Name;
 use history::Op;
 use overlay::{Incarnation, PeerId};
@@ -8,7 +9,7 @@ use rusqlite::{Connection, Result, Transaction, TransactionBehavior, params};
 use super::batch::Batch;
 use super::columns::{self, Log};
 use super::displaced::Ledger;
-use super::{names, schema};
+use super::{names, records, schema};
 
 /// The most peers in the address book. The one that has been absent longest goes first.
 const MAX_REMEMBERED: u32 = 256;
@@ -22,6 +23,8 @@ pub(super) struct Database {
     pub(super) displaced: Ledger,
     /// The names to write with the next commit.
     pub(super) names: Option<Vec<(PeerId, Name)>>,
+    /// The chat's records to write with it.
+    pub(super) records: Vec<Record>,
     /// True if commits on this connection currently wait for the disk.
     synchronous: bool,
 }
@@ -29,13 +32,13 @@ pub(super) struct Database {
 impl Database {
     /// Takes over a connection whose commits wait for the disk.
     pub(super) fn new(connection: Connection, log: Log) -> Self {
-        Self { connection, log, displaced: Ledger::default(), names: None, synchronous: true }
+        Self { connection, log, displaced: Ledger::default(), names: None, records: Vec::new(), synchronous: true }
     }
 
     /// Writes all batches or none. Returns true if they are on disk, and false if the system still has to write them
     /// there.
     pub(super) fn commit(&mut self, batches: &[Batch]) -> Result<bool> {
-        let synchronous = batches.iter().any(Batch::promises);
+        let synchronous = batches.iter().any(Batch::promises) || self.records.iter().any(Record::is_durable);
         if self.synchronous != synchronous {
             schema::set_synchronous(&self.connection, synchronous)?;
             self.synchronous = synchronous;
@@ -47,11 +50,13 @@ impl Database {
             apply(&transaction, batch, &mut log, &mut displaced)?;
         }
         self.names.iter().try_for_each(|names| names::write(&transaction, names))?;
+        records::write(&transaction, &self.records)?;
         if log != self.log {
             columns::write_log(&transaction, &log)?;
         }
         transaction.commit()?;
         (self.log, self.displaced, self.names) = (log, displaced, None);
+        self.records.clear();
         Ok(synchronous)
     }
 

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use group::extension;
 use history::{Entries, Entry, MAX_MESSAGE_BYTES, MessageId, Say, Session};
 use overlay::PeerId;
 use rusqlite::{Connection, OptionalExtension as _, Result, params};
@@ -62,7 +63,11 @@ impl Ledger {
         let mut insert = connection.prepare("INSERT OR REPLACE INTO displaced VALUES (?, ?, ?, ?, ?, ?)")?;
         each_line(connection, kept, decided, |row, say| {
             let (line, sum) = columns::encode_line(say)?;
-            let kind = if row.kind == "line" && row.line.is_none() { "unknown" } else { &row.kind };
+            let kind = match (&*row.kind, &row.line) {
+                _ if extension::annotation(&say.body).is_some() => "annotation",
+                ("line", None) => "unknown",
+                (kind, _) => kind,
+            };
             let (session, number) = key(say.id);
             insert.execute(params![say.lamport.cast_signed(), session, number, kind, line, sum]).map(drop)
         })?;
@@ -93,6 +98,7 @@ impl Ledger {
                     counts.stranded = counts.stranded.saturating_sub(1);
                     counts.moved += u64::from(was != row.index.number());
                 }
+                None if extension::annotation(&say.body).is_some() => {}
                 None => counts.withheld = counts.withheld.saturating_sub(deleted as u64),
             }
             Ok(())
@@ -102,7 +108,7 @@ impl Ledger {
     fn recount(&mut self, connection: &Connection, watched: u64) -> Result<()> {
         let count = |sql| connection.query_row(sql, [], |row| row.get(0));
         self.counts.stranded = count("SELECT count(*) FROM former")?;
-        self.counts.withheld = count("SELECT count(*) FROM displaced WHERE kind != 'line'")?;
+        self.counts.withheld = count("SELECT count(*) FROM displaced WHERE kind NOT IN ('line', 'annotation')")?;
         let mut sessions = connection.prepare(
             "SELECT session, min(number), max(number) + 1 FROM
              (SELECT session, number FROM former UNION ALL SELECT session, number FROM displaced WHERE kind != 'line')

@@ -44,11 +44,13 @@ mod high_water;
 mod identity;
 pub mod lock;
 mod log_bounds;
+mod messages;
 mod names;
 mod open;
 mod quarantine;
 mod queue;
 mod reader;
+mod records;
 mod row;
 mod schema;
 mod search;
@@ -62,6 +64,7 @@ mod writer;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -70,8 +73,10 @@ use std::thread;
 use std::time::Instant;
 
 use async_channel::Receiver;
-use group::{HistoryError, Name, Page, Recovered};
-use history::{Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Say, Session};
+use chat::{Annotation, Record};
+use futures::FutureExt as _;
+use group::{HistoryError, Line, Name, Page, Recovered};
+use history::{Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Say, Session};
 use overlay::PeerId;
 
 pub use self::batch::{Batch, Refusal};
@@ -220,6 +225,55 @@ impl Store {
     /// Replaces the stored names of members and voters, together with the next batch.
     pub fn save_names(&self, names: Vec<(PeerId, Name)>) {
         self.queue.put_names(names);
+    }
+
+    /// Writes records of the chat together with the next batch. Resolves to true once they are written.
+    pub fn save_records(&self, records: Vec<Record>) -> impl Future<Output = bool> + Send + use<> {
+        self.queue.put_records(records).map(|written| written.is_ok())
+    }
+
+    /// Returns all records of the chat.
+    ///
+    /// # Errors
+    ///
+    /// They cannot be read.
+    pub fn records(&self) -> impl Future<Output = Result<Vec<Record>, HistoryError>> + Send + use<> {
+        self.reader
+            .ask(|reader| records::read(&reader.connection).map_err(|error| HistoryError::Disk(error.to_string())))
+    }
+
+    /// Returns the last lines before a place, within the limits of [`lines`](Self::lines).
+    ///
+    /// # Errors
+    ///
+    /// The lines cannot be read, or too many requests wait.
+    pub fn lines_before(
+        &self,
+        before: Index,
+        limit: usize,
+    ) -> impl Future<Output = Result<Page, HistoryError>> + Send + use<> {
+        self.reader.ask(move |reader| reader.lines_before(before, limit))
+    }
+
+    /// Returns the annotations of those among some messages that have one.
+    ///
+    /// # Errors
+    ///
+    /// The entries cannot be read, or too many requests wait.
+    pub fn annotations(
+        &self,
+        messages: Vec<MessageId>,
+    ) -> impl Future<Output = Result<BTreeMap<MessageId, Annotation>, HistoryError>> + Send + use<> {
+        self.reader.ask(move |reader| reader.damage.note(messages::annotations(&reader.connection, messages)))
+    }
+
+    /// Returns a message, which may be stranded. It reads the log from its end, on the thread that searches.
+    ///
+    /// # Errors
+    ///
+    /// The entries cannot be read, or too many requests wait.
+    pub fn find(&self, id: MessageId) -> impl Future<Output = Result<Option<Line>, HistoryError>> + Send + use<> {
+        self.searcher.ask(move |searcher| searcher.damage.note(messages::find(&searcher.history, id)))
     }
 
     /// Returns the decided length on disk, and what had become of the displaced entries by then.

@@ -4,6 +4,8 @@ use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use chat::Record;
+use futures::channel::oneshot;
 use group::Name;
 use overlay::PeerId;
 
@@ -51,6 +53,8 @@ struct State {
     syncs: Syncs,
     /// The names that go with the next batch.
     names: Option<Vec<(PeerId, Name)>>,
+    /// The chat's records that go with it, and those who wait until they are written.
+    records: (Vec<Record>, Vec<oneshot::Sender<()>>),
     /// The decided length after the last commit, and the displaced entries then.
     displaced: (u64, Displaced),
     /// True if the queue accepts no more batches. The writer still writes the earlier ones.
@@ -75,6 +79,7 @@ impl Queue {
             last_ticket: 0,
             syncs: Syncs::default(),
             names: None,
+            records: Default::default(),
             displaced: Default::default(),
             closed: false,
             abandoned: false,
@@ -88,6 +93,18 @@ impl Queue {
 
     pub(super) fn take_names(&self) -> Option<Vec<(PeerId, Name)>> {
         self.lock().names.take()
+    }
+
+    pub(super) fn put_records(&self, records: Vec<Record>) -> oneshot::Receiver<()> {
+        let (done, written) = oneshot::channel();
+        let (all, waiting) = &mut self.lock().records;
+        all.extend(records);
+        waiting.push(done);
+        written
+    }
+
+    pub(super) fn take_records(&self) -> (Vec<Record>, Vec<oneshot::Sender<()>>) {
+        std::mem::take(&mut self.lock().records)
     }
 
     pub(super) fn note_displaced(&self, decided: u64, counts: Displaced) {

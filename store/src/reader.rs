@@ -81,6 +81,14 @@ impl Reader {
         Ok(page)
     }
 
+    /// Returns the last lines before a place.
+    pub(super) fn lines_before(&mut self, before: Index, limit: usize) -> Result<Page, HistoryError> {
+        let sql = format!("SELECT {ENTRY} FROM entries WHERE session IS NOT NULL AND idx < ? ORDER BY idx DESC");
+        let mut page = self.damage.note(self.read_lines(&sql, before.number(), limit))?;
+        page.lines.reverse();
+        Ok(page)
+    }
+
     fn read_lines(&self, sql: &str, from: u64, limit: usize) -> columns::Result<Page> {
         let mut statement = self.connection.prepare_cached(sql)?;
         let mut rows = statement.query([i64::try_from(from).unwrap_or(i64::MAX)])?;

@@ -9,14 +9,15 @@ use uuid::Uuid;
 use super::displaced::session;
 use super::reader::{MAX_ANSWER_BYTES, MAX_ROWS};
 
+pub(super) const COLUMNS: &str = "session, number, sent_at, from_id, from_name, text";
+
 /// Returns the newest stranded messages that contain all words of `text`, the oldest first.
 pub(super) fn search(connection: &Connection, text: &str, limit: usize) -> Result<Page, HistoryError> {
     let words = Words::of(text);
     let wanted = words.wanted()?;
     let scan = || -> Result<Page> {
-        let mut statement = connection.prepare(
-            "SELECT session, number, sent_at, from_id, from_name, text FROM former ORDER BY sent_at DESC, idx DESC",
-        )?;
+        let mut statement =
+            connection.prepare(&format!("SELECT {COLUMNS} FROM former ORDER BY sent_at DESC, idx DESC"))?;
         let (mut rows, mut page, mut bytes) = (statement.query([])?, Page::default(), 0);
         while !page.more
             && let Some(row) = rows.next()?
@@ -26,16 +27,20 @@ pub(super) fn search(connection: &Connection, text: &str, limit: usize) -> Resul
             if wanted.iter().all(|word| has.iter().any(|other| other == *word)) {
                 bytes += text.len();
                 page.more = page.lines.len() >= limit.min(MAX_ROWS) || bytes > MAX_ANSWER_BYTES;
-                let id = MessageId { session: session(row.get(0)?), number: row.get(1)? };
-                let sent_at = Timestamp::from_millis(row.get::<_, i64>(2)?.cast_unsigned());
-                let from_id = PeerId::new(Uuid::from_bytes(row.get(3)?));
-                let from = Name::from_stored(&row.get::<_, String>(4)?).unwrap_or_else(|_| Name::of_stranger(from_id));
-                let message = Message { id, from, from_id, text, sent_at, earlier: false };
-                page.lines.extend((!page.more).then_some(Line { index: None, message }));
+                page.lines.extend((!page.more).then_some(line(row)?));
             }
         }
         page.lines.reverse();
         Ok(page)
     };
     scan().map_err(|error| HistoryError::Disk(error.to_string()))
+}
+
+/// Reads a row of [`COLUMNS`].
+pub(super) fn line(row: &rusqlite::Row<'_>) -> Result<Line> {
+    let id = MessageId { session: session(row.get(0)?), number: row.get(1)? };
+    let sent_at = Timestamp::from_millis(row.get::<_, i64>(2)?.cast_unsigned());
+    let from_id = PeerId::new(Uuid::from_bytes(row.get(3)?));
+    let from = Name::from_stored(&row.get::<_, String>(4)?).unwrap_or_else(|_| Name::of_stranger(from_id));
+    Ok(Line { index: None, message: Message { id, from, from_id, text: row.get(5)?, sent_at, earlier: false } })
 }

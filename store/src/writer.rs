@@ -90,9 +90,12 @@ impl Writer {
             let Some(last) = batches.last().map(|batch| batch.ticket) else { continue };
             let began = Instant::now();
             self.database.names = self.queue.take_names();
+            let waiting;
+            (self.database.records, waiting) = self.queue.take_records();
             if !self.write(&batches) {
                 break;
             }
+            waiting.into_iter().for_each(|caller| _ = caller.send(()));
             self.queue.note_displaced(self.database.log.bounds.decided, self.database.displaced.counts);
             self.queue.done(batches.len(), began.elapsed());
             self.tell(Event::Written { ticket: last });

@@ -27,3 +27,15 @@ CREATE TABLE IF NOT EXISTS address_book (
   peer BLOB NOT NULL UNIQUE,
   address TEXT NOT NULL
 ) STRICT;
+
+-- What the chat keeps beside the history: retractions, guests, waiting private messages and known names.
+CREATE TABLE IF NOT EXISTS chat (
+  kind TEXT NOT NULL,
+  key BLOB NOT NULL,
+  value BLOB NOT NULL,
+  UNIQUE (kind, key)
+) STRICT;
+
+-- Finds an annotation by its session and number, which follow the four bytes of the entry's variant. SQLite keeps the index
+-- right through merges, and while 0.1.0 uses the directory.
+CREATE INDEX IF NOT EXISTS annotations ON entries (substr(entry, 5, 24)) WHERE session IS NULL AND kind = 'line';

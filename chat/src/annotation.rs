@@ -1,0 +1,37 @@
+//! What the history knows about a message beside its text.
+
+use history::MessageId;
+use serde::{Deserialize, Serialize};
+
+use crate::file::Attachment;
+use crate::id::{MessageKey, Person};
+
+/// The key of a message together with its author, so that nobody can make another's message look like a repeat.
+pub(crate) type Key = (Person, MessageKey);
+
+/// What the history knows about a message beside its text. Most messages have nothing of it.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Annotation {
+    /// The message that this one replies to.
+    pub reply_to: Option<MessageId>,
+    /// The file that it brings.
+    pub file: Option<Attachment>,
+    /// Its author, and the key that the author's client chose. Of all messages with both, readers get one.
+    pub key: Option<(Person, MessageKey)>,
+}
+
+impl Annotation {
+    /// The tag of its envelope in the history.
+    pub const TAG: u16 = 0;
+
+    /// Returns the content of its envelope.
+    pub fn encode(&self) -> Vec<u8> {
+        overlay::encode(self).expect("an annotation has a few hundred bytes")
+    }
+
+    /// Reads the content of an envelope in the history. Returns `None` for other tags and for invalid bytes.
+    pub fn decode(tag: u16, content: &[u8]) -> Option<Self> {
+        (tag == Self::TAG).then(|| overlay::decode(content).ok())?
+    }
+}

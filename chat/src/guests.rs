@@ -1,0 +1,135 @@
+//! The guests of a group and the tokens that admit them, as they follow from the facts.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use group::Name;
+use overlay::PeerId;
+
+use crate::fact::{Access, Fact, Seat};
+use crate::id::{Person, Token};
+
+/// The id of one of the group's secrets.
+pub type SecretTag = [u8; 5];
+
+/// The guests of a group, as far as one member knows.
+#[derive(Clone, Debug, Default)]
+pub struct Guests {
+    generation: u64,
+    links: BTreeSet<(Token, SecretTag)>,
+    revoked_links: BTreeSet<Token>,
+    seats: BTreeMap<Person, Seat>,
+    revoked: BTreeSet<Person>,
+    /// The secrets that this member accepts, the one in use first. It honours no URL that was issued under another.
+    secrets: Vec<SecretTag>,
+}
+
+/// Somebody with a valid token.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Bearer {
+    /// Somebody with the guest URL, who has no name yet.
+    Newcomer,
+    /// A guest with their own token.
+    Guest(Guest),
+}
+
+/// A person who takes part in a browser, through any member that serves a page.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Guest {
+    /// Who it is.
+    pub person: Person,
+    /// The name that they last chose.
+    pub name: Name,
+    /// The member that last served them.
+    pub home: PeerId,
+}
+
+impl Guests {
+    /// Returns who has a token, unless it is unknown or revoked.
+    pub fn admit(&self, token: Token) -> Option<Bearer> {
+        if self.valid_links().any(|link| link.matches(token)) {
+            return Some(Bearer::Newcomer);
+        }
+        let seat = self.seats.get(&token.person()).filter(|seat| seat.digest == token.digest())?;
+        self.get(seat.person()).map(Bearer::Guest)
+    }
+
+    /// Returns a guest, unless their access is revoked.
+    pub fn get(&self, person: Person) -> Option<Guest> {
+        let Seat { link, name, home, .. } = self.seats.get(&person).filter(|_| !self.revoked.contains(&person))?;
+        self.valid_links().any(|valid| valid == *link).then(|| Guest { person, name: name.clone(), home: *home })
+    }
+
+    /// Returns the token of the guest URL. If several are valid, all members name the same.
+    pub fn link(&self) -> Option<Token> {
+        self.valid_links().next()
+    }
+
+    fn valid_links(&self) -> impl Iterator<Item = Token> {
+        let honoured = self.links.iter().filter(|(_, secret)| self.secrets.contains(secret));
+        honoured.map(|(token, _)| *token).filter(|token| !self.revoked_links.contains(token))
+    }
+
+    pub(crate) fn generation(&self) -> u64 {
+        self.generation
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.links.len() + self.seats.len()
+    }
+
+    pub(crate) fn seat(&self, person: Person) -> Option<&Seat> {
+        self.seats.get(&person)
+    }
+
+    pub(crate) fn secret(&self) -> SecretTag {
+        self.secrets.first().copied().unwrap_or_default()
+    }
+
+    pub(crate) fn knows_link(&self, token: Token) -> bool {
+        self.links.iter().any(|(known, _)| *known == token)
+    }
+
+    /// Returns the facts about URLs, without those about single guests.
+    pub(crate) fn link_facts(&self) -> impl Iterator<Item = Fact> {
+        let links = self.links.iter().map(|(token, secret)| Access::Link(*token, *secret));
+        let all = links.chain(self.revoked_links.iter().copied().map(Access::LinkRevoked));
+        all.map(|access| Fact::Access(self.generation, access))
+    }
+
+    /// Replaces the accepted secrets. Returns the revocations of the URLs whose secret was dropped.
+    pub(crate) fn set_secrets(&mut self, secrets: Vec<SecretTag>) -> Vec<Fact> {
+        let before = std::mem::replace(&mut self.secrets, secrets);
+        let dropped = self.links.iter().filter(|(_, secret)| before.contains(secret) && !self.secrets.contains(secret));
+        dropped.map(|(token, _)| Fact::Access(self.generation, Access::LinkRevoked(*token))).collect()
+    }
+
+    /// Returns true if a later fact has made this one obsolete.
+    pub(crate) fn supersedes(&self, generation: u64, access: &Access) -> bool {
+        let is_earlier = matches!(access, Access::Guest(seat) if self.seats.get(&seat.person()) > Some(seat));
+        generation < self.generation || generation == self.generation && is_earlier
+    }
+
+    /// Takes a fact that is not obsolete. Returns those that it makes so.
+    pub(crate) fn apply(&mut self, generation: u64, access: Access) -> Vec<Fact> {
+        let mut obsolete = Vec::new();
+        if generation > self.generation {
+            let next = Self { generation, secrets: self.secrets.clone(), ..Self::default() };
+            let former = std::mem::replace(self, next);
+            obsolete.extend(former.link_facts());
+            let guests = former.seats.into_values().map(Access::Guest);
+            let guests = guests.chain(former.revoked.into_iter().map(Access::GuestRevoked));
+            obsolete.extend(guests.map(|access| Fact::Access(former.generation, access)));
+        }
+        match access {
+            Access::Link(token, secret) => _ = self.links.insert((token, secret)),
+            Access::LinkRevoked(token) => _ = self.revoked_links.insert(token),
+            Access::GuestRevoked(person) => _ = self.revoked.insert(person),
+            Access::Guest(seat) => {
+                let former = self.seats.insert(seat.person(), seat);
+                obsolete.extend(former.map(|seat| Fact::Access(generation, Access::Guest(seat))));
+            }
+        }
+        obsolete
+    }
+}

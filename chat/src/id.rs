@@ -1,0 +1,126 @@
+//! The identifiers of the chat. Each is some bytes on the wire, and hexadecimal digits for people and in JSON.
+
+use std::fmt;
+use std::str::FromStr;
+
+use overlay::PeerId;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+/// A text that is not an identifier.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
+#[error("it has {0} hexadecimal digits")]
+pub struct ParseIdError(usize);
+
+macro_rules! hexadecimal {
+    ($(#[$attribute:meta])* $name:ident, $bytes:literal) => {
+        $(#[$attribute])*
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+        pub struct $name(pub [u8; $bytes]);
+
+        impl fmt::Display for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+            }
+        }
+
+        impl FromStr for $name {
+            type Err = ParseIdError;
+
+            fn from_str(text: &str) -> Result<Self, ParseIdError> {
+                parse(text).map(Self).ok_or(ParseIdError(2 * $bytes))
+            }
+        }
+    };
+}
+
+hexadecimal! {
+    /// The part of an id that stays the same when a guest moves to another member: its first six bytes.
+    #[derive(Debug)]
+    Person, 6
+}
+
+hexadecimal! {
+    /// A random number that a client chooses for a message, so that it can safely send the message again.
+    #[derive(Debug)]
+    MessageKey, 16
+}
+
+hexadecimal! {
+    /// The address of a file: the BLAKE3 hash of its [`Manifest`](crate::file::Manifest).
+    #[derive(Debug)]
+    FileId, 32
+}
+
+hexadecimal! {
+    /// A random number that admits its bearer to a page.
+    Token, 16
+}
+
+impl Person {
+    /// Returns the person behind the id of a member or a user.
+    pub fn of(id: PeerId) -> Self {
+        Self(*id.uuid().as_bytes().first_chunk().expect("an id has 16 bytes"))
+    }
+
+    /// Returns this person's id as a user of a member. `serial` tells their visits there apart, by 12 of its bits.
+    pub fn user_id(self, home: PeerId, serial: u16) -> PeerId {
+        let ([a, b, c, d, e, f], [g, h]) = (self.0, serial.to_be_bytes());
+        group::user_id(home, u64::from_be_bytes([a, b, c, d, e, f, g, h]))
+    }
+}
+
+impl Token {
+    /// Compares two tokens in constant time, so that no stranger finds one digit by digit.
+    pub fn matches(self, other: Self) -> bool {
+        blake3::hash(&self.0) == blake3::hash(&other.0)
+    }
+
+    /// Returns the guest whose own token this is.
+    pub fn person(self) -> Person {
+        Person(*self.digest().first_chunk().expect("a hash has 32 bytes"))
+    }
+
+    pub(crate) fn digest(self) -> [u8; 32] {
+        blake3::derive_key("folkmoot guest token v1", &self.0)
+    }
+}
+
+/// No log shows a token.
+impl fmt::Debug for Token {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Token")
+    }
+}
+
+fn parse<const N: usize>(text: &str) -> Option<[u8; N]> {
+    let digit = |digit: u8| char::from(digit).to_digit(16).map(|value| value as u8);
+    let pairs = (text.len() == 2 * N).then(|| text.as_bytes().chunks(2))?;
+    let bytes: Option<Vec<_>> = pairs.map(|pair| Some(digit(pair[0])? << 4 | digit(pair[1])?)).collect();
+    bytes?.try_into().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_token_matches_its_own_text_and_no_other() {
+        let token = Token([0xab; 16]);
+        let text = token.to_string();
+        assert!(text.parse::<Token>().unwrap().matches(token) && !Token([0xac; 16]).matches(token));
+        for wrong in ["", &text[1..], &format!("{text}0"), &format!("+{}", &text[1..]), &"é".repeat(16)] {
+            assert!(wrong.parse::<Token>().is_err(), "{wrong}");
+        }
+        assert_eq!(format!("{token:?}"), "Token");
+    }
+
+    #[test]
+    fn a_guest_is_the_same_person_at_every_member() {
+        let person = Token([7; 16]).person();
+        let ids = [(1, 0), (1, 0xffff), (2, 0)]
+            .map(|(home, serial)| person.user_id(PeerId::new(uuid::Uuid::from_u128(home)), serial));
+        assert_eq!(ids.map(Person::of), [person; 3]);
+        assert!(ids[0] != ids[1] && ids[0] != ids[2]);
+    }
+}

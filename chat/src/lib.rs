@@ -1,0 +1,44 @@
+//! The chat's features above a [`group::Group`]: replies, retractions, guests, waiting messages and files.
+//!
+//! This crate reads no clock, opens no socket or file, starts no task and draws no random number. The crate `node`
+//! drives it, and is the right choice for most programs.
+//!
+//! Members of version 0.1.0 know none of these features, and may lead or relay at any time. So every message stays an
+//! ordinary one whose text stands alone, and the rest travels in two kinds of envelope that those members ignore:
+//!
+//! - An [`Annotation`] is the entry just before its message in the history. It names the message replied to, an
+//!   attached file, or the key by which readers recognise a repeat.
+//! - *Facts* are what must hold whatever becomes of the history: retractions, guests and their revocations. They form a
+//!   set that only grows, which members compare at each contact. So they need no leader or quorum, and neither a merge
+//!   nor a snapshot can undo one.
+//!
+//! [`Chat`] joins these parts. The module [`mod@file`] describes files, whose bytes never pass through it.
+
+mod annotation;
+mod chat;
+mod fact;
+mod facts;
+mod feed;
+pub mod file;
+#[cfg(any(test, fuzzing))]
+pub mod fuzz;
+mod gossip;
+mod guests;
+mod id;
+mod mailbox;
+pub mod mention;
+mod message;
+mod people;
+mod record;
+
+pub use crate::annotation::Annotation;
+pub use crate::chat::{Action, Chat, Notice};
+pub use crate::fact::Receipt;
+pub use crate::facts::Full;
+pub use crate::feed::Verdict;
+pub use crate::guests::{Bearer, Guest, Guests, SecretTag};
+pub use crate::id::{FileId, MessageKey, ParseIdError, Person, Token};
+pub use crate::mailbox::{KeepError, Kept, KeptState};
+pub use crate::message::{TAG_ANSWER, TAG_CHAT, TAG_FILE_REQUEST, TAG_GUEST_COMMAND};
+pub use crate::people::Role;
+pub use crate::record::Record;

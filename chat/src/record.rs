@@ -1,0 +1,40 @@
+//! The form in which a disk keeps the chat's state.
+
+use serde::Serialize;
+
+/// A row for the disk. It replaces the row of the same kind and key.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Record {
+    /// The kind of row.
+    pub kind: String,
+    /// Its key within that kind.
+    pub key: Vec<u8>,
+    /// Its content. `None` deletes the row.
+    pub value: Option<Vec<u8>>,
+}
+
+impl Record {
+    /// Facts about messages. They belong to the history, so a backup has these rows and no others.
+    pub const MESSAGE: &str = "message";
+    /// Facts about guests and their URL.
+    pub(crate) const ACCESS: &str = "access";
+    pub(crate) const KEPT: &str = "kept";
+    pub(crate) const PERSON: &str = "person";
+
+    /// Returns false for a row that is only a hint, and not worth a wait for the disk.
+    pub fn is_durable(&self) -> bool {
+        self.kind != Self::PERSON
+    }
+
+    pub(crate) fn put(kind: &str, key: &impl Serialize, value: &impl Serialize) -> Self {
+        Self { value: Some(encode(value)), ..Self::delete(kind, key) }
+    }
+
+    pub(crate) fn delete(kind: &str, key: &impl Serialize) -> Self {
+        Self { kind: kind.into(), key: encode(key), value: None }
+    }
+}
+
+pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
+    overlay::encode(value).expect("the chat's values are far shorter than a message may be")
+}
