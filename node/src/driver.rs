@@ -8,6 +8,7 @@ mod backpressure;
 mod calls;
 mod commands;
 mod inputs;
+mod layers;
 mod monitor;
 mod outputs;
 mod readers;
@@ -29,6 +30,7 @@ pub(crate) use self::calls::{Call, Context};
 pub(crate) use self::commands::{Msg, Submit, UserCommand, take_together};
 pub(crate) use self::inputs::UserInputs;
 use self::inputs::{Input, Inputs, Open, Source};
+pub(crate) use self::layers::{Layers, Shared};
 use self::monitor::Monitor;
 use self::outputs::Outputs;
 pub(crate) use self::readers::Reader;
@@ -41,7 +43,7 @@ use crate::config::Config;
 use crate::error::StartError;
 use crate::handlers::Handlers;
 use crate::inbox::Notice;
-use crate::reports::{Report, Reporter};
+use crate::reports::Report;
 use crate::storage::{SavedMembers, Storage};
 
 /// The longest time for a goodbye. With a leader's handover, it is well below the two seconds for leaving.
@@ -60,6 +62,9 @@ pub(crate) struct Channels {
     pub(crate) calls: Receiver<Call>,
     pub(crate) lines: Receiver<Submit>,
     pub(crate) users: UserInputs,
+    pub(crate) layers: Layers,
+    /// True if the application's own stream of events has no reader who would see a private message.
+    pub(crate) is_unattended: bool,
     /// The readers of events: the gateway, if there is one, and the application.
     pub(crate) readers: Vec<Reader>,
     /// The caller that waits for the start.
@@ -81,7 +86,8 @@ pub(crate) struct Driver {
     inputs: Inputs,
     outputs: Outputs,
     handlers: Handlers,
-    reporter: Reporter,
+    layers: Layers,
+    is_unattended: bool,
     monitor: Monitor,
     name: Name,
     join_timeout: Duration,
@@ -91,7 +97,20 @@ pub(crate) struct Driver {
 
 impl Driver {
     pub(crate) fn new(channels: Channels, group: Group, config: &Config) -> Self {
-        let Channels { mesh, links, casts, storage, calls, lines, users, readers, started, gateway } = channels;
+        let Channels {
+            mesh,
+            links,
+            casts,
+            storage,
+            calls,
+            lines,
+            users,
+            layers,
+            is_unattended,
+            readers,
+            started,
+            gateway,
+        } = channels;
         let (storage, storage_events) = storage.unzip();
         let readers = Readers::new(readers, config.timeout / 5);
         Self {
@@ -99,7 +118,8 @@ impl Driver {
             inputs: Inputs::new(storage_events, links, (calls, lines), users),
             outputs: Outputs::new((mesh, casts), storage, readers, Replies::new(started)),
             handlers: Handlers::default(),
-            reporter: Reporter::default(),
+            layers,
+            is_unattended,
             monitor: Monitor::new(config.timeout),
             name: config.name.clone(),
             join_timeout: config.join_timeout,
@@ -138,7 +158,13 @@ impl Driver {
             self.group.handle_patience(&patience.collect(), now);
             self.group.handle_timeout(now);
         }
-        self.monitor.look(&mut self.group, self.outputs.mesh(), self.outputs.storage.as_ref(), now);
+        self.layers.chat.handle_timeout(now);
+        if self.monitor.look(&mut self.group, self.outputs.mesh(), self.outputs.storage.as_ref(), now) {
+            self.layers.follow_secrets(self.outputs.mesh());
+        }
+        if self.is_unattended {
+            self.group.set_attended(self.outputs.readers.has_subscriber());
+        }
         now
     }
 
@@ -178,8 +204,8 @@ impl Driver {
         let now = now().instant;
         let open = Open { mesh: self.is_open(Source::Mesh, now), lines: self.is_open(Source::Lines, now) };
         let storage = self.outputs.storage.as_ref().and_then(Storage::poll_timeout);
-        let dues = [self.group.poll_timeout(), self.outputs.readers.poll_timeout()].into_iter().flatten();
-        let due = dues.map(alarm).chain(storage).min();
+        let dues = [self.group.poll_timeout(), self.layers.chat.poll_timeout(), self.outputs.readers.poll_timeout()];
+        let due = dues.into_iter().flatten().map(alarm).chain(storage).min();
         self.inputs.next(open, due, self.outputs.change()).await
     }
 
@@ -188,8 +214,8 @@ impl Driver {
             Input::Storage(event) => self.handle_storage(event, now),
             Input::Mesh(event) => self.handle_mesh(event, now),
             Input::Call(Call::Run(call)) => {
-                let Self { group, outputs, handlers, reporter, .. } = self;
-                call(Context { group, outputs, handlers, reporter, now });
+                let Self { group, outputs, handlers, layers, .. } = self;
+                call(Context { group, outputs, handlers, layers, now });
             }
             Input::Call(Call::AsUser(command)) => self.handle(Input::User(command), now),
             Input::User(UserCommand::Msg(msg)) => {
@@ -207,7 +233,7 @@ impl Driver {
             }
             Input::User(UserCommand::Add { .. }) | Input::Wake => {}
             Input::Submit(submit) => {
-                if let Some(rest) = submit.run(&mut self.group, &mut self.outputs.replies, now) {
+                if let Some(rest) = submit.run(&mut self.group, &self.layers.chat, &mut self.outputs.replies, now) {
                     self.inputs.put_back(rest);
                 }
             }
@@ -241,7 +267,12 @@ impl Driver {
             // Another process runs as the same peer. Of the two, this one leaves.
             transport::Event::IdInUse => self.exit(ByeReason::IdInUse, Some(StartError::IdInUse)),
             transport::Event::Barred { by } => self.group.handle_barred(by, now),
-            transport::Event::SeedFailed { address, error } => self.group.handle_seed_failed(address, error, now),
+            transport::Event::SeedFailed { address, error } => {
+                if self.group.is_member() {
+                    self.monitor.handle_dial_failed(&address, &error);
+                }
+                self.group.handle_seed_failed(address, error, now);
+            }
         }
     }
 
@@ -271,7 +302,7 @@ impl Driver {
             self.inputs.add(read.map(|(read, page)| Input::Displaced(read, page)));
         }
         if let Some(displaced) = storage.salvaged(&self.group) {
-            self.reporter.report(Report::Merged(displaced));
+            self.outputs.readers.report(Report::Merged(displaced));
         }
         let version = self.group.roster_version();
         if self.group.is_member() && version != storage.members_version() {
@@ -299,30 +330,49 @@ impl Driver {
     /// Carries out everything that the group wants done.
     fn carry_out(&mut self) {
         self.outputs.follow_partners(&self.group);
-        while let Some(output) = self.group.poll_output() {
+        loop {
+            let output = self.group.poll_output();
+            self.layers.drive(&mut self.group, &mut self.outputs);
             match output {
-                Output::Execute(task) => {
-                    self.inputs.add(self.handlers.run(task).map(|(from, id, done)| Input::Done(from, id, done)));
-                }
-                Output::Refused(reason) => {
-                    let failure = StartError::NameRefused { name: self.name.clone(), reason };
-                    self.exit(ByeReason::Left, Some(failure));
-                }
-                Output::NotJoined(attempts) => {
-                    let failure = StartError::not_joined(self.join_timeout, attempts, self.group.me().id);
-                    self.exit(ByeReason::Left, Some(failure));
-                }
-                Output::Expelled => self.exit(ByeReason::Removed, Some(StartError::Removed)),
-                Output::Depart => self.exit(ByeReason::Left, None),
-                output => self.outputs.carry_out(output),
+                Some(output) => self.carry_out_one(output),
+                None if self.layers.finish_turn(&mut self.group, &mut self.outputs) => {}
+                None => break,
             }
         }
         if let Some(index) = self.group.missed_through() {
-            self.reporter.report(Report::Missed(index));
+            self.outputs.readers.report(Report::Missed(index));
         }
         // What has a place of its own has been answered by now.
         self.outputs.replies.handle_covered(|id| self.group.has_confirmed(id));
         self.outputs.flush(self.group.confirmed());
+    }
+
+    fn carry_out_one(&mut self, output: Output) {
+        match &output {
+            Output::Admitted(members) => self.layers.handle_admitted(members, &self.group),
+            Output::Delivered(id, delivered) => self.layers.chat.handle_delivered(*id, *delivered),
+            _ => {}
+        }
+        match output {
+            Output::News(news) => {
+                news.event().into_iter().for_each(|event| self.outputs.replies.handle_event(event));
+                self.layers.handle_news(news, &self.group, &mut self.outputs.readers);
+            }
+            Output::Execute(task) => {
+                self.inputs.add(self.handlers.run(task).map(|(from, id, done)| Input::Done(from, id, done)));
+            }
+            Output::Refused(reason) => {
+                let failure = StartError::NameRefused { name: self.name.clone(), reason };
+                self.exit(ByeReason::Left, Some(failure));
+            }
+            Output::NotJoined(attempts) => {
+                let failure = StartError::not_joined(self.join_timeout, attempts, self.group.me().id);
+                self.exit(ByeReason::Left, Some(failure));
+            }
+            Output::Expelled => self.exit(ByeReason::Removed, Some(StartError::Removed)),
+            Output::Depart => self.exit(ByeReason::Left, None),
+            output => self.outputs.carry_out(output),
+        }
     }
 
     /// Ends the loop after this turn. The first reason stands.
@@ -332,7 +382,8 @@ impl Driver {
 
     /// Says goodbye to the other members and to users, and releases everything that the member has.
     async fn finish(self, Exit { bye, failure }: Exit) {
-        let Self { mut inputs, outputs, gateway, .. } = self;
+        let Self { mut inputs, outputs, gateway, layers, .. } = self;
+        drop(layers);
         inputs.close_users();
         if bye == ByeReason::Removed {
             runtime::sleep(REMOVAL_NOTICE).await;

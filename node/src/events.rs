@@ -14,6 +14,8 @@ use futures::Stream;
 use futures::task::AtomicWaker;
 use group::{Event, News};
 
+use crate::update::Update;
+
 /// The number of events at which the member stops reading its links: a hundred kilobytes of lines of usual length.
 const FULL: usize = 1024;
 
@@ -29,6 +31,59 @@ const MAX_EVENTS: usize = FULL + 65_536;
 /// The most bytes that may wait.
 const MAX_EVENT_BYTES: usize = 32 * 1024 * 1024;
 
+/// What waits in the queue: the events of one batch, which stay together until somebody takes them, or one update.
+#[derive(Clone, Debug)]
+pub(crate) enum Item {
+    News(News),
+    Update(Option<Update>),
+}
+
+impl Item {
+    fn left(&self) -> usize {
+        match self {
+            Self::News(news) => news.left(),
+            Self::Update(update) => update.iter().len(),
+        }
+    }
+
+    fn bytes(&self) -> usize {
+        match self {
+            Self::News(news) => news.bytes(),
+            Self::Update(Some(Update::Annotated(message, _))) => message.text.len(),
+            Self::Update(Some(Update::Event(event))) => event.bytes(),
+            Self::Update(_) => 0,
+        }
+    }
+
+    fn next(&mut self) -> Option<Update> {
+        match self {
+            Self::News(news) => news.next().map(Update::Event),
+            Self::Update(update) => update.take(),
+        }
+    }
+}
+
+impl From<News> for Item {
+    fn from(news: News) -> Self {
+        Self::News(news)
+    }
+}
+
+impl From<Event> for Item {
+    fn from(event: Event) -> Self {
+        Self::News(event.into())
+    }
+}
+
+impl From<Update> for Item {
+    fn from(update: Update) -> Self {
+        match update {
+            Update::Event(event) => event.into(),
+            update => Self::Update(Some(update)),
+        }
+    }
+}
+
 #[derive(Debug, Default)]
 struct Shared {
     queue: Mutex<Queue>,
@@ -38,7 +93,7 @@ struct Shared {
 
 #[derive(Debug, Default)]
 struct Queue {
-    news: VecDeque<News>,
+    news: VecDeque<Item>,
     /// The number of events in them.
     events: usize,
     /// The number of bytes of text and casts in the events.
@@ -58,8 +113,8 @@ impl Shared {
 }
 
 impl Queue {
-    fn push(&mut self, mut news: News) {
-        if self.is_full() {
+    fn push(&mut self, mut news: Item) {
+        if let (true, Item::News(news)) = (self.is_full(), &mut news) {
             // Nobody takes it soon, and only the casts themselves count below.
             news.detach();
         }
@@ -101,8 +156,12 @@ pub(crate) struct EventSender {
 pub struct Events {
     shared: Arc<Shared>,
     /// The events taken from the queue, all at once.
-    taken: VecDeque<News>,
+    taken: VecDeque<Item>,
 }
+
+/// The events of a member's group together with the newer kinds of news, in order and within the same limits.
+#[derive(Debug)]
+pub struct Updates(Events);
 
 /// Creates both ends of a mailbox.
 pub(crate) fn events() -> (EventSender, Events) {
@@ -113,7 +172,7 @@ pub(crate) fn events() -> (EventSender, Events) {
 impl EventSender {
     /// Moves events into the mailbox. Above its bound, the mailbox discards the oldest. Returns false if nobody reads
     /// it any longer.
-    pub(crate) fn push(&self, news: impl Iterator<Item = News>) -> bool {
+    pub(crate) fn push(&self, news: impl Iterator<Item = Item>) -> bool {
         let mut queue = self.shared.queue();
         if queue.abandoned {
             return false;
@@ -132,6 +191,10 @@ impl EventSender {
 
     pub(crate) fn is_full(&self) -> bool {
         self.shared.queue().is_full()
+    }
+
+    pub(crate) fn is_abandoned(&self) -> bool {
+        self.shared.queue().abandoned
     }
 
     /// Waits until there is room again.
@@ -157,14 +220,20 @@ impl Events {
     ///
     /// To take many events at once costs less than to wait for each.
     pub fn ready(&mut self) -> Option<Event> {
-        self.take().or_else(|| {
-            self.refill();
-            self.take()
-        })
+        self.all_ready().next()
     }
 
     /// Returns the events that are there already. An endless flood is no endless iterator.
     pub fn all_ready(&mut self) -> impl Iterator<Item = Event> {
+        self.ready_updates().filter_map(Update::into_event)
+    }
+
+    /// Turns this stream into one that also has replies, retractions, files and reports.
+    pub fn updates(self) -> Updates {
+        Updates(self)
+    }
+
+    fn ready_updates(&mut self) -> impl Iterator<Item = Update> {
         let mut is_refilled = false;
         iter::from_fn(move || {
             self.take().or_else(|| {
@@ -176,8 +245,22 @@ impl Events {
         })
     }
 
-    /// Returns the next of the events taken from the queue.
-    fn take(&mut self) -> Option<Event> {
+    fn poll<T>(&mut self, cx: &mut Context<'_>, pick: impl Fn(Update) -> Option<T>) -> Poll<Option<T>> {
+        let next = |events: &mut Self| iter::from_fn(|| events.take()).find_map(&pick);
+        if let Some(event) = next(self) {
+            return Poll::Ready(Some(event));
+        }
+        self.shared.filled.register(cx.waker());
+        let more = self.refill();
+        match next(self) {
+            Some(event) => Poll::Ready(Some(event)),
+            None if more => Poll::Pending,
+            None => Poll::Ready(None),
+        }
+    }
+
+    /// Returns the next of the updates taken from the queue.
+    fn take(&mut self) -> Option<Update> {
         loop {
             let news = self.taken.front_mut()?;
             let event = news.next();
@@ -214,16 +297,22 @@ impl Stream for Events {
     type Item = Event;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Event>> {
-        if let Some(event) = self.take() {
-            return Poll::Ready(Some(event));
-        }
-        self.shared.filled.register(cx.waker());
-        let more = self.refill();
-        match self.take() {
-            Some(event) => Poll::Ready(Some(event)),
-            None if more => Poll::Pending,
-            None => Poll::Ready(None),
-        }
+        self.poll(cx, Update::into_event)
+    }
+}
+
+impl Updates {
+    /// Returns the updates that are there already, as [`Events::all_ready`] does.
+    pub fn all_ready(&mut self) -> impl Iterator<Item = Update> {
+        self.0.ready_updates()
+    }
+}
+
+impl Stream for Updates {
+    type Item = Update;
+
+    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Update>> {
+        self.0.poll(cx, Some)
     }
 }
 
@@ -244,7 +333,7 @@ mod tests {
 
     use super::*;
 
-    fn lines(range: std::ops::Range<u64>) -> impl Iterator<Item = News> {
+    fn lines(range: std::ops::Range<u64>) -> impl Iterator<Item = Item> {
         range.map(|lines| Event::Skipped { lines }.into())
     }
 
@@ -255,7 +344,7 @@ mod tests {
         outbox.push(lines(3..5));
         drop(outbox);
         let all: Vec<_> = transport::runtime::block_on(events.by_ref().collect());
-        assert_eq!(all, lines(0..5).flatten().collect::<Vec<_>>());
+        assert_eq!(all, (0..5).map(|lines| Event::Skipped { lines }).collect::<Vec<_>>());
     }
 
     #[test]

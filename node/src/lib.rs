@@ -33,7 +33,7 @@
 //!
 //! `say` and `cast` wait up to `timeout` when a peer's queue is full. A slow peer catches up later. Without
 //! [`Config::data_dir`] a member writes no file. It starts no thread beside the runtime's, except for a search, a host
-//! name and a gateway. With a data directory, SQLite has threads of its own. The library prints nothing.
+//! name, a gateway and files. With a data directory, SQLite has threads of its own. The library prints nothing.
 
 mod access;
 mod allow_file;
@@ -50,6 +50,8 @@ mod diagnosis;
 mod driver;
 mod error;
 mod events;
+mod exchange;
+mod files;
 mod followed;
 mod gateway;
 mod gateway_token;
@@ -59,6 +61,7 @@ mod input;
 mod node;
 mod ports;
 mod private_file;
+mod query;
 mod reports;
 mod secret_file;
 mod start;
@@ -66,6 +69,7 @@ mod status;
 mod storage;
 mod tickets;
 mod timer;
+mod update;
 mod user;
 
 pub use crate::access::Access;
@@ -74,22 +78,29 @@ pub use crate::config::{Config, ConfigError};
 pub use crate::deprecated::*;
 pub use crate::diagnosis::{Finding, FindingKind};
 pub use crate::error::StartError;
-pub use crate::events::Events;
+pub use crate::events::{Events, Updates};
+pub use crate::files::{Download, FileError};
 pub use crate::gateway_token::{GatewayToken, GatewayTokenError};
 pub use crate::handlers::{Fence, Job};
 pub use crate::inbox::{PrivateLine, PrivateLines};
-pub use crate::node::Node;
+pub use crate::node::{Archive, Builder, Lobby, Node, PostError, SentFile, Speaker};
 pub use crate::private_file::{PrivateFile, PrivateFileError};
-pub use crate::reports::{Details, Disk, Report, Reports};
+pub use crate::query::{Post, Posts, Query};
+pub use crate::reports::{Details, Disk, Report};
 pub use crate::secret_file::{SecretFile, SecretFileError};
 pub use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 pub use crate::tickets::InviteOnceError;
+pub use crate::update::{Stage, Transfer, Update};
 pub use crate::user::User;
 pub use ::group::{
     AllowError, AppendError, BacklogFull, ByeReason, CalcError, CastError, Delivery, Ended, Entry, Event,
     ExpressionError, HistoryError, HistoryQuery, Leader, LeaderError, LeftReason, Line, Member, Members, Message,
     MsgError, Name, NameError, NameRefusal, Page, Private, Proposal, ProposalState, ProposeError, RemoveError,
     RemoveRefusal, RequestError, SayError, ServeError, TakeoverError, Timestamp, UserRefusal, Via, VoteError, text,
+};
+pub use chat::file::Attachment;
+pub use chat::{
+    Annotation, Bearer, FileId, Full, Guest, Guests, KeepError, Kept, KeptState, MessageKey, Person, Token, mention,
 };
 pub use history::{Index, MessageId};
 pub use overlay::{Address, PeerId};

@@ -1,13 +1,21 @@
 //! The handle of a running member, for a program.
 
+mod archive;
+mod builder;
 mod inspect;
+mod lobby;
+mod progress;
+mod speaker;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_channel::Sender;
 use bytes::Bytes;
+use chat::Receipt;
 use futures::channel::oneshot;
+use futures::future::OptionFuture;
 use group::{
     AllowError, AppendError, CalcError, CastError, Delivery, Ended, Entry, Group, HistoryError, HistoryQuery, Leader,
     LeaderError, Member, Members, MsgError, Name, Now, Page, Proposal, ProposalState, ProposeError, RemoveError,
@@ -15,21 +23,27 @@ use group::{
 };
 use history::{Index, MessageId};
 use overlay::{Address, PeerId};
-use transport::Mesh;
+use transport::{Mesh, runtime};
 
+pub use self::archive::Archive;
+pub use self::builder::Builder;
+pub use self::lobby::Lobby;
+pub use self::speaker::{PostError, SentFile, Speaker};
 use crate::access::Access;
 use crate::cast::Casts;
 use crate::config::Config;
-use crate::driver::{Call, Context, Msg, Submit, UserCommand, take_together};
+use crate::driver::{Call, Context, Msg, Shared, Submit, UserCommand, take_together};
 use crate::error::StartError;
 use crate::events::Events;
 use crate::handlers::{Handler, Job};
 use crate::inbox::PrivateLines;
-use crate::start::{Started, start};
 use crate::user::{User, Users};
 
 /// The most entries in one answer.
 const MAX_ENTRIES: usize = 10_000;
+
+/// The longest wait until the disk and the reachable members have a retraction or a revocation.
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A running member. Clones are the same member. It leaves on request, or when the last clone is dropped.
 #[derive(Clone, Debug)]
@@ -40,6 +54,7 @@ pub struct Node {
     users: Users,
     casts: Arc<Casts>,
     mesh: Mesh,
+    pub(crate) shared: Shared,
 }
 
 /// The facts about a member that do not change while it runs.
@@ -80,14 +95,12 @@ impl Node {
     /// A setting makes no sense, a port or the data directory is not usable, or the leader refuses the name. It is also
     /// an error if nobody admits the member in time. No part of it keeps running.
     pub async fn start(config: Config) -> Result<(Self, Events), StartError> {
-        let name = config.name.clone();
-        let group = config.group.clone();
-        let Started { me, gateway, admitted_with, calls, lines, users, casts, mesh, events } = start(config).await?;
-        // The name may differ from the requested one, if two groups met meanwhile.
-        let admitted_as = admitted_with.iter().find(|member| member.id == me.id).map(|member| member.name.clone());
-        let name = admitted_as.unwrap_or(name);
-        let about = Arc::new(About { id: me.id, name, address: me.address, gateway, group, admitted_with });
-        Ok((Self { about, calls, lines, users, casts, mesh }, events))
+        Self::builder(config).start().await
+    }
+
+    /// Prepares a start with settings that [`Config`] does not have.
+    pub fn builder(config: Config) -> Builder {
+        Builder::new(config)
     }
 
     /// Returns this member's identity.
@@ -128,6 +141,21 @@ impl Node {
     /// Returns the control of who may join through this member.
     pub fn access(&self) -> Access<'_> {
         Access::new(&self.mesh, self.group())
+    }
+
+    /// Returns this member as the author of replies, retractions, waiting messages and files.
+    pub fn speaker(&self) -> Speaker<'_> {
+        Speaker::new(self)
+    }
+
+    /// Returns the history with its replies and files.
+    pub fn archive(&self) -> Archive<'_> {
+        Archive(self)
+    }
+
+    /// Returns the control of the guests, who take part in browsers.
+    pub fn lobby(&self) -> Lobby<'_> {
+        Lobby(self)
     }
 
     /// Dials another address to join through. If a group of the same name and secret is there, the two become one.
@@ -203,13 +231,13 @@ impl Node {
         .await?
     }
 
-    /// Returns lines of the history.
+    /// Returns lines of the history, without retracted ones. [`archive`](Self::archive) adds replies and files.
     ///
     /// # Errors
     ///
     /// A search has no word, the disk cannot return the lines, or the member has left.
     pub async fn history(&self, query: HistoryQuery) -> Result<Page, HistoryError> {
-        self.ask(move |cx, reply| cx.history(query, reply)).await?
+        self.archive().posts(query.into()).await.map(Page::from)
     }
 
     /// Returns programs' own entries from a place on, in order: at most `most`, and at most 10,000.
@@ -461,6 +489,24 @@ impl Node {
                 cx.group.leave(cx.now);
             })
             .await;
+    }
+
+    /// Waits a moment for a change to spread and to be stored. Returns the members that it has not reached.
+    async fn settle(&self, receipt: Receipt) -> Result<Vec<Name>, Ended> {
+        let spread =
+            runtime::timeout(SETTLE_TIMEOUT, self.ask(move |cx, reply| cx.layers.await_spread(receipt, reply)));
+        futures::join!(spread, self.stored()).1?;
+        self.call(move |cx| cx.layers.chat.unreached(receipt, cx.now.wall).into_iter().collect()).await
+    }
+
+    /// Waits a moment for the disk to have the chat's records so far. A disk that fails is reported elsewhere.
+    async fn stored(&self) -> Result<(), Ended> {
+        let written = self.call(|cx| {
+            cx.layers.drive(cx.group, cx.outputs);
+            Some(cx.outputs.storage.as_mut()?.save_records(Vec::new()))
+        });
+        runtime::timeout(SETTLE_TIMEOUT, OptionFuture::from(written.await?)).await;
+        Ok(())
     }
 
     /// Runs a closure on the driver and returns its result.

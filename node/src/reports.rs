@@ -2,20 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::mem::discriminant;
 use std::path::PathBuf;
-use std::pin::Pin;
-use std::task::{Context, Poll};
 
-use async_channel::{Receiver, Sender};
-use futures::{Stream, StreamExt as _};
 use group::Name;
 use history::Index;
 use serde::Serialize;
 use store::Displaced;
-
-/// The most reports that wait for one reader. Beyond that, the oldest is dropped.
-const MAX_REPORTS: usize = 64;
 
 /// Something that happened to a member's history. A report includes all earlier ones of its kind.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -48,18 +40,6 @@ impl fmt::Display for Report {
     }
 }
 
-/// A member's reports, beginning with the latest of each kind. The stream ends when the member has left.
-#[derive(Debug)]
-pub struct Reports(Pin<Box<Receiver<Report>>>);
-
-impl Stream for Reports {
-    type Item = Report;
-
-    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Report>> {
-        self.0.poll_next_unpin(cx)
-    }
-}
-
 /// The rest of a member's status.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 #[non_exhaustive]
@@ -86,30 +66,4 @@ pub struct Disk {
 
 fn lossy<S: serde::Serializer>(path: &std::path::Path, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(&path.display())
-}
-
-/// The driver's end of all streams of reports.
-#[derive(Debug, Default)]
-pub(crate) struct Reporter {
-    latest: Vec<Report>,
-    readers: Vec<Sender<Report>>,
-}
-
-impl Reporter {
-    pub(crate) fn subscribe(&mut self) -> Reports {
-        let (sender, reports) = async_channel::bounded(MAX_REPORTS);
-        self.latest.iter().for_each(|report| _ = sender.force_send(report.clone()));
-        self.readers.retain(|reader| !reader.is_closed());
-        self.readers.push(sender);
-        Reports(Box::pin(reports))
-    }
-
-    /// Sends a report, unless it repeats the last of its kind.
-    pub(crate) fn report(&mut self, report: Report) {
-        if !self.latest.contains(&report) {
-            self.readers.retain(|reader| reader.force_send(report.clone()).is_ok());
-            self.latest.retain(|earlier| discriminant(earlier) != discriminant(&report));
-            self.latest.push(report);
-        }
-    }
 }

@@ -5,17 +5,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_channel::{Receiver, Sender};
+use chat::{Chat, Record};
 use futures::channel::oneshot;
 use group::{Group, Member, Memory, Restored, Settings};
 use overlay::{Address, Farewell, Incarnation, PeerId, PeerInfo};
+use store::{OpenError, Shortage, Unusable};
 use transport::{ListenError, Mesh, PlainListener, runtime};
 
 use crate::cast::Casts;
 use crate::clock::now;
 use crate::config::Config;
-use crate::driver::{Call, Channels, Driver, Reader, Submit};
+use crate::driver::{Call, Channels, Driver, Layers, Reader, Shared, Submit};
 use crate::error::StartError;
 use crate::events::Events;
+use crate::exchange::Exchange;
+use crate::files::{Files, Shelf};
 use crate::gateway_token::GatewayToken;
 use crate::storage::{Kept, Storage};
 use crate::user::{Users, users};
@@ -31,6 +35,13 @@ const CALL_QUEUE: usize = 1280;
 /// Other members with their last addresses, the latest last.
 type AddressBook = Vec<(PeerId, Address)>;
 
+/// The settings beside [`Config`]: see [`Builder`](crate::Builder).
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Extras {
+    pub(crate) file_quota: Option<u64>,
+    pub(crate) is_unattended: bool,
+}
+
 /// A running member: what does not change while it runs, and the ways to its driver.
 pub(crate) struct Started {
     pub(crate) me: PeerInfo,
@@ -42,21 +53,16 @@ pub(crate) struct Started {
     pub(crate) users: Users,
     pub(crate) casts: Arc<Casts>,
     pub(crate) mesh: Mesh,
+    pub(crate) shared: Shared,
     pub(crate) events: Events,
 }
 
 /// Starts a member: see [`Node::start`](crate::Node::start).
-pub(crate) async fn start(config: Config) -> Result<Started, StartError> {
+pub(crate) async fn start(config: Config, Extras { file_quota, is_unattended }: Extras) -> Result<Started, StartError> {
     config.validate()?;
     let listener = config.gateway.map(|port| PlainListener::bind(SocketAddr::from((config.gateway_bind, port))));
     let listener = listener.transpose().map_err(StartError::Gateway)?;
-    let (storage, kept) = match &config.data_dir {
-        None => (None, None),
-        Some(path) => {
-            let (storage, events, kept) = Storage::open(path, config.timeout).await?;
-            (Some((storage, events)), Some(kept))
-        }
-    };
+    let Opened { storage, kept, records, shelf } = open(&config, file_quota).await?;
     let (transport, mut remembered, last, restored) = identity(&config, kept);
     let leaders: Vec<_> = config.leaders.iter().chain(remembered.iter().map(|(_, address)| address)).cloned().collect();
     let ports = ports::to_try(&config, last.as_ref(), !leaders.is_empty());
@@ -73,6 +79,7 @@ pub(crate) async fn start(config: Config) -> Result<Started, StartError> {
     }
     let me = mesh.me().clone();
     let mut group = Group::new(settings(&config, &mesh, leaders, restored), now());
+    group.enable_extensions();
     if let Some((storage, _)) = &storage {
         remembered.splice(..0, storage.recovered().absent);
         group.recover(storage.recovered(), now());
@@ -94,6 +101,7 @@ pub(crate) async fn start(config: Config) -> Result<Started, StartError> {
     };
     let (reader, events) = Reader::new();
     readers.push(reader);
+    let (layers, shared) = layers(&mesh, records, shelf);
     let channels = Channels {
         mesh: mesh.clone(),
         links,
@@ -102,6 +110,8 @@ pub(crate) async fn start(config: Config) -> Result<Started, StartError> {
         calls,
         lines,
         users,
+        layers,
+        is_unattended,
         readers,
         started,
         gateway,
@@ -109,7 +119,41 @@ pub(crate) async fn start(config: Config) -> Result<Started, StartError> {
     runtime::spawn(Driver::new(channels, group, &config).run());
     let admitted_with = start.await.unwrap_or(Err(StartError::Interrupted))?;
     let (calls, lines, users) = (call_sender, line_sender, user_sender);
-    Ok(Started { me, gateway: address, admitted_with, calls, lines, users, casts, mesh, events })
+    Ok(Started { me, gateway: address, admitted_with, calls, lines, users, casts, mesh, shared, events })
+}
+
+/// What a member has from its data directory, or begins with if it has none.
+struct Opened {
+    storage: Option<(Storage, Receiver<store::Event>)>,
+    kept: Option<Kept>,
+    records: Vec<Record>,
+    shelf: Shelf,
+}
+
+async fn open(config: &Config, file_quota: Option<u64>) -> Result<Opened, OpenError> {
+    let Some(path) = config.data_dir.clone() else {
+        return Ok(Opened { storage: None, kept: None, records: Vec::new(), shelf: Shelf::open(None, file_quota) });
+    };
+    let (storage, events, kept) = Storage::open(&path, config.timeout).await?;
+    let unusable = |why| OpenError { path: path.clone(), why };
+    // Without its records, a member would show retracted messages and admit revoked guests.
+    let records = storage.archive().0.records().await.map_err(|error| unusable(Unusable::Disk(error.to_string())))?;
+    let directory = path.clone();
+    let shelf = runtime::spawn_blocking(move || Shelf::open(Some(&directory), file_quota)).await;
+    let shelf = shelf.map_err(|_| unusable(Unusable::Short(Shortage::Threads)))?;
+    Ok(Opened { storage: Some((storage, events)), kept: Some(kept), records, shelf })
+}
+
+/// Starts the chat's features above the group.
+fn layers(mesh: &Mesh, records: Vec<Record>, shelf: Shelf) -> (Layers, Shared) {
+    let (me, exchange) = (mesh.me().id, Arc::new(Exchange::new(mesh.clone())));
+    let (chat, held) = (Chat::new(me, records, now().instant), shelf.list());
+    let files = Files::start(me, shelf, exchange.clone());
+    held.into_iter().filter(|(id, _)| chat.is_withdrawn(*id)).for_each(|(id, _)| files.remove(id));
+    let shared = Shared { exchange, files, guests: Arc::default() };
+    let mut layers = Layers::new(chat, shared.clone());
+    layers.follow_secrets(mesh);
+    (layers, shared)
 }
 
 /// Dials the addresses to join through, and the members of earlier runs.

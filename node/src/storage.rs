@@ -1,5 +1,6 @@
 //! A member's data on disk, beside its driver. Batches go out and answers come back, and the driver waits for neither.
 
+mod archive;
 mod health;
 mod pages;
 
@@ -10,13 +11,9 @@ use std::time::{Duration, Instant};
 
 use async_channel::Receiver;
 use bytes::Bytes;
+use chat::Record;
 use election::Epoch;
-use futures::FutureExt as _;
-use futures::future::BoxFuture;
-use group::body::Body;
-use group::{
-    FormerRegister, Group, HistoryError, HistoryQuery, Name, Output, Page, Recovered, Register, Restored, own_entry,
-};
+use group::{FormerRegister, Group, Name, Output, Recovered, Register, Restored, extension};
 use history::{
     DisplacedRead, Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op, Read, Say, Session,
     Write,
@@ -27,6 +24,7 @@ use store::{Batch, Displaced, Event, Found, OpenError, Opened, Refusal, Shortage
 use tracing::warn;
 use transport::runtime;
 
+use self::archive::Archive;
 pub(crate) use self::health::Health;
 use crate::reports::Disk;
 
@@ -302,49 +300,16 @@ impl Storage {
         })
     }
 
-    /// Looks up lines. The last ones come from memory: the disk may lack confirmed lines, or have others in their
-    /// places that the group has overruled. A search takes a while, so it looks at the memory on the thread that
-    /// searches the disk.
-    pub(crate) fn lines(&self, query: HistoryQuery, group: &Group) -> BoxFuture<'static, Result<Page, HistoryError>> {
-        let (from, most) = match query {
-            HistoryQuery::Last(most) => (None, most),
-            HistoryQuery::From(from, most) => (Some(from), most),
-            HistoryQuery::Search(ref words, most) => {
-                let (words, recent) = (words.clone(), group.searchable());
-                let stranded =
-                    (self.store.displaced().1.stranded > 0).then(|| self.store.search_stranded(words.clone(), most));
-                let found = self.store.search(words.clone(), recent.first(), most.max(1), move |older| {
-                    Ok(pages::page(&query, recent.first(), recent.search(&words, most)?, older))
-                });
-                return async move {
-                    let found = found.await?;
-                    let Some(stranded) = stranded else { return found };
-                    Ok(pages::with_stranded(found?, stranded.await?, most))
-                }
-                .boxed();
-            }
-        };
-        let ((memory, last), older) = (group.lines_in_memory(&query), self.store.lines(from, most.max(1)));
-        async move { Ok(pages::page(&query, memory, last, older.await?)) }.boxed()
+    /// Returns the way to the stored history.
+    pub(crate) fn archive(&self) -> Archive<'_> {
+        Archive(&self.store)
     }
 
-    /// Returns programs' own entries from a place on. The last ones come from memory, as for [`lines`](Self::lines).
-    pub(crate) fn own_entries(
-        &self,
-        from: Index,
-        most: usize,
-        memory: u64,
-        last: Vec<group::Entry>,
-    ) -> impl Future<Output = Result<Vec<group::Entry>, HistoryError>> + Send + use<> {
-        let pick = |index, entry: &Entry<PeerId>| match entry {
-            Entry::Line(say) => own_entry(index, say),
-            _ => None,
-        };
-        let picked = self.store.pick(from.number() - 1, memory.saturating_sub(1), most, pick);
-        async move {
-            let (found, reached) = picked.await?;
-            Ok(pages::entries(most, memory, last, found, reached))
-        }
+    /// Saves records of the chat. Resolves to true once they and all earlier ones are written.
+    pub(crate) fn save_records(&mut self, records: Vec<Record>) -> impl Future<Output = bool> + Send + use<> {
+        let written = self.store.save_records(records);
+        self.submit(Batch { ticket: self.ticket, ..Batch::default() });
+        written
     }
 
     /// Returns the times that the disk has taken.
@@ -415,7 +380,7 @@ fn read_roster(bytes: &[u8]) -> (Option<Epoch<PeerId>>, Register) {
 
 fn recent_line((index, entry): (Index, std::sync::Arc<Entry<PeerId>>)) -> Option<(Index, Say)> {
     match &*entry {
-        Entry::Line(say) => Body::is_line(&say.body).then(|| (index, say.clone())),
+        Entry::Line(say) => extension::is_chat(&say.body).then(|| (index, say.clone())),
         _ => None,
     }
 }

@@ -96,9 +96,14 @@ impl User {
     /// Those of [`Node::say`](crate::Node::say), or the user has left.
     pub async fn say(&self, text: &str) -> Result<MessageId, SayError> {
         let (line, said) = Submit::one(self.id(), text)?;
+        self.submit(line).await?;
+        said.await
+    }
+
+    pub(crate) async fn submit(&self, line: Submit) -> Result<(), Ended> {
         self.place.users.lines.send(line).await.map_err(|_| Ended)?;
         self.place.users.notices.wake_driver();
-        said.await
+        Ok(())
     }
 
     /// Sends a private line in the user's name. Resolves when the line is on its way, to a future for its delivery. So

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, SystemTime};
 
+use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{Span, SpanRelativeTo};
 
@@ -46,9 +47,33 @@ pub(crate) fn duration(text: &str) -> Option<Duration> {
     span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?.try_into().ok()
 }
 
+/// Parses a moment: RFC 3339, a local date or date and time, or a time with units that lies so long before `now`.
+pub(crate) fn moment(text: &str, now: Timestamp) -> Option<Timestamp> {
+    let local = || TimeZone::system().to_timestamp(text.trim().parse::<DateTime>().ok()?).ok();
+    let millis = match text.trim().parse::<jiff::Timestamp>().ok().or_else(local) {
+        Some(moment) => moment.as_millisecond().try_into().unwrap_or(0),
+        None => {
+            now.as_millis().saturating_sub(duration(text.trim().trim_end_matches("ago"))?.as_millis().try_into().ok()?)
+        }
+    };
+    Some(Timestamp::from_millis(millis))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_moment_is_absolute_or_lies_before_now() {
+        let noon = Timestamp::from_millis(1_769_860_800_000);
+        let now = Timestamp::from_millis(noon.as_millis() + 7_200_000);
+        for text in ["2026-01-31T12:00:00Z", "2026-01-31 13:00+01:00", "2h", "120m ago"] {
+            assert_eq!(moment(text, now), Some(noon), "{text}");
+        }
+        assert!(
+            moment("2026-01-31", now).is_some() && moment("01/02/2026", now).is_none() && moment("5", now).is_none()
+        );
+    }
 
     #[test]
     fn a_moment_has_the_time_of_its_place() {

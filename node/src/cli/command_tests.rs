@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    AcceptedSecret, BarredPeer, Leader, Line, Link, Member, Members, Message, Page, PeerId, Row, SecretId, Timestamp,
-    Traffic, Via,
+    AcceptedSecret, BarredPeer, Leader, Line, Link, Member, Members, Message, PeerId, Post, Posts, Row, SecretId,
+    Timestamp, Traffic, Via,
 };
 
 const ID: &str = "01890a5d-ac96-774b-bcce-b302099a8057";
@@ -47,7 +47,7 @@ fn the_guide_lists_every_command() {
 fn each_reply_has_its_fields() {
     let (message, to, text) = (message_id(), "bob".to_owned(), "Hi".to_owned());
     has(Reply::Said { message }, json!({ "message": format!("{ID}:7") }));
-    let sent = Reply::Sent { message, delivered: false, to, text };
+    let sent = Reply::Sent { message, delivered: false, state: None, to, text };
     has(sent, json!({ "message": format!("{ID}:7"), "delivered": false }));
     has(Reply::Renamed { name: "zoe".into() }, json!({ "name": "zoe" }));
     has(Reply::Proposed { proposal: message }, json!({ "proposal": format!("{ID}:7") }));
@@ -94,10 +94,10 @@ fn a_page_has_null_for_the_place_of_what_is_not_confirmed() {
         let (from, text) = (name("bob"), "Hi".into());
         Line { index, message: Message { id: message_id(), from, from_id: id(), text, sent_at: at(), earlier: false } }
     };
-    let lines = vec![line(Index::new(812)), line(None)];
+    let posts = [Index::new(812), None].map(|index| Post { line: line(index), annotation: Default::default() }).into();
     let shown = |index: Value| json!({ "index": index, "id": format!("{ID}:7"), "from": "bob", "from_id": ID, "text": "Hi", "sent_at": AT });
     has(
-        Reply::History(Page { lines, more: true }),
+        Reply::History { posts: Posts { posts, more: true }, first: None },
         json!({ "entries": [shown(json!(812)), shown(Value::Null)], "more": true }),
     );
 }

@@ -2,7 +2,6 @@
 
 use futures::{StreamExt as _, stream};
 
-use crate::Event;
 use crate::cli::exit::{ExitReason, Failure};
 use crate::cli::options::Options;
 use crate::cli::session::{self, FrontEnd, Start};
@@ -10,6 +9,7 @@ use crate::cli::signals::Signals;
 use crate::cli::stdin::Input;
 use crate::cli::stdout::Output;
 use crate::cli::tasks::Tasks;
+use crate::{Event, Update};
 
 /// Joins the group, stays, and leaves.
 pub(crate) async fn run(start: Start, options: Options, mut signals: Signals) -> Result<(), Failure> {
@@ -23,12 +23,13 @@ pub(crate) async fn run(start: Start, options: Options, mut signals: Signals) ->
 struct Silent;
 
 impl FrontEnd for Silent {
-    fn show(&mut self, event: Event) {
-        match event {
-            Event::Disk { trouble: Some(trouble) } => {
+    fn show(&mut self, update: Update) {
+        match update {
+            Update::Report(report) => tracing::warn!("{report}"),
+            Update::Event(Event::Disk { trouble: Some(trouble) }) => {
                 tracing::warn!(trouble, "the disk takes nothing: lines are not kept");
             }
-            event => tracing::debug!(?event, "event"),
+            update => tracing::debug!(?update, "event"),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use futures::{StreamExt as _, stream};
 
-use crate::cli::command::json::{EventLines, Object, Request, Ways, bye, line, outcome, ready};
+use crate::cli::command::json::{EventLines, Request, Ways, bye, outcome, ready};
 use crate::cli::command::{CommandError, Outcome};
 use crate::cli::exit::{ExitReason, Failure};
 use crate::cli::links::links;
@@ -12,7 +12,7 @@ use crate::cli::signals::Signals;
 use crate::cli::stdin::{self, Input};
 use crate::cli::stdout::Output;
 use crate::cli::tasks::Tasks;
-use crate::{Event, Node, Report};
+use crate::{Node, Update};
 
 /// Joins the group, speaks JSON, and leaves. With `events_only` it does not read stdin.
 ///
@@ -33,7 +33,8 @@ pub(crate) async fn run(
     let control = member.socket.as_ref().map(|path| path.to_string_lossy());
     let ways = Ways { control: control.as_deref(), web: links().map(|links| &*links.owner) };
     output.line(&ready(&member.node, member.node.admitted_with(), ways));
-    let mut json = Json { node: member.node.clone(), output: output.clone(), lines: EventLines::default() };
+    let lines = EventLines { epoch: 0, me: Some((member.node.id(), member.node.name().clone())) };
+    let mut json = Json { node: member.node.clone(), output: output.clone(), lines };
     session::run(member, input, signals, output, &mut json).await
 }
 
@@ -45,15 +46,8 @@ struct Json {
 }
 
 impl FrontEnd for Json {
-    fn show(&mut self, event: Event) {
-        self.lines.of(&event).for_each(|line| _ = self.output.line(&line));
-    }
-
-    fn report(&mut self, report: &Report) {
-        self.output.line(&match report {
-            Report::Merged(displaced) => line("merged", displaced),
-            Report::Missed(index) => line("missed", Object([("through", index.number().into())])),
-        });
+    fn show(&mut self, update: Update) {
+        self.lines.of_update(&update).for_each(|line| _ = self.output.line(&line));
     }
 
     /// Carries out a command. Replies from other members appear when they arrive, all others in order.

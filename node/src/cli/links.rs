@@ -2,16 +2,25 @@
 
 use std::sync::OnceLock;
 
+use crate::Token;
+
 /// The links to the page. One process has one member, and a member one page.
 static LINKS: OnceLock<Links> = OnceLock::new();
 
-/// The links to a page. Each has a token in its fragment, which no browser sends or logs.
+/// The links to a page. A link has its token in its fragment, which no browser sends or logs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Links {
     /// The owner's link, which acts as the member itself. It works on this machine only.
     pub(crate) owner: String,
-    /// The link for others. Each person who opens it takes part under a name of their own.
-    pub(crate) users: String,
+    /// The URL at which others reach the page.
+    pub(crate) page: String,
+}
+
+impl Links {
+    /// Returns the link for others. Each person who opens it takes part under a name of their own.
+    pub(crate) fn for_guests(&self, token: Token) -> String {
+        format!("{}#{token}", self.page)
+    }
 }
 
 /// Returns the links, if this member has a page.

@@ -19,7 +19,7 @@ use structopt::StructOpt;
 use structopt::clap::{Error, ErrorKind};
 
 use self::arguments::Arguments;
-pub(crate) use self::asking::{Asking, Question};
+pub(crate) use self::asking::{Asking, Export, Format, Question};
 use self::help::{HELP_WIDTH, grouped, one_line, without_title};
 pub(crate) use self::invite::InviteOptions;
 pub(crate) use self::secret::SecretCommand;
@@ -90,6 +90,7 @@ pub(crate) struct Options {
     page: Option<PageSettings>,
     /// The search on the local network, if the person wants it.
     discovery: Option<discovery::Settings>,
+    file_quota: Option<u64>,
     /// All other settings, with a stand-in for the name.
     settings: Config,
 }
@@ -114,7 +115,8 @@ impl Options {
         let config = Config { name, ..self.settings.clone() };
         let (admission, allow_file, control) = (self.admission.clone(), self.allow_file.clone(), self.control.clone());
         let (page, discovery) = (self.page.clone(), self.discovery.clone());
-        Wanted { config, admission, allow_file, control, page, discovery }
+        let (file_quota, is_unattended) = (self.file_quota, self.mode == Mode::Headless);
+        Wanted { config, admission, allow_file, control, page, file_quota, is_unattended, discovery }
     }
 
     /// Checks that an invitation is to the wanted group.

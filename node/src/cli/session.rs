@@ -18,7 +18,7 @@ use crate::cli::stdout::{Output, OutputError};
 use crate::cli::tasks::Tasks;
 use crate::cli::timer::Timer;
 use crate::cli::{diagnostics, logs};
-use crate::{Address, ByeReason, Event, Events, Node, Report, StartError};
+use crate::{Address, ByeReason, Event, Events, Node, StartError, Update, Updates};
 
 /// The longest time for leaving, whatever the others do: 2 s, less the time for ending the process.
 const LEAVING: Duration = Duration::from_millis(1900);
@@ -51,13 +51,8 @@ pub(crate) struct Member {
 
 /// An interface that shows a member to somebody.
 pub(crate) trait FrontEnd {
-    /// Shows an event.
-    fn show(&mut self, event: Event);
-
-    /// Shows a report.
-    fn report(&mut self, report: &Report) {
-        tracing::warn!("{report}");
-    }
+    /// Shows an update.
+    fn show(&mut self, update: Update);
 
     /// Returns the time for the next call of [`FrontEnd::handle_timeout`]. An earlier call changes nothing.
     fn poll_timeout(&self) -> Option<Instant> {
@@ -120,7 +115,7 @@ pub(crate) async fn run(
     output: Output,
     face: &mut impl FrontEnd,
 ) -> Result<(), Failure> {
-    let events = Box::pin(events).fuse();
+    let events = Box::pin(events.updates()).fuse();
     let mut session =
         Session { node, events, input: input.fuse(), output, tasks: Tasks::default(), timer: Timer::default() };
     let why = session.talk(&mut signals, face).await;
@@ -144,7 +139,7 @@ fn fate_of(why: &ExitReason) -> Result<(), Failure> {
 
 struct Session {
     node: Node,
-    events: Fuse<Pin<Box<Events>>>,
+    events: Fuse<Pin<Box<Updates>>>,
     input: Fuse<BoxStream<'static, Input>>,
     output: Output,
     tasks: Tasks,
@@ -159,7 +154,6 @@ impl Session {
             Either::Left(_) => {}
             Either::Right(_) => return ExitReason::Signal,
         }
-        let mut reports = futures::stream::iter(self.node.reports().await).flatten().fuse();
         loop {
             // Events that are there come first. Each command may add some, and the mailbox must not fill up.
             if let Some(why) = self.catch_up_until(signals, face).await {
@@ -169,10 +163,6 @@ impl Session {
             let input = select! {
                 () = self.timer.ring() => {
                     face.handle_timeout(Instant::now());
-                    continue;
-                }
-                report = reports.select_next_some() => {
-                    face.report(&report);
                     continue;
                 }
                 event = self.events.next() => match happen(event, face) {
@@ -224,7 +214,7 @@ impl Session {
     async fn greet(&mut self, face: &mut impl FrontEnd) -> Option<ExitReason> {
         loop {
             let event = self.events.next().await;
-            let last = matches!(event, Some(Event::Leader(_)));
+            let last = matches!(event, Some(Update::Event(Event::Leader(_))));
             let departure = happen(event, face);
             if last || departure.is_some() {
                 return departure;
@@ -284,15 +274,15 @@ impl Session {
 
 /// Shows an event, and writes it to the log. If it ends the membership, returns the reason instead: [`FrontEnd::bye`]
 /// shows the departure.
-fn happen(event: Option<Event>, face: &mut impl FrontEnd) -> Option<ExitReason> {
-    event.iter().for_each(logs::note);
-    match event {
-        Some(Event::Bye(ByeReason::Left)) => Some(ExitReason::Asked),
-        Some(Event::Bye(ByeReason::IdInUse)) => Some(ExitReason::IdInUse),
-        Some(Event::Bye(ByeReason::Removed)) => Some(ExitReason::Removed),
-        Some(Event::Bye(ByeReason::Fault)) | None => Some(ExitReason::Fault),
-        Some(event) => {
-            face.show(event);
+fn happen(update: Option<Update>, face: &mut impl FrontEnd) -> Option<ExitReason> {
+    update.iter().filter_map(Update::event).for_each(|event| logs::note(&event));
+    match update {
+        Some(Update::Event(Event::Bye(ByeReason::Left))) => Some(ExitReason::Asked),
+        Some(Update::Event(Event::Bye(ByeReason::IdInUse))) => Some(ExitReason::IdInUse),
+        Some(Update::Event(Event::Bye(ByeReason::Removed))) => Some(ExitReason::Removed),
+        Some(Update::Event(Event::Bye(ByeReason::Fault))) | None => Some(ExitReason::Fault),
+        Some(update) => {
+            face.show(update);
             None
         }
     }
@@ -320,11 +310,11 @@ mod tests {
     }
 
     impl FrontEnd for Notes {
-        fn show(&mut self, event: Event) {
-            match event {
-                Event::Renamed { .. } => self.add("renamed"),
-                Event::Private(_) => self.add("private"),
-                Event::Message(_) => self.add("message"),
+        fn show(&mut self, update: Update) {
+            match update.into_event() {
+                Some(Event::Renamed { .. }) => self.add("renamed"),
+                Some(Event::Private(_)) => self.add("private"),
+                Some(Event::Message(_)) => self.add("message"),
                 _ => {}
             }
         }
@@ -341,7 +331,7 @@ mod tests {
         block_on(async {
             let (node, events) = Node::start(Config::new("alice".parse().unwrap())).await.unwrap();
             let (input, mut notes) = (stream::pending().boxed().fuse(), Notes::default());
-            let (events, output) = (Box::pin(events).fuse(), Output::nowhere());
+            let (events, output) = (Box::pin(events.updates()).fuse(), Output::nowhere());
             let (tasks, timer) = (Tasks::default(), Timer::default());
             let mut session = Session { node: node.clone(), events, input, output, tasks, timer };
             for command in commands {

@@ -23,6 +23,9 @@ pub(crate) struct Wanted {
     pub(crate) control: Place,
     /// The settings of its page, if it has one.
     pub(crate) page: Option<PageSettings>,
+    pub(crate) file_quota: Option<u64>,
+    /// True if no front end shows the member's private messages.
+    pub(crate) is_unattended: bool,
     /// The search on the local network, if the person wants it.
     pub(crate) discovery: Option<discovery::Settings>,
 }

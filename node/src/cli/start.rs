@@ -24,7 +24,8 @@ use crate::{Config, Events, Node, StartError, runtime};
 /// The member did not start, or the one that invited it did not answer. It is also an error if the control socket, the
 /// page or the search on the local network cannot start.
 pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
-    let Wanted { mut config, admission, allow_file, control: place, page, discovery } = wanted;
+    let Wanted { mut config, admission, allow_file, control: place, page, file_quota, is_unattended, discovery } =
+        wanted;
     if config.insecure && config.has_secret() {
         warn!("--insecure does nothing beside a secret: leave it out");
     }
@@ -40,7 +41,8 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     }
     // During the start a hangup must not end the process either.
     let hangups = hangups().map_err(|source| Failure::System { what: "listen for signals", source })?;
-    let (node, events) = start_member(config.clone()).await?;
+    let builder = Node::builder(config.clone()).file_quota(file_quota).unattended(is_unattended);
+    let (node, events) = report_start(builder.start().await, &config).await?;
     let file = match admission {
         Admission::Open => None,
         Admission::SecretFile(file) => Some(file),
@@ -52,21 +54,23 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     if let Some(file) = allow_file {
         runtime::spawn(follow_list(file, node.clone()));
     }
-    page.map(|page| page.serve(&node)).transpose()?;
+    if let Some(page) = page {
+        page.serve(&node).await?;
+    }
     let control = Control::start(socket, &place, &node);
     let discovery = search.map(|search| search.announce(&node, config));
     let socket = control.as_ref().map(|control| control.path().to_owned());
     Ok(Member { node, events, socket, services: Box::new((discovery, control)) })
 }
 
-/// Starts a member, and reports its port if nobody could expect it.
+/// Takes the outcome of a start, and reports the port if nobody could expect it.
 ///
 /// # Errors
 ///
 /// The member did not start. If a member of the same group holds a founder's port, the error names that member. Perhaps
 /// the person meant to join it.
-async fn start_member(config: Config) -> Result<(Node, Events), Failure> {
-    match Node::start(config.clone()).await {
+async fn report_start(started: Result<(Node, Events), StartError>, config: &Config) -> Result<(Node, Events), Failure> {
+    match started {
         Ok((node, events)) => {
             let address = node.address();
             // A member without a data directory has no port of last time, so a person expects the usual one.
@@ -78,7 +82,7 @@ async fn start_member(config: Config) -> Result<(Node, Events), Failure> {
         }
         Err(StartError::Listen(error)) => match error.taken() {
             Some(address) if config.leaders.is_empty() => {
-                let by = who_listens(address, &config).await;
+                let by = who_listens(address, config).await;
                 Err(Failure::PortTaken { address, by })
             }
             _ => Err(StartError::Listen(error).into()),

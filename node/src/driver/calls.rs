@@ -4,8 +4,8 @@ use std::iter;
 
 use futures::FutureExt;
 use futures::channel::oneshot;
-use futures::future::BoxFuture;
-use group::{Entry, Group, HistoryError, HistoryQuery, Lease, Member, Name, Now, Page};
+use futures::future::{BoxFuture, ready};
+use group::{Entry, Group, HistoryError, HistoryQuery, Lease, Member, Name, Now, Page, Searchable};
 use history::Index;
 use overlay::PeerId;
 use secure::Secret;
@@ -13,11 +13,13 @@ use store::Shortage;
 use transport::{Mesh, runtime};
 
 use super::commands::UserCommand;
+use super::layers::Layers;
 use super::monitor;
 use super::outputs::Outputs;
 use crate::diagnosis::Finding;
 use crate::handlers::{Fence, Handlers};
-use crate::reports::{Details, Reporter};
+use crate::query::Query;
+use crate::reports::Details;
 use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 use crate::storage::Storage;
 
@@ -34,7 +36,7 @@ pub(crate) struct Context<'a> {
     pub(crate) group: &'a mut Group,
     pub(crate) outputs: &'a mut Outputs,
     pub(crate) handlers: &'a mut Handlers,
-    pub(crate) reporter: &'a mut Reporter,
+    pub(crate) layers: &'a mut Layers,
     pub(crate) now: Now,
 }
 
@@ -58,12 +60,13 @@ impl Context<'_> {
         Details { versions, disk: self.outputs.storage.as_ref().map(Storage::details) }
     }
 
-    pub(crate) fn history(&self, query: HistoryQuery, reply: oneshot::Sender<Result<Page, HistoryError>>) {
+    /// Looks up lines, hidden ones included. The caller waits for the disk or the search, and the driver does not.
+    pub(crate) fn lines(&self, query: Query) -> BoxFuture<'static, Result<Page, HistoryError>> {
         // For a while, a newcomer's disk has none of the lines from the leader's welcome.
-        let in_memory = matches!(query, HistoryQuery::Last(_)) && self.group.is_catching_up();
+        let in_memory = matches!(query, Query::Last(_)) && self.group.is_catching_up();
         match self.outputs.storage.as_ref().filter(|_| !in_memory) {
-            Some(storage) => answer_later(storage.lines(query, self.group), reply),
-            None => answer_later(look_up_in_memory(&query, self.group), reply),
+            Some(storage) => storage.archive().lines(query, self.group),
+            None => look_up_in_memory(query, self.group),
         }
     }
 
@@ -72,7 +75,7 @@ impl Context<'_> {
             return drop(reply.send(self.group.entries(from, most).map_err(HistoryError::Gone)));
         };
         let (memory, last) = self.group.entries_in_memory(from, most);
-        answer_later(storage.own_entries(from, most, memory, last), reply);
+        answer_later(storage.archive().own_entries(from, most, memory, last), reply);
     }
 }
 
@@ -82,11 +85,14 @@ fn answer_later<T: Send + 'static>(answer: impl Future<Output = T> + Send + 'sta
 }
 
 /// Looks up lines in memory. A search looks at every line, so it runs on a thread of its own.
-fn look_up_in_memory(query: &HistoryQuery, group: &Group) -> BoxFuture<'static, Result<Page, HistoryError>> {
-    let HistoryQuery::Search(words, last) = query else {
-        return futures::future::ready(group.lines(query)).boxed();
+fn look_up_in_memory(query: Query, group: &Group) -> BoxFuture<'static, Result<Page, HistoryError>> {
+    let (words, last, before) = match query {
+        Query::Last(most) => return ready(group.lines(&HistoryQuery::Last(most))).boxed(),
+        Query::From(from, most) => return ready(group.lines(&HistoryQuery::From(from, most))).boxed(),
+        Query::Before(before, most) => return ready(Ok(group.lines_before(before, most).1)).boxed(),
+        Query::Search(words, last, before) => (words, last, before),
     };
-    let (searchable, words, last) = (group.searchable(), words.clone(), *last);
+    let searchable = before.into_iter().fold(group.searchable(), Searchable::before);
     let found = runtime::spawn_blocking(move || searchable.search(&words, last));
     async move { found.await.unwrap_or_else(|_| Err(HistoryError::Short(Shortage::Threads.to_string()))) }.boxed()
 }

@@ -3,6 +3,7 @@
 use std::iter::Peekable;
 use std::vec;
 
+use chat::{Annotation, Chat};
 use futures::channel::oneshot;
 use group::{Delivery, Ended, Group, Member, MsgError, Name, Now, SayError, UserRefusal, text};
 use history::MessageId;
@@ -18,6 +19,8 @@ pub(crate) struct Submit {
     /// The user that says them: the member itself, or another one of its users.
     author: PeerId,
     texts: vec::IntoIter<String>,
+    /// The annotation of a single line.
+    annotation: Option<Box<Annotation>>,
     /// The lines that are said already.
     said: Vec<MessageId>,
     reply: oneshot::Sender<Said>,
@@ -65,7 +68,10 @@ impl Submit {
     /// Creates lines of checked length, and the channel for their outcome.
     pub(crate) fn new(author: PeerId, texts: Vec<String>) -> (Self, oneshot::Receiver<Said>) {
         let (reply, outcome) = oneshot::channel();
-        (Self { author, said: Vec::with_capacity(texts.len()), texts: texts.into_iter(), reply }, outcome)
+        (
+            Self { author, said: Vec::with_capacity(texts.len()), texts: texts.into_iter(), annotation: None, reply },
+            outcome,
+        )
     }
 
     /// Creates a single line, and a future for its outcome.
@@ -86,11 +92,22 @@ impl Submit {
         Ok((line, id))
     }
 
+    pub(crate) fn annotated(self, annotation: Annotation) -> Self {
+        Self { annotation: (annotation != Annotation::default()).then(|| annotation.into()), ..self }
+    }
+
     /// Passes lines on to the group until its backlog is full. Then it returns those that are left, if their caller
     /// still waits. Otherwise it notes the answer for the caller.
-    pub(super) fn run(mut self, group: &mut Group, replies: &mut Replies, now: Now) -> Option<Self> {
+    pub(super) fn run(mut self, group: &mut Group, chat: &Chat, replies: &mut Replies, now: Now) -> Option<Self> {
         while let Some(text) = self.texts.next() {
-            match group.say(self.author, text, now) {
+            let said = match self.annotation.take() {
+                None => group.say(self.author, text, now),
+                Some(annotation) => match chat.original(&annotation) {
+                    Some(original) => Ok(original),
+                    None => group.say_annotated(self.author, text, (Annotation::TAG, &annotation.encode()), now),
+                },
+            };
+            match said {
                 Ok(id) => self.said.push(id),
                 Err(error) => {
                     replies.note_said(self.reply, (self.said, Err(error)));

@@ -1,11 +1,11 @@
 //! The regular look at this member's addresses, links and disk, and the warnings that follow from it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use group::{Condition, Group, Listed, Now};
-use overlay::{Address, LinkHealth, PeerId};
+use overlay::{Address, DialError, LinkHealth, PeerId};
 use store::Syncs;
 use tracing::warn;
 use transport::Mesh;
@@ -34,6 +34,7 @@ pub(super) struct Monitor {
     writes: (u64, Duration, bool),
     /// The current warnings, each with the number of diagnoses that have found it.
     warnings: BTreeMap<String, u8>,
+    other_versions: BTreeSet<Address>,
 }
 
 impl Monitor {
@@ -41,10 +42,11 @@ impl Monitor {
         Self { timeout, ..Self::default() }
     }
 
-    /// Passes what the mesh has measured to the group, and what the group has heard to the mesh.
-    pub(super) fn look(&mut self, group: &mut Group, mesh: &Mesh, storage: Option<&Storage>, now: Now) {
+    /// Passes what the mesh has measured to the group, and what the group has heard to the mesh. Returns false if it is not
+    /// time for that.
+    pub(super) fn look(&mut self, group: &mut Group, mesh: &Mesh, storage: Option<&Storage>, now: Now) -> bool {
         if self.next_look > Some(now.instant) {
-            return;
+            return false;
         }
         self.next_look = Some(now.instant + LOOK_INTERVAL);
         let mut own = condition(group, mesh, self.timeout);
@@ -57,6 +59,14 @@ impl Monitor {
         if self.next_diagnosis <= Some(now.instant) {
             self.next_diagnosis = Some(now.instant + WARN_INTERVAL);
             self.warn(findings(group, mesh).iter().filter(|finding| finding.is_warning_for(group.name())));
+        }
+        true
+    }
+
+    /// Warns once about each address at which a member of another protocol answers.
+    pub(super) fn handle_dial_failed(&mut self, address: &Address, error: &DialError) {
+        if matches!(error, DialError::Version { .. }) && self.other_versions.insert(address.clone()) {
+            warn!("going on without the member at {address}: {error}");
         }
     }
 

@@ -40,7 +40,7 @@ pub(crate) struct Outputs {
     partners: Vec<PeerId>,
     /// The bulk messages that go out together, and their receivers.
     bulk: (Vec<PeerId>, Batch),
-    pub(super) storage: Option<Storage>,
+    pub(crate) storage: Option<Storage>,
     pub(crate) readers: Readers,
     pub(crate) replies: Replies,
     pub(super) users: LocalUsers,
@@ -65,7 +65,7 @@ impl Outputs {
         }
     }
 
-    pub(super) fn mesh(&self) -> &Mesh {
+    pub(crate) fn mesh(&self) -> &Mesh {
         &self.mesh
     }
 
@@ -87,10 +87,6 @@ impl Outputs {
             Output::Send(to, message) => self.send(to, &message),
             Output::Dial { peer, address, eager } => self.mesh.add_member(peer, address, eager),
             Output::Bar(peers) => self.mesh.set_barred(peers.into_iter().collect()),
-            Output::News(news) => {
-                news.event().into_iter().for_each(|event| self.replies.handle_event(event));
-                self.readers.push(news);
-            }
             Output::Write(_) | Output::Read(_) | Output::Keep(_) | Output::Forget(..) => {
                 // Without a disk, the group asks for none of this.
                 if let Some(storage) = &mut self.storage {
@@ -119,7 +115,7 @@ impl Outputs {
             }
             // The driver itself carries these out.
             Output::Execute(_) | Output::Refused(_) | Output::NotJoined(_) => {}
-            Output::Depart | Output::Expelled => {}
+            Output::News(_) | Output::Depart | Output::Expelled => {}
         }
     }
 

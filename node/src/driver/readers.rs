@@ -1,5 +1,6 @@
 //! The readers of events: the application, and each front end that has a stream of its own.
 
+use std::mem::discriminant;
 use std::time::{Duration, Instant};
 
 use futures::FutureExt;
@@ -7,14 +8,18 @@ use futures::future::{pending, select_all};
 use group::News;
 
 use super::backpressure::Patience;
-use crate::events::{EventSender, Events, events};
+use crate::events::{EventSender, Events, Item, events};
+use crate::reports::Report;
+use crate::update::Update;
 
 /// A reader of events.
 #[derive(Debug)]
 pub(crate) struct Reader {
     sender: EventSender,
-    /// Returns true for the events that the reader gets.
-    wants: fn(&News) -> bool,
+    /// Returns true for the events that the reader gets. `None`: it gets everything.
+    wants: Option<fn(&News) -> bool>,
+    /// True if it came after the start.
+    is_subscriber: bool,
     patience: Patience,
 }
 
@@ -23,39 +28,65 @@ pub(crate) struct Reader {
 pub(crate) struct Readers {
     readers: Vec<Reader>,
     /// The events that nobody has yet.
-    news: Vec<News>,
+    news: Vec<Item>,
+    /// The latest report of each kind, with which each new stream begins.
+    reports: Vec<Report>,
     patience: Duration,
 }
 
 impl Reader {
     /// Creates a reader of all events, and its stream.
     pub(crate) fn new() -> (Self, Events) {
-        Self::of(|_| true)
+        let (sender, events) = events();
+        (Self { sender, wants: None, is_subscriber: false, patience: Patience::default() }, events)
     }
 
     /// Creates a reader of some events, and its stream.
     pub(crate) fn of(wants: fn(&News) -> bool) -> (Self, Events) {
-        let (sender, events) = events();
-        (Self { sender, wants, patience: Patience::default() }, events)
+        let (reader, events) = Self::new();
+        (Self { wants: Some(wants), ..reader }, events)
+    }
+
+    fn wants(&self, item: &Item) -> bool {
+        self.wants.is_none_or(|wants| match item {
+            Item::News(news) => wants(news),
+            Item::Update(update) => {
+                update.clone().and_then(Update::into_event).is_some_and(|event| wants(&event.into()))
+            }
+        })
     }
 }
 
 impl Readers {
     /// `patience` is the longest time for which the driver waits for a reader that takes no events.
     pub(super) fn new(readers: Vec<Reader>, patience: Duration) -> Self {
-        Self { readers, news: Vec::new(), patience }
+        Self { readers, news: Vec::new(), reports: Vec::new(), patience }
     }
 
     /// Adds a reader of all events from now on.
     pub(crate) fn subscribe(&mut self) -> Events {
         self.flush();
         let (reader, events) = Reader::new();
-        self.readers.push(reader);
+        reader.sender.push(self.reports.iter().map(|report| Update::Report(report.clone()).into()));
+        self.readers.push(Reader { is_subscriber: true, ..reader });
         events
     }
 
-    pub(super) fn push(&mut self, news: impl Into<News>) {
+    pub(crate) fn push(&mut self, news: impl Into<Item>) {
         self.news.push(news.into());
+    }
+
+    /// Passes on a report, unless it repeats the last of its kind.
+    pub(super) fn report(&mut self, report: Report) {
+        if !self.reports.contains(&report) {
+            self.reports.retain(|earlier| discriminant(earlier) != discriminant(&report));
+            self.reports.push(report.clone());
+            self.push(Update::Report(report));
+        }
+    }
+
+    pub(super) fn has_subscriber(&self) -> bool {
+        self.readers.iter().any(|reader| reader.is_subscriber && !reader.sender.is_abandoned())
     }
 
     /// Delivers the events so far, and forgets the readers that are gone.
@@ -66,7 +97,7 @@ impl Readers {
         let (news, mut others) = (&mut self.news, self.readers.len());
         self.readers.retain(|reader| {
             others -= 1;
-            let wants = |news: &News| (reader.wants)(news);
+            let wants = |news: &Item| reader.wants(news);
             if others == 0 {
                 // A single reader costs no copy.
                 reader.sender.push(news.drain(..).filter(wants))
@@ -128,6 +159,14 @@ mod tests {
         readers.push(lines(3));
         readers.flush();
         assert_eq!((second.ready(), readers.readers.len()), (Some(lines(3)), 1));
+    }
+
+    #[test]
+    fn a_later_reader_begins_with_the_latest_report_of_each_kind() {
+        let mut readers = Readers::new(Vec::new(), Duration::ZERO);
+        let missed = |index| Report::Missed(history::Index::new(index).unwrap());
+        [1, 2, 2].into_iter().for_each(|index| readers.report(missed(index)));
+        assert_eq!(readers.subscribe().updates().all_ready().collect::<Vec<_>>(), [Update::Report(missed(2))]);
     }
 
     #[test]

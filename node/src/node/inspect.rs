@@ -1,11 +1,11 @@
 //! What a member reports about itself and its group.
 
-use group::Ended;
+use group::{Ended, Name};
 
 use super::Node;
 use crate::diagnosis::Finding;
 use crate::handlers::Fence;
-use crate::reports::{Details, Reports};
+use crate::reports::Details;
 use crate::status::Status;
 
 impl Node {
@@ -47,13 +47,12 @@ impl Node {
         self.call(|cx| cx.findings()).await
     }
 
-    /// Returns a stream of the news that [`Events`](crate::Events) has no variant for. A program that builds state from
-    /// entries should watch it for [`Report::Missed`](crate::Report::Missed).
+    /// Returns the names of the people whom this member knows and who are away, the latest first.
     ///
     /// # Errors
     ///
     /// This member has left.
-    pub async fn reports(&self) -> Result<Reports, Ended> {
-        self.call(|cx| cx.reporter.subscribe()).await
+    pub async fn away(&self) -> Result<Vec<Name>, Ended> {
+        self.call(|cx| cx.layers.chat.away()).await
     }
 }

@@ -4,8 +4,8 @@ use thiserror::Error;
 
 use crate::text::{self, TextError};
 use crate::{
-    AllowError, CalcError, Ended, HistoryError, InviteOnceError, LeaderError, MsgError, NameRefusal, ProposeError,
-    RemoveError, RemoveRefusal, SayError, TakeoverError, UserRefusal, VoteError,
+    AllowError, CalcError, Ended, FileError, Full, HistoryError, InviteOnceError, KeepError, LeaderError, MsgError,
+    NameRefusal, PostError, ProposeError, RemoveError, RemoveRefusal, SayError, TakeoverError, UserRefusal, VoteError,
 };
 
 /// The reasons why a command failed.
@@ -20,8 +20,16 @@ pub(crate) enum CommandError {
     /// Too much output waits for its reader, who asks for a page of the history.
     #[error("too much output is unread: read it, then ask again")]
     Unread,
+    #[error("this member has {0} users already: open the page of another")]
+    Crowded(usize),
+    #[error(transparent)]
+    Full(#[from] Full),
+    #[error("the member that serves you did not answer: this may or may not have been done")]
+    Unanswered,
     #[error("there is no proposal #{0}")]
     NoProposal(u64),
+    #[error("{0}: @history shows the messages with their numbers")]
+    NoMessage(String),
     #[error("this member has no page: start it with --web PORT")]
     NoPage,
     #[error("the name `{}` is refused: {refusal}: choose another", text::quote(name))]
@@ -50,6 +58,28 @@ pub(crate) enum CommandError {
     Allow(#[from] AllowError),
     #[error(transparent)]
     Invite(#[from] InviteOnceError),
+    #[error(transparent)]
+    Keep(#[from] KeepError),
+    #[error(transparent)]
+    Post(PostError),
+    #[error(transparent)]
+    File(FileError),
+}
+
+impl From<PostError> for CommandError {
+    fn from(error: PostError) -> Self {
+        match error {
+            PostError::Say(error) => error.into(),
+            PostError::History(error) => error.into(),
+            error => Self::Post(error),
+        }
+    }
+}
+
+impl From<FileError> for CommandError {
+    fn from(error: FileError) -> Self {
+        if let FileError::Say(error) = error { error.into() } else { Self::File(error) }
+    }
 }
 
 impl CommandError {
@@ -66,9 +96,14 @@ impl CommandError {
     pub(crate) fn code(&self) -> &'static str {
         match self {
             Self::Invalid(_) => "bad_command",
-            Self::Busy(_) | Self::Unread | Self::History(HistoryError::Short(_)) => "busy",
+            Self::Busy(_)
+            | Self::Unread
+            | Self::Crowded(_)
+            | Self::Unanswered
+            | Self::History(HistoryError::Short(_)) => "busy",
             Self::Say(SayError::Text(error))
             | Self::Msg(MsgError::Text(error))
+            | Self::Keep(KeepError::Text(error))
             | Self::Propose(ProposeError::Text(error)) => match error {
                 TextError::Empty => "empty",
                 TextError::TooLong(_) => "too_long",
@@ -93,6 +128,18 @@ impl CommandError {
             Self::Calc(CalcError::Expression(_)) => "bad_expression",
             Self::Propose(ProposeError::NoQuorum) | Self::Vote(VoteError::NoQuorum) => "no_quorum",
             Self::NoPage => "no_page",
+            Self::NoMessage(_) | Self::Post(PostError::Unknown(_)) => "unknown_message",
+            Self::Post(PostError::NotAuthor(_)) => "not_author",
+            Self::Keep(KeepError::Unknown(_)) => "unknown_member",
+            Self::Keep(KeepError::Ended(_)) => "left",
+            Self::File(FileError::TooLarge(_)) => "too_large",
+            Self::File(FileError::Unavailable(_) | FileError::Retracted(_)) => "unknown_file",
+            Self::File(FileError::Thread(_)) => "busy",
+            Self::File(FileError::Quota { .. } | FileError::Full(_))
+            | Self::Post(_)
+            | Self::Keep(_)
+            | Self::Full(_) => "quota",
+            Self::File(_) => "bad_file",
             Self::Propose(ProposeError::TooMany) => "too_many_proposals",
             Self::NoProposal(_) | Self::Vote(VoteError::UnknownProposal(_)) => "unknown_proposal",
             Self::Vote(VoteError::NotAnElector) => "not_an_elector",

@@ -3,7 +3,7 @@
 use secure::Invitation;
 use serde::{Serialize, Serializer};
 
-use crate::{Leader, Name};
+use crate::{Annotation, Attachment, FileId, Kept, KeptState, Leader, Line, MessageId, Name, Posts, Timestamp, text};
 
 /// Serializes a leader. While nobody leads, `me` is false and all other fields are null.
 pub(super) fn of_leader<S: Serializer>(leader: &Option<Leader>, serializer: S) -> Result<S::Ok, S::Error> {
@@ -43,4 +43,79 @@ pub(super) fn number<S: Serializer>(value: &f64, serializer: S) -> Result<S::Ok,
     } else {
         serializer.serialize_f64(*value)
     }
+}
+
+/// The fields that an annotation adds to its message.
+#[derive(Serialize)]
+pub(super) struct Annotated<'a> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reply_to: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    file: Option<File<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<String>,
+}
+
+#[derive(Serialize)]
+struct File<'a> {
+    #[serde(serialize_with = "text::display")]
+    id: FileId,
+    name: &'a str,
+    size: u64,
+    image: bool,
+}
+
+/// The fields of a private message that may wait.
+#[derive(Serialize)]
+pub(super) struct KeptFields<'a> {
+    #[serde(serialize_with = "text::display")]
+    id: MessageId,
+    to: &'a Name,
+    #[serde(serialize_with = "text::display")]
+    sent_at: Timestamp,
+    state: KeptState,
+}
+
+impl<'a> From<&'a Annotation> for Annotated<'a> {
+    fn from(Annotation { reply_to, file, key, .. }: &'a Annotation) -> Self {
+        let key = key.map(|(_, key)| key.to_string());
+        Self { reply_to: reply_to.map(|id| id.to_string()), file: file.as_ref().map(File::from), key }
+    }
+}
+
+impl<'a> From<&'a Attachment> for File<'a> {
+    fn from(file: &'a Attachment) -> Self {
+        Self { id: file.id, name: file.name.as_str(), size: file.size, image: file.image }
+    }
+}
+
+impl<'a> From<&'a Kept> for KeptFields<'a> {
+    fn from(kept: &'a Kept) -> Self {
+        Self { id: kept.id, to: &kept.to, sent_at: kept.sent_at, state: kept.state }
+    }
+}
+
+pub(super) fn of_file<S: Serializer>(file: &Attachment, serializer: S) -> Result<S::Ok, S::Error> {
+    File::from(file).serialize(serializer)
+}
+
+pub(super) fn of_kept<S: Serializer>(all: &[Kept], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(all.iter().map(KeptFields::from))
+}
+
+pub(super) fn of_posts<S: Serializer>(posts: &Posts, serializer: S) -> Result<S::Ok, S::Error> {
+    #[derive(Serialize)]
+    struct Entry<'a> {
+        #[serde(flatten)]
+        line: &'a Line,
+        #[serde(flatten)]
+        annotation: Annotated<'a>,
+    }
+    #[derive(Serialize)]
+    struct Fields<'a> {
+        entries: Vec<Entry<'a>>,
+        more: bool,
+    }
+    let entries = posts.posts.iter().map(|post| Entry { line: &post.line, annotation: (&post.annotation).into() });
+    Fields { entries: entries.collect(), more: posts.more }.serialize(serializer)
 }

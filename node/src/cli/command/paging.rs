@@ -1,6 +1,6 @@
 //! Pages of the history, cut to a size that fits the output (pure).
 
-use crate::{Line, Page};
+use crate::{Post, Posts};
 
 /// The usual number of lines on a page.
 pub(crate) const USUAL_LINES: usize = 20;
@@ -16,25 +16,25 @@ pub(crate) const MAX_PAGE_BYTES: usize = 1 << 20;
 pub(crate) const MAX_BEFORE_PAGE_BYTES: usize = 4 << 20;
 
 /// Keeps the first lines of a page, as many as fit. A reader goes on behind them.
-pub(crate) fn keep_first(mut page: Page) -> Page {
-    let fitting = fitting(page.lines.iter());
-    page.more |= fitting < page.lines.len();
-    page.lines.truncate(fitting);
+pub(crate) fn keep_first(mut page: Posts) -> Posts {
+    let fitting = fitting(page.posts.iter());
+    page.more |= fitting < page.posts.len();
+    page.posts.truncate(fitting);
     page
 }
 
 /// Keeps the last lines of a page, as many as fit.
-pub(crate) fn keep_last(mut page: Page) -> Page {
-    let cut = page.lines.len() - fitting(page.lines.iter().rev());
+pub(crate) fn keep_last(mut page: Posts) -> Posts {
+    let cut = page.posts.len() - fitting(page.posts.iter().rev());
     page.more |= cut > 0;
-    page.lines.drain(..cut);
+    page.posts.drain(..cut);
     page
 }
 
 /// Counts the lines that fit on one page.
-fn fitting<'a>(lines: impl Iterator<Item = &'a Line>) -> usize {
-    let bytes = lines.scan(0, |bytes, line| {
-        *bytes += line.message.text.len();
+fn fitting<'a>(lines: impl Iterator<Item = &'a Post>) -> usize {
+    let bytes = lines.scan(0, |bytes, post| {
+        *bytes += post.line.message.text.len();
         Some(*bytes)
     });
     bytes.take_while(|bytes| *bytes <= MAX_PAGE_BYTES).count()
@@ -43,9 +43,9 @@ fn fitting<'a>(lines: impl Iterator<Item = &'a Line>) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Message, PeerId, Timestamp};
+    use crate::{Line, Message, PeerId, Timestamp};
 
-    fn page(texts: &[&str]) -> Page {
+    fn page(texts: &[&str]) -> Posts {
         let (id, from_id) = (PeerId::random(), PeerId::random());
         let line = |(number, text): (usize, &&str)| Line {
             index: None,
@@ -58,11 +58,12 @@ mod tests {
                 earlier: false,
             },
         };
-        Page { lines: texts.iter().enumerate().map(line).collect(), more: false }
+        let post = |line| Post { line, annotation: Default::default() };
+        Posts { posts: texts.iter().enumerate().map(line).map(post).collect(), more: false }
     }
 
-    fn lengths(page: &Page) -> Vec<usize> {
-        page.lines.iter().map(|line| line.message.text.len()).collect()
+    fn lengths(page: &Posts) -> Vec<usize> {
+        page.posts.iter().map(|post| post.line.message.text.len()).collect()
     }
 
     #[test]

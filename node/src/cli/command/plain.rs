@@ -3,8 +3,8 @@
 use super::text::shown::Shown;
 use super::text::{format, phrases};
 use super::typed;
-use crate::Node;
 use crate::cli::command::Command;
+use crate::{Name, Node};
 
 /// The meaning of a typed line.
 pub(crate) enum Typed {
@@ -22,14 +22,14 @@ pub(crate) enum Typed {
 /// # Errors
 ///
 /// The line is no valid command. The error names the most similar one.
-pub(crate) fn read(line: &str, began_command: Option<bool>) -> Result<Typed, String> {
+pub(crate) fn read(line: &str, began_command: Option<bool>, names: &[Name]) -> Result<Typed, String> {
     let takes_text = || {
         matches!(
             typed::parse(line),
             Ok(typed::Typed::Command(Command::Propose { .. } | Command::Search { .. } | Command::Calc { .. }))
         )
     };
-    Ok(match typed::parse_draft(line, began_command.unwrap_or_else(takes_text))? {
+    Ok(match typed::parse_among(line, began_command.unwrap_or_else(takes_text), names)? {
         typed::Typed::Nothing => Typed::Answer(String::new()),
         typed::Typed::Help => Typed::Answer(format::help()),
         typed::Typed::Invite => Typed::Invite,
@@ -38,6 +38,15 @@ pub(crate) fn read(line: &str, began_command: Option<bool>) -> Result<Typed, Str
         }
         typed::Typed::Command(command) => Typed::Command(command),
     })
+}
+
+/// Returns the names that a draft could begin by mentioning: those of everybody who is or was here.
+pub(crate) async fn known_names(draft: &str, node: &Node) -> Vec<Name> {
+    if !draft.starts_with('@') {
+        return Vec::new();
+    }
+    let present = node.present().await.unwrap_or_default().into_iter().map(|member| member.name);
+    present.chain(node.away().await.unwrap_or_default()).collect()
 }
 
 /// Returns the answer to a request for an invitation. It has the group's secret, so it is for the member's owner alone.

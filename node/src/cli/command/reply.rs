@@ -6,12 +6,12 @@ use serde::Serialize;
 use super::error::CommandError;
 use super::fields;
 use super::text::shown::Shown;
-use super::text::{format, history, phrases, proposals};
+use super::text::{format, history, notices, phrases, proposals};
 use crate::cli::qr;
 use crate::text::{self, escape};
 use crate::{
-    Address, Details, Fence, Finding, Leader, Members, MessageId, Node, Page, PeerId, Proposal, ProposalState, Status,
-    Timestamp,
+    Address, Attachment, Details, Fence, Finding, Index, Kept, KeptState, Leader, Members, MessageId, Name, Node,
+    PeerId, Posts, Proposal, ProposalState, Status, Timestamp,
 };
 
 /// The outcome of a command.
@@ -30,10 +30,43 @@ pub(crate) enum Reply {
         message: MessageId,
         /// True if the receiver's peer has acknowledged the message.
         delivered: bool,
+        /// Only for a message that may wait.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        state: Option<KeptState>,
         #[serde(skip)]
         to: String,
         #[serde(skip)]
         text: String,
+    },
+    Waiting {
+        #[serde(serialize_with = "fields::of_kept")]
+        messages: Vec<Kept>,
+    },
+    Retracted {
+        #[serde(serialize_with = "text::display")]
+        message: MessageId,
+        unreached: Vec<Name>,
+        /// Who still has the text.
+        notice: &'static str,
+    },
+    Stored {
+        #[serde(serialize_with = "fields::of_file")]
+        file: Attachment,
+        #[serde(serialize_with = "text::display")]
+        message: MessageId,
+        copies: usize,
+    },
+    Fetched {
+        output: String,
+        size: u64,
+    },
+    GuestRemoved {
+        #[serde(serialize_with = "text::display")]
+        id: PeerId,
+        notice: &'static str,
+        unreached: Vec<Name>,
+        #[serde(skip)]
+        name: String,
     },
     Renamed {
         name: String,
@@ -49,8 +82,14 @@ pub(crate) enum Reply {
     Leaders {
         leaders: Vec<Leader>,
     },
-    History(Page),
-    Found(Page),
+    History {
+        #[serde(flatten, serialize_with = "fields::of_posts")]
+        posts: Posts,
+        /// The first index that this member has, if that is later than the one asked for.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        first: Option<Index>,
+    },
+    Found(#[serde(serialize_with = "fields::of_posts")] Posts),
     Calculated {
         #[serde(serialize_with = "fields::number")]
         value: f64,
@@ -104,7 +143,10 @@ pub(crate) enum Reply {
         findings: Vec<Finding>,
     },
     Web {
-        link: &'static str,
+        link: String,
+        /// After a revocation, the members that still honour the old link.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        unreached: Option<Vec<Name>>,
         /// The rows of the QR code: `1` for a dark module.
         qr: Vec<String>,
     },
@@ -120,6 +162,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Said { .. } | Reply::Renamed { .. } | Reply::Proposed { .. }) => return None,
         Ok(Reply::Voted { .. } | Reply::Following {} | Reply::Leaving) => return None,
         Ok(Reply::Sent { delivered: true, to, text, .. }) => return Some(format::delivered(to, text, now)),
+        Ok(Reply::Sent { state: Some(state), to, .. }) => return Some(notices::kept(&escape(to), *state)),
         Ok(Reply::Sent { to, .. }) => {
             let to = escape(to);
             return complaint(format!("not delivered to {to} within 5 s: {to} may or may not have read it"));
@@ -127,9 +170,10 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Decided { state, number }) => {
             return complaint(format!("proposal #{number} is decided already: {}", state.as_str()));
         }
-        Ok(Reply::Web { link, .. }) => {
+        Ok(Reply::Web { link, unreached, .. }) => {
             let notice = if is_local(link) { LOCAL_PAGE } else { "" };
-            return Some(Shown::Command(format!("{}\n{link}{notice}", qr::draw(link).unwrap_or_default())));
+            let revoked = unreached.as_deref().map(notices::link_revoked).unwrap_or_default();
+            return Some(Shown::Command(format!("{}\n{link}{notice}{revoked}", qr::draw(link).unwrap_or_default())));
         }
         Ok(Reply::Invited { invitation, seconds }) => {
             let notices = phrases::notices(invitation, Some(*seconds)).into_iter();
@@ -139,8 +183,17 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Members(list)) => format::members(list, node.id(), ids, now),
         Ok(Reply::Leader { leader, .. }) => format::leader(leader.as_ref(), now),
         Ok(Reply::Leaders { leaders }) => format::leaders(leaders),
-        Ok(Reply::History(page)) => return Some(history::last(history::rows(page), page.more)),
+        Ok(Reply::History { posts: page, .. }) => return Some(history::last(history::rows(page), page.more)),
         Ok(Reply::Found(page)) => return Some(history::found(history::rows(page), page.more)),
+        Ok(Reply::Waiting { messages }) => notices::waiting(messages),
+        Ok(Reply::Retracted { unreached, notice, .. }) => {
+            format!("retracted, but {notice}{}", notices::unreached(unreached))
+        }
+        Ok(Reply::Stored { file, copies, .. }) => notices::stored(file, *copies),
+        Ok(Reply::Fetched { output, size }) => format!("saved {} ({})", escape(output), chat::file::size(*size)),
+        Ok(Reply::GuestRemoved { name, notice, unreached, .. }) => {
+            format!("{} is removed; {notice}{}", escape(name), notices::unreached(unreached))
+        }
         Ok(Reply::Calculated { value }) => value.to_string(),
         Ok(Reply::Proposals { proposals }) => proposals::all(proposals),
         Ok(Reply::Removed { id, notice, name }) => {

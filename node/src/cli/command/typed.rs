@@ -1,9 +1,10 @@
 //! The lines that a person types, and their parser.
 
 use std::iter::once;
+use std::path::PathBuf;
 
-use crate::cli::command::{self, Arguments, COMMANDS, Command, Form, Motion};
-use crate::{Index, text};
+use crate::cli::command::{self, Arguments, COMMANDS, Command, Form, Motion, Target};
+use crate::{Index, Name, text};
 
 /// The meaning of a typed line.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -69,6 +70,29 @@ pub(crate) fn parse_draft(draft: &str, began_command: bool) -> Result<Typed, Str
     } else {
         Ok(Typed::Command(Command::Say { text: draft.into() }))
     }
+}
+
+/// Parses a draft as [`parse_draft`] does, except that one which begins by mentioning one of `names` is a message.
+///
+/// # Errors
+///
+/// See [`parse`].
+pub(crate) fn parse_among(draft: &str, began_command: bool, names: &[Name]) -> Result<Typed, String> {
+    let is_name = |word: &str| {
+        let forms = [word, word.trim_end_matches([',', ':', ';', '.', '!', '?'])].map(Name::key_of);
+        names.iter().any(|name| forms.contains(&name.key()))
+    };
+    let (word, rest) = first_word(draft);
+    let is_command = |word: &str| forms().any(|form| form.name.eq_ignore_ascii_case(word));
+    let mentions = word.strip_prefix('@').is_some_and(|word| is_name(word) && !is_command(word));
+    // With a colleague called Meg, `@meg bob the password` is still far more likely a mistyped `@msg`.
+    let may_be_private = private_start(draft).is_some() && is_name(first_word(rest.trim_start()).0);
+    if mentions && !may_be_private {
+        let is_one_line = !draft.trim_end_matches(['\r', '\n']).contains('\n');
+        let text = if is_one_line { draft.trim_end_matches(['\r', '\n']) } else { draft };
+        return Ok(Typed::Command(Command::Say { text: text.into() }));
+    }
+    parse_draft(draft, began_command)
 }
 
 /// Returns the text from its first word on, if that word is `@msg` or was probably meant to be.
@@ -162,6 +186,34 @@ impl Arguments for Words<'_> {
         }
     }
 
+    /// Takes a path as people type it, or as a terminal writes it when a file is dropped there.
+    fn path(&mut self, field: &str) -> Result<PathBuf, String> {
+        let typed = self.text(field)?;
+        let typed = typed.trim();
+        let path =
+            ['\'', '"'].into_iter().find_map(|quote| typed.strip_prefix(quote)?.strip_suffix(quote)).unwrap_or(typed);
+        let in_home = path.strip_prefix("~/").zip(std::env::home_dir());
+        Ok(in_home.map_or_else(|| path.into(), |(rest, home)| home.join(rest)))
+    }
+
+    fn message(&mut self, _: &str) -> Result<Target, String> {
+        match self.next() {
+            "" => Ok(Target::OwnLast),
+            word => word.parse().map_err(|why| format!("nothing was sent: {why}")),
+        }
+    }
+
+    fn switch(&mut self, field: &str) -> Result<bool, String> {
+        match self.next() {
+            "" => Ok(false),
+            word => word.eq_ignore_ascii_case(field).then_some(true).ok_or_else(|| self.usage()),
+        }
+    }
+
+    fn option(&mut self, _: &str) -> Result<Option<String>, String> {
+        Ok(None)
+    }
+
     fn number(&mut self, _: &str) -> Result<Option<u64>, String> {
         match self.next() {
             "" => Ok(None),
@@ -222,7 +274,7 @@ fn edits(from: &[char], to: &str) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::HistoryQuery;
+    use crate::Query;
 
     fn say(text: &str) -> Typed {
         Typed::Command(Command::Say { text: text.into() })
@@ -267,6 +319,24 @@ mod tests {
     }
 
     #[test]
+    fn only_a_known_name_that_is_no_command_begins_a_mention() {
+        let names = ["Alice", "bob", "meg", "exit"].map(|name| name.parse().unwrap());
+        let parse = |draft| parse_among(draft, true, &names);
+        for mention in ["@alice can you look?", "@BOB: hi", "@meg hi", "@bob,\n  see this\n"] {
+            assert_eq!(parse(mention), Ok(say(mention)));
+        }
+        for refused in ["@carol hi", "@mgs bob secret", "@meg bob secret", "/alice hi"] {
+            parse(refused).unwrap_err();
+        }
+        assert_eq!((parse("@exit"), parse("@msg bob hi")), (Ok(Typed::Command(Command::Leave)), Ok(msg("bob", "hi"))));
+    }
+
+    #[test]
+    fn a_dropped_file_may_come_in_quotes() {
+        assert_eq!(parse("@send '/tmp/a b.png' "), Ok(Typed::Command(Command::Send { path: "/tmp/a b.png".into() })));
+    }
+
+    #[test]
     fn a_path_is_text() {
         assert_eq!(parse("/var/log is full"), Ok(say("/var/log is full")));
     }
@@ -301,10 +371,10 @@ mod tests {
             ("@leader ", Command::Leader),
             ("@status", Command::Status),
             ("@exit\t", Command::Leave),
-            ("@history", Command::History(HistoryQuery::Last(20))),
-            ("@history 7 ", Command::History(HistoryQuery::Last(7))),
-            ("@history 1000000", Command::History(HistoryQuery::Last(10_000))),
-            ("@search two words", Command::Search { words: "two words".into(), last: 20 }),
+            ("@history", Command::History(Query::Last(20))),
+            ("@history 7 ", Command::History(Query::Last(7))),
+            ("@history 1000000", Command::History(Query::Last(10_000))),
+            ("@search two words", Command::Search { words: "two words".into(), last: 20, before: None }),
             ("@takeover", Command::Takeover { lost: Vec::new() }),
             ("@takeover yes ", Command::Takeover { lost: vec!["yes".into()] }),
             ("@calc 1 + 1", Command::Calc { expression: "1 + 1".into() }),

@@ -8,13 +8,15 @@ use crate::cli::command::typed::forms;
 const MAX_LISTED: usize = 40;
 
 /// Returns the completions of the last word of `typed`, and the position where that word begins. In the first column, a
-/// word with a sign is a command. Any other word is a name.
+/// word with a sign is a command or a mention. Any other word is a name.
 pub(super) fn candidates(typed: &str, names: &[Name]) -> (usize, Vec<String>) {
     let blank = typed.char_indices().rfind(|(_, c)| c.is_whitespace());
     let start = blank.map_or(0, |(blank, c)| blank + c.len_utf8());
     let (before, word) = typed.split_at(start);
     if start == 0 && word.starts_with(['@', '/']) {
-        return (0, commands(word));
+        let people = word.strip_prefix('@').filter(|name| !name.is_empty()).map(|name| begun(names, name));
+        let mentions = people.into_iter().flatten().map(|name| format!("@{name} "));
+        return (0, commands(word).into_iter().chain(mentions).collect());
     }
     if before.trim_end().eq_ignore_ascii_case("@msg") || before.trim_end().eq_ignore_ascii_case("/msg") {
         // The blank leaves room for the text.
@@ -71,6 +73,7 @@ mod tests {
     #[test]
     fn a_name_is_completed_wherever_a_word_begins() {
         assert_eq!(found("d"), one(0, "dave"));
+        assert_eq!(found("@DA"), one(0, "@dave "));
         assert_eq!(found("ask D"), one(4, "dave"));
         assert_eq!(found("ask @d"), one(5, "dave"));
         assert_eq!(found("c").1, ["Carol", "carl"]);

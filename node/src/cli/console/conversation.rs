@@ -3,12 +3,11 @@
 use std::time::{Duration, Instant};
 
 use super::confirmations::WaitingLines;
-use super::mention;
 use super::quorum::Quorum;
 use crate::cli::command::text::format;
 use crate::cli::command::text::proposals::Read;
 use crate::cli::command::text::shown::Shown;
-use crate::{Event, Name, PeerId};
+use crate::{Event, Name, PeerId, mention};
 
 /// The silence that ends the lines from before the member joined. They come all at once.
 const EARLIER_ENDS: Duration = Duration::from_millis(100);

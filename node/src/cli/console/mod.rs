@@ -7,7 +7,6 @@ mod complete;
 mod confirmations;
 mod conversation;
 mod draft;
-mod mention;
 mod present;
 mod printer;
 mod prompt;
@@ -15,6 +14,7 @@ mod quorum;
 mod screen;
 mod takeover;
 pub(crate) mod terminal;
+mod thread;
 
 use std::pin::pin;
 use std::time::Instant;
@@ -25,9 +25,10 @@ use futures::channel::mpsc;
 use futures::future::{Either, select};
 use printer::Printer;
 use terminal::Terminal;
+use thread::Thread;
 
 use crate::cli::clock::{Clock, now};
-use crate::cli::command::plain::invitation;
+use crate::cli::command::plain::{invitation, known_names};
 use crate::cli::command::text::format::{self, Ids};
 use crate::cli::command::text::paint::Paint;
 use crate::cli::command::text::shown::Shown;
@@ -42,7 +43,7 @@ use crate::cli::signals::Signals;
 use crate::cli::stdin::{self, Input, MAX_LINE_BYTES};
 use crate::cli::stdout::Output;
 use crate::cli::tasks::Tasks;
-use crate::{Event, Name, NameError, Node, PeerId, StartError, text};
+use crate::{Name, NameError, Node, PeerId, StartError, Update, text};
 
 /// Joins the group, talks with the person, and leaves.
 ///
@@ -134,6 +135,7 @@ struct Console {
     /// The terminal with the prompt. `None`: there is nobody to prompt.
     terminal: Option<Terminal>,
     conversation: Conversation,
+    thread: Thread,
     /// The takeover that the person began, and must confirm.
     asked: Option<takeover::Asked>,
     /// The unsent draft with which the next prompt begins.
@@ -141,24 +143,26 @@ struct Console {
 }
 
 impl FrontEnd for Console {
-    fn show(&mut self, event: Event) {
-        if let Some(terminal) = &self.terminal {
+    fn show(&mut self, update: Update) {
+        if let Some((terminal, event)) = self.terminal.as_ref().zip(update.event()) {
             terminal.present.follow(&event, self.me);
         }
-        let shown = self.conversation.handle(&event, Instant::now());
+        let now = Instant::now();
+        let (line, event) = self.thread.handle(update, now);
+        let mut shown = event.map(|event| self.conversation.handle(&event, now)).unwrap_or_default();
+        // A quote stands right above its reply, below any heading.
+        let at = shown.iter().position(|shown| matches!(shown, Shown::Said(_))).unwrap_or(0);
+        shown.splice(at..at, line);
         shown.iter().for_each(|shown| self.printer.show(shown));
     }
 
-    fn report(&mut self, report: &crate::Report) {
-        self.printer.complain(report);
-    }
-
     fn poll_timeout(&self) -> Option<Instant> {
-        self.conversation.poll_timeout()
+        self.conversation.poll_timeout().into_iter().chain(self.thread.poll_timeout()).min()
     }
 
     fn handle_timeout(&mut self, now: Instant) {
-        let shown = self.conversation.handle_timeout(now);
+        let mut shown = self.conversation.handle_timeout(now);
+        shown.extend(self.thread.handle_timeout(now).iter().flat_map(|left| self.conversation.handle(left, now)));
         shown.iter().for_each(|shown| self.printer.show(shown));
     }
 
@@ -189,7 +193,8 @@ impl Console {
     fn new(node: Node, printer: Printer, terminal: Option<Terminal>) -> Self {
         let me = node.id();
         let conversation = Conversation::new(me, node.name().clone());
-        Self { node, me, printer, terminal, conversation, asked: None, kept: String::new() }
+        let thread = Thread::new(terminal.is_some());
+        Self { node, me, printer, terminal, conversation, thread, asked: None, kept: String::new() }
     }
 
     /// Prints the gateway's address, since the system may have chosen the port. On a terminal, tells a person who is
@@ -227,7 +232,8 @@ impl Console {
     async fn submit(&mut self, draft: String, tasks: &mut Tasks) -> Option<ExitReason> {
         // An empty line counts too: it declines a takeover that the console asked about.
         let asked = self.asked.take();
-        let typed = match typed::parse_draft(&draft, self.terminal.as_ref().is_some_and(Terminal::began_command)) {
+        let began_command = self.terminal.as_ref().is_some_and(Terminal::began_command);
+        let typed = match typed::parse_among(&draft, began_command, &known_names(&draft, &self.node).await) {
             Ok(typed) => typed,
             Err(error) => {
                 if draft.trim_end().contains('\n') {
@@ -236,13 +242,20 @@ impl Console {
                 return self.complain(&error);
             }
         };
-        if let Typed::Command(Command::Msg { to, .. }) = &typed
-            && self.terminal.as_ref().is_some_and(|terminal| terminal.moves_cursor)
-            && self.node.present().await.is_ok_and(|all| all.iter().all(|member| member.name.key() != Name::key_of(to)))
-        {
-            self.kept = draft;
-            return self.complain(&format!("there is no member `{}` here now: nothing was sent", text::quote(to)));
-        }
+        let typed = match typed {
+            // A person's message waits for somebody who is away. Scripts must ask for that.
+            Typed::Command(Command::Msg { to, text }) if self.terminal.is_some() => {
+                if known_names("@", &self.node).await.iter().all(|name| name.key() != Name::key_of(&to)) {
+                    if self.terminal.as_ref().is_some_and(|terminal| terminal.moves_cursor) {
+                        self.kept = draft;
+                    }
+                    return self
+                        .complain(&format!("there is no member `{}` here now: nothing was sent", text::quote(&to)));
+                }
+                Typed::Command(Command::Keep { to, text })
+            }
+            typed => typed,
+        };
         self.obey(typed, asked, tasks).await
     }
 

@@ -16,7 +16,7 @@ use crate::cli::command::Command;
 use crate::cli::command::json::{EventLines, Object, Request, line};
 use crate::cli::stdin::{Input, Partial};
 use crate::cli::stdout::MAX_WAITING_BYTES;
-use crate::{Event, Events, Node, Status};
+use crate::{Event, Node, Status, Update, Updates};
 
 /// A client, and what it has not read yet.
 pub(super) struct Client<'a> {
@@ -28,7 +28,7 @@ pub(super) struct Client<'a> {
     /// The answer to the last command, until it is there. The client's next command waits for it.
     answer: Fuse<LocalBoxFuture<'a, String>>,
     /// The events, if the client wants them.
-    events: Option<(Events, Form)>,
+    events: Option<(Updates, Form)>,
     unread: Vec<u8>,
 }
 
@@ -44,7 +44,7 @@ enum Form {
 enum Happening {
     Written(usize),
     Answer(String),
-    Event(Option<Event>),
+    Event(Option<Update>),
     Input(Input),
     /// The member has left.
     Closed,
@@ -126,7 +126,7 @@ impl<'a> Client<'a> {
     }
 
     /// Shows an event, if any, and those that already wait behind it.
-    fn show(&mut self, event: Option<Event>) {
+    fn show(&mut self, event: Option<Update>) {
         let Some((events, form)) = &mut self.events else { return };
         let lines: Vec<_> = event.into_iter().chain(events.all_ready()).flat_map(|event| form.lines(&event)).collect();
         lines.iter().for_each(|line| self.tell(line));
@@ -149,20 +149,33 @@ async fn read(input: &mut BufReader<&UnixStream>, partial: &mut Partial) -> io::
 }
 
 /// Returns the events from now on. `None`: the member has left.
-async fn follow(node: &Node, shown: bool) -> Option<(Events, Form)> {
-    let events = node.subscribe().await.ok()?;
+async fn follow(node: &Node, shown: bool) -> Option<(Updates, Form)> {
+    let events = node.subscribe().await.ok()?.updates();
     let Status { id, epoch, name, .. } = node.status().await.ok()?;
-    Some((events, if shown { Form::Shown(Reporter { id, name }) } else { Form::Fields(EventLines { epoch }) }))
+    Some((
+        events,
+        if shown {
+            Form::Shown(Reporter { id, name })
+        } else {
+            Form::Fields(EventLines { epoch, me: Some((id, name)) })
+        },
+    ))
 }
 
 impl Form {
-    fn lines(&mut self, event: &Event) -> Vec<String> {
+    fn lines(&mut self, update: &Update) -> Vec<String> {
         match self {
-            Self::Fields(lines) => lines.of(event).collect(),
+            Self::Fields(lines) => lines.of_update(update).collect(),
             Self::Shown(me) => {
-                me.follow(event);
-                let kind = if matches!(event, Event::Bye(_)) { "bye" } else { "shown" };
-                let text = announcement::public(event, Some(me));
+                let kind = if matches!(update, Update::Event(Event::Bye(_))) { "bye" } else { "shown" };
+                let text = match update {
+                    Update::Report(report) => Some(format!("**{report}**")),
+                    Update::Retracted(id) => Some(format!("**the message {id} is retracted**")),
+                    update => update.event().and_then(|event| {
+                        me.follow(&event);
+                        announcement::public(&event, Some(me))
+                    }),
+                };
                 text.map(|text| line(kind, Object([("shown", json!(text))]))).into_iter().collect()
             }
         }

@@ -1,7 +1,7 @@
 //! The options of a member on the command line.
 
 use std::net::IpAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use structopt::StructOpt;
@@ -9,7 +9,7 @@ use structopt::clap::AppSettings;
 
 use super::help::HELP_WIDTH;
 use super::page::PageOptions;
-use super::values::{address, ip, member, milliseconds, mode, path, port, priority, seconds, zoned};
+use super::values::{address, boolean, ip, member, milliseconds, mode, path, port, priority, seconds, size, zoned};
 use super::{Mode, Options};
 use crate::cli::admission::invitation::InvitationAt;
 use crate::cli::discovery;
@@ -142,6 +142,11 @@ pub(super) struct Arguments {
     #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
     data_dir: Option<PathBuf>,
 
+    /// The most that this member holds of the group's files, such as 500MiB [default: 2GiB in --data-dir, or else 32MiB
+    /// in memory]
+    #[structopt(long, value_name = "SIZE", parse(try_from_str = size))]
+    file_quota: Option<u64>,
+
     /// The directory for connections.log and chat.log, a file per day each. The program creates it [default: none]
     #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
     log_dir: Option<PathBuf>,
@@ -232,18 +237,8 @@ impl Arguments {
             && self.data_dir.as_ref().is_some_and(|directory| directory.join("identity").exists())
             && self.secret_file.as_ref().or(in_data_dir.as_ref()).is_some_and(|path| path.exists());
         let invitation = self.invite_file.map(InvitationAt::File).or(pasted);
-        let (secrets, admission, new_secret_file) = if invitation.is_some() && !is_member {
-            // The invitation will bring the secret.
-            (Secrets::new(Secret::random()), Admission::Open, self.secret_file.or(in_data_dir))
-        } else if let Some(path) = self.secret_file.or(in_data_dir.filter(|path| path.exists())) {
-            if invitation.is_some() || self.data_dir.as_ref().is_some_and(|own| path.starts_with(own)) {
-                private_file::reclaim(&path);
-            }
-            let file = SecretFile::open(path)?;
-            (file.secrets().clone(), Admission::SecretFile(file), None)
-        } else {
-            (usual.secrets, Admission::Open, None)
-        };
+        let secret_file = SecretPaths { given: self.secret_file, in_data_dir, data_dir: self.data_dir.as_deref() };
+        let (secrets, admission, new_secret_file) = secret_file.open(invitation.is_some(), is_member)?;
         let allow_file = self.allow_file.map(AllowFile::open).transpose()?;
         let settings = Config {
             allowed: allow_file.as_ref().map(|file| file.ids().clone()),
@@ -272,8 +267,11 @@ impl Arguments {
             name: usual.name,
         };
         let control = self.control.unwrap_or_default();
-        let discovery = self.discover.map(|interface| discovery::Settings { interface });
-        let Self { log_dir, log_mode, name, no_color, verbose: verbosity, .. } = self;
+        let discovery = self.discover.and_then(|value| match value.as_deref().and_then(boolean) {
+            Some(is_on) => is_on.then_some(discovery::Settings { interface: None }),
+            None => Some(discovery::Settings { interface: value }),
+        });
+        let Self { file_quota, log_dir, log_mode, name, no_color, verbose: verbosity, .. } = self;
         Ok(Options {
             mode,
             log_dir,
@@ -289,8 +287,33 @@ impl Arguments {
             control,
             page,
             discovery,
+            file_quota,
             settings,
         })
+    }
+}
+
+/// The places where a member's secret file may be.
+struct SecretPaths<'a> {
+    given: Option<PathBuf>,
+    in_data_dir: Option<PathBuf>,
+    data_dir: Option<&'a Path>,
+}
+
+impl SecretPaths<'_> {
+    /// Returns the secrets, their source, and the file for the secret that an invitation will bring.
+    fn open(self, is_invited: bool, is_member: bool) -> Result<(Secrets, Admission, Option<PathBuf>), Failure> {
+        if is_invited && !is_member {
+            return Ok((Secrets::new(Secret::random()), Admission::Open, self.given.or(self.in_data_dir)));
+        }
+        let Some(path) = self.given.or(self.in_data_dir.filter(|path| path.exists())) else {
+            return Ok((Secrets::new(Secret::open()), Admission::Open, None));
+        };
+        if is_invited || self.data_dir.is_some_and(|own| path.starts_with(own)) {
+            private_file::reclaim(&path);
+        }
+        let file = SecretFile::open(path)?;
+        Ok((file.secrets().clone(), Admission::SecretFile(file), None))
     }
 }
 

@@ -4,11 +4,13 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
-use structopt::StructOpt;
 use structopt::clap::{App, AppSettings, Arg, ArgMatches};
+use structopt::{StructOpt, StructOptInternal as _};
 
 use super::help::HELP_WIDTH;
 use super::values::{count, path};
+use crate::Timestamp;
+use crate::cli::clock;
 use crate::cli::command::{COMMANDS, Definition};
 use crate::cli::place::{Place, Target};
 
@@ -66,46 +68,123 @@ struct Arguments {
 /// What a shell command asks for.
 #[derive(Debug)]
 pub(crate) enum Question {
-    /// A command of the table, with its fields for JSON. `check` is the switch of `leader`.
+    /// A command of the table, with its fields for JSON. `check` is the switch of `leader`, and `stdin` says that the
+    /// text comes from there.
     Command {
         name: &'static str,
         fields: Value,
         check: bool,
+        stdin: bool,
     },
+    Send {
+        path: PathBuf,
+    },
+    Fetch {
+        file: String,
+        output: PathBuf,
+    },
+    Export(Export),
     Backup {
         path: PathBuf,
         from: Option<PathBuf>,
     },
 }
 
-/// Copy the confirmed history to a new file
+/// The commands for which the shell does more than print a reply.
 #[derive(StructOpt)]
-#[structopt(name = "backup")]
-struct Backup {
-    #[structopt(value_name = "PATH", parse(try_from_str = path))]
-    path: PathBuf,
-    /// The data directory, whose member need not be running [default: that of the running member]
-    #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
-    from: Option<PathBuf>,
+enum Own {
+    /// Send a file of up to 100 MiB to everyone, and print its id once it is stored
+    Send {
+        #[structopt(value_name = "PATH", parse(try_from_str = path))]
+        path: PathBuf,
+    },
+    /// Save a file that somebody sent
+    Fetch {
+        #[structopt(value_name = "ID")]
+        file: String,
+        /// Where to save it. A file with other content there is never replaced
+        #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
+        output: PathBuf,
+    },
+    /// Write the history to stdout
+    Export(Export),
+    /// Copy the confirmed history to a new file
+    Backup {
+        #[structopt(value_name = "PATH", parse(try_from_str = path))]
+        path: PathBuf,
+        /// The data directory, whose member need not be running [default: that of the running member]
+        #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
+        from: Option<PathBuf>,
+    },
+}
+
+#[derive(StructOpt, Debug)]
+pub(crate) struct Export {
+    /// markdown, html or jsonl [default: markdown, or jsonl with --json]
+    #[structopt(long, value_name = "FORMAT", parse(try_from_str = format))]
+    pub(crate) format: Option<Format>,
+    /// Leave out what was sent before this time, such as 2026-01-31T12:00Z, 2026-01-31 or 2h
+    #[structopt(long, value_name = "TIME", parse(try_from_str = moment))]
+    pub(crate) since: Option<Timestamp>,
+    /// Leave out what was sent at this time or later
+    #[structopt(long, value_name = "TIME", parse(try_from_str = moment))]
+    pub(crate) until: Option<Timestamp>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Format {
+    Markdown,
+    Html,
+    Jsonl,
+}
+
+fn format(text: &str) -> Result<Format, String> {
+    match &*text.trim().to_lowercase() {
+        "markdown" | "md" => Ok(Format::Markdown),
+        "html" => Ok(Format::Html),
+        "jsonl" => Ok(Format::Jsonl),
+        _ => Err(format!("`{text}` is not a format: write markdown, html or jsonl")),
+    }
+}
+
+fn moment(text: &str) -> Result<Timestamp, String> {
+    clock::moment(text, clock::now()).ok_or_else(|| {
+        format!("`{text}` is not a time: write it like 2026-01-31T12:00Z or 2026-01-31, or like 2h for two hours ago")
+    })
 }
 
 impl StructOpt for Asking {
     fn clap<'a, 'b>() -> App<'a, 'b> {
-        Arguments::clap().subcommands(COMMANDS.iter().filter_map(subcommand)).subcommand(Backup::clap())
+        Own::augment_clap(Arguments::clap().subcommands(COMMANDS.iter().filter_map(subcommand))).about(ABOUT)
     }
 
     fn from_clap(matches: &ArgMatches<'_>) -> Self {
         let Arguments { member, group, control, json } = Arguments::from_clap(matches);
         let (name, given) = (matches.subcommand().0, matches.subcommand().1.unwrap_or(matches));
-        let question = if let Some(command) = COMMANDS.iter().find(|command| command.form.name == name) {
+        let question = if let Some(command) =
+            COMMANDS.iter().find(|command| command.shell.is_some() && command.form.name == name)
+        {
             let fields = operands(command).filter_map(|(field, kind)| {
                 let text = given.values_of(field)?.collect::<Vec<_>>().join(" ");
-                Some((field, if kind == "[N]" { json!(count(&text).ok()) } else { json!(text) }))
+                let value = match kind {
+                    "[N]" => json!(count(&text).ok()),
+                    "[new]" => json!(true),
+                    _ => json!(text),
+                };
+                Some((field, value))
             });
-            Question::Command { name: command.form.name, fields: fields.collect(), check: given.is_present("check") }
+            let reply_to = given.value_of("reply-to").map(|id| ("reply_to", json!(id)));
+            let fields =
+                fields.chain(reply_to).chain(given.is_present("keep").then_some(("keep", json!(true)))).collect();
+            let (check, stdin) = (given.is_present("check"), given.is_present("stdin"));
+            Question::Command { name: command.form.name, fields, check, stdin }
         } else {
-            let Backup { path, from } = Backup::from_clap(given);
-            Question::Backup { path, from }
+            match Own::from_clap(matches) {
+                Own::Send { path } => Question::Send { path },
+                Own::Fetch { file, output } => Question::Fetch { file, output },
+                Own::Export(export) => Question::Export(export),
+                Own::Backup { path, from } => Question::Backup { path, from },
+            }
         };
         Self { target: Target { control: control.unwrap_or_default(), member, group }, json, question }
     }
@@ -119,10 +198,20 @@ fn operands(command: &Definition) -> impl Iterator<Item = (&'static str, &'stati
 fn subcommand<'a, 'b>(command: &Definition) -> Option<App<'a, 'b>> {
     let operand = |(field, kind)| match kind {
         "[N]" => Arg::with_name(field).value_name("N").validator(|text| count(&text).map(drop)),
-        _ => Arg::with_name(field).value_name(kind).required(true).multiple(matches!(kind, "TEXT" | "WORDS")),
+        "[new]" => Arg::with_name(field).possible_value("new"),
+        "TEXT" => {
+            Arg::with_name(field).value_name(kind).required_unless("stdin").conflicts_with("stdin").multiple(true)
+        }
+        _ => Arg::with_name(field).value_name(kind.trim_matches(['[', ']'])).required(true).multiple(kind == "WORDS"),
     };
-    let check = Arg::from_usage("--check 'Print nothing, and end with 0 if this member leads'");
-    let arguments = operands(command).map(operand).chain((command.form.name == "leader").then_some(check));
+    let stdin = "--stdin 'Take the text from stdin, as one message'";
+    let options: &[&str] = match command.form.name {
+        "leader" => &["--check 'Print nothing, and end with 0 if this member leads'"],
+        "say" => &[stdin, "--reply-to [MESSAGE] 'Reply to the message with this id or number'"],
+        "msg" => &[stdin, "--keep 'Let the message wait at this member if its recipient is away'"],
+        _ => &[],
+    };
+    let arguments = operands(command).map(operand).chain(options.iter().map(|usage| Arg::from_usage(usage)));
     Some(arguments.fold(App::new(command.form.name).about(command.shell?.1), App::arg))
 }
 

@@ -5,6 +5,7 @@ use std::ffi::{OsStr, OsString};
 use structopt::StructOpt;
 use structopt::clap::{Error, ErrorKind};
 
+use super::values::boolean;
 use crate::text::quote;
 
 /// The beginning of the variables' names.
@@ -86,10 +87,8 @@ fn kind<C: StructOpt>(option: &str) -> Option<Kind> {
 
 /// Returns a switch as many times as the variable says, or with the value that it may have.
 fn switch(variable: &str, option: &str, value: &OsString) -> Result<Vec<OsString>, Error> {
-    let is_any = |value: &str, words: [&str; 4]| words.iter().any(|word| value.trim().eq_ignore_ascii_case(word));
     let times = match value.to_str() {
-        Some(value) if is_any(value, ["0", "false", "no", "off"]) => 0,
-        Some(value) if is_any(value, ["1", "true", "yes", "on"]) => 1,
+        Some(value) if boolean(value).is_some() => usize::from(boolean(value) == Some(true)),
         // As in -vv.
         Some("2") if option == "verbose" => 2,
         Some(value) if WITH_VALUE.contains(&option) => return Ok(vec![format!("--{option}={value}").into()]),

@@ -47,6 +47,20 @@ pub(super) fn path(text: &str) -> Result<PathBuf, String> {
     if text.is_empty() { Err("an empty text is not a path".into()) } else { Ok(text.into()) }
 }
 
+/// Parses the value of a switch.
+pub(super) fn boolean(text: &str) -> Option<bool> {
+    let is_any = |words: [&str; 4]| words.iter().any(|word| text.trim().eq_ignore_ascii_case(word));
+    [(["0", "false", "no", "off"], false), (["1", "true", "yes", "on"], true)]
+        .into_iter()
+        .find_map(|(words, value)| is_any(words).then_some(value))
+}
+
+/// Parses a size such as `500MiB` or `2 GB`. A bare number is bytes.
+pub(super) fn size(text: &str) -> Result<u64, String> {
+    let size = text.trim().parse::<bytesize::ByteSize>();
+    size.map(|size| size.0).map_err(|_| format!("`{text}` is not a size: write bytes, or a unit as in 500MiB or 2GB"))
+}
+
 /// Parses the permissions of a file, in octal.
 pub(super) fn mode(text: &str) -> Result<u32, String> {
     let mode = u32::from_str_radix(text, 8).ok().filter(|mode| mode & !0o066 == 0o600);

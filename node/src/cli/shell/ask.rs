@@ -1,15 +1,19 @@
 //! The commands that ask a running member, such as `folkmoot status`.
 
+use std::io::{self, Read as _};
+
 use secure::Invitation;
 use serde_json::{Value, json};
 
 use super::find::{Member, find};
-use super::pages;
+use super::{files, pages};
 use crate::cli::command::paging::USUAL_LINES;
 use crate::cli::exit::{AskError, Failure};
 use crate::cli::options::{Asking, Question};
 use crate::cli::place::Target;
 use crate::cli::{stderr, stdout};
+use crate::input;
+use crate::text::MAX_TEXT_BYTES;
 
 /// The exit codes of `leader --check`.
 const LEADS: u8 = 0;
@@ -26,7 +30,15 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
         Question::Backup { path, from } => {
             return super::backup::run(&target, from.as_deref(), &path, json).map(|()| 0);
         }
-        Question::Command { name, fields, check } => (name, fields, check),
+        Question::Send { path } => return files::send(&target, &path, json).map(|()| 0),
+        Question::Fetch { file, output } => return files::fetch(&target, &file, &output, json).map(|()| 0),
+        Question::Export(export) => return super::export::run(&target, &export, json).map(|()| 0),
+        Question::Command { name, mut fields, check, stdin } => {
+            if stdin {
+                fields["text"] = json!(read_text()?);
+            }
+            (name, fields, check)
+        }
     };
     (command["do"], command["shown"]) = (json!(name), json!(!json));
     let mut member = find(&target)?;
@@ -47,7 +59,7 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
     let reply = reply?;
     match reply["shown"].as_str() {
         _ if checks => return Ok(check(&reply)),
-        shown if reply["delivered"] == false => {
+        shown if reply["delivered"] == false && reply["state"] != "waiting" => {
             let lost = || format!("not known to be delivered to {}", command["to"].as_str().unwrap_or_default());
             return Err(AskError::Undelivered(shown.map_or_else(lost, ToOwned::to_owned)).into());
         }
@@ -55,6 +67,22 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
         shown => shown.map_or(Ok(()), print)?,
     }
     Ok(u8::from(reply["findings"].get(0).is_some()))
+}
+
+/// Reads the text of a message from stdin, without the line break that ends it.
+fn read_text() -> Result<String, Failure> {
+    // UTF-16 takes twice the room, and a byte order mark and a line break some more.
+    let (limit, mut bytes) = (2 * MAX_TEXT_BYTES + 8, Vec::new());
+    let read = io::stdin().take(limit as u64 + 1).read_to_end(&mut bytes);
+    read.map_err(|source| Failure::System { what: "read stdin", source })?;
+    let refuse = |why: &str| Failure::Arguments(format!("stdin {why}, so nothing was sent: `send` takes it as a file"));
+    let too_long = || refuse(&format!("has more than the {MAX_TEXT_BYTES} bytes of a message"));
+    if bytes.len() > limit {
+        return Err(too_long());
+    }
+    let text = input::decode(&bytes).ok_or_else(|| refuse("is not UTF-8 or UTF-16 text"))?;
+    let text = text.strip_suffix("\r\n").or_else(|| text.strip_suffix('\n')).unwrap_or(&text);
+    (text.len() <= MAX_TEXT_BYTES).then(|| text.into()).ok_or_else(too_long)
 }
 
 /// Asks a member for an invitation that one newcomer can use, for so many seconds.

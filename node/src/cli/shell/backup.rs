@@ -1,6 +1,5 @@
 //! `folkmoot backup`. It reads the database itself, so the member does no work for it and need not be running.
 
-use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -8,6 +7,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use super::find::find;
+use super::progress::show;
 use crate::backup;
 use crate::cli::exit::Failure;
 use crate::cli::place::Target;
@@ -22,11 +22,6 @@ const POLL: Duration = Duration::from_millis(20);
 /// Backs up the directory `from`, or else that of a running member.
 pub(super) fn run(target: &Target, from: Option<&Path>, path: &Path, json: bool) -> Result<(), Failure> {
     let directory = from.map_or_else(|| directory_of(target), |from| Ok(from.into()))?;
-    let show = |text: &str| {
-        if io::stderr().is_terminal() {
-            let _ = write!(io::stderr(), "\r\x1b[K{text}");
-        }
-    };
     let written = backup::write(&directory, path, |done, all| show(&format!("{done} of {all} entries copied")));
     show("");
     let (index, path) = (written?, path.to_string_lossy());

@@ -101,6 +101,23 @@ impl Member {
         Ok(Answer { line, fields })
     }
 
+    /// Sends a command with a `ref`, and waits for its answer however long that takes. `watch` gets the events before it.
+    ///
+    /// # Errors
+    ///
+    /// The member ends first.
+    pub(super) fn ask_at_length(&mut self, command: &Value, watch: impl Fn(&Value)) -> Result<Answer, AskError> {
+        self.0.get_mut().write_all(format!("{command}\n").as_bytes())?;
+        loop {
+            let line = self.event()?.ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))?;
+            let fields: Value = serde_json::from_str(&line).map_err(io::Error::from)?;
+            if fields["ref"] == command["ref"] {
+                return Ok(Answer { line, fields });
+            }
+            watch(&fields);
+        }
+    }
+
     /// Waits for the next line, however long that takes. Returns `None` when the member has left.
     ///
     /// # Errors

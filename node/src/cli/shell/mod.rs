@@ -2,9 +2,12 @@
 
 mod ask;
 mod backup;
+mod export;
+mod files;
 mod find;
 pub(crate) mod invite;
 mod pages;
+mod progress;
 pub(crate) mod secret;
 
 pub(crate) use self::ask::ask;

@@ -4,22 +4,29 @@ use std::convert::Infallible;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+use futures::StreamExt as _;
 use http_body_util::Full;
 use hyper::body::{Body, Bytes, Frame, SizeHint};
+use hyper::header::{
+    ACCESS_CONTROL_ALLOW_ORIGIN, CONTENT_DISPOSITION, REFERRER_POLICY, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS,
+};
 use hyper::header::{ALLOW, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, HeaderName, HeaderValue};
-use hyper::header::{REFERRER_POLICY, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS};
 use hyper::{Response, StatusCode};
 
-use super::files::File;
+use super::files::{File, PROBE};
 use super::guard::Refusal;
 use super::stream::EventStream;
 use super::tally::Share;
+use crate::Download;
 
 /// A browser takes code and styles from this member alone, and shows the page in no other.
 const POLICY: HeaderValue = HeaderValue::from_static(
-    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; frame-ancestors 'none'; \
-     base-uri 'none'; form-action 'none'",
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src blob: data:; \
+     frame-ancestors 'none'; base-uri 'none'; form-action 'none'",
 );
+
+/// The policy of the worker that asks which other members are alive. It alone may reach them, and it knows no token.
+const PROBE_POLICY: HeaderValue = HeaderValue::from_static("default-src 'none'; connect-src http: https:");
 
 /// No page of another origin may embed an answer.
 const RESOURCE_POLICY: HeaderName = HeaderName::from_static("cross-origin-resource-policy");
@@ -32,6 +39,7 @@ pub(super) enum Content {
         _unread: Option<Share>,
     },
     Events(EventStream),
+    File(Download),
 }
 
 impl Body for Content {
@@ -42,6 +50,8 @@ impl Body for Content {
         match self.get_mut() {
             Self::Whole { text, .. } => Pin::new(text).poll_frame(cx),
             Self::Events(events) => Pin::new(events).poll_frame(cx),
+            // After an error the content is shorter than announced, and hyper breaks the connection.
+            Self::File(file) => file.poll_next_unpin(cx).map(|chunk| Some(Ok(Frame::data(chunk?.ok()?)))),
         }
     }
 
@@ -53,6 +63,7 @@ impl Body for Content {
         match self {
             Self::Whole { text, .. } => text.size_hint(),
             Self::Events(_) => SizeHint::default(),
+            Self::File(file) => SizeHint::with_exact(file.size()),
         }
     }
 }
@@ -88,6 +99,21 @@ pub(super) fn events(events: EventStream) -> Response<Content> {
     answer
 }
 
+/// Returns a file that somebody sent, in a form that no browser renders.
+pub(super) fn download(file: Download) -> Response<Content> {
+    let mut answer = new(StatusCode::OK, "application/octet-stream", Content::File(file));
+    answer.headers_mut().insert(CONTENT_DISPOSITION, HeaderValue::from_static("attachment"));
+    answer.headers_mut().insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static("default-src 'none'; sandbox"));
+    answer
+}
+
+/// Tells the page of another member that this one answers.
+pub(super) fn alive() -> Response<Content> {
+    let mut answer = text(StatusCode::OK, "text/plain", String::new(), None);
+    answer.headers_mut().insert(ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
+    answer
+}
+
 /// Returns a file of the page, or says that the browser's copy is the same.
 pub(super) fn file(file: File, known: Option<&HeaderValue>) -> Response<Content> {
     let tag = HeaderValue::from_str(&file.tag()).expect("a tag is made of digits and quotes");
@@ -96,6 +122,9 @@ pub(super) fn file(file: File, known: Option<&HeaderValue>) -> Response<Content>
     let text = Full::new(Bytes::from_static(text.as_bytes()));
     let mut answer = new(status, file.kind, Content::Whole { text, _unread: None });
     answer.headers_mut().insert(ETAG, tag);
+    if file.path == PROBE {
+        answer.headers_mut().insert(CONTENT_SECURITY_POLICY, PROBE_POLICY);
+    }
     answer.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     answer
 }

@@ -1,117 +1,232 @@
-//! The commands of the page: those that JSON has, a typed line as on the console, and the join of a user.
+//! The commands of the page: those that JSON has, a typed line as on the console, and the join of a guest.
+//!
+//! Behind a load balancer, a guest's command may arrive at a member that does not serve the guest. That member answers
+//! questions itself, and forwards what must be done in the guest's name.
 
 use std::cell::RefCell;
 use std::net::SocketAddr;
 use std::rc::Rc;
+use std::time::Duration;
 
-use futures::StreamExt as _;
+use chat::TAG_GUEST_COMMAND;
 use futures::executor::LocalSpawner;
 use futures::task::LocalSpawnExt as _;
-use serde::Deserialize;
 use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use transport::OtherEnd;
 
-use super::callers::{Caller, Callers};
-use super::journal::{Journal, Reader};
+use super::callers::Caller;
+use super::journal::Journal;
 use super::latest::Latest;
-use super::seats::JoinError;
+use super::seats::{Seat, Seats};
 use super::tally::Tally;
-use crate::cli::command::json::{EventLines, Object, Request, Wishes, answer, error, outcome};
+use crate::cli::command::json::{Object, Request, Wishes, answer, error, outcome};
 use crate::cli::command::paging::MAX_BEFORE_PAGE_BYTES;
 use crate::cli::command::plain::{self, Typed};
 use crate::cli::command::{self, Command, CommandError, Outcome, Permission, Reply};
-use crate::{Event, Name, NameRefusal, Node, PeerId, PrivateLines, UserRefusal};
+use crate::exchange::Asked;
+use crate::{Attachment, Guest, MessageId, MessageKey, Name, NameRefusal, Node, Person, Token, UserRefusal};
 
-/// The most questions of users that wait for other members, or for the disk.
+/// The most questions of guests that wait for other members, or for the disk.
 const MAX_OPEN: usize = 64;
+
+/// The longest wait for the member that serves a guest. It may itself wait 5 s for a third.
+const FORWARD_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The commands that only the page has.
 #[derive(Deserialize)]
 #[serde(tag = "do", rename_all = "lowercase")]
 enum Own {
-    /// Brings somebody with the link for others into the chat.
+    /// Brings somebody with the link for others into the chat, or a guest whose name was taken while they were away.
     Join { name: String },
     /// Does what the console does with that line. The reply has the console's text as `shown`.
-    Type { line: String, command: Option<bool>, to: Option<IgnoredAny> },
+    Type { line: String, command: Option<bool>, to: Option<IgnoredAny>, key: Option<String>, reply_to: Option<String> },
     /// Acknowledges a private message, for a client that has promised receipts.
     Seen { message: String },
+}
+
+/// What one member asks of the member that serves a guest.
+#[derive(Serialize, Deserialize)]
+enum Forwarded {
+    /// A command, as the guest sent it.
+    Command(String),
+    Upload(Upload),
+}
+
+/// A file that is stored, and needs its message.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Upload {
+    pub(super) file: Attachment,
+    pub(super) copies: usize,
+    pub(super) key: Option<MessageKey>,
+    pub(super) reply_to: Option<MessageId>,
 }
 
 /// The way of the page's commands to the member.
 pub(super) struct Commands {
     pub(super) node: Node,
-    pub(super) callers: Rc<Callers>,
+    pub(super) seats: Seats,
     pub(super) latest: Rc<Latest>,
     pub(super) journal: Rc<RefCell<Journal>>,
     pub(super) spawner: LocalSpawner,
-    /// The questions of users that wait for their answers.
+    /// The questions of guests that wait for their answers.
     pub(super) open: Tally,
-    /// The bytes of answers that users have not taken yet.
+    /// The bytes of answers that guests have not taken yet.
     pub(super) unread: Tally,
 }
 
 impl Commands {
-    /// Carries out a command. Returns its reply or its error as a line of JSON.
-    pub(super) async fn act(&self, caller: &Caller, from: SocketAddr, command: &str) -> String {
-        let Request { mut wishes, command: mut parsed } = Request::parse(command);
-        match (caller, serde_json::from_str(command)) {
-            (Caller::Newcomer, Ok(Own::Join { name })) => return self.join(&wishes, &name, from).await,
-            (Caller::Newcomer, _) => return error(&wishes, "no_name", &"say first who you are: join"),
+    /// Carries out a command from an address, or from another member. Returns its reply or its error as a line of JSON.
+    pub(super) async fn act(&self, caller: &Caller, from: Option<SocketAddr>, line: &str) -> String {
+        let Request { mut wishes, command: mut parsed } = Request::parse(line);
+        match (caller, serde_json::from_str(line)) {
+            (Caller::Newcomer(_) | Caller::Guest(_), Ok(Own::Join { name })) => {
+                return match self.join(caller, &name, from).await {
+                    Ok(fields) => answer("reply", &wishes, fields),
+                    Err(refused) => error(&wishes, refused.code(), &refused),
+                };
+            }
+            (Caller::Newcomer(_), _) => return error(&wishes, "no_name", &"say first who you are: join"),
             (_, Ok(Own::Seen { message })) => {
                 if let (Some(reader), Ok(id)) = (caller.reader(), message.parse()) {
                     self.journal.borrow_mut().acknowledge_message(reader, id);
                 }
+                if let (Caller::Guest(guest), Some(_)) = (caller, from) {
+                    self.forward(guest, &Forwarded::Command(line.into())).await;
+                }
                 return answer("reply", &wishes, Object([]));
             }
-            (_, Ok(Own::Type { line, command, to: None })) => {
+            (_, Ok(Own::Type { line, command, to: None, key, reply_to })) => {
                 wishes.shown = true;
                 let shown = |text| answer("reply", &wishes, Object([("shown", json!(text))]));
-                parsed = match plain::read(&line, command) {
+                parsed = match plain::read(&line, command, &plain::known_names(&line, &self.node).await) {
                     Ok(Typed::Answer(text)) => return shown(text),
                     Ok(Typed::Invite) if matches!(caller, Caller::Owner) => return shown(plain::invite(&self.node)),
                     Ok(Typed::Invite) => Ok(Command::Invite { seconds: command::DAY }),
+                    Ok(Typed::Command(Command::Say { text })) => {
+                        Request::parse(
+                            &json!({ "do": "say", "text": text, "key": key, "reply_to": reply_to }).to_string(),
+                        )
+                        .command
+                    }
+                    Ok(Typed::Command(Command::Post { text, reply_to, .. })) => {
+                        Ok(Command::Post { text, reply_to, key: key.and_then(|key| key.parse().ok()) })
+                    }
                     Ok(Typed::Command(command)) => Ok(command),
                     Err(invalid) => Err(invalid),
                 };
             }
             _ => {}
         }
-        let done = match parsed {
-            Ok(command) => self.run(caller, command).await,
-            Err(invalid) => Err(CommandError::Invalid(invalid)),
+        let done = match (parsed, caller) {
+            (Ok(command), Caller::Guest(guest)) if command.permission() == Permission::Personal && from.is_some() => {
+                match self.forward(guest, &Forwarded::Command(line.into())).await {
+                    Some(Some(answer)) => return answer,
+                    Some(None) if !command.is_repeatable() => Err(CommandError::Unanswered),
+                    _ => self.run(caller, command, from).await,
+                }
+            }
+            (Ok(command), _) => self.run(caller, command, from).await,
+            (Err(invalid), _) => Err(CommandError::Invalid(invalid)),
         };
         outcome(&wishes, &done, &self.node)
     }
 
-    /// Carries out a command for the owner, or as a user.
-    async fn run(&self, caller: &Caller, command: Command) -> Outcome {
-        let user = match caller {
-            _ if command == Command::Events => return Err(CommandError::Invalid("the events are at /events".into())),
-            Caller::User(seat) => seat,
-            _ if command == Command::Leave => {
-                let node = self.node.clone();
-                // The reply comes before the end. Without a spawner the page ends anyway.
-                let _ = self.spawner.spawn_local(async move { node.leave().await });
-                return Ok(Reply::Leaving);
-            }
-            _ => return command.run(&self.node).await,
+    /// Sends the message for a file that the owner or a guest has uploaded.
+    pub(super) async fn announce(&self, caller: &Caller, from: Option<SocketAddr>, upload: Upload) -> String {
+        if let (Caller::Guest(guest), Some(_)) = (caller, from)
+            && let Some(Some(answer)) = self.forward(guest, &Forwarded::Upload(upload.clone())).await
+        {
+            return answer;
+        }
+        let Upload { file, copies, key, reply_to } = upload;
+        let speaker = self.node.speaker().with_key(key).replying_to(reply_to);
+        let stored = async {
+            let message = match caller {
+                Caller::Guest(guest) => {
+                    let user = self.seats.take(&*self.seats.visit(guest.person, from)?, &guest.name).await?;
+                    speaker.for_user(&user).announce(&file).await?
+                }
+                _ => speaker.announce(&file).await?,
+            };
+            Ok(Reply::Stored { file: file.clone(), message, copies })
         };
-        match command {
-            Command::Leave => {
-                self.callers.seats.leave(user).await;
-                Ok(Reply::Leaving)
+        outcome(&Wishes::default(), &stored.await, &self.node)
+    }
+
+    /// Answers another member that has forwarded something of a guest's.
+    pub(super) async fn serve(&self, asked: Asked) {
+        let Ok((person, forwarded)) = overlay::decode::<(Person, Forwarded)>(&asked.content) else { return };
+        let line = match (self.node.lobby().guests().get(person).map(Caller::Guest), forwarded) {
+            (Some(guest), Forwarded::Command(line)) => self.act(&guest, None, &line).await,
+            (Some(guest), Forwarded::Upload(upload)) => self.announce(&guest, None, upload).await,
+            (None, _) => error(&Wishes::default(), "left", &"this guest's token is revoked"),
+        };
+        self.node.shared.exchange.answer(&asked, line.as_bytes());
+    }
+
+    /// Asks the member that serves a guest, if another reachable one does. The inner `None` means that no answer came.
+    async fn forward(&self, guest: &Guest, forwarded: &Forwarded) -> Option<Option<String>> {
+        let exchange = &self.node.shared.exchange;
+        let is_seated =
+            |members: Vec<crate::Member>| members.iter().any(|member| Person::of(member.id) == guest.person);
+        if !exchange.peers().contains(&guest.home) || !self.node.present().await.is_ok_and(is_seated) {
+            return None;
+        }
+        let content = overlay::encode(&(guest.person, forwarded)).ok()?;
+        let answer = exchange.ask(guest.home, (TAG_GUEST_COMMAND, &content), FORWARD_TIMEOUT).await;
+        Some(answer.and_then(|answer| String::from_utf8(answer.into()).ok()))
+    }
+
+    /// Carries out a command for the owner, or as a guest.
+    async fn run(&self, caller: &Caller, command: Command, from: Option<SocketAddr>) -> Outcome {
+        let invalid = |why: &str| Err(CommandError::Invalid(why.into()));
+        match (caller, command) {
+            (_, Command::Events) => invalid("the events are at /events"),
+            // A browser must never name a path on this machine.
+            (_, Command::Send { .. } | Command::Fetch { .. }) => {
+                invalid("on the page, drop or paste a file to send it, and click one to save it")
             }
-            Command::Status => {
+            (Caller::Guest(_), Command::Status) => {
                 let (group, status) = (self.node.group().to_owned(), self.latest.status().await?);
                 Ok(Reply::Status { group, status: Box::new(status.as_ref().clone()), details: None })
             }
-            question if question.permission() == Permission::Question => self.ask(question).await,
-            command => command.run_as(&user.user, &self.node).await,
+            (Caller::Guest(_), question) if question.permission() == Permission::Question => self.ask(question).await,
+            (Caller::Guest(guest), command) => {
+                self.run_as(guest, &*self.seats.visit(guest.person, from)?, command).await
+            }
+            (_, Command::Leave) => {
+                let node = self.node.clone();
+                // The reply comes before the end. Without a spawner the page ends anyway.
+                let _ = self.spawner.spawn_local(async move { node.leave().await });
+                Ok(Reply::Leaving)
+            }
+            (_, command) => command.run(&self.node).await,
         }
     }
 
-    /// Asks the member for a user. However many users ask, the member answers a bounded number at once.
+    async fn run_as(&self, guest: &Guest, seat: &Seat, command: Command) -> Outcome {
+        let lobby = self.node.lobby();
+        if command == Command::Leave {
+            lobby.revoke(guest.person).await?;
+            self.seats.review();
+            return Ok(Reply::Leaving);
+        }
+        if command.permission() == Permission::MembersOnly {
+            return Err(command::members_only(&self.node).await);
+        }
+        let user = self.seats.take(seat, &guest.name).await?;
+        let reply = command.run_as(&user, &self.node).await?;
+        if let Reply::Renamed { name } = &reply
+            && let Ok(name) = name.parse()
+        {
+            lobby.host(guest.person, name).await?;
+        }
+        Ok(reply)
+    }
+
+    /// Asks the member for a guest. However many guests ask, the member answers a bounded number at once.
     async fn ask(&self, question: Command) -> Outcome {
         if self.open.sum() >= MAX_OPEN {
             return Err(CommandError::Busy(MAX_OPEN));
@@ -123,42 +238,27 @@ impl Commands {
         question.run(&self.node).await
     }
 
-    async fn join(&self, wishes: &Wishes, name: &str, from: SocketAddr) -> String {
-        let other = OtherEnd { kind: "web", address: Some(from), name };
-        let joined = match name.parse::<Name>().map_err(NameRefusal::from) {
-            Ok(name) => self.callers.seats.join(&self.node, name, from).await,
-            Err(refusal) => Err(UserRefusal::from(refusal).into()),
+    async fn join(&self, caller: &Caller, given: &str, from: Option<SocketAddr>) -> Result<Object<3>, CommandError> {
+        let refuse = |refusal: NameRefusal| {
+            OtherEnd { kind: "web", address: from, name: given }.rejected(&refusal);
+            CommandError::of_name(given.into(), UserRefusal::Name(refusal))
         };
-        match joined {
-            Ok((seat, lines)) => {
-                other.accepted();
-                let id = seat.user.id();
-                // The task ends with the user.
-                let _ = self.spawner.spawn_local(deliver(lines, self.journal.clone(), id));
-                let (token, name) = (json!(seat.token.to_string()), json!(seat.user.name()));
-                answer("reply", wishes, Object([("token", token), ("id", json!(id.to_string())), ("name", name)]))
-            }
-            Err(refusal) => {
-                other.rejected(&refusal);
-                match refusal {
-                    JoinError::Full => error(wishes, "busy", &refusal),
-                    JoinError::Refused(refusal) => {
-                        let refused = CommandError::of_name(name.to_owned(), refusal);
-                        error(wishes, refused.code(), &refused)
-                    }
-                }
-            }
+        let name: Name = given.parse().map_err(|invalid| refuse(NameRefusal::Invalid(invalid)))?;
+        let known = if let Caller::Guest(guest) = caller { Some(guest.person) } else { None };
+        // Without this look, each attempt at a name that is taken would use up one of the URL's guests.
+        if self.seats.is_taken(&name, known).await {
+            return Err(refuse(NameRefusal::InUse));
         }
-    }
-}
-
-/// Puts private lines to a user into the journal, until the user leaves.
-async fn deliver(mut lines: PrivateLines, journal: Rc<RefCell<Journal>>, to: PeerId) {
-    while let Some(line) = lines.next().await {
-        let mut journal = journal.borrow_mut();
-        let shown = EventLines::default().of(&Event::Private(line.private().clone()));
-        shown.for_each(|shown| journal.push(Some(Reader::User(to)), shown));
-        journal.await_receipt(Reader::User(to), line);
-        journal.wake();
+        let token = match caller {
+            Caller::Newcomer(link) => {
+                self.seats.check_room()?;
+                Some(self.node.lobby().enrol(*link, name.clone()).await??)
+            }
+            _ => None,
+        };
+        let person = known.or(token.map(Token::person)).ok_or(crate::Ended)?;
+        let user = self.seats.take(&*self.seats.visit(person, from)?, &name).await?;
+        let (token, id) = (json!(token.map(|token| token.to_string())), json!(user.id().to_string()));
+        Ok(Object([("token", token), ("id", id), ("name", json!(user.name()))]))
     }
 }

@@ -9,8 +9,8 @@ use futures::{AsyncRead as _, AsyncWrite as _};
 use hyper::rt::{Read, ReadBufCursor, Sleep, Timer, Write};
 use transport::{PlainStream, runtime};
 
-/// The most bytes of one read: a request is rarely longer.
-const READ: usize = 4 * 1024;
+/// The most bytes of one read. Only an upload needs that many.
+const READ: usize = 16 * 1024;
 
 /// The longest time for which a client may take nothing of what waits for it.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);

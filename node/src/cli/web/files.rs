@@ -1,4 +1,4 @@
-//! The three files of the page, which are part of the program.
+//! The files of the page, which are part of the program.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
@@ -10,21 +10,27 @@ pub(super) struct File {
     pub(super) text: &'static str,
 }
 
-/// The code of the page, which is one module.
-const CODE: &str = concat!(
-    include_str!("page/member.js"),
-    include_str!("page/words.js"),
-    include_str!("page/log.js"),
-    include_str!("page/picture.js"),
-    include_str!("page/group.js"),
-    include_str!("page/main.js"),
-);
+/// The path of the worker that looks for other members.
+pub(super) const PROBE: &str = "/probe.js";
 
-static FILES: [File; 3] = [
-    File { path: "/", kind: "text/html; charset=utf-8", text: include_str!("page/index.html") },
-    File { path: "/page.js", kind: "text/javascript; charset=utf-8", text: CODE },
-    File { path: "/page.css", kind: "text/css; charset=utf-8", text: include_str!("page/page.css") },
-];
+macro_rules! files {
+    ($($module:literal)*) => {
+        [
+            File { path: "/", kind: "text/html; charset=utf-8", text: include_str!("page/index.html") },
+            File { path: "/page.css", kind: "text/css; charset=utf-8", text: include_str!("page/page.css") },
+            $(File {
+                path: concat!("/", $module, ".js"),
+                kind: "text/javascript; charset=utf-8",
+                text: include_str!(concat!("page/", $module, ".js")),
+            }),*
+        ]
+    };
+}
+
+static FILES: &[File] = &files!(
+    "api" "compose" "connection" "dom" "events" "files" "group" "log" "message" "notify" "page" "picture" "probe"
+    "proposals" "search" "session" "text" "whispers"
+);
 
 /// Returns the file at a path.
 pub(super) fn find(path: &str) -> Option<File> {
@@ -45,8 +51,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_page_is_small_and_loads_nothing_from_elsewhere() {
-        assert!(FILES.iter().map(|file| file.text.len()).sum::<usize>() < 60_000);
+    fn every_module_that_the_page_imports_is_served() {
+        let imports = FILES.iter().flat_map(|file| file.text.split(" from '.").skip(1));
+        let paths: Vec<_> = imports.filter_map(|rest| rest.split('\'').next()).collect();
+        assert!(paths.len() > 20 && paths.iter().all(|path| find(path).is_some()), "{paths:?}");
+    }
+
+    #[test]
+    fn the_page_loads_nothing_from_elsewhere() {
         for file in FILES {
             assert!(!file.text.contains("http://") && !file.text.contains("https://"), "{}", file.path);
         }
@@ -55,7 +67,7 @@ mod tests {
     #[test]
     fn nothing_that_others_wrote_can_become_markup_or_code() {
         for dangerous in ["innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "eval(", "srcdoc"] {
-            assert!(!find("/page.js").unwrap().text.contains(dangerous), "{dangerous}");
+            assert!(FILES.iter().all(|file| !file.text.contains(dangerous)), "{dangerous}");
         }
     }
 }

@@ -11,7 +11,7 @@ use hyper::http::request::Parts;
 use hyper::http::uri::Authority;
 use hyper::{Method, StatusCode};
 
-use super::token::Token;
+use crate::Token;
 use crate::cli::public_url::PublicUrl;
 
 /// A reason to refuse a request, in the words of HTTP and of people.
@@ -55,11 +55,7 @@ impl Guard {
     /// Checks that a request means this member, and comes from its own page or from a program. `local` is the address
     /// to which the client connected.
     pub(super) fn check(&self, request: &Parts, local: IpAddr) -> Result<(), Refusal> {
-        let host = only(&request.headers, HOST).filter(|_| request.uri.authority().is_none());
-        let host = host.filter(|host| self.is_ours(host, local)).ok_or(Refusal(
-            StatusCode::MISDIRECTED_REQUEST,
-            "this member has another name: open the page by its link, or give the member a --web-url",
-        ))?;
+        let host = self.check_host(request, local)?;
         // A proxy may encrypt the page.
         let is_ours = |origin: &str| {
             let own = origin.strip_prefix("http://").or_else(|| origin.strip_prefix("https://"));
@@ -78,6 +74,15 @@ impl Guard {
             ));
         }
         Ok(())
+    }
+
+    /// Checks only that a request means this member, and returns the name by which it does.
+    pub(super) fn check_host<'a>(&self, request: &'a Parts, local: IpAddr) -> Result<&'a str, Refusal> {
+        let host = only(&request.headers, HOST).filter(|_| request.uri.authority().is_none());
+        host.filter(|host| self.is_ours(host, local)).ok_or(Refusal(
+            StatusCode::MISDIRECTED_REQUEST,
+            "this member has another name: open the page by its link, or give the member a --web-url",
+        ))
     }
 
     fn is_ours(&self, host: &str, local: IpAddr) -> bool {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::task::Waker;
 
-use crate::{MessageId, PeerId, PrivateLine};
+use crate::{MessageId, Person, PrivateLine};
 
 /// The most bytes of events that wait for slow or broken streams. A stream that is further behind begins anew.
 const MAX_BYTES: usize = 4 * 1024 * 1024;
@@ -17,13 +17,16 @@ const PART: usize = 16 * 1024;
 /// The beginning of the event for a private line.
 const PRIVATE: &str = r#"{"event":"private","#;
 
+/// The same for a message to everyone.
+const MESSAGE: &str = r#"{"event":"message","#;
+
 /// A person who reads events.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Reader {
     /// The member itself.
     Owner,
-    /// A user of this member.
-    User(PeerId),
+    /// A guest of the group.
+    Guest(Person),
 }
 
 #[derive(Debug)]
@@ -97,6 +100,16 @@ impl Journal {
         }
     }
 
+    /// Removes a retracted message, so that a stream which goes on after a break does not get it.
+    pub(super) fn retract(&mut self, id: MessageId) {
+        let field = format!(r#","id":"{id}","#);
+        // Quotes within a text are escaped, so only the field itself can match.
+        let is_it = |entry: &&mut Entry| entry.line.starts_with(MESSAGE) && entry.line.contains(&field);
+        if let Some(entry) = self.entries.iter_mut().rfind(is_it) {
+            self.bytes -= std::mem::take(&mut entry.line).len();
+        }
+    }
+
     /// Holds back the acknowledgement of the private message in the last event until its reader has it.
     pub(super) fn await_receipt(&mut self, reader: Reader, line: PrivateLine) {
         self.unseen.insert((reader, self.end() - 1), line);
@@ -145,7 +158,7 @@ impl Journal {
                 break;
             }
             next += 1;
-            if entry.only.is_none_or(|only| only == reader) {
+            if entry.only.is_none_or(|only| only == reader) && !entry.line.is_empty() {
                 part.push_str(&self.event(next, &entry.line));
             }
         }
@@ -189,7 +202,7 @@ mod tests {
     #[test]
     fn each_reader_gets_what_is_for_all_and_its_own() {
         let mut journal = Journal::new(0xab);
-        let dora = Reader::User(PeerId::random());
+        let dora = Reader::Guest(Person([1; 6]));
         journal.push(None, "one".into());
         journal.push(Some(dora), "two".into());
         journal.push(Some(Reader::Owner), "three".into());
@@ -227,7 +240,7 @@ mod tests {
         journal.push(Some(Reader::Owner), PRIVATE.into());
         journal.push(None, "x".repeat(MAX_BYTES));
         assert_eq!(journal.private(Reader::Owner), [PRIVATE]);
-        assert!(journal.private(Reader::User(PeerId::random())).is_empty());
+        assert!(journal.private(Reader::Guest(Person([1; 6]))).is_empty());
     }
 
     #[test]

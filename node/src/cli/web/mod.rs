@@ -26,18 +26,17 @@ mod server;
 mod serving;
 mod stream;
 mod tally;
-mod token;
+mod transfers;
 
 use std::thread;
 
 use futures::executor::LocalPool;
 use transport::PlainListener;
 
-use self::address::Tokens;
-use crate::Node;
 use crate::cli::exit::Failure;
 use crate::cli::links::set_links;
 use crate::cli::settings::PageSettings;
+use crate::{Node, Token};
 
 /// The socket of a page whose member may not have started yet.
 pub(crate) struct Page {
@@ -61,16 +60,22 @@ impl Page {
     /// # Errors
     ///
     /// The system gives no thread.
-    pub(crate) fn serve(self, node: &Node) -> Result<(), Failure> {
+    pub(crate) async fn serve(self, node: &Node) -> Result<(), Failure> {
         let PageSettings { advertised, url, data_dir, .. } = self.settings;
-        let tokens = Tokens::of(data_dir.as_deref());
-        let mut links = tokens.links(self.listener.local(), advertised.as_deref());
+        let (kept, lobby) = (address::kept_tokens(data_dir.as_deref()), node.lobby());
+        let owner = kept.map_or_else(|| Token(rand::random()), |(owner, _)| owner);
+        let mut links = address::links(owner, self.listener.local(), advertised.as_deref());
         if let Some(url) = &url {
-            links.users = format!("{}{}/#{}", url.origin, url.prefix, tokens.users);
+            links.page = format!("{}{}/", url.origin, url.prefix);
         }
         let guard = guard::Guard::new(advertised.map(|host| host.to_lowercase()).into_iter().collect(), url);
-        if let Some(data_dir) = &data_dir {
-            address::keep(&links, data_dir);
+        // After an error the member has left already, which its session reports.
+        if let Some((_, guests)) = kept {
+            let _ = lobby.adopt_link(guests).await;
+        }
+        let _ = lobby.serve_page(links.page.clone()).await;
+        if let (Ok(guests), Some(data_dir)) = (lobby.link().await, &data_dir) {
+            address::keep(&links, guests, data_dir);
         }
         set_links(links);
         let (node, listener) = (node.clone(), self.listener);
@@ -78,7 +83,7 @@ impl Page {
             let mut pool = LocalPool::new();
             let spawner = pool.spawner();
             // After an error the member has left already.
-            let _ = pool.run_until(serving::run(listener, node, tokens, guard, spawner));
+            let _ = pool.run_until(serving::run(listener, node, (owner, data_dir), guard, spawner));
         };
         thread::Builder::new().name("web".into()).spawn(serve).map(drop).map_err(Failure::no_thread)
     }

@@ -2,9 +2,11 @@
 
 use std::collections::VecDeque;
 
+use serde_json::json;
+
 use super::journal::Reader;
-use crate::cli::command::json::EventLines;
-use crate::{Event, Leader};
+use crate::cli::command::json::{EventLines, Object, line};
+use crate::{Event, Leader, PeerId, Person, Report, Update};
 
 /// The most changes of the leader that a newly opened page shows.
 const MAX_LEADERS: usize = 50;
@@ -18,9 +20,34 @@ pub(super) struct News {
     leaders: VecDeque<String>,
     /// The last event about the quorum.
     quorum: Option<String>,
+    /// The members that serve a page, and the event that lists them.
+    pages: (Vec<PeerId>, Option<String>),
 }
 
 impl News {
+    /// Returns the lines about an update, and their only reader if they are not for all. `me` is this member.
+    pub(super) fn handle_update(&mut self, update: &Update, me: PeerId) -> (Option<Reader>, Vec<String>) {
+        let only = match update {
+            Update::Event(event) => return self.handle_event(event),
+            Update::Kept(kept) if kept.author != Person::of(me) => Some(Reader::Guest(kept.author)),
+            Update::Kept(_) | Update::Transfer(_) | Update::Report(Report::Merged(_)) => Some(Reader::Owner),
+            _ => None,
+        };
+        (only, self.form.of_update(update).collect())
+    }
+
+    /// Notes the members that serve a page, and returns the line about them.
+    pub(super) fn handle_pages(&mut self, pages: &[(PeerId, String)]) -> String {
+        let listed: Vec<_> = pages.iter().map(|(id, url)| json!({ "id": id.to_string(), "url": url })).collect();
+        let listed = line("pages", Object([("pages", json!(listed))]));
+        self.pages = (pages.iter().map(|(id, _)| *id).collect(), Some(listed.clone()));
+        listed
+    }
+
+    pub(super) fn serves_page(&self, member: PeerId) -> bool {
+        self.pages.0.contains(&member)
+    }
+
     /// Returns the lines about an event, and their only reader if they are not for all.
     pub(super) fn handle_event(&mut self, event: &Event) -> (Option<Reader>, Vec<String>) {
         if let Event::Leader(leader) = event {
@@ -47,14 +74,14 @@ impl News {
 
     /// Returns the lines about the present state.
     pub(super) fn lines(&self) -> impl Iterator<Item = &str> {
-        self.leaders.iter().chain(&self.quorum).map(String::as_str)
+        self.leaders.iter().chain(&self.quorum).chain(&self.pages.1).map(String::as_str)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{PeerId, Timestamp};
+    use crate::Timestamp;
 
     fn leader(epoch: u64) -> Event {
         let (id, since) = (PeerId::random(), Timestamp::from_millis(0));

@@ -1,114 +1,164 @@
-//! The users of the page: people who take part through this member, each in a browser of their own.
+//! The guests at this member's page.
 //!
-//! A browser loses its connection whenever its phone sleeps. So a user stays in the chat for a while without one.
+//! A guest's token works at every member, but the guest is a user of only one: the member where their stream of events is
+//! open. A browser loses that stream whenever its phone sleeps, so a guest stays in the chat for a while without one.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use thiserror::Error;
-use transport::runtime;
+use futures::StreamExt as _;
+use futures::executor::LocalSpawner;
+use futures::lock::Mutex;
+use futures::task::LocalSpawnExt as _;
+use transport::{OtherEnd, runtime};
 
-use super::token::Token;
+use super::journal::{Journal, Reader};
+use crate::cli::command::CommandError;
+use crate::cli::command::json::{EventLines, Object, line};
 use crate::clients::budget::Budget;
-use crate::{Name, Node, PrivateLines, User, UserRefusal};
+use crate::{Event, Name, NameRefusal, Node, Person, PrivateLines, User, UserRefusal};
 
-/// The most users of one page.
+/// The most guests at one page.
 const MAX_USERS: usize = 1_000;
 
-/// The time for which a user without a connection stays in the chat.
+/// The time for which a guest without a connection stays in the chat.
 const ABSENCE: Duration = Duration::from_secs(60);
+
+/// How long a guest waits for their former member to let go of their name.
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The least cost of a request, in bytes.
 const REQUEST_COST: usize = 1024;
 
-/// The reasons why somebody does not become a user.
-#[derive(Debug, Error)]
-pub(super) enum JoinError {
-    #[error("this member has {MAX_USERS} users already: open the page of another")]
-    Full,
-    #[error(transparent)]
-    Refused(#[from] UserRefusal),
-}
-
-/// A user, and the token of their browser.
+/// A guest who has used this page lately.
 #[derive(Debug)]
 pub(super) struct Seat {
-    pub(super) token: Token,
-    pub(super) user: User,
-    /// The address from which the user joined.
-    pub(super) from: SocketAddr,
-    /// True if the user has left, though a stream may still be open.
-    has_left: Cell<bool>,
+    person: Person,
+    /// The address from which the guest first came.
+    from: Option<SocketAddr>,
+    /// The guest as a user of this member, unless another serves them.
+    user: RefCell<Option<User>>,
+    /// Held while the guest becomes that.
+    joining: Mutex<()>,
+    is_revoked: Cell<bool>,
     /// The number of open streams.
     streams: Cell<usize>,
-    /// The time since which there is none.
+    /// The time since which there is none, and no request.
     absent_since: Cell<Instant>,
     budget: RefCell<Budget>,
 }
 
-/// All users of the page.
-#[derive(Debug, Default)]
-pub(super) struct Seats(RefCell<Vec<Rc<Seat>>>);
+/// All guests at this page.
+pub(super) struct Seats {
+    node: Node,
+    journal: Rc<RefCell<Journal>>,
+    spawner: LocalSpawner,
+    seats: RefCell<BTreeMap<Person, Rc<Seat>>>,
+}
 
-/// An open stream of a user, who does not leave meanwhile.
+/// An open stream of a guest, who does not leave meanwhile.
 #[derive(Debug)]
 pub(super) struct Presence(Rc<Seat>);
 
 impl Seats {
-    /// Brings a user into the chat.
-    ///
-    /// # Errors
-    ///
-    /// The name is taken, there is no leader, or the page has too many users.
-    pub(super) async fn join(
-        &self,
-        node: &Node,
-        name: Name,
-        from: SocketAddr,
-    ) -> Result<(Rc<Seat>, PrivateLines), JoinError> {
-        if self.0.borrow().len() >= MAX_USERS {
-            return Err(JoinError::Full);
-        }
-        let (user, lines) = node.add_user(name).await?;
+    pub(super) fn new(node: Node, journal: Rc<RefCell<Journal>>, spawner: LocalSpawner) -> Self {
+        Self { node, journal, spawner, seats: RefCell::default() }
+    }
+
+    pub(super) fn check_room(&self) -> Result<(), CommandError> {
+        if self.seats.borrow().len() < MAX_USERS { Ok(()) } else { Err(CommandError::Crowded(MAX_USERS)) }
+    }
+
+    /// Notes a request of a guest.
+    pub(super) fn visit(&self, person: Person, from: Option<SocketAddr>) -> Result<Rc<Seat>, CommandError> {
         let now = Instant::now();
-        let seat = Rc::new(Seat {
-            token: Token::random(),
-            user,
-            from,
-            has_left: Cell::new(false),
-            streams: Cell::new(0),
-            absent_since: Cell::new(now),
-            budget: Budget::new(now).into(),
+        if let Some(seat) = self.seats.borrow().get(&person) {
+            seat.absent_since.set(now);
+            return Ok(seat.clone());
+        }
+        self.check_room()?;
+        let (user, joining, is_revoked, streams) = Default::default();
+        let (absent_since, budget) = (now.into(), Budget::new(now).into());
+        let seat = Rc::new(Seat { person, from, user, joining, is_revoked, streams, absent_since, budget });
+        self.seats.borrow_mut().insert(person, seat.clone());
+        Ok(seat)
+    }
+
+    /// Makes a guest a user of this member under a name, unless they are one.
+    pub(super) async fn take(&self, seat: &Seat, name: &Name) -> Result<User, CommandError> {
+        let _alone = seat.joining.lock().await;
+        if let Some(user) = seat.user() {
+            return Ok(user);
+        }
+        let other = OtherEnd { kind: "web", address: seat.from, name: name.as_str() };
+        let (user, lines) = self.admit(seat.person, name).await.map_err(|refusal| {
+            other.rejected(&refusal);
+            CommandError::of_name(name.to_string(), refusal)
+        })?;
+        other.accepted();
+        // The task ends with the user.
+        let _ = self.spawner.spawn_local(deliver(lines, self.journal.clone(), Reader::Guest(seat.person)));
+        seat.user.replace(Some(user.clone()));
+        self.review();
+        Ok(user)
+    }
+
+    /// Lets go of the guests who are revoked, or have moved to another member.
+    pub(super) fn review(&self) {
+        let (guests, mut journal) = (self.node.lobby().guests(), self.journal.borrow_mut());
+        self.seats.borrow_mut().retain(|person, seat| {
+            let home = guests.get(*person).map(|guest| guest.home);
+            seat.is_revoked.set(home.is_none());
+            if home != Some(self.node.id())
+                && seat.release(if home.is_some() { "it moved" } else { "its token is revoked" })
+            {
+                journal.push(Some(Reader::Guest(*person)), line("moved", Object([])));
+            }
+            home.is_some()
         });
-        self.0.borrow_mut().push(seat.clone());
-        Ok((seat, lines))
+        journal.wake();
     }
 
-    /// Returns the user with this token.
-    pub(super) fn find(&self, token: Token) -> Option<Rc<Seat>> {
-        // Each of them is compared, so that the time tells nothing.
-        let compare = |found, seat: &Rc<Seat>| if seat.token.matches(token) { Some(seat.clone()) } else { found };
-        self.0.borrow().iter().fold(None, compare)
+    /// Takes the guests out of the chat that have been away for too long.
+    pub(super) fn handle_timeout(&self, now: Instant) {
+        self.seats.borrow_mut().retain(|_, seat| {
+            let stays = seat.streams.get() > 0 || now < seat.absent_since.get() + ABSENCE;
+            if !stays {
+                seat.release("its browser is gone");
+            }
+            stays
+        });
     }
 
-    /// Takes a user out of the chat.
-    pub(super) async fn leave(&self, seat: &Rc<Seat>) {
-        self.0.borrow_mut().retain(|other| !Rc::ptr_eq(other, seat));
-        seat.has_left.set(true);
-        seat.user.leave().await;
+    async fn admit(&self, person: Person, name: &Name) -> Result<(User, PrivateLines), UserRefusal> {
+        let (lobby, deadline) = (self.node.lobby(), Instant::now() + HANDOVER_TIMEOUT);
+        lobby.host(person, name.clone()).await?;
+        loop {
+            match lobby.seat(person, name.clone()).await {
+                Err(UserRefusal::Name(NameRefusal::InUse))
+                    if Instant::now() < deadline && !self.is_taken(name, Some(person)).await => {}
+                outcome => return outcome,
+            }
+            runtime::sleep(HANDOVER_TIMEOUT / 100).await;
+        }
     }
 
-    /// Takes the users out of the chat that have been away for too long. Returns them.
-    pub(super) fn handle_timeout(&self, now: Instant) -> Vec<Rc<Seat>> {
-        let is_gone = |seat: &mut Rc<Seat>| seat.streams.get() == 0 && seat.absent_since.get() + ABSENCE <= now;
-        self.0.borrow_mut().extract_if(.., is_gone).collect()
+    /// Returns true if somebody other than `person` has a name.
+    pub(super) async fn is_taken(&self, name: &Name, person: Option<Person>) -> bool {
+        let (key, present) = (name.key(), self.node.present().await.unwrap_or_default());
+        present.iter().any(|member| member.name.key() == key && Some(Person::of(member.id)) != person)
     }
 }
 
 impl Seat {
-    /// Waits until the user's earlier requests are paid for, and charges one of that length.
+    pub(super) fn user(&self) -> Option<User> {
+        self.user.borrow().clone()
+    }
+
+    /// Waits until the guest's earlier requests are paid for, and charges one of that length.
     pub(super) async fn pay(&self, bytes: usize) {
         let now = Instant::now();
         self.budget.borrow_mut().spend(bytes.max(REQUEST_COST), now);
@@ -123,12 +173,20 @@ impl Seat {
         self.streams.set(self.streams.get() + 1);
         Presence(self.clone())
     }
+
+    /// Takes the guest out of the chat. Returns false if they were no user of this member.
+    fn release(&self, why: &str) -> bool {
+        let Some(user) = self.user.take() else { return false };
+        user.end(overlay::Unreachable::Left);
+        OtherEnd { kind: "web", address: self.from, name: user.name().as_str() }.closed(why);
+        true
+    }
 }
 
 impl Presence {
-    /// Returns true if the user has left, and the stream should end.
+    /// Returns true if the guest has left for good, and the stream should end.
     pub(super) fn is_over(&self) -> bool {
-        self.0.has_left.get()
+        self.0.is_revoked.get()
     }
 }
 
@@ -137,5 +195,16 @@ impl Drop for Presence {
         let left = self.0.streams.get() - 1;
         self.0.streams.set(left);
         self.0.absent_since.set(Instant::now());
+    }
+}
+
+/// Puts private lines to a guest into the journal, until the guest leaves this member.
+async fn deliver(mut lines: PrivateLines, journal: Rc<RefCell<Journal>>, to: Reader) {
+    while let Some(line) = lines.next().await {
+        let mut journal = journal.borrow_mut();
+        let shown = EventLines::default().of(&Event::Private(line.private().clone()));
+        shown.for_each(|shown| journal.push(Some(to), shown));
+        journal.await_receipt(to, line);
+        journal.wake();
     }
 }

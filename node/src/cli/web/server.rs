@@ -9,23 +9,26 @@ use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
 use hyper::header::{HeaderMap, IF_NONE_MATCH};
 use hyper::{Method, Request, Response, StatusCode};
+use serde_json::json;
 use transport::runtime;
 
 use super::answer::{self, Content};
-use super::callers::{Caller, Callers};
+use super::callers::Caller;
 use super::commands::Commands;
-use super::files;
 use super::guard::{self, Guard, Refusal};
 use super::health::{Question, facts};
 use super::journal::{Journal, Reader};
 use super::latest::Latest;
 use super::metrics::{Metrics, Scrape};
 use super::news::News;
+use super::seats::Presence;
 use super::stream::{EventStream, Opening};
 use super::tally::Tally;
-use crate::cli::command::json::{Ways, ready};
+use super::{files, transfers};
+use crate::cli::command::CommandError;
+use crate::cli::command::json::{Object, Ways, line, ready};
 use crate::cli::command::paging::MAX_PAGE_BYTES;
-use crate::{Ended, Event, Node, Status};
+use crate::{Ended, Node, Person, Status, Token, Update};
 
 /// The longest command, in bytes: as on stdin.
 const MAX_BODY_BYTES: usize = 1024 * 1024;
@@ -40,7 +43,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 const MAX_OPENING_BYTES: usize = 64 << 20;
 
 /// The questions whose replies begin a stream, so that a page shows everything at once.
-const OPENING: [&str; 4] = [
+const OPENING: [&str; 5] = [
+    r#"{"do":"waiting","ref":"waiting"}"#,
     r#"{"do":"history","last":100,"ref":"history"}"#,
     r#"{"do":"proposals","ref":"proposals"}"#,
     r#"{"do":"leaders","ref":"leaders"}"#,
@@ -55,6 +59,9 @@ const NO_TOKEN: Refusal =
 const NO_NAME: Refusal = Refusal(StatusCode::FORBIDDEN, "say first who you are: join");
 const CROWDED: Refusal =
     Refusal(StatusCode::SERVICE_UNAVAILABLE, "too many browsers open the page at once: try again in a moment");
+const NAME_TAKEN: Refusal = Refusal(StatusCode::FORBIDDEN, "somebody took your name while you were away: join");
+const FULL: Refusal =
+    Refusal(StatusCode::SERVICE_UNAVAILABLE, "this member has too many users: open the page of another");
 const GONE: Refusal = Refusal(StatusCode::SERVICE_UNAVAILABLE, "this member does not answer, or has left");
 
 /// The two ends of a connection.
@@ -78,7 +85,8 @@ impl Ends {
 pub(super) struct Server {
     pub(super) node: Node,
     pub(super) guard: Guard,
-    pub(super) callers: Rc<Callers>,
+    /// The token of the owner's link.
+    pub(super) owner: Token,
     pub(super) commands: Commands,
     pub(super) journal: Rc<RefCell<Journal>>,
     pub(super) news: RefCell<News>,
@@ -88,6 +96,7 @@ pub(super) struct Server {
     pub(super) streams: Tally,
     /// The bytes of their beginnings that users have not taken yet.
     pub(super) openings: Tally,
+    pub(super) uploads: Tally,
 }
 
 impl Server {
@@ -100,7 +109,8 @@ impl Server {
     ) -> Response<Content> {
         let (head, body) = request.into_parts();
         let is_here = ends.is_here() && !self.guard.is_forwarded(&head);
-        let caller = guard::token(&head.headers).and_then(|token| self.callers.find(token, is_here));
+        let find = |token| Caller::find(token, is_here, self.owner, &self.node.lobby().guests());
+        let caller = guard::token(&head.headers).and_then(find);
         if caller.is_some() {
             recognize();
         }
@@ -116,6 +126,11 @@ impl Server {
             None if path == "/metrics" && is_read => return self.measure(names).await,
             None => {}
         }
+        // Only the pages of this group know a member's id, so no other origin learns anything here.
+        let asked_for = path.strip_prefix("/alive/").and_then(|id| id.parse().ok());
+        if asked_for.is_some_and(|id| self.news.borrow().serves_page(id)) && is_read {
+            return self.guard.check_host(&head, ends.local.ip()).map_or_else(answer::refusal, |_| answer::alive());
+        }
         if let Err(refusal) = checked {
             return answer::refusal(refusal);
         }
@@ -126,16 +141,22 @@ impl Server {
             ("/events", _) => self.stream(caller, &head.headers, ends).await.unwrap_or_else(answer::refusal),
             ("/do", _) if head.method != Method::POST => answer::other_method("POST"),
             ("/do", _) => self.act(caller, body, ends).await.unwrap_or_else(answer::refusal),
+            ("/files", _) if head.method != Method::PUT => answer::other_method("PUT"),
+            ("/files", _) => self.upload(caller, head.uri.query(), body, ends).await.unwrap_or_else(answer::refusal),
+            _ if path.starts_with("/files/") && head.method != Method::GET => answer::other_method("GET"),
+            _ if path.starts_with("/files/") => self.download(caller, path, ends).await.unwrap_or_else(answer::refusal),
             _ => answer::refusal(Refusal(StatusCode::NOT_FOUND, "there is nothing here: the page is at /")),
         }
     }
 
-    /// Takes down an event. Streams go on when the journal wakes them.
-    pub(super) fn handle_event(&self, event: &Event) {
-        let now = Instant::now();
-        self.metrics.borrow_mut().handle_event(event, now);
-        let (only, lines) = self.news.borrow_mut().handle_event(event);
+    /// Takes down an update. Streams go on when the journal wakes them.
+    pub(super) fn handle_update(&self, update: &Update) {
+        update.event().iter().for_each(|event| self.metrics.borrow_mut().handle_event(event, Instant::now()));
+        let (only, lines) = self.news.borrow_mut().handle_update(update, self.node.id());
         let mut journal = self.journal.borrow_mut();
+        if let Update::Retracted(id) = update {
+            journal.retract(*id);
+        }
         lines.into_iter().for_each(|line| journal.push(only, line));
     }
 
@@ -170,6 +191,7 @@ impl Server {
     ) -> Result<Response<Content>, Refusal> {
         let caller = caller.ok_or(NO_TOKEN)?;
         let reader = caller.reader().ok_or(NO_NAME)?;
+        let presence = self.seat(&caller, ends).await?;
         let last_id = headers.get("last-event-id").and_then(|id| id.to_str().ok());
         let next = last_id.and_then(|id| self.journal.borrow().resume(id));
         let (opening, next) = match next {
@@ -183,7 +205,7 @@ impl Server {
                 (Opening { text, unread }, next)
             }
         };
-        let shares = (self.streams.add(1), caller.attend());
+        let shares = (self.streams.add(1), presence);
         Ok(answer::events(EventStream::new(
             self.journal.clone(),
             ends.number,
@@ -201,10 +223,13 @@ impl Server {
         // No history has private lines, and they may have come while nobody read them.
         let private = self.journal.borrow().private(reader);
         let mut lines = vec![ready(&self.node, &self.node.present().await?, Ways::default())];
+        let person = if let Reader::Guest(person) = reader { person } else { Person::of(self.node.id()) };
+        let (you, away) = (json!(person.to_string()), json!(self.node.away().await?));
+        lines.push(line("you", Object([("person", you), ("guest", json!(reader != Reader::Owner)), ("away", away)])));
         lines.extend(self.news.borrow().lines().map(str::to_owned));
         lines.extend(private);
         for question in OPENING {
-            lines.push(self.commands.act(caller, from, question).await);
+            lines.push(self.commands.act(caller, Some(from), question).await);
         }
         Ok((self.journal.borrow().opening(&lines, next), next))
     }
@@ -212,13 +237,57 @@ impl Server {
     async fn act(&self, caller: Option<Caller>, body: Incoming, ends: Ends) -> Result<Response<Content>, Refusal> {
         let caller = caller.ok_or(NO_TOKEN)?;
         let command = read(body).await?;
-        let Caller::User(user) = &caller else {
-            return Ok(answer::json(StatusCode::OK, self.commands.act(&caller, ends.remote, &command).await, None));
-        };
-        user.pay(command.len()).await;
-        let line = self.commands.act(&caller, ends.remote, &command).await;
-        let unread = self.commands.unread.add(line.len());
-        Ok(answer::json(StatusCode::OK, line, Some(unread)))
+        self.charge(&caller, command.len(), ends).await?;
+        let line = self.commands.act(&caller, Some(ends.remote), &command).await;
+        let unread = matches!(caller, Caller::Guest(_)).then(|| self.commands.unread.add(line.len()));
+        Ok(answer::json(StatusCode::OK, line, unread))
+    }
+
+    async fn upload(
+        &self,
+        caller: Option<Caller>,
+        query: Option<&str>,
+        body: Incoming,
+        ends: Ends,
+    ) -> Result<Response<Content>, Refusal> {
+        let caller = self.named(caller, ends).await?;
+        transfers::upload((&self.commands, &self.uploads), (caller, ends.remote), query.unwrap_or_default(), body).await
+    }
+
+    async fn download(&self, caller: Option<Caller>, path: &str, ends: Ends) -> Result<Response<Content>, Refusal> {
+        self.named(caller, ends).await?;
+        transfers::download(&self.node, path.trim_start_matches("/files/")).await
+    }
+
+    /// Checks that a caller is in the chat, and charges a request.
+    async fn named(&self, caller: Option<Caller>, ends: Ends) -> Result<Caller, Refusal> {
+        let caller = caller.ok_or(NO_TOKEN)?;
+        caller.reader().ok_or(NO_NAME)?;
+        self.charge(&caller, 0, ends).await.map(|()| caller)
+    }
+
+    /// Lets a guest wait who asks too much.
+    async fn charge(&self, caller: &Caller, bytes: usize, ends: Ends) -> Result<(), Refusal> {
+        if let Caller::Guest(guest) = caller {
+            self.commands.seats.visit(guest.person, Some(ends.remote)).map_err(|_| FULL)?.pay(bytes).await;
+        }
+        Ok(())
+    }
+
+    /// Makes a guest who opens a stream a user of this member.
+    async fn seat(&self, caller: &Caller, ends: Ends) -> Result<Option<Presence>, Refusal> {
+        let Caller::Guest(guest) = caller else { return Ok(None) };
+        let seat = self.commands.seats.visit(guest.person, Some(ends.remote)).map_err(|_| FULL)?;
+        let presence = seat.attend();
+        match self.commands.seats.take(&seat, &guest.name).await {
+            Ok(_) => Ok(Some(presence)),
+            Err(CommandError::NameRefused { .. })
+                if self.commands.seats.is_taken(&guest.name, Some(guest.person)).await =>
+            {
+                Err(NAME_TAKEN)
+            }
+            Err(_) => Err(GONE),
+        }
     }
 }
 

@@ -2,18 +2,19 @@
 
 use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use async_channel::{Receiver, Sender};
 use futures::StreamExt as _;
 use futures::executor::LocalSpawner;
 use futures::task::LocalSpawnExt as _;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
-use transport::{OtherEnd, PlainListener, PlainStream, next_connection, runtime};
+use transport::{PlainListener, PlainStream, next_connection, runtime};
 
-use super::address::Tokens;
-use super::callers::Callers;
+use super::address;
 use super::commands::Commands;
 use super::connection::{Clock, Connection};
 use super::doors::Doors;
@@ -25,8 +26,9 @@ use super::news::News;
 use super::seats::Seats;
 use super::server::{Ends, Server};
 use super::tally::Tally;
+use crate::cli::links::links;
 use crate::clients::descriptors;
-use crate::{Ended, Event, Events, Node};
+use crate::{Ended, Event, Node, Token, Update, Updates};
 
 /// The longest time for the head of a connection's first request, the silence before it included.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
@@ -39,6 +41,9 @@ const MAX_HEAD_BYTES: usize = 16 * 1024;
 
 /// The most events of one turn. The journal holds more, however long they are.
 const EVENTS_AT_ONCE: usize = 16;
+
+/// The most forwarded commands that are carried out at once.
+const MAX_FORWARDED: usize = 256;
 
 /// The time between looks for users who have been away for too long.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
@@ -53,21 +58,25 @@ const LINGER: Duration = Duration::from_secs(1);
 pub(super) async fn run(
     listener: PlainListener,
     node: Node,
-    tokens: Tokens,
+    (owner, data_dir): (Token, Option<PathBuf>),
     guard: Guard,
     spawner: LocalSpawner,
 ) -> Result<(), Ended> {
-    let events = node.subscribe().await?;
-    let server = Rc::new(server(node, tokens, guard, spawner.clone()).await?);
+    let events = node.subscribe().await?.updates();
+    let server = Rc::new(server(node, owner, guard, spawner.clone()).await?);
     // The pool ends with this function, and takes all its tasks along.
     let _ = spawner.spawn_local(accept(listener, server.clone(), spawner.clone()));
     let _ = spawner.spawn_local(sweep(server.clone()));
-    follow(events, &server).await;
+    let _ = spawner.spawn_local(serve_members(server.clone()));
+    let (changes, changed) = async_channel::bounded(1);
+    let _ = changes.try_send(());
+    let _ = spawner.spawn_local(follow_lobby(changed, server.clone(), data_dir));
+    follow(events, &server, &changes).await;
     runtime::sleep(PARTING).await;
     Ok(())
 }
 
-async fn server(node: Node, tokens: Tokens, guard: Guard, spawner: LocalSpawner) -> Result<Server, Ended> {
+async fn server(node: Node, owner: Token, guard: Guard, spawner: LocalSpawner) -> Result<Server, Ended> {
     let status = node.status().await?;
     let leader = status.leader.as_ref().map(|leader| leader.id);
     let mut news = News::default();
@@ -75,11 +84,11 @@ async fn server(node: Node, tokens: Tokens, guard: Guard, spawner: LocalSpawner)
     news.handle_event(&Event::Quorum { held: status.quorum, missing: status.missing });
     let journal = Rc::new(RefCell::new(Journal::new(rand::random())));
     let latest = Rc::new(Latest::new(node.clone()));
-    let callers = Rc::new(Callers { owner: tokens.owner, newcomers: tokens.users, seats: Seats::default() });
+    news.handle_pages(&node.lobby().pages().await?);
     let metrics = Metrics::new(node.group(), node.id(), leader, Instant::now());
     let commands = Commands {
         node: node.clone(),
-        callers: callers.clone(),
+        seats: Seats::new(node.clone(), journal.clone(), spawner.clone()),
         latest: latest.clone(),
         journal: journal.clone(),
         spawner,
@@ -87,20 +96,52 @@ async fn server(node: Node, tokens: Tokens, guard: Guard, spawner: LocalSpawner)
         unread: Tally::default(),
     };
     let (news, metrics) = (RefCell::new(news), RefCell::new(metrics));
-    let (streams, openings) = (Tally::default(), Tally::default());
-    Ok(Server { node, guard, callers, commands, journal, news, latest, metrics, streams, openings })
+    let (streams, openings, uploads) = Default::default();
+    Ok(Server { node, guard, owner, commands, journal, news, latest, metrics, streams, openings, uploads })
 }
 
 /// Puts all events into the journal, until the member leaves.
-async fn follow(mut events: Events, server: &Server) {
-    while let Some(event) = events.next().await {
-        server.handle_event(&event);
-        events.all_ready().take(EVENTS_AT_ONCE).for_each(|event| server.handle_event(&event));
+async fn follow(mut updates: Updates, server: &Server, changes: &Sender<()>) {
+    while let Some(first) = updates.next().await {
+        for update in std::iter::once(first).chain(updates.all_ready().take(EVENTS_AT_ONCE)) {
+            // A revoked guest must not get what follows, and a flood may have pushed out the news of a revocation.
+            if matches!(update, Update::Guests | Update::Pages | Update::Event(Event::Lagged { .. })) {
+                server.commands.seats.review();
+                let _ = changes.try_send(());
+            }
+            server.handle_update(&update);
+        }
         server.journal.borrow_mut().wake();
         // All connections share this thread. Without a turn during a flood, they would lose their place in the journal.
         runtime::yield_now().await;
     }
     server.journal.borrow_mut().close();
+}
+
+/// Keeps the list of pages and the file with the guest URL up to date.
+async fn follow_lobby(changed: Receiver<()>, server: Rc<Server>, data_dir: Option<PathBuf>) {
+    let (lobby, mut kept) = (server.node.lobby(), None);
+    let mut listed = lobby.pages().await.unwrap_or_default();
+    server.news.borrow_mut().handle_pages(&listed);
+    while changed.recv().await.is_ok()
+        && let (Ok(pages), Ok(link)) = (lobby.pages().await, lobby.link().await)
+    {
+        if pages != listed {
+            let line = server.news.borrow_mut().handle_pages(&pages);
+            server.journal.borrow_mut().push(None, line);
+            server.journal.borrow_mut().wake();
+            listed = pages;
+        }
+        if let (Some((links, data_dir)), true) = (links().zip(data_dir.clone()), kept.replace(link) != Some(link)) {
+            let _ = runtime::spawn_blocking(move || address::keep(links, link, &data_dir)).await;
+        }
+    }
+}
+
+/// Carries out the guests' commands that other members forward.
+async fn serve_members(server: Rc<Server>) {
+    let requests = server.node.shared.exchange.requests(chat::TAG_GUEST_COMMAND);
+    requests.for_each_concurrent(MAX_FORWARDED, |asked| server.commands.serve(asked)).await;
 }
 
 async fn accept(listener: PlainListener, server: Rc<Server>, spawner: LocalSpawner) {
@@ -150,9 +191,6 @@ async fn attend(stream: PlainStream, ends: Ends, server: Rc<Server>, doors: Rc<R
 async fn sweep(server: Rc<Server>) {
     loop {
         runtime::sleep(SWEEP_INTERVAL).await;
-        for seat in server.callers.seats.handle_timeout(Instant::now()) {
-            let name = seat.user.name().as_str();
-            OtherEnd { kind: "web", address: Some(seat.from), name }.closed("its browser is gone");
-        }
+        server.commands.seats.handle_timeout(Instant::now());
     }
 }

@@ -16,7 +16,7 @@ use super::seats::Presence;
 use super::tally::Share;
 
 /// The time between signs of life. A page that gets none for a while knows that its member hangs.
-const BEAT_INTERVAL: Duration = Duration::from_secs(3);
+const BEAT_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A sign of life: a comment, which no reader takes for an event.
 const BEAT: &[u8] = b":\n\n";

@@ -8,20 +8,79 @@ use serde_json::Value::{self, Null};
 use serde_json::json;
 
 use super::line::{Object, Shown, Wishes, error, line};
-use crate::{Address, ByeReason, Entry, Event, Member, Name, Node};
+use crate::cli::command::fields::{Annotated, KeptFields};
+use crate::{
+    Address, Annotation, ByeReason, Entry, Event, Member, Message, Name, Node, PeerId, Report, Update, mention,
+};
 
 /// The lines for the events of one member, in order.
 #[derive(Debug, Default)]
 pub(crate) struct EventLines {
     /// The greatest epoch seen.
     pub(crate) epoch: u64,
+    /// The member whose mentions are marked.
+    pub(crate) me: Option<(PeerId, Name)>,
 }
 
 impl EventLines {
+    /// Returns the lines for an update.
+    pub(crate) fn of_update(&mut self, update: &Update) -> impl Iterator<Item = String> + use<> {
+        let (mut rest, none) = (None, Annotation::default());
+        let first = match update {
+            Update::Event(Event::Message(message)) if !self.is_mentioned(message) => Some(line("message", message)),
+            Update::Event(Event::Message(message)) => Some(self.message(message, &none)),
+            Update::Annotated(message, annotation) => Some(self.message(message, annotation)),
+            Update::Moving(Event::Left { id, name, reason, detail }) => {
+                let (reason, detail) = (json!(reason.as_str()), text(detail));
+                let fields = [
+                    ("id", text(id)),
+                    ("name", text(name)),
+                    ("reason", reason),
+                    ("detail", detail),
+                    ("moving", json!(true)),
+                ];
+                Some(line("left", Object(fields)))
+            }
+            Update::Event(event) | Update::Moving(event) => {
+                rest = Some(self.of(event));
+                None
+            }
+            Update::Retracted(id) => Some(line("retracted", Object([("id", text(id))]))),
+            Update::Kept(kept) => Some(line("kept", KeptFields::from(kept))),
+            Update::Transfer(transfer) => Some(line("transfer", transfer)),
+            Update::Report(Report::Merged(displaced)) => Some(line("merged", displaced)),
+            Update::Report(Report::Missed(index)) => Some(line("missed", Object([("through", json!(index))]))),
+            Update::Guests | Update::Pages => None,
+        };
+        first.into_iter().chain(rest.into_iter().flatten())
+    }
+
+    fn message(&self, message: &Message, annotation: &Annotation) -> String {
+        #[derive(Serialize)]
+        struct Fields<'a> {
+            #[serde(flatten)]
+            message: &'a Message,
+            #[serde(flatten)]
+            annotation: Annotated<'a>,
+            #[serde(skip_serializing_if = "std::ops::Not::not")]
+            mention: bool,
+        }
+        line("message", Fields { message, annotation: annotation.into(), mention: self.is_mentioned(message) })
+    }
+
+    fn is_mentioned(&self, message: &Message) -> bool {
+        self.me.as_ref().is_some_and(|(id, name)| *id != message.from_id && mention::mentions(&message.text, name))
+    }
+
     /// Returns the lines for an event. Most have one.
     pub(crate) fn of(&mut self, happened: &Event) -> impl Iterator<Item = String> + use<> {
         if let Event::Leader(Some(leader)) = happened {
             self.epoch = self.epoch.max(leader.epoch);
+        }
+        if let (Event::Renamed { id, to, .. }, Some(me)) = (happened, &mut self.me)
+            && *id == me.0
+        {
+            me.1.clone_from(to);
         }
         event(happened, self.epoch).into_iter().chain(complaint(happened))
     }

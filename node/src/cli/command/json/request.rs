@@ -1,13 +1,14 @@
 //! A line of input: a command, and the wishes for its answer.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
 use super::event;
 use super::line::{self, Wishes};
-use crate::cli::command::{self, Arguments, Command, CommandError, Motion, Reply};
+use crate::cli::command::{self, Arguments, Command, CommandError, Motion, Reply, Target};
 use crate::cli::stdin::{Input, MAX_LINE_BYTES};
 use crate::{Index, Node};
 
@@ -44,10 +45,13 @@ impl Request {
         let wishes = Wishes { reference, shown: fields.get("shown") == Ok(true) };
         let command = fields.get::<String>("do").and_then(|name| {
             let has_recipient = fields.0.get("to").is_some_and(|to| to.get() != "null");
-            if has_recipient && ["say", "propose", "type"].contains(&&*name) {
+            if has_recipient && ["say", "reply", "propose", "type"].contains(&&*name) {
                 return Err(format!(
                     "nothing was sent: {name:?} goes to everyone, so use \"msg\" with the field \"to\""
                 ));
+            }
+            if has_recipient && name == "send" {
+                return Err("nothing was sent: a file goes to everyone, and there are no private files".into());
             }
             command::read(&name, &mut fields)
         });
@@ -72,6 +76,11 @@ impl Request {
 struct Fields(BTreeMap<String, Box<RawValue>>);
 
 impl Fields {
+    /// Returns a field that may be missing or null.
+    fn optional<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, String> {
+        if self.0.contains_key(name) { self.get(name) } else { Ok(None) }
+    }
+
     fn get<T: DeserializeOwned>(&self, name: &str) -> Result<T, String> {
         let value = self.0.get(name).ok_or_else(|| format!("the field {name:?} is missing"))?;
         serde_json::from_str(value.get())
@@ -92,6 +101,22 @@ impl Arguments for Fields {
         self.get(field)
     }
 
+    fn path(&mut self, field: &str) -> Result<PathBuf, String> {
+        self.get(field)
+    }
+
+    fn message(&mut self, field: &str) -> Result<Target, String> {
+        self.get::<String>(field)?.parse()
+    }
+
+    fn switch(&mut self, field: &str) -> Result<bool, String> {
+        Ok(self.optional(field)?.unwrap_or(false))
+    }
+
+    fn option(&mut self, field: &str) -> Result<Option<String>, String> {
+        self.optional(field)
+    }
+
     fn number(&mut self, field: &str) -> Result<Option<u64>, String> {
         self.0.contains_key(field).then(|| self.get(field)).transpose()
     }
@@ -110,7 +135,7 @@ impl Arguments for Fields {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::HistoryQuery;
+    use crate::Query;
 
     fn reference(line: &str) -> Option<String> {
         Request::parse(line).wishes.reference.map(|reference| reference.get().to_owned())
@@ -129,12 +154,12 @@ mod tests {
             (r#"{"do":"status"}"#, Command::Status),
             (r#"{"do":"leave"}"#, Command::Leave),
             (r#"{"do":"events"}"#, Command::Events),
-            (r#"{"do":"history"}"#, Command::History(HistoryQuery::Last(20))),
-            (r#"{"do":"history","last":3}"#, Command::History(HistoryQuery::Last(3))),
-            (r#"{"do":"history","last":18446744073709551615}"#, Command::History(HistoryQuery::Last(10_000))),
-            (r#"{"do":"history","from":7}"#, Command::History(HistoryQuery::From(Index::new(7).unwrap(), 10_000))),
-            (r#"{"do":"search","words":"a b"}"#, Command::Search { words: "a b".into(), last: 20 }),
-            (r#"{"do":"search","words":"","last":1}"#, Command::Search { words: String::new(), last: 1 }),
+            (r#"{"do":"history"}"#, Command::History(Query::Last(20))),
+            (r#"{"do":"history","last":3}"#, Command::History(Query::Last(3))),
+            (r#"{"do":"history","last":18446744073709551615}"#, Command::History(Query::Last(10_000))),
+            (r#"{"do":"history","from":7}"#, Command::History(Query::From(Index::new(7).unwrap(), 10_000))),
+            (r#"{"do":"search","words":"a b"}"#, Command::Search { words: "a b".into(), last: 20, before: None }),
+            (r#"{"do":"search","words":"","last":1}"#, Command::Search { words: String::new(), last: 1, before: None }),
             (r#"{"do":"calc","expression":"1"}"#, Command::Calc { expression: "1".into() }),
             (r#"{"do":"propose","text":"tea?"}"#, Command::Propose { text: "tea?".into() }),
             (

@@ -2,8 +2,9 @@
 
 use serde::Deserialize;
 
+use super::notices;
 use super::shown::Shown;
-use crate::{Index, Line, Page};
+use crate::{Index, Line, Post, Posts};
 
 /// The mark before a line that has no place yet.
 const NO_PLACE: &str = "·";
@@ -15,16 +16,23 @@ pub(crate) struct Row {
     sent_at: String,
     from: String,
     text: String,
+    file: Option<File>,
 }
 
-pub(crate) fn rows(page: &Page) -> Vec<Row> {
-    let row = |Line { index, message }: &Line| Row {
+#[derive(Debug, Deserialize)]
+struct File {
+    id: String,
+}
+
+pub(crate) fn rows(page: &Posts) -> Vec<Row> {
+    let row = |Post { line: Line { index, message }, annotation }: &Post| Row {
         index: index.map(Index::number),
         sent_at: message.sent_at.to_string(),
         from: message.from.to_string(),
         text: message.text.clone(),
+        file: annotation.file.as_ref().map(|file| File { id: file.id.to_string() }),
     };
-    page.lines.iter().map(row).collect()
+    page.posts.iter().map(row).collect()
 }
 
 /// Formats the answer to `@history`.
@@ -43,7 +51,8 @@ pub(crate) fn found(rows: Vec<Row>, more: bool) -> Shown {
 fn table(rows: Vec<Row>) -> Vec<(String, String)> {
     let place = |index: Option<u64>| index.map_or_else(|| NO_PLACE.to_owned(), |index| format!("#{index}"));
     let width = rows.iter().map(|row| place(row.index).chars().count()).max().unwrap_or_default();
-    let row = |Row { index, sent_at, from, text }| {
+    let row = |Row { index, sent_at, from, text, file }| {
+        let text = file.map_or_else(|| text.clone(), |file| notices::with_fetch(&text, crate::text::escape(&file.id)));
         // The time ends with the seconds: nobody reads the rest.
         (format!("{:>width$}  {:.19}Z  [{from}]", place(index), sent_at.replace('T', " ")), text)
     };
@@ -53,14 +62,19 @@ fn table(rows: Vec<Row>) -> Vec<(String, String)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Message, PeerId, Timestamp};
+    use crate::{Message, Page, PeerId, Timestamp};
+
+    fn posts(page: &Page) -> Posts {
+        let post = |line: &Line| Post { line: line.clone(), annotation: Default::default() };
+        Posts { posts: page.lines.iter().map(post).collect(), more: page.more }
+    }
 
     fn last(page: &Page) -> String {
-        super::last(rows(page), page.more).to_string()
+        super::last(rows(&posts(page)), page.more).to_string()
     }
 
     fn found(page: &Page) -> String {
-        super::found(rows(page), page.more).to_string()
+        super::found(rows(&posts(page)), page.more).to_string()
     }
 
     fn line(place: Option<u64>, text: &str) -> Line {

@@ -3,6 +3,7 @@
 pub(crate) mod format;
 pub(crate) mod history;
 pub(crate) mod layout;
+pub(crate) mod notices;
 pub(crate) mod paint;
 pub(crate) mod phrases;
 pub(crate) mod proposals;

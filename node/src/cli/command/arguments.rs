@@ -1,0 +1,72 @@
+//! The arguments of commands.
+
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use crate::{Index, MessageId, text};
+
+/// The arguments of a command, in the form of a front end: programs name them, and a person types them in their order.
+///
+/// An error is a sentence for people.
+pub(crate) trait Arguments {
+    /// Returns the name of a member.
+    fn name(&mut self, field: &str) -> Result<String, String>;
+
+    /// Returns the names of members.
+    fn names(&mut self, field: &str) -> Result<Vec<String>, String>;
+
+    /// Returns a text, which ends a typed line.
+    fn text(&mut self, field: &str) -> Result<String, String>;
+
+    /// Returns the path of a file, which ends a typed line.
+    fn path(&mut self, field: &str) -> Result<PathBuf, String>;
+
+    /// Returns a number, or `None` without one.
+    fn number(&mut self, field: &str) -> Result<Option<u64>, String>;
+
+    /// Returns a place in the history, or `None` without one.
+    fn place(&mut self, field: &str) -> Result<Option<Index>, String>;
+
+    /// Returns the message that the command concerns.
+    fn message(&mut self, field: &str) -> Result<Target, String>;
+
+    /// Returns true if a switch is on. A person types its name.
+    fn switch(&mut self, field: &str) -> Result<bool, String>;
+
+    /// Returns an optional text that only programs give.
+    fn option(&mut self, field: &str) -> Result<Option<String>, String>;
+
+    /// Returns the proposal to vote on.
+    fn proposal(&mut self, field: &str) -> Result<Motion, String>;
+}
+
+/// A proposal to vote on.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Motion {
+    /// Its id, for programs.
+    Id(MessageId),
+    /// Its number, for people.
+    Number(u64),
+}
+
+/// A message that a command concerns.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Target {
+    /// Its id, for programs.
+    Id(MessageId),
+    /// Its index, for people.
+    Index(Index),
+    /// The last one that the person wrote.
+    OwnLast,
+}
+
+impl FromStr for Target {
+    type Err = String;
+
+    fn from_str(given: &str) -> Result<Self, String> {
+        let index = || given.trim_start_matches('#').parse().ok().and_then(Index::new).map(Self::Index);
+        given.parse().ok().map(Self::Id).or_else(index).ok_or_else(|| {
+            format!("`{}` is no message: give its id, or its number in the history, such as #12", text::quote(given))
+        })
+    }
+}

@@ -1,0 +1,84 @@
+//! The commands about single messages and files.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::PathBuf;
+
+use transport::runtime;
+
+use super::arguments::Target;
+use super::error::CommandError;
+use super::paging::{self, MAX_LINES};
+use super::reply::{Outcome, Reply};
+use crate::{
+    FileError, HistoryError, Index, Kept, KeptState, MessageId, Node, Person, PostError, Posts, Query, SentFile,
+    Speaker,
+};
+
+pub(super) async fn post(node: &Node, speaker: Speaker<'_>, text: &str, reply_to: Option<Target>) -> Outcome {
+    let reply_to = match reply_to {
+        Some(target) => Some(resolve(node, speaker, target).await?),
+        None => None,
+    };
+    Ok(Reply::Said { message: speaker.replying_to(reply_to).say(text).await? })
+}
+
+pub(super) async fn retract(node: &Node, speaker: Speaker<'_>, target: Target) -> Outcome {
+    let message = resolve(node, speaker, target).await?;
+    Ok(Reply::Retracted { message, unreached: speaker.retract(message).await?, notice: TEXT_STAYS })
+}
+
+pub(super) async fn keep(speaker: Speaker<'_>, to: String, text: String) -> Outcome {
+    let Kept { id: message, state, .. } = speaker.keep(&to, &text).await?;
+    Ok(Reply::Sent { message, delivered: state == KeptState::Delivered, state: Some(state), to, text })
+}
+
+pub(super) async fn send(speaker: Speaker<'_>, path: PathBuf) -> Outcome {
+    let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let open = move || {
+        // Opening a pipe would wait for its writer.
+        let size = fs::metadata(&path).and_then(|metadata| {
+            metadata.is_file().then_some(metadata.len()).ok_or_else(|| io::Error::other("it is not a regular file"))
+        });
+        size.and_then(|size| Ok((size, File::open(&path)?))).map_err(|error| FileError::Path(path, error))
+    };
+    let (size, source) = runtime::spawn_blocking(open).await.map_err(FileError::Thread)??;
+    let SentFile { file, message, copies } = speaker.send_file(&name, size, source).await?;
+    Ok(Reply::Stored { file, message, copies })
+}
+
+pub(super) async fn history(node: &Node, query: Query) -> Outcome {
+    let Query::From(from, _) = query else {
+        return Ok(Reply::History { posts: paging::keep_last(node.archive().posts(query).await?), first: None });
+    };
+    let first = if let Err(HistoryError::Gone(first)) = node.entries(from, 0).await { Index::new(first) } else { None };
+    Ok(Reply::History { posts: paging::keep_first(node.archive().posts(query).await?), first })
+}
+
+pub(super) async fn find(node: &Node, id: MessageId) -> Outcome {
+    let post = node.archive().find(id).await?.ok_or(PostError::Unknown(id))?;
+    Ok(Reply::History { posts: Posts { posts: vec![post], more: false }, first: None })
+}
+
+async fn resolve(node: &Node, speaker: Speaker<'_>, target: Target) -> Result<MessageId, CommandError> {
+    let query = match target {
+        Target::Id(id) => return Ok(id),
+        Target::Index(index) => Query::From(index, 1),
+        Target::OwnLast => Query::Last(MAX_LINES),
+    };
+    let mut lines = node.archive().posts(query).await?.posts.into_iter().map(|post| post.line);
+    let found = match target {
+        Target::Index(index) => {
+            lines.find(|line| line.index == Some(index)).ok_or(format!("there is no message #{index}"))
+        }
+        _ => {
+            let own = lines.rfind(|line| Person::of(line.message.from_id) == Person::of(speaker.id()));
+            own.ok_or("none of the latest messages is yours".into())
+        }
+    };
+    found.map(|line| line.message.id).map_err(CommandError::NoMessage)
+}
+
+/// What a retraction cannot do.
+const TEXT_STAYS: &str = "members' disks, log files, terminals and members of version 0.1.0 keep the text, so change any \
+                          password in it";

@@ -1,0 +1,192 @@
+//! The table of commands: the name, arguments and help of each, and how its arguments are read.
+
+use std::fmt::Display;
+use std::str::FromStr;
+
+use super::Command;
+use super::arguments::{Arguments, Target};
+use super::paging::{MAX_LINES, USUAL_LINES};
+use crate::Query;
+
+/// The definition of a command.
+pub(crate) struct Definition {
+    /// The form of the command.
+    pub(crate) form: Form,
+    /// For a shell subcommand: the JSON field of each argument, and the line for the help.
+    pub(crate) shell: Option<(&'static [&'static str], &'static str)>,
+    /// Reads the arguments.
+    read: fn(&mut dyn Arguments) -> Result<Command, String>,
+}
+
+/// The form of a command, for the help.
+pub(crate) struct Form {
+    /// The name.
+    pub(crate) name: &'static str,
+    /// The arguments, as a person names them.
+    pub(crate) arguments: &'static str,
+    /// The effect, in a few words.
+    pub(crate) does: &'static str,
+}
+
+const fn define(
+    name: &'static str,
+    arguments: &'static str,
+    does: &'static str,
+    read: fn(&mut dyn Arguments) -> Result<Command, String>,
+) -> Definition {
+    Definition { form: Form { name, arguments, does }, shell: None, read }
+}
+
+impl Definition {
+    const fn in_shell(self, fields: &'static [&'static str], help: &'static str) -> Self {
+        Self { shell: Some((fields, help)), ..self }
+    }
+}
+
+/// The time for which a one-time invitation is good, unless somebody wants another, in seconds.
+pub(crate) const DAY: u64 = 24 * 60 * 60;
+
+/// The longest such time: 30 days.
+const MAX_INVITED: u64 = 30 * DAY;
+
+/// All commands.
+pub(crate) static COMMANDS: &[Definition] = &[
+    define("say", "TEXT", "says a text to everyone", say).in_shell(&["text"], "Say a text to everyone"),
+    define("msg", "NAME TEXT", "private: reaches that member alone", |given| {
+        let (to, text) = (given.name("to")?, given.text("text")?);
+        Ok(if given.switch("keep")? { Command::Keep { to, text } } else { Command::Msg { to, text } })
+    })
+    .in_shell(&["to", "text"], "Send a private message"),
+    define("waiting", "", "your private messages that wait for somebody who is away", |_| Ok(Command::Waiting))
+        .in_shell(&[], "List the private messages that wait for their recipients"),
+    define("reply", "MESSAGE TEXT", "replies to everyone; MESSAGE is a number from @history, such as #12", |given| {
+        Ok(Command::Post { reply_to: Some(given.message("message")?), text: given.text("text")?, key: None })
+    }),
+    define("retract", "[MESSAGE]", "takes back a message of yours, by default the last", |given| {
+        Ok(Command::Retract { message: given.message("message")? })
+    })
+    .in_shell(&["message"], "Take back one of this member's messages, by its id or number"),
+    define("send", "PATH", "sends a file of up to 100 MiB to everyone", |given| {
+        Ok(Command::Send { path: given.path("path")? })
+    }),
+    define("fetch", "ID PATH", "saves a file that somebody sent", |given| {
+        Ok(Command::Fetch { file: parse(&given.name("file")?, "the id of a file")?, output: given.path("output")? })
+    }),
+    define("nick", "NAME", "asks for another name, which everybody sees", |given| {
+        Ok(Command::Nick { name: given.name("name")? })
+    }),
+    define("members", "", "the leader's list: name, id, address, priority, who leads, how long a member", |_| {
+        Ok(Command::Members)
+    })
+    .in_shell(&[], "List the members"),
+    define("leader", "", "who leads, since when, in which epoch, and why that member", |_| Ok(Command::Leader))
+        .in_shell(&[], "Show who leads, and why"),
+    define("leaders", "", "the last 20 leaders, and why each of them led", |_| Ok(Command::Leaders))
+        .in_shell(&[], "Show the last leaders, and why each of them led"),
+    define("history", "[N]", "the last N lines (20) with their places and times; · marks one without a place", history)
+        .in_shell(&["last"], "Show the last N lines [default: 20]"),
+    define("search", "WORDS", "the last 20 lines that have all the words", |given| {
+        Ok(Command::Search {
+            words: given.text("words")?,
+            last: lines(given.number("last")?),
+            before: given.place("before")?,
+        })
+    })
+    .in_shell(&["words"], "Show the last 20 lines that have all the words"),
+    define("calc", "EXPRESSION", "asks the leader for the value of an expression, such as 2*(3+4)", |given| {
+        Ok(Command::Calc { expression: given.text("expression")? })
+    }),
+    define("propose", "TEXT", "puts a proposal (a joke, a rule, a decision) to all members", |given| {
+        Ok(Command::Propose { text: given.text("text")? })
+    }),
+    define("consent", "N", "consents to proposal number N, which is accepted when all do", |given| {
+        Ok(Command::Vote { on: given.proposal("proposal")?, consent: true })
+    }),
+    define("reject", "N", "rejects proposal number N, for all", |given| {
+        Ok(Command::Vote { on: given.proposal("proposal")?, consent: false })
+    }),
+    define("proposals", "", "open and decided proposals", |_| Ok(Command::Proposals)),
+    define("remove", "NAME", "removes a member or a guest for good, from everybody", |given| {
+        Ok(Command::Remove { name: given.name("name")? })
+    })
+    .in_shell(&["name"], "Remove a member or a guest for good, from everybody"),
+    define("allow", "ID", "lets a removed member back in; @status lists them", |given| {
+        let id = given.name("id")?;
+        let peer = id.parse().map_err(|_| {
+            format!("`{}` is not an id: @status lists those of removed members", crate::text::escape(&id))
+        })?;
+        Ok(Command::Allow { peer })
+    })
+    .in_shell(&["id"], "Let a removed member back in, by the id that `status` shows"),
+    define("invite", "[once]", "prints an invitation, which one newcomer can use within a day", |given| {
+        let seconds = given.number("seconds")?.unwrap_or(DAY);
+        if !(1..=MAX_INVITED).contains(&seconds) {
+            return Err(format!("an invitation lasts for 1 to {MAX_INVITED} seconds, not {seconds}"));
+        }
+        Ok(Command::Invite { seconds })
+    }),
+    define("takeover", "NAMES", "goes on without members that are dead", |given| {
+        Ok(Command::Takeover { lost: given.names("lost")? })
+    }),
+    define("status", "", "this member's links, its leader, what is confirmed, whether there is a quorum", |_| {
+        Ok(Command::Status)
+    })
+    .in_shell(&[], "Show its links, its leader, and whether there is a quorum"),
+    define("doctor", "", "faults and risks in the group's network, each with its remedy", |_| Ok(Command::Doctor))
+        .in_shell(&[], "Check the group's network, and exit with 1 if there are findings"),
+    define(
+        "web",
+        "[new]",
+        "the URL by which guests join, also as a QR code; new: revokes it and its guests",
+        |given| Ok(if given.switch("new")? { Command::NewWeb } else { Command::Web }),
+    )
+    .in_shell(&["new"], "Print the guest URL; with `new`, first revoke the old one and its guests"),
+    define("events", "", "shows what happens from now on", |_| Ok(Command::Events))
+        .in_shell(&[], "Show what happens, until the member leaves"),
+    define("leave", "", "leaves the group and ends the program", |_| Ok(Command::Leave)),
+];
+
+/// Reads the command of this name.
+///
+/// # Errors
+///
+/// There is no such command, or its arguments are invalid.
+pub(crate) fn read(name: &str, given: &mut dyn Arguments) -> Result<Command, String> {
+    if let Some(command) = COMMANDS.iter().find(|command| command.form.name == name) {
+        return (command.read)(given);
+    }
+    let names: Vec<_> = COMMANDS.iter().map(|command| command.form.name).collect();
+    let (last, others) = names.split_last().expect("there are commands");
+    Err(format!("there is no command {name:?}: {} and {last} are known", others.join(", ")))
+}
+
+fn say(given: &mut dyn Arguments) -> Result<Command, String> {
+    let text = given.text("text")?;
+    let reply_to = given.option("reply_to")?.map(|message| message.parse::<Target>()).transpose()?;
+    let key = given.option("key")?.map(|key| parse(&key, "a key")).transpose()?;
+    Ok(if reply_to.is_none() && key.is_none() { Command::Say { text } } else { Command::Post { text, reply_to, key } })
+}
+
+/// Reads the command `history`, which returns the last lines, those from or before a place, or a single one.
+fn history(given: &mut dyn Arguments) -> Result<Command, String> {
+    if let Some(id) = given.option("message")? {
+        return Ok(Command::Find(parse(&id, "the id of a message")?));
+    }
+    let query = match (given.number("last"), given.place("from"), given.place("before")?) {
+        (last, Ok(None), None) => Query::Last(lines(last?)),
+        (last, Ok(None), Some(before)) => Query::Before(before, lines(last?)),
+        (Ok(None), Ok(Some(from)), None) => Query::From(from, lines(given.number("limit")?.or(Some(u64::MAX)))),
+        (Ok(None), Err(invalid), _) => return Err(invalid),
+        _ => return Err("the field \"from\" excludes \"last\" and \"before\"".into()),
+    };
+    Ok(Command::History(query))
+}
+
+fn parse<T: FromStr<Err: Display>>(given: &str, what: &str) -> Result<T, String> {
+    given.parse().map_err(|why| format!("`{}` is not {what}: {why}", crate::text::quote(given)))
+}
+
+/// Returns the number of lines to return, at most [`MAX_LINES`].
+fn lines(wanted: Option<u64>) -> usize {
+    wanted.map_or(USUAL_LINES, |wanted| usize::try_from(wanted).unwrap_or(usize::MAX).min(MAX_LINES))
+}

@@ -1,0 +1,70 @@
+//! `folkmoot export`. It holds one page of the history at a time, however long that is.
+
+mod render;
+
+use serde::Deserialize;
+use serde_json::json;
+use serde_json::value::RawValue;
+
+use self::render::Entry;
+use super::find::find;
+use crate::cli::exit::Failure;
+use crate::cli::options::{Export, Format};
+use crate::cli::place::Target;
+use crate::cli::{stderr, stdout};
+
+#[derive(Deserialize)]
+struct Page<'a> {
+    #[serde(borrow)]
+    entries: Vec<&'a RawValue>,
+    more: bool,
+    first: Option<u64>,
+}
+
+pub(super) fn run(target: &Target, &Export { format, since, until }: &Export, json: bool) -> Result<(), Failure> {
+    if since.zip(until).is_some_and(|(since, until)| until <= since) {
+        return Err(Failure::Arguments("--until is not after --since, so there is nothing to export".into()));
+    }
+    let format = format.unwrap_or(if json { Format::Jsonl } else { Format::Markdown });
+    // All times have one form, in which they compare as text. Authors' clocks may differ, so each message is looked at.
+    let [since, until] = [since, until].map(|time| time.map(|time| time.to_string()));
+    let is_wanted =
+        |at: &String| since.as_ref().is_none_or(|since| since <= at) && until.as_ref().is_none_or(|until| at < until);
+    let mut member = find(target)?;
+    let status = member.ask(&json!({ "do": "status" }))?.reply()?;
+    let mut text = render::head(format, status["group"].as_str().unwrap_or_default());
+    let mut next = Some(1);
+    while let Some(from) = next {
+        let answer = member.ask(&json!({ "do": "history", "from": from }))?;
+        answer.reply()?;
+        let page: Page<'_> = serde_json::from_str(&answer.line).map_err(unreadable)?;
+        if let Some(first) = page.first {
+            stderr::write(&format!("this member lacks the history before #{first}: export from one with a --data-dir"));
+        }
+        next = None;
+        for raw in page.entries {
+            let entry: Entry = serde_json::from_str(raw.get()).map_err(unreadable)?;
+            next = entry.index.filter(|_| page.more).map(|index| index + 1);
+            if is_wanted(&entry.sent_at) {
+                text += &render::entry(format, &entry, raw.get());
+            }
+        }
+        if next.is_none() {
+            text += render::foot(format);
+        }
+        let lines = std::mem::take(&mut text);
+        if let Some(lines) = lines.strip_suffix('\n')
+            && !stdout::print_on(lines).map_err(Failure::Output)?
+        {
+            break;
+        }
+        if page.more && next.is_none() {
+            return Err(unreadable("more messages await confirmation than fit one reply: try again with a quorum"));
+        }
+    }
+    Ok(())
+}
+
+fn unreadable(why: impl ToString) -> Failure {
+    Failure::History(why.to_string())
+}

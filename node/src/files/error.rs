@@ -1,0 +1,63 @@
+//! Why a file was not sent or fetched.
+
+use std::io;
+use std::path::PathBuf;
+
+use chat::file::{MAX_FILE_BYTES, size};
+use chat::{FileId, Full};
+use group::{Ended, SayError};
+use thiserror::Error;
+
+/// The reasons why a file was not sent or fetched.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum FileError {
+    /// The file has more than [`MAX_FILE_BYTES`].
+    #[error("a file of {} is too large: at most {} can be sent", size(*.0), size(MAX_FILE_BYTES))]
+    TooLarge(u64),
+    /// The file does not fit into what is left of this member's quota.
+    #[error(
+        "a file of {} does not fit: {} of {} are free at this member: retract earlier files, or raise --file-quota{}",
+        size(*wanted), size(*free), size(*quota), if *has_disk { "" } else { " or add --data-dir" }
+    )]
+    Quota {
+        /// The size of the file.
+        wanted: u64,
+        /// The part of the quota that is free.
+        free: u64,
+        /// The quota.
+        quota: u64,
+        /// False if the member keeps files in memory.
+        has_disk: bool,
+    },
+    /// The source failed, or did not have the announced size.
+    #[error("cannot read the file: {0}: nothing was sent")]
+    Source(#[source] io::Error),
+    /// A file on this machine cannot be used.
+    #[error("cannot use {}: {}", .0.display(), .1)]
+    Path(PathBuf, #[source] io::Error),
+    /// Another file is at the path already.
+    #[error("{} exists and has other content: choose another path", .0.display())]
+    Exists(PathBuf),
+    /// No reachable member has an intact copy.
+    #[error("no reachable member has the file {0}: try again when one that holds it is back")]
+    Unavailable(FileId),
+    /// Every message that brought the file is retracted.
+    #[error("the file {0} was retracted")]
+    Retracted(FileId),
+    /// The system has no thread for the transfer.
+    #[error("cannot start a transfer: {0}")]
+    Thread(#[source] io::Error),
+    /// The group records no more files.
+    #[error(transparent)]
+    Full(#[from] Full),
+    /// The file's message cannot be sent.
+    #[error(transparent)]
+    Say(#[from] SayError),
+}
+
+impl From<Ended> for FileError {
+    fn from(ended: Ended) -> Self {
+        Self::Say(ended.into())
+    }
+}

@@ -1,0 +1,217 @@
+//! What a member or one of its users does in the chat beyond plain text: replies, retractions, waiting messages and files.
+
+use std::io::Read;
+use std::time::Duration;
+
+use chat::file::{Attachment, FileName};
+use chat::{Annotation, Full, KeepError, Kept, MessageKey, Person};
+use futures::channel::oneshot;
+use group::{Ended, HistoryError, Name, SayError};
+use history::MessageId;
+use overlay::PeerId;
+use thiserror::Error;
+use transport::runtime;
+
+use super::Node;
+use super::progress::Progress;
+use crate::driver::Submit;
+use crate::files::FileError;
+use crate::update::Stage;
+use crate::user::User;
+
+/// The longest wait for a first attempt to reach somebody who is here. It is longer if earlier messages go first.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(5500);
+
+/// A member or one of its users as an author: see [`Node::speaker`].
+#[derive(Clone, Copy, Debug)]
+pub struct Speaker<'a> {
+    pub(super) node: &'a Node,
+    user: Option<&'a User>,
+    reply_to: Option<MessageId>,
+    key: Option<MessageKey>,
+}
+
+/// A file that is stored and announced.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct SentFile {
+    /// The file.
+    pub file: Attachment,
+    /// The message that brings it.
+    pub message: MessageId,
+    /// The number of members that hold it, this one included.
+    pub copies: usize,
+}
+
+/// The reasons why a reply or a retraction was refused.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum PostError {
+    /// This member does not have the message that was named.
+    #[error("this member has no message {0}")]
+    Unknown(MessageId),
+    /// Somebody else wrote it.
+    #[error("only its author can retract a message, and {0} wrote this one")]
+    NotAuthor(Name),
+    /// The group records no more retractions.
+    #[error(transparent)]
+    Full(#[from] Full),
+    /// The message could not be looked up.
+    #[error(transparent)]
+    History(#[from] HistoryError),
+    /// The reply cannot be sent, or the member has left.
+    #[error(transparent)]
+    Say(#[from] SayError),
+}
+
+impl<'a> Speaker<'a> {
+    pub(super) fn new(node: &'a Node) -> Self {
+        Self { node, user: None, reply_to: None, key: None }
+    }
+
+    /// Speaks for a user of this member instead.
+    #[must_use]
+    pub fn for_user(self, user: &'a User) -> Self {
+        Self { user: Some(user), ..self }
+    }
+
+    /// Makes the message a reply to another.
+    #[must_use]
+    pub fn replying_to(self, message: impl Into<Option<MessageId>>) -> Self {
+        Self { reply_to: message.into(), ..self }
+    }
+
+    /// Gives the message a random key. Readers then get it once, however often and wherever its author sends it.
+    #[must_use]
+    pub fn with_key(self, key: impl Into<Option<MessageKey>>) -> Self {
+        Self { key: key.into(), ..self }
+    }
+
+    /// Returns the author's id.
+    pub fn id(self) -> PeerId {
+        self.user.map_or(self.node.id(), User::id)
+    }
+
+    /// Sends a message to everyone, as [`Node::say`] does.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Node::say`], or this member does not have the message replied to.
+    pub async fn say(self, text: &str) -> Result<MessageId, PostError> {
+        if let Some(id) = self.reply_to {
+            self.node.archive().find_any(id).await?.ok_or(PostError::Unknown(id))?;
+        }
+        Ok(self.submit(text, self.annotation()).await?)
+    }
+
+    /// Retracts one of the author's messages, so that current members no longer show it. Its text stays on their disks, in
+    /// log files and at members of version 0.1.0. Returns the members that have not been reached yet.
+    ///
+    /// # Errors
+    ///
+    /// See [`PostError`].
+    pub async fn retract(self, id: MessageId) -> Result<Vec<Name>, PostError> {
+        let (post, _) = self.node.archive().find_any(id).await?.ok_or(PostError::Unknown(id))?;
+        if Person::of(post.line.message.from_id) != Person::of(self.id()) {
+            return Err(PostError::NotAuthor(post.line.message.from));
+        }
+        let retracted = self.node.call(move |cx| cx.layers.chat.retract(id, &post.annotation, cx.now.instant));
+        let receipt = retracted.await.map_err(SayError::from)??;
+        Ok(self.node.settle(receipt).await.map_err(SayError::from)?)
+    }
+
+    /// Sends a private message that waits at this member while its recipient is away. Resolves once it is delivered or
+    /// waits, on disk if there is one. [`Update::Kept`](crate::Update::Kept) then reports its end.
+    ///
+    /// # Errors
+    ///
+    /// See [`KeepError`].
+    pub async fn keep(self, to: &str, text: &str) -> Result<Kept, KeepError> {
+        let (from, to, text, (caller, mut attempt)) = (self.id(), to.to_owned(), text.to_owned(), oneshot::channel());
+        let kept = self.node.call(move |cx| {
+            let kept = cx.layers.chat.keep(cx.group.next_private_id(), from, &to, text, cx.now)?;
+            if cx.layers.chat.is_here(&to) {
+                cx.layers.await_attempt(kept.id, caller);
+            }
+            Ok::<_, KeepError>(kept)
+        });
+        let waiting = kept.await??;
+        let outcome = runtime::timeout(ATTEMPT_TIMEOUT, &mut attempt).await.and_then(Result::ok);
+        attempt.close();
+        let kept = outcome.or_else(|| attempt.try_recv().ok().flatten()).unwrap_or(waiting);
+        self.node.stored().await?;
+        Ok(kept)
+    }
+
+    /// Returns the author's private messages that wait here, after the latest that have been delivered or have expired.
+    ///
+    /// # Errors
+    ///
+    /// The member has left.
+    pub async fn kept(self) -> Result<Vec<Kept>, Ended> {
+        let author = Person::of(self.id());
+        self.node.call(move |cx| cx.layers.chat.kept(author)).await
+    }
+
+    /// Sends a file of exactly `size` bytes to everyone. `source` is read on another thread. Resolves once three members
+    /// hold the file, or all that can. [`Update::Transfer`](crate::Update::Transfer) reports the member's own progress.
+    ///
+    /// # Errors
+    ///
+    /// See [`FileError`].
+    pub async fn send_file(
+        self,
+        name: &str,
+        size: u64,
+        source: impl Read + Send + 'static,
+    ) -> Result<SentFile, FileError> {
+        let (file, copies) = self.store_file(name, size, source, self.user.is_none()).await?;
+        Ok(SentFile { message: self.announce(&file).await?, file, copies })
+    }
+
+    /// The first half of [`send_file`](Self::send_file), which needs no author. Also returns the number of copies.
+    pub(crate) async fn store_file(
+        self,
+        name: &str,
+        size: u64,
+        source: impl Read + Send + 'static,
+        reports: bool,
+    ) -> Result<(Attachment, usize), FileError> {
+        self.node.call(|cx| cx.layers.chat.may_attach()).await??;
+        let (files, name) = (&self.node.shared.files, FileName::from(name.to_owned()));
+        let progress = reports.then(|| Progress::new(self.node, name.as_str().into()));
+        let report = |stage| {
+            let progress = progress.clone();
+            move |done| progress.iter().for_each(|progress| progress.report(stage, done, size))
+        };
+        let file = files.import((name, size), source, report(Stage::Reading)).await?;
+        let copies = files.spread(&file, report(Stage::Copying)).await;
+        Ok((file, copies))
+    }
+
+    /// The second half, which any member can do.
+    pub(crate) async fn announce(self, file: &Attachment) -> Result<MessageId, SayError> {
+        let (id, mut annotation) = (file.id, self.annotation());
+        annotation.file = Some(file.clone());
+        let message = self.submit(&file.text(), annotation.clone()).await?;
+        let receipt = self.node.call(move |cx| cx.layers.chat.attach(id, message, &annotation, cx.now.instant)).await?;
+        self.node.settle(receipt).await?;
+        Ok(message)
+    }
+
+    fn annotation(self) -> Annotation {
+        let mut annotation = Annotation::default();
+        (annotation.reply_to, annotation.key) = (self.reply_to, self.key.map(|key| (Person::of(self.id()), key)));
+        annotation
+    }
+
+    async fn submit(self, text: &str, annotation: Annotation) -> Result<MessageId, SayError> {
+        let (line, said) = Submit::one(self.id(), text)?;
+        let line = line.annotated(annotation);
+        match self.user {
+            Some(user) => user.submit(line).await?,
+            None => self.node.lines.send(line).await.map_err(|_| Ended)?,
+        }
+        said.await
+    }
+}

@@ -1,0 +1,72 @@
+//! Questions about the history, and their answers.
+
+use chat::Annotation;
+use group::{HistoryQuery, Line, Page};
+use history::Index;
+
+/// A query for at most so many messages.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Query {
+    /// The last messages, unconfirmed ones included.
+    Last(usize),
+    /// The messages from an index on.
+    From(Index, usize),
+    /// The last messages before an index.
+    Before(Index, usize),
+    /// The last messages that have all these words, before an index if there is one.
+    Search(String, usize, Option<Index>),
+}
+
+/// A message of the history with all that is known about it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Post {
+    /// The message and its index.
+    pub line: Line,
+    /// What it replies to, and what it brings.
+    pub annotation: Annotation,
+}
+
+/// A range of the history in its order, without retracted messages and repeats.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Posts {
+    /// The messages.
+    pub posts: Vec<Post>,
+    /// True if the history may have more than these.
+    pub more: bool,
+}
+
+impl Query {
+    pub(crate) fn most(&self) -> usize {
+        let (Self::Last(most) | Self::From(_, most) | Self::Before(_, most) | Self::Search(_, most, _)) = self;
+        *most
+    }
+
+    /// Returns the query for up to `most` messages beyond a page that this one brought, if the page says where that is.
+    pub(crate) fn beyond(&self, page: &Page, most: usize) -> Option<Self> {
+        let mut indexes = page.lines.iter().filter_map(|line| line.index);
+        match self {
+            Self::From(..) => Some(Self::From(Index::new(page.lines.last()?.index?.number().checked_add(1)?)?, most)),
+            Self::Last(_) | Self::Before(..) => Some(Self::Before(indexes.next()?, most)),
+            Self::Search(words, ..) => Some(Self::Search(words.clone(), most, Some(indexes.min()?))),
+        }
+    }
+}
+
+impl From<HistoryQuery> for Query {
+    fn from(query: HistoryQuery) -> Self {
+        match query {
+            HistoryQuery::Last(most) => Self::Last(most),
+            HistoryQuery::From(from, most) => Self::From(from, most),
+            HistoryQuery::Search(words, most) => Self::Search(words, most, None),
+        }
+    }
+}
+
+impl From<Posts> for Page {
+    fn from(Posts { posts, more }: Posts) -> Self {
+        Self { lines: posts.into_iter().map(|post| post.line).collect(), more }
+    }
+}

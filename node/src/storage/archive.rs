@@ -1,0 +1,78 @@
+//! Reads of the stored history. The last entries come from memory, because the disk may lack confirmed ones, or have others
+//! in their places that the group has overruled.
+
+use futures::FutureExt as _;
+use futures::future::BoxFuture;
+use group::{Group, HistoryError, HistoryQuery, Page, Searchable, own_entry};
+use history::{Entry, Index};
+use overlay::PeerId;
+use store::Store;
+
+use super::pages;
+use crate::query::Query;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Archive<'a>(pub(crate) &'a Store);
+
+impl Archive<'_> {
+    pub(crate) fn lines(self, query: Query, group: &Group) -> BoxFuture<'static, Result<Page, HistoryError>> {
+        let (query, (memory, last), older) = match query {
+            Query::Last(most) => {
+                let query = HistoryQuery::Last(most);
+                (query.clone(), group.lines_in_memory(&query), self.0.lines(None, most.max(1)).boxed())
+            }
+            Query::From(from, most) => {
+                let query = HistoryQuery::From(from, most);
+                (query.clone(), group.lines_in_memory(&query), self.0.lines(Some(from), most.max(1)).boxed())
+            }
+            Query::Before(before, most) => {
+                let older = self.0.lines_before(before, most.max(1)).boxed();
+                (HistoryQuery::Last(most), group.lines_before(before, most), older)
+            }
+            Query::Search(words, most, before) => return self.search(words, most, before, group).boxed(),
+        };
+        async move { Ok(pages::page(&query, memory, last, older.await?)) }.boxed()
+    }
+
+    /// A search takes a while, so it looks at the memory on the thread that searches the disk. Stranded messages have no
+    /// index, and come with the first page.
+    fn search(
+        self,
+        words: String,
+        most: usize,
+        before: Option<Index>,
+        group: &Group,
+    ) -> impl Future<Output = Result<Page, HistoryError>> + Send + use<> {
+        let recent = before.into_iter().fold(group.searchable(), Searchable::before);
+        let has_stranded = before.is_none() && self.0.displaced().1.stranded > 0;
+        let stranded = has_stranded.then(|| self.0.search_stranded(words.clone(), most));
+        let end = before.map_or(u64::MAX, Index::number).min(recent.first());
+        let found = self.0.search(words.clone(), end, most.max(1), move |older| {
+            Ok(pages::page(&HistoryQuery::Last(most), recent.first(), recent.search(&words, most)?, older))
+        });
+        async move {
+            let found = found.await?;
+            let Some(stranded) = stranded else { return found };
+            Ok(pages::with_stranded(found?, stranded.await?, most))
+        }
+    }
+
+    /// Returns programs' own entries from a place on.
+    pub(crate) fn own_entries(
+        self,
+        from: Index,
+        most: usize,
+        memory: u64,
+        last: Vec<group::Entry>,
+    ) -> impl Future<Output = Result<Vec<group::Entry>, HistoryError>> + Send + use<> {
+        let pick = |index, entry: &Entry<PeerId>| match entry {
+            Entry::Line(say) => own_entry(index, say),
+            _ => None,
+        };
+        let picked = self.0.pick(from.number() - 1, memory.saturating_sub(1), most, pick);
+        async move {
+            let (found, reached) = picked.await?;
+            Ok(pages::entries(most, memory, last, found, reached))
+        }
+    }
+}
