@@ -28,8 +28,8 @@ macro_rules! files {
 }
 
 static FILES: &[File] = &files!(
-    "api" "compose" "connection" "dom" "events" "files" "group" "log" "message" "notify" "page" "picture" "probe"
-    "proposals" "search" "session" "text" "whispers"
+    "api" "complete" "compose" "connection" "dom" "events" "files" "group" "log" "message" "notify" "outbox" "page"
+    "picture" "probe" "proposals" "search" "session" "text" "whispers"
 );
 
 /// Returns the file at a path.

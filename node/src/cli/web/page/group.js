@@ -1,143 +1,153 @@
-// The group: who is here, who leads, and what is proposed.
+// The group: who is here, who is away, who leads, and whom the draft is for.
 
-/** The members and users by their ids, in the order in which they came. */
-const members = new Map();
+/** @import { Leader, Member, Status } from './api.js' */
+/** @import { Reign } from './picture.js' */
+import { act } from './api.js';
+import { $, face, find, make, show } from './dom.js';
+import { paint, reigns } from './picture.js';
+import { save, tab } from './session.js';
 
-/** The open proposals and the last decided ones, by their ids. */
-const proposals = new Map();
+/** The pause between looks at the links, in ms. */
+const LOOK_INTERVAL = 2000;
 
-/** Who led since when, the oldest first. A name of null stands for nobody. */
+/** The most absent people that the page remembers. */
+const MAX_AWAY = 200;
+
+/** @type {Map<string, Member>} Everybody who is here, by person, in the order in which they came. */
+export const members = new Map();
+
+/** @type {Set<string>} The names of people who were here. */
+export const away = new Set();
+
+/** This page's person. */
+export const me = { person: '', name: '', isOwner: false };
+
+/** @type {Reign[]} Who led since when, the oldest first. */
 let reign = [];
 
-/** How often the page still asks for the record of leaders: a new leader stands in it a moment later. */
+/** How often the page still asks for the record of leaders, which has a new leader only a moment later. */
 let recalls = 0;
 
-/** This page's person: `{ id, name, isOwner }`. */
-const me = {};
+let looking = 0;
 
 /**
- * The chosen reader of the draft, or null for everyone. Only the person changes it, even if the reader leaves.
- * @type {{ id: string, name: string } | null}
+ * Returns the part of an id that stays the same when a guest moves to another member.
+ * @param {string | null | undefined} id
  */
-let recipient = null;
+export const personOf = id => (id ?? '').replace('-', '').slice(0, 12);
 
-/** Returns the leader's present name, or null. */
-function leader() {
+/** @param {string | null | undefined} id */
+export const isMe = id => personOf(id) === me.person;
+
+/** @param {string} name */
+export const memberCalled = name => [...members.values()].find(member => member.name.toLowerCase() === name.toLowerCase());
+
+/** Returns the names that can be mentioned. */
+export const names = () => [...new Set([...[...members.values()].map(({ name }) => name), ...away])];
+
+export function leader() {
   const last = reign.at(-1);
-  return members.get(last?.id)?.name ?? last?.name ?? null;
+  return members.get(personOf(last?.id))?.name ?? last?.name ?? null;
 }
 
-/** Returns the member through which somebody takes part: a user has the address of theirs. */
-function hostOf(name) {
-  const all = [...members.values()], one = all.find(member => member.name === name);
-  return all.find(member => member.via === 'peer' && member.address === one?.address)?.name ?? name;
+/**
+ * Returns the member through which somebody takes part. A user has the address of their member.
+ * @param {string} name
+ */
+export function hostOf(name) {
+  const address = memberCalled(name)?.address;
+  return [...members.values()].find(member => member.via === 'peer' && member.address === address)?.name ?? name;
 }
 
-/** Returns the number of users of each member. */
-function usersOfMembers() {
-  const counts = new Map();
-  for (const { name, via } of members.values()) {
-    if (via !== 'peer') counts.set(hostOf(name), (counts.get(hostOf(name)) ?? 0) + 1);
-  }
-  return counts;
+/** @param {Member[]} present */
+export function reset(present) {
+  members.clear();
+  for (const member of present) members.set(personOf(member.id), member);
+  reign = [];
 }
 
-/** Notes a leader, or a time without one. Returns false if it is known already. */
-function crown({ id, name, since, at, reason, epoch }) {
-  if (reign.at(-1)?.epoch === epoch && reign.at(-1).name === name) return false;
+/**
+ * Notes a leader, or a time without one. Returns false if it is known already.
+ * @param {Leader & { at: string }} event
+ */
+export function crown({ id, name, since, at, reason, epoch }) {
+  if (reign.at(-1)?.epoch === epoch && reign.at(-1)?.name === name) return false;
   reign = [...reign, { id, name, since: Date.parse(since ?? at), reason, epoch }].slice(-50);
   recalls = 2;
   reigns(reign);
   return true;
 }
 
-/** Takes over the record of leaders, which has the same reasons at every member. */
-function recall({ leaders }) {
-  const recorded = leaders.map(({ since, ...recorded }) => ({ ...recorded, since: Date.parse(since) }));
+/**
+ * Takes over the record of leaders, which gives the same reasons at every member.
+ * @param {{ leaders: Leader[] }} reply
+ */
+export function recall({ leaders }) {
+  const recorded = leaders.map(entry => ({ ...entry, since: Date.parse(entry.since ?? '') }));
   reign = leader() ? recorded : [...recorded, ...reign.slice(-1)];
   reigns(reign);
 }
 
-function showPeople() {
+/** @param {Status} status */
+export function see(status) {
+  const users = new Map();
+  for (const { name, via } of members.values()) {
+    if (via !== 'peer') users.set(hostOf(name), (users.get(hostOf(name)) ?? 0) + 1);
+  }
+  paint(status, leader(), users);
+  reigns(reign);
+}
+
+/** Looks at the links now, and then at intervals while the picture is in view. */
+export async function look() {
+  clearTimeout(looking);
+  looking = setTimeout(look, LOOK_INTERVAL);
+  if (document.hidden || !me.person || !$('#picture').offsetParent || document.body.classList.contains('away')) return;
+  try {
+    if (recalls > 0) {
+      recalls -= 1;
+      recall(await act({ do: 'leaders' }));
+    }
+    see(await act({ do: 'status' }));
+  } catch {
+    // The stream of events says what is wrong.
+  }
+}
+
+export function showPeople() {
   const all = [...members.values()];
+  for (const name of away) if (away.size > MAX_AWAY || memberCalled(name)) away.delete(name);
+  me.name = members.get(me.person)?.name ?? me.name;
   $('#leads').replaceChildren(leader() ? `${leader()} leads` : 'Electing a leader…');
   $('#people h2').textContent = all.length === 1 ? 'Only you are here' : `${all.length} are here`;
   $('#people ul').replaceChildren(...all.map(({ id, name, via }) => {
-    const roles = [id === me.id && 'you', name === leader() && 'leads', via !== 'peer' && `with ${hostOf(name)}`];
+    const roles = [isMe(id) && 'you', name === leader() && 'leads', via !== 'peer' && `with ${hostOf(name)}`];
+    const properties = { className: 'person', disabled: isMe(id), title: isMe(id) ? '' : `Write to ${name} alone` };
     const about = make('small', {}, roles.filter(Boolean).join(', '));
-    const button = make('button', { className: 'person', disabled: id === me.id }, face(name), name, about);
-    button.title = id === me.id ? '' : `Write to ${name} alone`;
-    button.addEventListener('click', () => writeTo(name));
-    return make('li', {}, button);
+    return make('li', {}, make('button', { ...properties, onclick: () => writeTo(name) }, face(name), name, about));
   }));
   showRecipient();
 }
 
-/** @returns {void} */
-function showRecipient() {
-  recipient = members.get(recipient?.id) ?? recipient;
-  const to = $('#to'), others = [...members.values()].filter(({ id }) => id !== me.id);
-  const options = others.map(({ name }) => make('option', { value: name }, `Only ${name}`));
-  if (recipient && !members.has(recipient.id)) {
-    options.unshift(make('option', { value: recipient.name, disabled: true }, `Only ${recipient.name} (gone)`));
-  }
-  to.replaceChildren(make('option', { value: '' }, 'Everyone'), ...options);
-  to.value = recipient?.name ?? '';
-  to.classList.toggle('private', Boolean(recipient));
+/** Fills the list of readers. Only the person changes the choice, even if the reader leaves. */
+export function showRecipient() {
+  const select = find(HTMLSelectElement, '#to'), { to } = tab.draft;
+  if (to) to.name = members.get(to.person)?.name ?? to.name;
+  const options = [...new Set([...names(), to?.name ?? me.name])].filter(name => name !== me.name)
+    .map(name => make('option', { value: name }, `Only ${name}${memberCalled(name) ? '' : ' (away)'}`));
+  select.replaceChildren(make('option', { value: '' }, 'Everyone'), ...options);
+  select.value = to?.name ?? '';
+  select.classList.toggle('private', Boolean(to));
 }
 
-/** Lets the person write to one member alone. */
-function writeTo(name) {
+/**
+ * Chooses one reader for the draft, or everyone if the name is empty.
+ * @param {string} name
+ */
+export function writeTo(name) {
+  tab.draft.to = name ? { person: personOf(memberCalled(name)?.id), name } : null;
+  save();
   show('chat');
-  recipient = name ? [...members.values()].find(member => member.name === name) ?? { id: '', name } : null;
   showRecipient();
   $('#text').focus();
-}
-
-/** Shows a part of the page, where there is no room for all. */
-function show(view) {
-  document.body.dataset.view = view;
-  for (const button of document.querySelectorAll('nav button')) button.ariaPressed = button.dataset.view === view;
-  if (view === 'chat') toEnd();
-  else look();
-}
-
-function showProposals() {
-  const all = [...proposals.values()].sort((one, other) => other.number - one.number);
-  const open = all.filter(({ state }) => state === 'open');
-  $('#open').textContent = open.length;
-  $('#open').hidden = open.length === 0;
-  $('#propose').hidden = !me.isOwner;
-  $('#proposals ul').replaceChildren(...[...open, ...all.filter(({ state }) => state !== 'open').slice(0, 10)].map(card));
-}
-
-const mayVote = ({ state, consents, waiting }) => me.isOwner && state === 'open' && [...consents, ...waiting].includes(me.name);
-
-/** Creates a button that leads to the open proposals. */
-function wayToVote(proposal) {
-  const button = make('button', { id: `vote ${proposal}`, className: 'quiet' }, 'Vote');
-  button.addEventListener('click', () => {
-    show('proposals');
-    $('.proposal.open button')?.focus();
-  });
-  return button;
-}
-
-/** Creates the card of a proposal, with buttons for those who vote on it. */
-function card(proposal) {
-  const { id, number, from, text, state, consents, waiting, reason } = proposal;
-  const vote = (what, label) => {
-    const button = make('button', { className: what === 'reject' ? 'quiet' : '' }, label);
-    button.addEventListener('click', () => attempt({ do: what, proposal: id }));
-    return button;
-  };
-  const buttons = mayVote(proposal) ? [...(waiting.includes(me.name) ? [vote('consent', 'Consent')] : []), vote('reject', 'Reject')] : [];
-  const all = consents.length + waiting.length;
-  const open = `${consents.length} of ${all} consent${waiting.length ? `, ${list(waiting)} to go` : ''}`;
-  const about = state === 'open' ? open : reason ? `${state}: ${visible(reason)}` : state;
-  const done = make('progress', { max: all || 1, value: consents.length, ariaLabel: open });
-  return make('li', { className: `proposal ${state}` },
-    make('p', { dir: 'auto' }, ...written(text)),
-    make('small', {}, `#${number} by ${from} · ${about}`),
-    ...(state === 'open' ? [done, make('menu', {}, ...buttons)] : []));
 }

@@ -1,131 +1,298 @@
-// The conversation. Each line has its place in the history as soon as the group has confirmed it.
+// The conversation: a bounded window onto the history, with news and private lines in between.
+
+/** @import { Message, Page } from './api.js' */
+/** @import { Child } from './dom.js' */
+import { act, reason } from './api.js';
+import { $, make, show } from './dom.js';
+import { erase, isRetracted, lookUp, place, render } from './message.js';
+import { visible } from './text.js';
+
+/** @typedef {{ at: number, element: HTMLElement, author?: string }} Item Lines of one author stand together. */
+/** @typedef {Item & { message: Message }} Line */
+
+/** The most messages in the window, and the most other items. */
+const MAX_LINES = 400, MAX_NOTES = 200;
+
+/** The messages that one step of scrolling loads. */
+const STEP = 100;
 
 /** The time within which lines of one person stand together, in ms. */
 const TOGETHER = 5 * 60 * 1000;
 
-/** The most lines on the page. Earlier ones are in the history. */
-const MAX_LINES = 2000;
+/** The distance from an end of the window at which more is loaded, in pixels. */
+const NEAR = 600;
 
-/** The most private lines that outlive a reload. */
-const MAX_WHISPERS = 100;
+const log = $('#log'), scroll = $('#scroll');
 
-const log = $('#log'), scroll = $('#scroll'), latest = $('#latest');
+/** @type {Map<string, Line>} The window, in the order of the history. */
+let lines = new Map();
 
-/** The messages by their ids. */
-const messages = new Map();
+/** @type {Item[]} */
+const notes = [];
 
-/** Everything in the conversation, in its order: `{ at, element, from }`. */
-let items = [];
+/** @type {Item | undefined} */
+let lastShown;
 
-const atEnd = () => scroll.scrollHeight - scroll.scrollTop - scroll.clientHeight < 80;
+/** Whether the history has messages before and behind the window. */
+let hasEarlier = false, hasLater = false;
 
-function toEnd() {
-  scroll.scrollTop = scroll.scrollHeight;
-  latest.hidden = true;
+/** True while the reader stays at the newest line. */
+let following = true;
+
+let lastTop = 0, paging = Promise.resolve(), isPaging = false;
+
+/** Returns true if a new line would be seen at once. */
+export const isWatched = () => following && !hasLater && !document.hidden && $('#found').hidden && scroll.offsetParent !== null;
+
+/** @param {string} id */
+export const lineOf = id => lines.get(id);
+
+/**
+ * Carries out a command, and shows its error. Returns its reply, or null.
+ * @param {Parameters<typeof act>[0]} command
+ */
+export const attempt = command => act(command).catch(error => answer(reason(error), true) ?? null);
+
+/** @param {Message} message */
+const toLine = message => ({ message, at: Date.parse(message.sent_at), element: render(message), author: message.from });
+
+/**
+ * @param {Item | undefined} before
+ * @param {Item} item
+ */
+function group(before, item) {
+  item.element.classList.toggle('goes-on', Boolean(item.author && before?.author === item.author && item.at - before.at < TOGETHER));
 }
 
-/** Adds something at the end. Somebody who reads earlier lines stays there. */
+/** @param {Item} item */
 function append(item) {
-  const stays = !atEnd();
-  join(items.at(-1), item);
-  items.push(item);
-  log.append(item.element);
-  while (items.length > MAX_LINES) forget(items.shift());
-  if (stays) latest.hidden = false;
-  else toEnd();
+  group(lastShown, item);
+  log.append((lastShown = item).element);
 }
 
-function forget(item) {
-  item.element.remove();
-  messages.delete(item.id);
+/**
+ * Adds a new message at the end. A full window stays as it is under somebody who reads earlier lines.
+ * @param {Message} message
+ */
+export function hear(message) {
+  hasLater ||= !following && lines.size >= MAX_LINES;
+  if (hasLater) return;
+  const line = toLine(message);
+  lines.set(message.id, line);
+  append(line);
+  if (lines.size <= MAX_LINES) return;
+  const [first] = lines.values();
+  while (first.element.previousElementSibling) first.element.previousElementSibling.remove();
+  first.element.remove();
+  lines.delete(first.message.id);
+  log.firstElementChild?.classList.remove('goes-on');
+  $('#earlier').hidden = !(hasEarlier = true);
 }
 
-/** Puts a line close to the one before it if both have the same author. */
-function join(before, item) {
-  const goesOn = item.from && before?.from === item.from && item.at - before.at < TOGETHER;
-  item.element.classList.toggle('goes-on', Boolean(goesOn));
+/**
+ * Adds something that is not in the history.
+ * @param {Item} item
+ */
+export function note(item) {
+  notes.push(item);
+  if (notes.length > MAX_NOTES) {
+    // Comings and goings give way before private lines do.
+    notes.splice(Math.max(notes.findIndex(({ author }) => !author), 0), 1)[0].element.remove();
+  }
+  if (!hasLater) append(item);
 }
 
-/** Creates a line that somebody said. `to` is the other reader of a private one. */
-function spoken({ id, from, text, sent_at, index }, own, to) {
-  const place = make('span', { className: 'place' });
-  const who = make('b', {}, from, ...(to ? [make('span', {}, ` → ${to}`)] : []));
-  const about = make('small', {}, ...(to ? ['private · '] : []), when(sent_at), ' ', place);
-  const bubble = make('div', { className: 'bubble' }, who, make('p', { dir: 'auto' }, ...written(text)), about);
-  const element = coloured(make('li', { className: 'line' }, face(from), bubble), from);
-  element.classList.toggle('own', own);
-  element.classList.toggle('private', Boolean(to));
-  const item = { id, at: Date.parse(sent_at), element, from: `${from}${to ?? ''}`, place, private: Boolean(to) };
-  if (!to) confirm(item, index);
-  return item;
+/** @param {...Child} content */
+export const announce = (...content) => note({ at: Date.now(), element: make('li', { className: 'news' }, ...content) });
+
+/**
+ * Shows the answer to a command, or a complaint.
+ * @param {string} text
+ */
+export function answer(text, isWrong = false) {
+  const element = make('li', { className: isWrong ? 'answer wrong' : 'answer' }, make('pre', { tabIndex: 0 }, visible(text)));
+  note({ at: Date.now(), element });
+  if (hasLater) append({ at: Date.now(), element });
 }
 
-/** Shows the place of a line, or a dot while it waits for one. */
-function confirm(item, index) {
-  item.place.textContent = index ? `#${index}` : '·';
-  item.place.title = index ? 'This is its place in the history, the same for everybody' : 'It waits for its place';
+/**
+ * @param {string} id
+ * @param {number | null} index
+ */
+export function confirm(id, index) {
+  const line = lines.get(id);
+  if (line) place(line.element, (line.message.index = index));
 }
 
-/** Adds news of the chat. */
-function announce(...content) {
-  const element = make('li', { className: 'news' }, ...content);
-  append({ at: Date.now(), element });
-  return element;
+/** @param {string} id */
+export function retract(id) {
+  lines.delete(id);
+  erase(id);
+  arrange();
 }
 
-/** Adds an answer to a command, or a complaint. */
-function answer(text, wrong) {
-  const element = make('li', { className: wrong ? 'answer wrong' : 'answer' }, make('pre', {}, visible(text)));
-  append({ at: Date.now(), element });
+/**
+ * Puts messages into the window, and drops what no longer fits at the other end.
+ * @param {Message[]} entries
+ * @param {'start' | 'end'} keep
+ */
+function merge(entries, keep) {
+  for (const entry of entries.filter(({ id }) => !isRetracted(id))) {
+    if (!lines.has(entry.id)) lines.set(entry.id, toLine(entry));
+    else if (entry.index) confirm(entry.id, entry.index);
+  }
+  /** @param {Line} line */
+  const rank = ({ message }) => message.index ?? Number.MAX_SAFE_INTEGER;
+  const all = [...lines.values()].sort((one, other) => rank(one) - rank(other));
+  if (all.length > MAX_LINES && keep === 'start') hasLater = true;
+  if (all.length > MAX_LINES && keep === 'end') hasEarlier = true;
+  lines = new Map((keep === 'start' ? all.slice(0, MAX_LINES) : all.slice(-MAX_LINES)).map(line => [line.message.id, line]));
+  arrange();
 }
 
-/** Adds a message, unless it is there already. Returns its item. */
-function hear(message, own) {
-  const known = messages.get(message.id);
-  if (known) return known;
-  const item = spoken(message, own);
-  messages.set(item.id, item);
-  append(item);
-  return item;
+/** Makes the page match the window, without moving what the reader looks at. */
+function arrange() {
+  const [first] = lines.values(), waiting = notes.toSorted((one, other) => one.at - other.at)
+    .filter(({ at, author }) => !hasEarlier || !first || at >= first.at || (author && !hasLater));
+  /** @type {Item[]} */
+  const items = [];
+  for (const line of lines.values()) {
+    while (waiting[0]?.at < line.at) items.push(...waiting.splice(0, 1));
+    items.push(line);
+  }
+  if (!hasLater) items.push(...waiting);
+  /** @type {Set<Element>} */
+  const wanted = new Set(items.map(({ element }) => element)), top = scroll.getBoundingClientRect().top;
+  const anchor = [...log.children].find(child => wanted.has(child) && child.getBoundingClientRect().bottom > top);
+  const before = anchor?.getBoundingClientRect().bottom ?? 0;
+  for (const child of [...log.children]) if (!wanted.has(child)) child.remove();
+  let next = log.firstElementChild;
+  items.forEach((item, number) => {
+    group(items[number - 1], item);
+    if (item.element === next) next = next.nextElementSibling;
+    else log.insertBefore(item.element, next);
+  });
+  lastShown = items.at(-1);
+  $('#earlier').hidden = !hasEarlier;
+  if (following) pin();
+  else if (anchor) lastTop = scroll.scrollTop += anchor.getBoundingClientRect().bottom - before;
 }
 
-/** The private lines of this tab. No history has them, so they outlive a reload here alone. */
-const whispers = () => JSON.parse(store.whispers ?? '[]');
+function pin() {
+  scroll.scrollTop = scroll.scrollHeight;
+  lastTop = scroll.scrollTop;
+}
 
-/** Adds a private line, unless this tab had it before: a new stream begins with the last ones, which are not new. */
-function whisper(message, own, isNew = true) {
-  const known = whispers();
-  if (known.some(({ message: { id } }) => id === message.id)) return;
-  if (!isNew && known.length === MAX_WHISPERS && message.sent_at < known[0].message.sent_at) return;
-  append(spoken(message, own, message.to));
+/**
+ * Changes the window after the changes that are under way.
+ * @param {() => Promise<unknown>} change
+ */
+function inTurn(change) {
+  return (paging = paging.then(async () => {
+    isPaging = true;
+    await change().catch(error => answer(reason(error), true));
+    isPaging = false;
+  }));
+}
+
+const indexes = () => [...lines.values()].flatMap(({ message }) => message.index ?? []);
+
+const earlier = () => inTurn(async () => {
+  const { entries, more } = await act({ do: 'history', before: Math.min(...indexes()), last: STEP });
+  hasEarlier = more;
+  merge(entries, 'start');
+});
+
+const later = () => inTurn(async () => {
+  if (!hasLater) return;
+  const { entries, more } = await act({ do: 'history', from: Math.max(0, ...indexes()) + 1, limit: STEP });
+  merge(entries, 'end');
+  if (!more) await reload();
+});
+
+/**
+ * Replaces the window with a page. Messages that have come since `known` was taken stay.
+ * @param {Page} page
+ * @param {string[]} known
+ */
+function replace({ entries, more }, known) {
+  const ids = new Set(entries.map(({ id }) => id));
+  for (const id of known) if (!ids.has(id)) lines.delete(id);
+  hasEarlier = more;
+  merge(entries, 'end');
+}
+
+/** Loads the end of the history. New messages are taken from before the request, so none falls between. */
+async function reload(last = MAX_LINES) {
+  const known = [...lines.keys()];
+  hasLater = false;
   try {
-    store.whispers = JSON.stringify([...known, { message, own }].slice(-MAX_WHISPERS));
-  } catch {
-    // A browser keeps a few megabytes for a tab.
+    replace(await act({ do: 'history', last }), known);
+  } catch (error) {
+    hasLater = true;
+    throw error;
   }
 }
 
-/** Puts lines of the history where they belong. Whatever else is on the page keeps its time. */
-function fill(entries, isOwn) {
-  const end = atEnd(), height = scroll.scrollHeight;
-  let at = 0;
-  const lines = entries.map(entry => {
-    const item = messages.get(entry.id) ?? spoken(entry, isOwn(entry));
-    confirm(item, entry.index);
-    messages.set(item.id, item);
-    // The history has an order of its own: the clocks of its authors may differ.
-    at = item.at = Math.max(at, item.at);
-    return item;
-  });
-  const others = items.filter(item => !lines.includes(item));
-  items = [...lines, ...others].sort((one, other) => one.at - other.at);
-  items.forEach((item, number) => join(items[number - 1], item));
-  log.replaceChildren(...items.map(item => item.element));
-  if (end) toEnd();
-  else scroll.scrollTop += scroll.scrollHeight - height;
+/**
+ * Loads the window around an index.
+ * @param {number} index
+ */
+async function around(index) {
+  const [before, behind] = [await act({ do: 'history', before: index, last: STEP }), await act({ do: 'history', from: index, limit: STEP })];
+  hasLater = true;
+  replace({ entries: [...before.entries, ...behind.entries], more: before.more }, [...lines.keys()]);
+  if (!behind.more) await reload();
 }
 
-scroll.addEventListener('scroll', () => {
-  if (atEnd()) latest.hidden = true;
+/**
+ * Takes the history with which a stream begins. During a break, messages may have come or been retracted anywhere.
+ * @param {Page} latest
+ */
+export function catchUp(latest) {
+  const [first] = lines.keys();
+  if (hasLater) return inTurn(() => around(indexes()[Math.floor((scroll.scrollTop / scroll.scrollHeight) * indexes().length)] ?? 1));
+  if (first && latest.more && !latest.entries.some(({ id }) => id === first)) return inTurn(reload);
+  return replace(latest, [...lines.keys()]);
+}
+
+/** Goes to the newest line. */
+export async function toEnd() {
+  following = true;
+  if (hasLater) await inTurn(() => reload(STEP));
+  pin();
+}
+
+/**
+ * Scrolls to a message, wherever in the history it is.
+ * @param {string} id
+ */
+export const jumpTo = id => inTurn(async () => {
+  const message = await lookUp(id);
+  if (!message) return;
+  show('chat');
+  following = false;
+  if (!lines.has(id)) await (message.index ? around(message.index) : reload());
+  const element = lines.get(id)?.element;
+  element?.scrollIntoView({ block: 'center' });
+  element?.focus({ preventScroll: true });
+  lastTop = scroll.scrollTop;
+  scroll.dispatchEvent(new Event('scroll'));
 });
-latest.addEventListener('click', toEnd);
+
+scroll.addEventListener('scroll', () => {
+  if (!scroll.offsetParent) return;
+  const below = scroll.scrollHeight - scroll.scrollTop - scroll.clientHeight;
+  // Only the reader scrolls up. A keyboard that opens or a picture that loads leaves the position as it is.
+  following = !hasLater && (below < 40 || (following && scroll.scrollTop >= lastTop));
+  lastTop = scroll.scrollTop;
+  if (isPaging || following) return;
+  if (hasEarlier && scroll.scrollTop < NEAR) earlier();
+  else if (hasLater && below < NEAR) later();
+});
+const resizes = new ResizeObserver(() => following && pin());
+for (const element of [scroll, log, $('#pending')]) resizes.observe(element);
+$('#earlier').addEventListener('click', () => {
+  following = false;
+  earlier();
+});

@@ -1,0 +1,108 @@
+// Requests to the member, and the shapes of what it sends.
+
+import { guest, tab } from './session.js';
+
+/** @typedef {{ id: string, name: string, size: number, image: boolean }} Attachment */
+/**
+ * @typedef {{ id: string, from: string, from_id?: string, text: string, sent_at: string, to?: string, earlier?: boolean,
+ *   index?: number | null, reply_to?: string, key?: string, file?: Attachment }} Message
+ */
+/** @typedef {{ entries: Message[], more: boolean }} Page */
+/** @typedef {{ id: string, name: string, address: string, via: string }} Member */
+/** @typedef {{ id: string | null, name: string | null, since: string | null, reason: string | null, epoch: number }} Leader */
+/** @typedef {{ name: string, rtt_us: number | null, through?: string | null }} Link */
+/** @typedef {{ name: string, linked: boolean[] }} Row */
+/** @typedef {{ name: string, links: Link[], mesh: Row[] }} Status */
+/**
+ * @typedef {{ id: string, number: number, from: string, text: string, state: string, consents: string[],
+ *   waiting: string[], reason?: string | null }} Proposal
+ */
+
+/** A request that may or may not have been carried out. */
+export class Unanswered extends Error {
+  message = 'the member does not answer: this may or may not have been done. Look before you do it again';
+}
+
+let requests = new AbortController();
+
+/** Gives up on the open requests, which a member that hangs would never answer. */
+export function abandonRequests() {
+  requests.abort();
+  requests = new AbortController();
+}
+
+export const authorization = () => ({ Authorization: `Bearer ${guest?.token ?? tab.link}` });
+
+/** @param {unknown} error */
+export const reason = error => (error instanceof Error ? error.message : String(error));
+
+/**
+ * @param {number} status
+ * @param {string} text
+ * @returns {any} the fields of the reply
+ */
+function replyOf(status, text) {
+  if (status >= 500) throw status === 503 && !text.startsWith('<') ? Object.assign(new Unanswered(), { message: text.trim() }) : new Unanswered();
+  if (status >= 400 && status !== 404) throw new Error(text.startsWith('<') ? `a proxy refused this with status ${status}` : text.trim());
+  const reply = JSON.parse(text);
+  if (reply.event === 'error') throw new Error(reply.message);
+  return reply;
+}
+
+/**
+ * Carries out a command and returns its reply. An error has a message for people.
+ * @param {{ do: string } & Record<string, unknown>} command
+ */
+export async function act(command) {
+  const headers = { ...authorization(), 'Content-Type': 'application/json' };
+  let response, text;
+  try {
+    response = await fetch('do', { method: 'POST', headers, body: JSON.stringify(command), signal: requests.signal });
+    text = await response.text();
+  } catch {
+    throw new Unanswered();
+  }
+  return replyOf(response.status, text);
+}
+
+/**
+ * Sends a request whose progress matters, which `fetch` cannot report for uploads.
+ * @param {string} path
+ * @param {Blob | null} body
+ * @param {(bytes: number) => void} progress
+ * @returns {Promise<XMLHttpRequest>}
+ */
+const transfer = (path, body, progress) =>
+  new Promise((resolve, reject) => {
+    const request = new XMLHttpRequest();
+    request.open(body ? 'PUT' : 'GET', path);
+    request.setRequestHeader('Authorization', authorization().Authorization);
+    request.responseType = 'blob';
+    (body ? request.upload : request).addEventListener('progress', event => progress(/** @type {ProgressEvent} */ (event).loaded));
+    request.onloadend = () => (request.status ? resolve(request) : reject(new Error('the transfer broke off')));
+    requests.signal.addEventListener('abort', () => request.abort());
+    request.send(body);
+  });
+
+/**
+ * @param {File} file
+ * @param {Record<string, string>} fields
+ * @param {(bytes: number) => void} progress
+ */
+export async function upload(file, fields, progress) {
+  const { status, response } = await transfer(`files?${new URLSearchParams({ name: file.name, ...fields })}`, file, progress);
+  return replyOf(status, await response.text());
+}
+
+/**
+ * @param {string} id
+ * @param {(bytes: number) => void} progress
+ * @returns {Promise<Blob>}
+ */
+export async function download(id, progress) {
+  const { status, response } = await transfer(`files/${id}`, null, progress);
+  return status === 200 ? response : replyOf(status, await response.text());
+}
+
+/** Returns a key by which readers recognise a message that is sent again. */
+export const newKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), byte => byte.toString(16).padStart(2, '0')).join('');

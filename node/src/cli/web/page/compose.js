@@ -1,0 +1,148 @@
+// The draft, and what becomes of it: a message, a reply, a private line or a command.
+
+/** @import { Message } from './api.js' */
+/** @import { Draft } from './session.js' */
+import { act, newKey, reason } from './api.js';
+import { completes } from './complete.js';
+import { share } from './connection.js';
+import { $, ask, find, make } from './dom.js';
+import { me, memberCalled, names, writeTo } from './group.js';
+import { answer, attempt, toEnd } from './log.js';
+import { onAction, quote } from './message.js';
+import { clearMarker } from './notify.js';
+import { post, whenRefused } from './outbox.js';
+import { progress } from './picture.js';
+import { save, signOut, tab } from './session.js';
+import { list, mentionAt } from './text.js';
+
+/** The key code of a key that an input method has taken. Safari reports it after the composition has ended. */
+const COMPOSING = 229;
+
+const text = find(HTMLTextAreaElement, '#text');
+
+/** @param {Partial<Draft>} change */
+function edit(change) {
+  Object.assign(tab.draft, change);
+  save();
+  if (text.value !== tab.draft.text) text.value = tab.draft.text;
+  $('#replying').hidden = !tab.draft.replyTo;
+  if (change.replyTo) quote($('#replying span'), change.replyTo);
+}
+
+/** @param {Draft} draft */
+async function send({ text: line, command, to, replyTo }) {
+  // A text of several lines keeps its indentation. With a chosen reader, none of its lines is a command.
+  const isBlock = line.trimEnd().includes('\n');
+  const [, name, rest] = line.match(/^\s*[@/]msg\s+(\S+)\s([^]*\S\s*)$/i) ?? [];
+  if (name && (!to || !isBlock || command)) return sendPrivately(isBlock ? rest : rest.trimStart(), name);
+  if (name && name.toLowerCase() !== to?.name.toLowerCase()) throw new Error(`Nothing was sent: this names ${name}, but you chose ${to?.name}.`);
+  if (/^[@/]exit\s*$/i.test(line)) return leave();
+  if (to?.person && !memberCalled(to.name)) {
+    // The next attempt is for somebody who is known to be away.
+    to.person = '';
+    throw new Error(`${to.name} is gone, so nothing was sent. Send it again, and it waits until ${to.name} is back.`);
+  }
+  if (to) return sendPrivately(line, to.name);
+  const typed = { line, command, key: newKey(), reply_to: replyTo ?? undefined };
+  // A command must not run twice, so it does not go through the outbox.
+  if (/^\s*[@/](?![@/])/.test(line) && (command || !isBlock) && !mentionAt(line, 0, names())) {
+    const { shown } = await act({ do: 'type', ...typed });
+    return shown && answer(shown);
+  }
+  progress(1);
+  return post(typed);
+}
+
+/**
+ * @param {string} line
+ * @param {string} to
+ */
+async function sendPrivately(line, to) {
+  const sent_at = new Date().toISOString(), { message: id, state } = await act({ do: 'msg', to, text: line, keep: true });
+  share({ event: 'whispered', message: { id, from: me.name, to, text: line, sent_at }, own: true, state });
+}
+
+/** Leaves the chat. The owner's page is the member itself, and ends with it. */
+async function leave() {
+  const what = make('p', {}, 'Your member ends, and its page too. The others chat on.');
+  if (me.isOwner && !(await ask('Leave the chat?', [what], 'Leave'))) return;
+  await act({ do: 'leave' });
+  if (me.isOwner) return;
+  signOut();
+  location.reload();
+}
+
+/**
+ * Gives back what could not be sent. It must not join a later draft, which may have other readers.
+ * @param {Draft} draft
+ * @param {unknown} error
+ */
+function giveBack(draft, error) {
+  answer(reason(error), true);
+  if (text.value || tab.draft.to?.name !== draft.to?.name) answer(`You wrote:\n${draft.text}`, true);
+  else edit(draft);
+}
+
+function submit() {
+  const draft = { ...tab.draft, text: text.value };
+  if (!draft.text.trim()) return;
+  edit({ text: '', replyTo: null });
+  clearMarker();
+  toEnd();
+  send(draft).catch(error => giveBack(draft, error));
+}
+
+/** @param {Message} message */
+async function retract({ id }) {
+  const what = 'It leaves the page, the history, search and export at every current member. Disks, log files, terminals and ' +
+    'members of version 0.1.0 keep the text, so change any password in it.';
+  if (!(await ask('Retract this message?', [make('p', {}, what)], 'Retract'))) return;
+  const unreached = (await attempt({ do: 'retract', message: id }))?.unreached ?? [];
+  if (unreached.length) answer(`The retraction has not reached ${list(unreached)} yet.`);
+}
+
+whenRefused(({ line, command, reply_to }, error) => giveBack({ text: line, command, to: null, replyTo: reply_to ?? null }, error));
+onAction('retract', retract);
+onAction('reply', ({ id }) => {
+  // A reply is public, and a private draft must not become so by a click.
+  if (tab.draft.to && text.value) return answer(`Your draft is for ${tab.draft.to.name} alone, and a reply goes to everyone.`, true);
+  edit({ replyTo: id });
+  return writeTo('');
+});
+$('#replying button').addEventListener('click', () => edit({ replyTo: null }));
+$('#to').addEventListener('change', () => {
+  writeTo(find(HTMLSelectElement, '#to').value);
+  if (tab.draft.to) edit({ replyTo: null });
+});
+$('#compose').addEventListener('submit', event => {
+  event.preventDefault();
+  submit();
+});
+text.addEventListener('beforeinput', () => {
+  // A draft is a command only if it began with `@` or `/` while it was still a single line.
+  if (text.selectionEnd - text.selectionStart === text.value.length) tab.draft.command = false;
+  else if (!text.value.includes('\n')) tab.draft.command = /^[@/]/.test(text.value);
+});
+text.addEventListener('input', () => edit({ text: text.value }));
+text.addEventListener('keydown', event => {
+  if (event.isComposing || event.keyCode === COMPOSING || event.shiftKey) return;
+  if (completes(event.key)) event.preventDefault();
+  else if (event.key === 'Enter') submit();
+  else if (event.key === 'Escape') edit({ replyTo: null });
+  else if (event.key === 'ArrowUp' && !text.value) [...$('#log').getElementsByTagName('li')].findLast(isLine)?.focus();
+  if (event.key === 'Enter') event.preventDefault();
+});
+
+/** @param {Element} element */
+const isLine = element => element.classList.contains('line');
+
+// The arrow keys go from line to line, and Tab reaches the buttons of the line in focus.
+$('#log').addEventListener('keydown', event => {
+  const lines = [...$('#log').getElementsByTagName('li')].filter(isLine), at = lines.findIndex(line => line === event.target);
+  if (event.key === 'Escape') text.focus();
+  if (at < 0 || !['ArrowUp', 'ArrowDown'].includes(event.key)) return;
+  event.preventDefault();
+  (event.key === 'ArrowUp' ? lines[at - 1] : lines[at + 1] ?? text)?.focus();
+});
+
+export const restoreDraft = () => edit(tab.draft);

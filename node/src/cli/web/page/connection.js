@@ -1,0 +1,187 @@
+// The stream of events: shared among tabs, resumed after a break, and moved to another member if this one is gone.
+//
+// Browsers allow six connections to a host, so only one tab holds the stream and relays it. A tab claims the stream when
+// it opens, comes into view or stops hearing from the holder, and the latest claim wins.
+
+import { abandonRequests, authorization } from './api.js';
+import { guest, moveTo, tab } from './session.js';
+
+/** @typedef {'here' | 'gone' | 'nameless' | 'stranger'} State `nameless` has to join, and `stranger` has no valid token. */
+/** @typedef {{ event: string } & Record<string, any>} ChatEvent */
+/** @typedef {{ claim?: number, release?: true, state?: State, move?: string, id?: string, event?: ChatEvent }} Signal */
+
+/** The silence after which the member hangs, in ms. It gives a sign of life every 2 s. */
+const SILENCE = 5000;
+
+/** The longest pause before another try, in ms. */
+const LONGEST_PAUSE = 2000;
+
+/** The time in ms that this member has to show that it is alive, once the stream is broken. */
+const GRACE = 1500;
+
+/** The tries after which a guest leaves a member that answers but opens no stream. */
+const MAX_REFUSALS = 4;
+
+const channel = new BroadcastChannel(tab.guest?.token ?? tab.link);
+
+// The worker must be loaded while the member still serves it.
+const prober = new Worker('probe.js', { type: 'module' });
+
+/** @type {{ id: string, url: string }[]} */
+let pages = [];
+
+/** @type {{ onEvent: (event: ChatEvent, id?: string) => void, onState: (state: State) => void }} */
+let listener;
+
+/** @type {AbortController | null} Set while this tab holds the stream. */
+let holding = null;
+
+let latestClaim = 0, lastId = '', watchdog = 0, isDisplaced = false;
+
+export const holdsStream = () => holding !== null;
+
+/**
+ * Passes every event and every change of the connection to a listener, from now on.
+ * @param {typeof listener} to
+ */
+export function follow(to) {
+  listener = to;
+  channel.onmessage = ({ data }) => receive(data);
+  addEventListener('online', claim);
+  addEventListener('focus', () => isDisplaced && claim());
+  addEventListener('pagehide', () => holding && channel.postMessage({ release: true }));
+  document.addEventListener('visibilitychange', () => !document.hidden && !holding && claim());
+  claim();
+}
+
+/**
+ * Hands an event of the page's own making to every tab.
+ * @param {ChatEvent} event
+ */
+export const share = event => publish({ event });
+
+/** Opens the stream in this tab, at once. */
+export function claim() {
+  clearTimeout(watchdog);
+  holding?.abort();
+  holding = new AbortController();
+  isDisplaced = false;
+  // The fraction settles claims within one millisecond.
+  latestClaim = Math.max(Date.now(), latestClaim + 1) + Math.random();
+  channel.postMessage({ claim: latestClaim });
+  hold(holding.signal);
+}
+
+/** @param {Signal} signal */
+function publish(signal) {
+  channel.postMessage(signal);
+  apply(signal);
+}
+
+/** @param {Signal} signal */
+function receive(signal) {
+  if (signal.claim && signal.claim > latestClaim) {
+    latestClaim = signal.claim;
+    holding?.abort();
+    holding = null;
+  }
+  clearTimeout(watchdog);
+  if (!holding) watchdog = setTimeout(claim, signal.release ? 0 : SILENCE + GRACE + LONGEST_PAUSE);
+  apply(signal);
+}
+
+/** @param {Signal} signal */
+function apply({ state, move, id, event }) {
+  if (state === 'gone') abandonRequests();
+  if (state) listener.onState(state);
+  if (move) moveTo(move);
+  if (id) lastId = id;
+  if (event?.event === 'pages') pages = event.pages;
+  if (event?.event === 'moved') {
+    // Another member serves this guest now. Only a page in use takes them back, or two pages would take turns for ever.
+    isDisplaced = true;
+    setTimeout(() => isDisplaced && document.hasFocus() && claim(), LONGEST_PAUSE);
+  }
+  try {
+    if (event) listener.onEvent(event, id);
+  } catch (error) {
+    reportError(error);
+  }
+}
+
+/**
+ * Keeps a stream open until another tab claims it.
+ * @param {AbortSignal} yielded
+ */
+async function hold(yielded) {
+  for (let failures = 0; ; failures++) {
+    const state = await read(yielded, () => (failures = 0));
+    if (yielded.aborted) return;
+    publish({ state });
+    if (state === 'gone' && guest && (failures >= MAX_REFUSALS || !(await answers()))) {
+      const move = await another();
+      if (move && !yielded.aborted) publish({ move });
+      // A second navigation would cancel this one, so it gets time.
+      if (move) await sleep(SILENCE);
+    }
+    await sleep(state === 'gone' ? Math.min(250 * failures, LONGEST_PAUSE) : LONGEST_PAUSE);
+  }
+}
+
+/** @param {number} time */
+const sleep = time => new Promise(resolve => setTimeout(resolve, time));
+
+/**
+ * Relays one stream until it ends, and returns why it did.
+ * @param {AbortSignal} yielded
+ * @param {() => void} opened
+ * @returns {Promise<State>}
+ */
+async function read(yielded, opened) {
+  const broken = new AbortController(), abort = () => broken.abort();
+  let timer = setTimeout(abort, SILENCE);
+  yielded.addEventListener('abort', abort);
+  try {
+    yielded.throwIfAborted();
+    const headers = { ...authorization(), 'Last-Event-ID': lastId, 'Folkmoot-Receipts': '1' };
+    const response = await fetch('events', { headers, signal: broken.signal, cache: 'no-store' });
+    if (!response.ok || !response.body) return response.status === 403 ? 'nameless' : response.status === 401 ? 'stranger' : 'gone';
+    opened();
+    publish({ state: 'here' });
+    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+    for (let rest = '', chunk; (chunk = (await reader.read()).value) !== undefined;) {
+      clearTimeout(timer);
+      timer = setTimeout(abort, SILENCE);
+      const parts = (rest + chunk).split('\n\n');
+      rest = parts.pop() ?? '';
+      for (const part of parts) {
+        const [, id, data] = part.match(/^id: (.*)\ndata: ([^]*)$/) ?? [];
+        publish(data ? { id, event: JSON.parse(data) } : {});
+      }
+    }
+  } catch {
+    // The member has gone, or hangs.
+  } finally {
+    clearTimeout(timer);
+    yielded.removeEventListener('abort', abort);
+  }
+  return 'gone';
+}
+
+/** Returns true if this page's address still answers, as it does behind a load balancer. */
+const answers = () =>
+  fetch('./', { method: 'HEAD', cache: 'no-store', signal: AbortSignal.timeout(GRACE) }).then(({ ok }) => ok, () => false);
+
+/**
+ * Returns the first listed page that answers and is no less secure than this one.
+ * @returns {Promise<string | null>}
+ */
+function another() {
+  const here = new URL('./', location.href).href;
+  const allowed = pages.filter(({ url }) => url !== here && ['https:', location.protocol].some(scheme => url.startsWith(scheme)));
+  return new Promise(resolve => {
+    prober.onmessage = ({ data }) => resolve(data);
+    prober.postMessage(allowed);
+    setTimeout(resolve, SILENCE, null);
+  });
+}

@@ -1,0 +1,123 @@
+// Elements, dialogs and the banner. Children are nodes or strings, so what others wrote never becomes markup.
+
+/** @typedef {Node | string} Child */
+
+/**
+ * Returns an element that index.html must have.
+ * @template {Element} T
+ * @param {new () => T} kind
+ * @param {string} selector
+ * @returns {T}
+ */
+export function find(kind, selector) {
+  const element = document.querySelector(selector);
+  if (!(element instanceof kind)) throw new Error(`the page has no ${selector}`);
+  return element;
+}
+
+/** @param {string} selector */
+export const $ = selector => find(HTMLElement, selector);
+
+/**
+ * @template {keyof HTMLElementTagNameMap} K
+ * @param {K} name
+ * @param {Partial<HTMLElementTagNameMap[K]>} [properties]
+ * @param {...Child} children
+ * @returns {HTMLElementTagNameMap[K]}
+ */
+export function make(name, properties = {}, ...children) {
+  const element = Object.assign(document.createElement(name), properties);
+  element.append(...children);
+  return element;
+}
+
+/**
+ * @param {string} label
+ * @param {() => unknown} onclick
+ */
+export const button = (label, onclick, className = 'quiet') => make('button', { type: 'button', className, onclick }, label);
+
+const SVG = find(SVGElement, '#ring').namespaceURI;
+
+/**
+ * Creates an element of a drawing.
+ * @param {string} name
+ * @param {Record<string, string | number>} [attributes]
+ * @param {...Child} children
+ */
+export function draw(name, attributes = {}, ...children) {
+  const element = /** @type {SVGElement} */ (document.createElementNS(SVG, name));
+  for (const [key, value] of Object.entries(attributes)) element.setAttribute(key, String(value));
+  element.append(...children);
+  return element;
+}
+
+/**
+ * Gives an element the colour of a name, which is the same on every screen.
+ * @template {HTMLElement | SVGElement} T
+ * @param {T} element
+ * @param {string} name
+ */
+export function coloured(element, name) {
+  let sum = 0;
+  for (const character of name.toLowerCase()) sum = (sum * 31 + (character.codePointAt(0) ?? 0)) % 9973;
+  // The golden angle keeps the colours of similar names apart.
+  element.style.setProperty('--hue', String(Math.round(sum * 137.5) % 360));
+  return element;
+}
+
+/**
+ * Returns a disc with the first letter of a name.
+ * @param {string} name
+ */
+export const face = name => coloured(make('span', { className: 'face', ariaHidden: 'true' }, [...name][0].toUpperCase()), name);
+
+/**
+ * Opens a dialog and waits until it closes.
+ * @param {HTMLDialogElement} dialog
+ */
+export async function modal(dialog) {
+  dialog.returnValue = '';
+  dialog.showModal();
+  await new Promise(resolve => dialog.addEventListener('close', resolve, { once: true }));
+  return dialog.returnValue;
+}
+
+/**
+ * Asks a question, or only shows something if there is no `yes`. Resolves to true if the person agrees.
+ * @param {string} title
+ * @param {Child[]} content
+ * @param {string} [yes]
+ */
+export async function ask(title, content, yes = '') {
+  $('#ask h2').textContent = title;
+  $('#ask div').replaceChildren(...content);
+  Object.assign($('#ask [value=yes]'), { hidden: !yes, textContent: yes });
+  return (await modal(find(HTMLDialogElement, '#ask'))) === 'yes';
+}
+
+/**
+ * Switches to a part of the page, on screens that have no room for all of them.
+ * @param {string} view
+ */
+export function show(view) {
+  document.body.dataset.view = view;
+  for (const tab of document.querySelectorAll('nav button')) tab.ariaPressed = String(tab.getAttribute('data-view') === view);
+}
+
+/** @type {Record<'member' | 'quorum', Child[]>} */
+const troubles = { member: [], quorum: [] };
+
+/**
+ * Sets the banner for one cause, or clears it if there is no content. Trouble with the member comes first.
+ * @param {keyof troubles} cause
+ * @param {...Child} content
+ */
+export function warn(cause, ...content) {
+  troubles[cause] = content;
+  const next = make('p', {}, ...(troubles.member.length ? troubles.member : troubles.quorum)), banner = $('#trouble');
+  document.body.classList.toggle('away', troubles.member.length > 0);
+  banner.hidden = !next.hasChildNodes();
+  // A screen reader would read the same alert again.
+  if (next.textContent !== banner.textContent || next.children.length) banner.replaceChildren(...next.childNodes);
+}

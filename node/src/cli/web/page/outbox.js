@@ -1,0 +1,107 @@
+// Messages stay in the outbox until the group has them, and are sent again after a break. Readers drop repeats by key.
+
+/** @import { Message } from './api.js' */
+/** @import { Outgoing } from './session.js' */
+import { Unanswered, act } from './api.js';
+import { $, make } from './dom.js';
+import { answer } from './log.js';
+import { save, tab } from './session.js';
+import { visible } from './text.js';
+
+/** The most messages that wait. */
+const MAX_WAITING = 50;
+
+/** The pause before another try, in ms. */
+const RETRY = 1000;
+
+/** @type {Map<string, string>} The ids of the messages that this member has taken, by their keys. */
+const taken = new Map();
+
+/** @type {Map<string, HTMLElement>} */
+const shown = new Map();
+
+/** @type {(message: Outgoing, error: unknown) => void} */
+let onRefusal = () => {};
+
+let isOpen = false, isSending = false;
+
+/** @param {typeof onRefusal} handler */
+export const whenRefused = handler => (onRefusal = handler);
+
+/** @param {Outgoing} message */
+export function post(message) {
+  // Without a quorum nothing is confirmed, so messages that the member has taken make room.
+  if (tab.outbox.length >= MAX_WAITING && taken.has(tab.outbox[0].key)) remove(tab.outbox[0].key);
+  if (tab.outbox.length >= MAX_WAITING) throw new Error(`nothing was sent: ${MAX_WAITING} messages wait already`);
+  tab.outbox.push(message);
+  save();
+  flush();
+}
+
+/** Holds messages back until `resume`. */
+export const pause = () => (isOpen = false);
+
+/**
+ * Goes on sending. With the history of a new stream, it also sends again what that member lacks.
+ * @param {Message[]} [history]
+ */
+export function resume(history) {
+  if (history) taken.clear();
+  for (const { key } of history ?? []) if (key) remove(key);
+  isOpen = true;
+  flush();
+}
+
+/** @param {Message} message */
+export function heard({ id, key }) {
+  if (key && tab.outbox.some(waiting => waiting.key === key)) taken.set(key, id);
+  display();
+}
+
+/** @param {string} id a message that is confirmed or retracted */
+export function settled(id) {
+  for (const [key, known] of taken) if (known === id) remove(key);
+}
+
+/** @param {string} key */
+function remove(key) {
+  taken.delete(key);
+  if (!tab.outbox.some(message => message.key === key)) return;
+  tab.outbox = tab.outbox.filter(message => message.key !== key);
+  save();
+}
+
+/** Sends one message after the other, so that they keep their order. */
+async function flush() {
+  display();
+  const next = tab.outbox.find(({ key }) => !taken.has(key));
+  if (!next || !isOpen || isSending) return;
+  isSending = true;
+  try {
+    const reply = await act({ do: 'type', ...next });
+    if (reply.shown) answer(reply.shown);
+    if (!reply.message) remove(next.key);
+    else if (tab.outbox.includes(next) && !taken.has(next.key)) taken.set(next.key, reply.message);
+  } catch (error) {
+    if (error instanceof Unanswered) {
+      await new Promise(resolve => setTimeout(resolve, RETRY));
+    } else {
+      remove(next.key);
+      onRefusal(next, error);
+    }
+  }
+  isSending = false;
+  flush();
+}
+
+function display() {
+  const waiting = tab.outbox.filter(({ key }) => !taken.has(key));
+  for (const [key, element] of shown) {
+    if (!waiting.some(message => message.key === key) && shown.delete(key)) element.remove();
+  }
+  for (const { key, line } of waiting.filter(({ key }) => !shown.has(key))) {
+    const element = make('li', {}, make('span', { dir: 'auto' }, visible(line)), make('small', {}, 'sending…'));
+    shown.set(key, element);
+    $('#pending').append(element);
+  }
+}

@@ -1,0 +1,89 @@
+// The entry point: it connects the parts, and lets newcomers in.
+
+/** @import { State } from './connection.js' */
+import { act, reason } from './api.js';
+import { restoreDraft } from './compose.js';
+import { claim, follow } from './connection.js';
+import { $, ask, draw, find, make, modal, show, warn } from './dom.js';
+import { handle } from './events.js';
+import './files.js';
+import { look, me, showRecipient } from './group.js';
+import { attempt } from './log.js';
+import { recount } from './notify.js';
+import * as outbox from './outbox.js';
+import { squares } from './picture.js';
+import './search.js';
+import { guest, setGuest, tab } from './session.js';
+import { restoreWhispers } from './whispers.js';
+
+let isJoining = false;
+
+/** @param {State} state */
+function onState(state) {
+  if (state !== 'here') outbox.pause();
+  // The first stream resumes the outbox itself, once its history shows what was sent before.
+  else if (me.person) outbox.resume();
+  if (state === 'here') warn('member');
+  if (state === 'gone') warn('member', `${guest ? 'This' : 'Your'} member is gone. The others chat on, and this page looks for ${guest ? 'one' : 'it'}…`);
+  if (state === 'nameless') join();
+  if (state === 'stranger') turnAway();
+}
+
+/** A member that has only just started may not know a guest's token yet, so the page keeps it until the person gives up. */
+function turnAway() {
+  if (!guest) return warn('member', tab.link ? 'This link is not valid any more: open the new one' : 'Open this page by its link: @web shows one');
+  const onclick = () => {
+    setGuest(null);
+    claim();
+  };
+  return warn('member', 'You were removed, or this link is not valid any more', make('button', { onclick }, 'Join again'));
+}
+
+/** Asks for a name until the group accepts one. */
+async function join() {
+  if (isJoining) return;
+  isJoining = true;
+  warn('member');
+  const input = find(HTMLInputElement, '#join input');
+  $('#join .wrong').textContent = guest ? 'Somebody took your name while you were away.' : '';
+  while (isJoining) {
+    await modal(find(HTMLDialogElement, '#join'));
+    try {
+      const { token } = await act({ do: 'join', name: input.value.trim() });
+      if (token) setGuest({ link: tab.link, token });
+      isJoining = false;
+    } catch (error) {
+      $('#join .wrong').textContent = reason(error);
+    }
+  }
+  claim();
+}
+
+async function invite() {
+  /** @type {{ link: string, qr: string[] } | null} */
+  const reply = await attempt({ do: 'web' });
+  if (!reply) return;
+  const size = reply.qr.length + 4, dark = draw('path', { d: squares(reply.qr.map(row => [...row]), module => module === '1') });
+  const code = draw('svg', { viewBox: `-2 -2 ${size} ${size}`, class: 'code', role: 'img', 'aria-label': 'QR code of the link' }, dark);
+  const link = make('input', { readOnly: true, value: reply.link, ariaLabel: 'Link', onfocus: () => link.select() });
+  const where = /\/\/(localhost|127\.|\[::1\])/.test(reply.link)
+    ? 'It works on this machine only. With --web-bind and --insecure-web, phones can use it too.'
+    : 'Scan it with a phone in the same network.';
+  await ask('Others join with this link', [code, link, make('p', {}, where)]);
+}
+
+$('#invite').addEventListener('click', invite);
+for (const button of $('nav').getElementsByTagName('button')) {
+  button.addEventListener('click', () => {
+    show(button.dataset.view ?? 'chat');
+    recount();
+    look();
+  });
+}
+document.addEventListener('visibilitychange', look);
+
+restoreDraft();
+showRecipient();
+restoreWhispers();
+follow({ onEvent: handle, onState });
+look();

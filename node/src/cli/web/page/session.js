@@ -1,0 +1,107 @@
+// What outlives a reload or a move to another member.
+//
+// A guest's identity is in localStorage, so tabs share it. The owner's token never leaves its tab.
+
+/** @import { Message } from './api.js' */
+
+/** @typedef {{ link: string, token: string }} Guest */
+/** @typedef {{ key: string, line: string, command: boolean, reply_to?: string }} Outgoing */
+/** @typedef {{ person: string, name: string }} Recipient */
+/** @typedef {{ text: string, command: boolean, to: Recipient | null, replyTo: string | null }} Draft */
+/** @typedef {{ message: Message, own: boolean, state?: string }} Whisper */
+/** @typedef {{ link: string, draft: Draft, outbox: Outgoing[], whispers: Whisper[], guest?: Guest }} Tab */
+
+/** The most characters of private lines that move along. Browsers limit the length of a URL. */
+const MAX_MOVED_WHISPERS = 300_000;
+
+/**
+ * @param {string | null} json
+ * @returns {any} null if it is damaged
+ */
+function parse(json) {
+  try {
+    return JSON.parse(json ?? 'null');
+  } catch {
+    return null;
+  }
+}
+
+/** @returns {Guest | null} */
+const storedGuest = () => parse(localStorage.getItem('guest'));
+
+/**
+ * @param {string} link
+ * @returns {Tab}
+ */
+const blank = link => ({ link, draft: { text: '', command: false, to: null, replyTo: null }, outbox: [], whispers: [] });
+
+/** @returns {Tab} */
+function restore() {
+  const given = location.hash.slice(1), moved = parse(new URLSearchParams(given).get('moved'));
+  // The address bar and screenshots need no token.
+  history.replaceState(null, '', location.pathname);
+  if (moved?.guest?.token && moved.tab) {
+    if (!storedGuest()) localStorage.setItem('guest', JSON.stringify(moved.guest));
+    if (moved.sound) localStorage.setItem('sound', 'on');
+    // Any guest can write such a link, so it never replaces the guest that this browser has.
+    return { ...blank(''), ...moved.tab, guest: storedGuest()?.token === moved.guest.token ? undefined : moved.guest };
+  }
+  const kept = parse(sessionStorage.getItem('tab'));
+  // Version 0.1.0 kept the link under a key of its own.
+  const link = given || kept?.link || sessionStorage.getItem('link') || storedGuest()?.link || '';
+  return kept?.link === link ? kept : blank(link);
+}
+
+/** The state of this tab. Call `save` after changing it. */
+export const tab = restore();
+
+/** This tab's guest. The owner has none, and neither has somebody who has yet to join. */
+export let guest = tab.guest ?? (storedGuest()?.link === tab.link ? storedGuest() : null);
+
+export function save() {
+  try {
+    sessionStorage.setItem('tab', JSON.stringify(tab));
+  } catch {
+    // A tab has a few megabytes, and only private lines come near that.
+    sessionStorage.setItem('tab', JSON.stringify({ ...tab, whispers: [] }));
+  }
+}
+
+/** @param {Guest | null} next */
+export function setGuest(next) {
+  guest = next;
+  if (next) localStorage.setItem('guest', JSON.stringify(next));
+  else if (!tab.guest) localStorage.removeItem('guest');
+  delete tab.guest;
+  save();
+}
+
+/** Forgets the guest and all that was theirs. The link stays, so that somebody else can join. */
+export function signOut() {
+  setGuest(null);
+  Object.assign(tab, blank(tab.link));
+  save();
+}
+
+/**
+ * Continues at another member's page. Storage does not cross origins, so the state travels in the fragment, which
+ * browsers send to no server.
+ * @param {string} url
+ */
+export function moveTo(url) {
+  const whispers = [...tab.whispers], sound = localStorage.getItem('sound');
+  while (JSON.stringify(whispers).length > MAX_MOVED_WHISPERS) whispers.shift();
+  const moved = JSON.stringify({ guest, sound, tab: { ...tab, whispers } });
+  location.replace(`${url}#${new URLSearchParams({ moved })}`);
+}
+
+save();
+// Somebody opens a new link in this tab.
+addEventListener('hashchange', () => location.reload());
+// Another tab has joined or left with this link.
+addEventListener('storage', ({ key }) => {
+  const stored = storedGuest();
+  if (key !== 'guest' || tab.guest || (stored ?? guest)?.link !== tab.link || stored?.token === guest?.token) return;
+  if (!stored) signOut();
+  location.reload();
+});
