@@ -1,0 +1,66 @@
+//! Private messages that wait.
+
+use std::time::Duration;
+
+use chat::{Action, Chat, KeepError, KeptState, Notice, Role};
+use group::{Event, LeftReason, Now, Timestamp};
+
+use crate::{message, peer};
+
+fn day(number: u64) -> Now {
+    let time = Duration::from_secs(number * 24 * 3600);
+    Now { instant: testkit::start() + time, wall: Timestamp::from_millis(time.as_millis() as u64) }
+}
+
+fn join(chat: &mut Chat, number: usize, name: &str) {
+    chat.handle_joined(peer(number), name.parse().expect("it is a name"), Role::Member, day(0).wall);
+}
+
+/// Returns the chat of alice, who has seen bob leave.
+fn without_bob() -> Chat {
+    let mut chat = Chat::new(peer(0), Vec::new(), day(0).instant);
+    join(&mut chat, 0, "alice");
+    join(&mut chat, 1, "bob");
+    let name = "bob".parse().expect("it is a name");
+    chat.handle_event(&Event::Left { id: peer(1), name, reason: LeftReason::Left, detail: String::new() }, day(0));
+    chat
+}
+
+fn texts(chat: &mut Chat, now: Now) -> Vec<String> {
+    chat.poll_deliveries(|| message(99), now.wall).into_iter().map(|private| private.text).collect()
+}
+
+#[test]
+fn a_message_waits_for_its_reader_and_not_for_somebody_who_takes_their_name() {
+    let mut chat = without_bob();
+    chat.keep(message(1), peer(0), "bob", "psst".into(), day(0)).unwrap();
+    join(&mut chat, 2, "bob");
+    assert_eq!(texts(&mut chat, day(0)), [""; 0]);
+    join(&mut chat, 1, "bob-2");
+    assert_eq!(texts(&mut chat, day(0)), ["psst"]);
+}
+
+#[test]
+fn a_message_expires_after_a_week_and_its_author_is_told() {
+    let mut chat = without_bob();
+    chat.keep(message(1), peer(0), "bob", "psst".into(), day(0)).unwrap();
+    for (number, expected) in [(6, None), (8, Some(KeptState::Expired))] {
+        chat.handle_timeout(day(number));
+        assert_eq!(texts(&mut chat, day(number)), [""; 0]);
+        let told = std::iter::from_fn(|| chat.poll_action()).find_map(|action| match action {
+            Action::Notify(Notice::Kept(kept)) => Some(kept.state),
+            _ => None,
+        });
+        assert_eq!(told, expected);
+    }
+    join(&mut chat, 1, "bob");
+    assert_eq!(texts(&mut chat, day(8)), [""; 0]);
+}
+
+#[test]
+fn the_mailbox_takes_a_bounded_number_and_none_for_strangers() {
+    let mut chat = without_bob();
+    let mut keep = |number, to| chat.keep(message(number), peer(0), to, "psst".into(), day(0));
+    assert!(matches!(keep(1, "eve"), Err(KeepError::Unknown(_))));
+    assert_eq!((1..1000).take_while(|number| keep(*number, "bob").is_ok()).count(), 100);
+}
