@@ -1,5 +1,6 @@
 //! What worked with the last release still works. `scripts/check compatibility` builds that release and runs this.
 
+mod chatting;
 mod command_line;
 mod json;
 mod recording;

@@ -2,6 +2,7 @@
 
 mod admission;
 mod bench;
+mod chat;
 #[path = "../documents/mod.rs"]
 mod documents;
 mod faults;

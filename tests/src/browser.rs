@@ -86,6 +86,34 @@ impl Browser {
         }
     }
 
+    /// Waits until an expression is true, while the page may be replaced by another.
+    pub fn until_anywhere(&self, expression: &str) {
+        let script = json!({"script": format!("return Boolean({expression})"), "args": []});
+        let path = format!("/session/{}/execute/sync", self.session);
+        let began = Instant::now();
+        // A script fails if its page goes away meanwhile.
+        while self.request("POST", &path, &script).1 != true && began.elapsed() < PATIENCE {
+            thread::sleep(POLL);
+        }
+        self.until(expression);
+    }
+
+    /// Opens a page in another tab, and switches to it.
+    pub fn new_tab(&self, url: &str) {
+        self.switch_to(&self.act("/window/new", &json!({"type": "tab"}))["handle"]);
+        self.act("/url", &json!({"url": url}));
+    }
+
+    /// Returns the handle of the tab in use.
+    pub fn tab(&self) -> Value {
+        self.command("GET", &format!("/session/{}/window", self.session), &json!({}))
+    }
+
+    /// Switches to the tab with a handle.
+    pub fn switch_to(&self, tab: &Value) {
+        self.act("/window", &json!({"handle": tab}));
+    }
+
     /// Waits until the page shows a text.
     pub fn shows(&self, text: &str) {
         self.until(&format!("document.body.innerText.includes({})", json!(text)));
@@ -119,13 +147,18 @@ impl Browser {
     }
 
     fn command(&self, method: &str, path: &str, body: &Value) -> Value {
+        let (status, value) = self.request(method, path, body);
+        assert_eq!(status, 200, "{path}: {}", value["message"]);
+        value
+    }
+
+    fn request(&self, method: &str, path: &str, body: &Value) -> (u16, Value) {
         let body = body.to_string();
         let head = format!("{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n");
         let request = format!("{head}Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}", body.len());
         let answer = exchange(self.port, request.as_bytes());
         let reply: Value = serde_json::from_str(&answer.body).unwrap_or_default();
-        assert_eq!(answer.status, 200, "{path}: {}", reply["value"]["message"]);
-        reply["value"].clone()
+        (answer.status, reply["value"].clone())
     }
 }
 

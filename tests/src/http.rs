@@ -130,6 +130,12 @@ impl Visitor {
         Self { port: self.port, token: token.to_owned() }
     }
 
+    /// The same person at another member's page.
+    #[must_use]
+    pub fn at(&self, peer: &Peer) -> Self {
+        Self { port: Self::owner(peer).port, token: self.token.clone() }
+    }
+
     /// The port of the page.
     pub fn port(&self) -> u16 {
         self.port

@@ -44,9 +44,18 @@ pub fn until_nobody_misses(mesh: &Cluster) {
 ///
 /// If it is not so in time.
 pub fn eventually(what: &str, so: impl Fn() -> bool) {
+    eventually_within(PATIENCE, what, so);
+}
+
+/// Waits like [`eventually`], for something that takes longer.
+///
+/// # Panics
+///
+/// It is not so within the limit.
+pub fn eventually_within(limit: Duration, what: &str, so: impl Fn() -> bool) {
     let began = Instant::now();
     while !so() {
-        assert!(began.elapsed() < PATIENCE, "not so within {PATIENCE:?}: {what}");
+        assert!(began.elapsed() < limit, "not so within {limit:?}: {what}");
         thread::sleep(POLL);
     }
 }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::mesh;
 
 pub(crate) const DESK: (u32, u32) = (1280, 860);
-const PHONE: (u32, u32) = (390, 780);
+pub(crate) const PHONE: (u32, u32) = (390, 780);
 
 /// The key for the next element.
 const TAB: char = '\u{e004}';
@@ -31,6 +31,12 @@ pub(crate) fn join(peer: &Peer, name: &str, size: (u32, u32)) -> Option<Browser>
     browser.types("#join input", &format!("{name}\n"));
     browser.until("!document.querySelector('#join').open && document.querySelector('#people li')");
     Some(browser)
+}
+
+/// Returns the texts of the messages on the page.
+pub(crate) fn lines(browser: &Browser) -> Vec<String> {
+    let texts = browser.run("return [...document.querySelectorAll('#log p')].map(line => line.textContent)");
+    serde_json::from_value(texts).expect("they are texts")
 }
 
 #[test]

@@ -1,16 +1,19 @@
 //! The page of a member, in a real mesh: for browsers, scripts, load balancers and Prometheus.
 
 mod balancing;
+mod belonging;
 mod browsing;
 mod chaos;
 mod guarding;
 mod leading;
 mod lesson;
 mod measuring;
+mod moving;
 mod probing;
 mod proxying;
 mod streaming;
 mod taking_part;
+mod working;
 mod writing;
 
 use std::process::Command;

@@ -70,8 +70,10 @@ fn a_history_that_is_cut_off_emptied_or_overwritten_is_damaged() {
         ("cut off", (|bytes| bytes.truncate(bytes.len() / 2)) as fn(&mut Vec<u8>)),
         ("overwritten", |bytes| bytes.fill(b'x')),
         ("tables that are not known", |bytes| {
-            let at = bytes.windows(8).position(|window| window == b"promised").unwrap();
-            bytes[at] = b'q';
+            // Free space in the file may hold an outdated copy of the schema.
+            while let Some(at) = bytes.windows(8).position(|window| window == b"promised") {
+                bytes[at] = b'q';
+            }
         }),
         ("a page of zeros", |bytes| bytes[4096..8192].fill(0)),
     ] {

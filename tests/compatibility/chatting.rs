@@ -1,0 +1,65 @@
+//! The chat's features in a group that a member of the release leads.
+
+use std::fs;
+
+use mesh_tests::Cluster;
+use mesh_tests::http::Visitor;
+use mesh_tests::places::{eventually, history, place_of, until_voters};
+use serde_json::json;
+
+#[test]
+fn the_release_reads_plain_text_and_current_members_get_the_rest_from_each_other() {
+    let ([released, _], home, mut mesh) = (crate::versions(), tempfile::tempdir().unwrap(), Cluster::empty());
+    mesh.start(mesh.launch("old").using(&released).with("--priority", 9)).ready();
+    for name in ["alice", "bob"] {
+        mesh.start(mesh.through_first(name).with("--web", 0)).ready();
+    }
+    until_voters(&mesh, 3);
+    assert_eq!(mesh.agree().name, "old");
+    let (old, alice, file) = (mesh.peer("old"), mesh.peer("alice"), home.path().join("notes.txt"));
+    fs::write(&file, "notes").unwrap();
+    let (question, password) = (old.say("who is on call?"), alice.say("hunter2"));
+    place_of(alice, &question);
+    let dora = Visitor::owner(alice).user("dora");
+    dora.act(&json!({"do": "say", "text": "me", "reply_to": question}).to_string());
+    let sent = alice.ask(json!({"do": "send", "path": file}));
+    alice.ask(json!({"do": "retract", "message": password}));
+    assert_eq!(old.hears("me")["from"], "dora");
+    old.hears("file: notes.txt (5 B)");
+    place_of(old, &sent.text("message"));
+    assert_eq!(mesh.peer("bob").hears("me")["reply_to"], question);
+    alice.kill();
+
+    let carol = mesh.start(mesh.through_first("carol").with("--web", 0));
+    carol.ready();
+    eventually("carol has the history without the password", || {
+        let entries = history(carol);
+        entries.len() == 3 && entries[1]["reply_to"] == question && entries[2]["file"] == sent["file"]
+    });
+    let copy = home.path().join("copy");
+    carol.ask(json!({"do": "fetch", "file": sent["file"]["id"], "output": copy}));
+    assert_eq!(fs::read_to_string(copy).unwrap(), "notes");
+    let dora = dora.at(carol);
+    let _stream = dora.follow("");
+    dora.act(r#"{"do":"say","text":"still here"}"#);
+    assert_eq!(mesh.peer("old").hears("still here")["from"], "dora");
+    assert_eq!(mesh.peer("old").count(|event| event.is("error")), 0);
+}
+
+#[test]
+fn a_retraction_reaches_a_member_that_gets_its_snapshot_from_the_release() {
+    let ([released, _], mut mesh) = (crate::versions(), Cluster::empty());
+    mesh.start(mesh.launch("old").using(&released).with("--priority", 9).with("--history", 20)).ready();
+    mesh.start(mesh.through_first("alice").with("--history", 20)).ready();
+    until_voters(&mesh, 2);
+    let alice = mesh.peer("alice");
+    (0..300).for_each(|number| _ = place_of(alice, &alice.say(&format!("line {number}"))));
+    let password = alice.say("hunter2");
+    place_of(alice, &alice.say("oops"));
+    alice.ask(json!({"do": "retract", "message": password}));
+    let bob = mesh.join("bob");
+    eventually("bob lacks the start and the password", || {
+        let texts: Vec<_> = history(bob).iter().map(|entry| entry["text"].clone()).collect();
+        texts.ends_with(&[json!("line 299"), json!("oops")]) && texts[0] != "line 0"
+    });
+}

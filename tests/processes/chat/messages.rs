@@ -1,0 +1,113 @@
+//! Mentions, replies, retractions and private messages that wait.
+
+use std::fs::{self, File};
+
+use mesh_tests::places::{eventually, history, place_of};
+use mesh_tests::{Cluster, Peer};
+use serde_json::json;
+
+use super::Crew;
+
+fn texts(peer: &Peer) -> Vec<String> {
+    history(peer).iter().map(|entry| entry["text"].as_str().expect("an entry has a text").to_owned()).collect()
+}
+
+#[test]
+fn a_reply_names_its_message_in_events_and_in_the_history_of_a_latecomer() {
+    let mut crew = Crew::of(&["alice", "bob"]);
+    let question = crew.mesh.peer("alice").say("who is on call?");
+    let bob = crew.mesh.peer("bob");
+    place_of(bob, &question);
+    place_of(bob, &bob.ask(json!({"do": "say", "text": "me, @Alice", "reply_to": question})).text("message"));
+    let heard = crew.mesh.peer("alice").hears("me, @Alice");
+    assert_eq!((&heard["reply_to"], &heard["mention"]), (&json!(question), &json!(true)));
+    assert_eq!(bob.ask(json!({"do": "say", "text": "x", "reply_to": "nonsense"}))["code"], "bad_command");
+    let carol = crew.start("carol");
+    eventually("carol has the reply", || history(carol).last().is_some_and(|entry| entry["reply_to"] == question));
+}
+
+#[test]
+fn only_the_author_retracts_and_a_member_that_was_away_learns_it_from_any_other() {
+    let mut crew = Crew::of(&["alice", "bob", "carol"]);
+    let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| crew.mesh.peer(name));
+    let password = alice.say("hunter2");
+    place_of(carol, &alice.say("oops"));
+    let retract = json!({"do": "retract", "message": password});
+    assert_eq!(bob.ask(retract.clone())["code"], "not_author");
+    carol.kill();
+    assert_eq!(alice.ask(retract)["unreached"], json!(["carol"]));
+    bob.wait("the retraction", |event| event.is("retracted") && event["id"] == password);
+    alice.kill();
+    bob.kill();
+    let port = crew.start("bob").port();
+    crew.mesh.start(
+        crew.launch("carol").leader(format!("127.0.0.1:{port}")).with("--data-dir", crew.path("carol").display()),
+    );
+    for name in ["bob", "carol"] {
+        let peer = crew.mesh.peer(name);
+        eventually("the text is gone", || texts(peer) == ["oops"]);
+        assert_eq!(peer.ask(json!({"do": "search", "words": "hunter2"}))["entries"], json!([]));
+        assert!(!crew.output(name, &["export"]).contains("hunter2"));
+    }
+}
+
+#[test]
+fn a_retraction_needs_no_quorum_and_a_newcomer_never_hears_the_text() {
+    let mut crew = Crew::of(&["alice", "bob", "carol"]);
+    let alice = crew.mesh.peer("alice");
+    let confirmed = alice.say("hunter2");
+    place_of(alice, &confirmed);
+    ["bob", "carol"].iter().for_each(|name| crew.mesh.peer(name).kill());
+    for id in [confirmed, alice.say("hunter3")] {
+        assert!(alice.ask(json!({"do": "retract", "message": id})).is("reply"));
+    }
+    let last = alice.say("oops");
+    crew.start("bob");
+    place_of(crew.mesh.peer("alice"), &last);
+    let dave = crew.mesh.start(crew.launch("dave"));
+    dave.hears("oops");
+    assert_eq!((texts(dave), dave.times_heard("hunter2") + dave.times_heard("hunter3")), (vec!["oops".into()], 0));
+    eventually("bob has only that", || texts(crew.mesh.peer("bob")) == ["oops"]);
+}
+
+#[test]
+fn a_private_message_waits_on_disk_only_if_a_script_asks_for_that() {
+    let mut crew = Crew::of(&["alice", "bob", "carol"]);
+    let alice = crew.mesh.peer("alice");
+    crew.mesh.peer("carol").tell(json!({"do": "leave"}));
+    alice.wait("her end", |event| event.is("left"));
+    assert_eq!(alice.ask(json!({"do": "msg", "to": "carol", "text": "lost"}))["code"], "unknown_member");
+    let kept = alice.ask(json!({"do": "msg", "to": "carol", "text": "psst", "keep": true}));
+    assert_eq!((&kept["state"], &kept["delivered"]), (&json!("waiting"), &json!(false)));
+    alice.kill();
+    assert_eq!(crew.start("alice").ask(json!({"do": "waiting"}))["messages"][0]["id"], kept["message"]);
+    let carol = crew.start("carol");
+    assert_eq!(carol.wait("the message", |event| event.is("private"))["text"], "psst");
+    let delivered = crew.mesh.peer("alice").wait("the news", |event| event.is("kept") && event["state"] == "delivered");
+    assert_eq!(delivered["id"], kept["message"]);
+    assert_eq!(crew.mesh.peer("carol").count(|event| event.is("private")), 1);
+}
+
+#[test]
+fn a_message_that_is_sent_again_with_its_key_is_heard_once() {
+    let mesh = Cluster::of(["alice", "bob"]);
+    let say = json!({"do": "say", "text": "once", "key": "ab".repeat(16)});
+    (0..2).for_each(|_| assert!(mesh.peer("alice").ask(say.clone()).is("reply")));
+    mesh.say_to_all("alice", "done");
+    assert_eq!(mesh.peer("bob").times_heard("once"), 1);
+}
+
+#[test]
+fn the_output_of_a_command_is_one_message_and_never_a_command() {
+    let crew = Crew::of(&["alice"]);
+    let say = |content: &[u8]| {
+        fs::write(crew.path("input"), content).unwrap();
+        crew.command("alice", &["say", "--stdin"]).stdin(File::open(crew.path("input")).unwrap()).output().unwrap()
+    };
+    assert!(say(b"@exit\n\tindented\n").status.success());
+    crew.mesh.peer("alice").hears("@exit\n\tindented");
+    for refused in [&b""[..], &[b'x'; 70_000]] {
+        let output = say(refused);
+        assert!(!output.status.success() && !output.stderr.is_empty(), "{output:?}");
+    }
+}

@@ -1,0 +1,111 @@
+//! A guest's page outlives its member.
+//!
+//! `MOVES` sets the number of faults.
+
+use std::env;
+use std::time::{Duration, Instant};
+
+use mesh_tests::browser::Browser;
+use mesh_tests::http::Visitor;
+use mesh_tests::places::{history, place_of, until_nobody_misses, until_voters};
+use mesh_tests::{Launch, Peer};
+use serde_json::json;
+
+use crate::browsing::{DESK, join, lines};
+use crate::mesh;
+
+#[test]
+fn a_guest_types_on_while_one_member_after_the_other_dies_or_hangs() {
+    let mut mesh = mesh(&["alice", "bob", "carol"]);
+    until_voters(&mesh, 3);
+    let Some(browser) = join(mesh.peer("alice"), "dora", DESK) else { return };
+    mesh.peer("bob").ask(json!({"do": "msg", "to": "dora", "text": "psst"}));
+    let mut said = Vec::new();
+    for round in 0..env::var("MOVES").map_or(4, |count| count.parse().unwrap()) {
+        let (dies, port) = (round % 2 == 0, browser.run("return Number(location.port)"));
+        let (serving, others): (Vec<&Peer>, _) =
+            mesh.live().into_iter().partition(|peer| port == Visitor::owner(peer).port());
+        let texts = ["before", "during", "elsewhere", "draft"].map(|moment| format!("{moment} {round}"));
+        let [before, during, elsewhere, draft] = &texts;
+        browser.types("#text", &format!("{before}\n{during}"));
+        // The page would leave between a kill and the next key, so it types on as it sees the trouble.
+        browser.run(&format!(
+            "const [text, form] = ['#text', '#compose'].map(id => document.querySelector(id));
+             window.typeOn = () => {{ form.requestSubmit(); text.value = '{draft}'; text.dispatchEvent(new Event('input')); }};
+             if ({dies}) new MutationObserver((_, observer) => observer.disconnect() ?? typeOn())
+               .observe(document.querySelector('#trouble'), {{childList: true}})"
+        ));
+        let began = Instant::now();
+        if dies {
+            serving[0].kill();
+        } else {
+            serving[0].stop();
+            browser.run("typeOn()");
+        }
+        others[0].say(elsewhere);
+        browser.until_anywhere(&format!("location.port !== '{port}' && document.querySelector('#people li')"));
+        eprintln!("back {:?} after a {}", began.elapsed(), if dies { "kill" } else { "hang" });
+        testkit::timing("the move", began.elapsed(), Duration::from_secs(if dies { 3 } else { 10 }));
+        assert_eq!(browser.run("return document.querySelector('#text').value"), *draft);
+        browser.types("#text", "\n");
+        assert_eq!(others[1].hears(draft)["from"], "dora");
+        said.extend(texts);
+        if dies {
+            let launch = mesh.launch(&format!("new-{round}")).with("--web", 0);
+            mesh.start(others.iter().map(|peer| peer.address()).fold(launch, Launch::leader)).ready();
+        } else {
+            serving[0].resume();
+        }
+        mesh.agree();
+        until_voters(&mesh, 3);
+        until_nobody_misses(&mesh);
+    }
+    place_of(mesh.live()[0], &mesh.live()[0].say("end"));
+    said.extend(["end".into(), "psst".into()]);
+    said.sort();
+    browser.shows("end");
+    let mut shown = lines(&browser);
+    shown.sort();
+    assert_eq!(shown, said);
+    assert_eq!(history(mesh.live()[0]).len(), said.len() - 1);
+}
+
+fn open_tab(browser: &Browser, link: &str) {
+    browser.new_tab(link);
+    browser.until("document.querySelector('#people li')");
+}
+
+#[test]
+fn tabs_share_one_guest_and_one_stream_and_move_together() {
+    let mesh = mesh(&["alice", "bob", "carol"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
+    let Some(browser) = join(alice, "dora", DESK) else { return };
+    let first = browser.tab();
+    for number in 2..=8 {
+        open_tab(&browser, &alice.ask(json!({"do": "web"})).text("link"));
+        browser.types("#text", &format!("tab {number}\n"));
+        assert_eq!(bob.hears(&format!("tab {number}"))["from"], "dora");
+    }
+    alice.kill();
+    bob.say("moved");
+    for tab in [browser.tab(), first] {
+        browser.switch_to(&tab);
+        browser.until_anywhere("document.body.innerText.includes('moved')");
+        assert_eq!(lines(&browser).len(), 8);
+    }
+}
+
+#[test]
+fn a_link_cannot_replace_the_guest_that_a_browser_has() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = join(alice, "dora", DESK) else { return };
+    let (link, first) = (alice.ask(json!({"do": "web"})).text("link"), browser.tab());
+    let (page, token) = link.split_once('#').unwrap();
+    let eve = json!({"link": token, "token": Visitor::owner(alice).user("eve").token()});
+    open_tab(&browser, &format!("{page}#moved={}", json!({"guest": eve, "tab": {"link": token}})));
+    browser.switch_to(&first);
+    open_tab(&browser, &link);
+    browser.types("#text", "still me\n");
+    assert_eq!(alice.hears("still me")["from"], "dora");
+}
