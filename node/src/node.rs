@@ -2,6 +2,7 @@
 
 mod archive;
 mod builder;
+mod decide;
 mod inspect;
 mod lobby;
 mod progress;
@@ -17,9 +18,8 @@ use chat::Receipt;
 use futures::channel::oneshot;
 use futures::future::OptionFuture;
 use group::{
-    AllowError, AppendError, CalcError, CastError, Delivery, Ended, Entry, Group, HistoryError, HistoryQuery, Leader,
-    LeaderError, Member, Members, MsgError, Name, Now, Page, Proposal, ProposalState, ProposeError, RemoveError,
-    RequestError, SayError, ServeError, TakeoverError, UserRefusal, VoteError, text,
+    AllowError, AppendError, CastError, Delivery, Ended, Entry, Group, HistoryError, HistoryQuery, Leader, LeaderError,
+    Member, Members, MsgError, Name, Now, Page, RemoveError, SayError, TakeoverError, UserRefusal, text,
 };
 use history::{Index, MessageId};
 use overlay::{Address, PeerId};
@@ -35,7 +35,6 @@ use crate::config::Config;
 use crate::driver::{Call, Context, Msg, Shared, Submit, UserCommand, take_together};
 use crate::error::StartError;
 use crate::events::Events;
-use crate::handlers::{Handler, Job};
 use crate::inbox::PrivateLines;
 use crate::user::{User, Users};
 
@@ -338,96 +337,6 @@ impl Node {
         self.ask_group(move |group, id, now| group.request_members(id, now)).await?
     }
 
-    /// Asks the leader for the value of an arithmetic expression.
-    ///
-    /// # Errors
-    ///
-    /// The expression is invalid or has no finite value, no leader answered within 5 s, or this member has left.
-    pub async fn calc(&self, expression: &str) -> Result<f64, CalcError> {
-        let expression = expression.to_owned();
-        self.ask_group(move |group, id, now| group.calc(id, expression, now)).await.map_err(LeaderError::from)?
-    }
-
-    /// Serves programs' own requests of a name while this member leads with a quorum. Every member that may lead should
-    /// serve them. Within a minute, `handler` must turn a [`Job`] into an answer, or into the text of an error. An
-    /// answer has at most [`Node::MAX_REQUEST_BYTES`]. When this member leaves, unfinished jobs stop.
-    ///
-    /// A job runs once as long as its leader lives. After a leader's death, the next one may run the job again. A
-    /// leader that was stopped may even run it at the same time. Use [`Job::fence`] to guard effects outside of the
-    /// group that must not happen twice.
-    ///
-    /// # Errors
-    ///
-    /// The name is empty or longer than [`Node::MAX_REQUEST_NAME_BYTES`], the member serves too many, or it has left.
-    pub async fn handle_requests<A>(
-        &self,
-        name: &str,
-        handler: impl Fn(Job) -> A + Send + Sync + 'static,
-    ) -> Result<(), ServeError>
-    where
-        A: Future<Output = Result<Bytes, String>> + Send + 'static,
-    {
-        if !is_request_name(name) {
-            return Err(ServeError::Name(name.len()));
-        }
-        let (name, handler) = (name.to_owned(), Handler::new(handler));
-        self.call(|cx| cx.handlers.serve(name, handler)).await?
-    }
-
-    /// Asks the leader to carry out a program's own request: see [`handle_requests`](Self::handle_requests). If the
-    /// leader dies, the next one takes over, and the caller gets one answer.
-    ///
-    /// # Errors
-    ///
-    /// The leader does not know the request, cannot carry it out or fails, or this member has left. It is also an error
-    /// if no leader answers within 5 s. The leader may then have carried out the request, or may do so later.
-    pub async fn request(&self, name: &str, bytes: Bytes) -> Result<Bytes, RequestError> {
-        if !is_request_name(name) {
-            return Err(RequestError::Name(name.len()));
-        }
-        if bytes.len() > Self::MAX_REQUEST_BYTES {
-            return Err(RequestError::TooLong(bytes.len()));
-        }
-        let name = name.to_owned();
-        self.ask_group(move |group, id, now| group.request(id, name, bytes, now)).await.map_err(LeaderError::from)?
-    }
-
-    /// Puts a proposal to all members. Resolves to its id when it is confirmed. Every member gets an
-    /// [`Event::Proposal`](crate::Event::Proposal) when its state changes.
-    ///
-    /// # Errors
-    ///
-    /// The text is empty or too long, too many proposals are open, the backlog is full, or this member has left. It is
-    /// also an error if there is no quorum for 5 s. The proposal then waits, and goes to all members once there is one.
-    pub async fn propose(&self, text: &str) -> Result<MessageId, ProposeError> {
-        if text.is_empty() {
-            return Err(ProposeError::Empty);
-        }
-        text::check(text)?;
-        let text = text.to_owned();
-        self.ask_group(move |group, id, now| group.propose(id, text, now)).await?
-    }
-
-    /// Consents to a proposal, or rejects it. Resolves to the state of the proposal when the vote is confirmed. A vote
-    /// on a decided proposal changes nothing.
-    ///
-    /// # Errors
-    ///
-    /// There is no such proposal, this member has no vote on it, or it has left. It is also an error if there is no
-    /// quorum for 5 s. The vote still counts if there is one while the proposal is open.
-    pub async fn vote(&self, proposal: MessageId, consent: bool) -> Result<ProposalState, VoteError> {
-        self.ask_group(move |group, id, now| group.vote(id, proposal, consent, now)).await?
-    }
-
-    /// Returns the open proposals, and the last hundred decided ones, in the order of their numbers.
-    ///
-    /// # Errors
-    ///
-    /// This member has left.
-    pub async fn proposals(&self) -> Result<Vec<Proposal>, Ended> {
-        self.call(|cx| cx.group.proposals()).await
-    }
-
     /// Returns the leader, as far as this peer knows.
     ///
     /// # Errors
@@ -531,8 +440,4 @@ impl Node {
         self.calls.send(Call::Run(Box::new(|cx| call(cx, reply)))).await.map_err(|_| Ended)?;
         answer.await.map_err(|_| Ended)
     }
-}
-
-fn is_request_name(name: &str) -> bool {
-    (1..=Node::MAX_REQUEST_NAME_BYTES).contains(&name.len())
 }

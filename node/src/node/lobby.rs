@@ -63,7 +63,11 @@ impl Lobby<'_> {
         let Some((id, receipt)) = revoked.await? else { return Ok(None) };
         Ok(Some((id, self.0.settle(receipt).await?)))
     }
+}
 
+/// What a member that serves the page needs.
+#[cfg_attr(not(feature = "cli"), expect(dead_code))]
+impl Lobby<'_> {
     /// Makes the token that this member's guest URL had under version 0.1.0 work in the whole group.
     pub(crate) async fn adopt_link(self, token: Token) -> Result<(), Ended> {
         self.0.call(move |cx| cx.layers.chat.adopt_link(token, cx.now.instant)).await
