@@ -109,3 +109,41 @@ fn a_link_cannot_replace_the_guest_that_a_browser_has() {
     browser.types("#text", "still me\n");
     assert_eq!(alice.hears("still me")["from"], "dora");
 }
+
+#[test]
+fn neither_a_guest_who_leaves_nor_one_who_is_removed_leaves_anything_to_the_next() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = join(alice, "dora", DESK) else { return };
+    for (name, next) in [("dora", "emil"), ("emil", "fred")] {
+        alice.ask(json!({"do": "msg", "to": name, "text": "psst"}));
+        browser.shows("psst");
+        if name == "dora" {
+            browser.types("#text", "/exit\n");
+        } else {
+            alice.ask(json!({"do": "remove", "name": name}));
+            browser.shows("Join again");
+            browser.run("document.querySelector('#trouble button').click()");
+        }
+        browser.until_anywhere("document.querySelector('#join').open");
+        browser.types("#join input", &format!("{next}\n"));
+        browser.until(&format!("document.querySelector('.person:disabled')?.textContent.includes('{next}')"));
+        assert_eq!(lines(&browser), [""; 0]);
+    }
+}
+
+#[test]
+fn a_message_that_a_load_balancer_passes_to_a_member_that_hangs_is_sent_again() {
+    let mesh = mesh(&["alice"]);
+    let Some(browser) = join(mesh.peer("alice"), "dora", DESK) else { return };
+    browser.run(
+        "const ask = fetch; let hung = false; window.fetch = (path, options) => {
+           if (hung || !options.body?.includes('first')) return ask(path, options);
+           hung = true;
+           return new Promise((_, reject) => options.signal.addEventListener('abort', reject));
+         }",
+    );
+    browser.types("#text", "first\nsecond\n");
+    mesh.peer("alice").hears("second");
+    assert_eq!(mesh.peer("alice").times_heard("first"), 1);
+}

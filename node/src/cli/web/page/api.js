@@ -52,15 +52,21 @@ function replyOf(status, text) {
 /**
  * Carries out a command and returns its reply. An error has a message for people.
  * @param {{ do: string } & Record<string, unknown>} command
+ * @param {number} [patience] in ms. A load balancer may pass the command to a member that hangs, while the stream is fine.
  */
-export async function act(command) {
+export async function act(command, patience = 20_000) {
+  const request = new AbortController(), abort = () => request.abort(), timer = setTimeout(abort, patience);
+  requests.signal.addEventListener('abort', abort, { signal: request.signal });
   const headers = { ...authorization(), 'Content-Type': 'application/json' };
   let response, text;
   try {
-    response = await fetch('do', { method: 'POST', headers, body: JSON.stringify(command), signal: requests.signal });
+    response = await fetch('do', { method: 'POST', headers, body: JSON.stringify(command), signal: request.signal });
     text = await response.text();
   } catch {
     throw new Unanswered();
+  } finally {
+    clearTimeout(timer);
+    abort();
   }
   return replyOf(response.status, text);
 }
@@ -103,6 +109,14 @@ export async function download(id, progress) {
   const { status, response } = await transfer(`files/${id}`, null, progress);
   return status === 200 ? response : replyOf(status, await response.text());
 }
+
+/**
+ * Returns true if the member says that a token is not valid.
+ * @param {string} token
+ */
+export const isRevoked = token =>
+  fetch('do', { method: 'POST', headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' }, body: '{"do":"leader"}' })
+    .then(({ status }) => status === 401, () => false);
 
 /** Returns a key by which readers recognise a message that is sent again. */
 export const newKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), byte => byte.toString(16).padStart(2, '0')).join('');

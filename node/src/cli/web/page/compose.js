@@ -2,7 +2,7 @@
 
 /** @import { Message } from './api.js' */
 /** @import { Draft } from './session.js' */
-import { act, newKey, reason } from './api.js';
+import { Unanswered, act, newKey, reason } from './api.js';
 import { completes } from './complete.js';
 import { share } from './connection.js';
 import { $, ask, find, make } from './dom.js';
@@ -66,7 +66,10 @@ async function sendPrivately(line, to) {
 async function leave() {
   const what = make('p', {}, 'Your member ends, and its page too. The others chat on.');
   if (me.isOwner && !(await ask('Leave the chat?', [what], 'Leave'))) return;
-  await act({ do: 'leave' });
+  // Leaving ends the stream, often before the reply arrives.
+  await act({ do: 'leave' }).catch(error => {
+    if (!(error instanceof Unanswered)) throw error;
+  });
   if (me.isOwner) return;
   signOut();
   location.reload();
@@ -109,7 +112,7 @@ onAction('reply', ({ id }) => {
   edit({ replyTo: id });
   return writeTo('');
 });
-$('#replying button').addEventListener('click', () => edit({ replyTo: null }));
+$('#replying button').addEventListener('click', () => cancelReply());
 $('#to').addEventListener('change', () => {
   writeTo(find(HTMLSelectElement, '#to').value);
   if (tab.draft.to) edit({ replyTo: null });
@@ -146,3 +149,5 @@ $('#log').addEventListener('keydown', event => {
 });
 
 export const restoreDraft = () => edit(tab.draft);
+
+export const cancelReply = () => edit({ replyTo: null });

@@ -13,7 +13,7 @@ import * as outbox from './outbox.js';
 import { progress, travel } from './picture.js';
 import { resetProposals, updateProposal } from './proposals.js';
 import { list, span, visible } from './text.js';
-import { addWhisper, settle } from './whispers.js';
+import { addWhisper, settle, settleAll } from './whispers.js';
 
 /** The time in ms that a guest has to turn up at another member before the page says that they are gone. */
 const MOVING_TIME = 15_000;
@@ -74,7 +74,7 @@ const replies = {
   proposals: resetProposals,
   leaders: recall,
   status: see,
-  waiting: ({ messages }) => messages.forEach(settle),
+  waiting: settleAll,
 };
 
 /** @type {Record<string, (event: any, isNew: boolean) => unknown>} */

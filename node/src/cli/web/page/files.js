@@ -1,12 +1,16 @@
 // Sending files: by paste, by drop or with the button.
 
 import { newKey, reason, upload } from './api.js';
+import { cancelReply } from './compose.js';
 import { $, ask, find, make } from './dom.js';
 import { answer, toEnd } from './log.js';
-import { tab } from './session.js';
+import { save, tab } from './session.js';
 import { bytes, list, visible } from './text.js';
 
 const MAX_BYTES = 100 * 2 ** 20;
+
+/** The time in ms for which a failed upload is remembered. The page may be about to move, and must report it there. */
+const MOVING_TIME = 15_000;
 
 /** @param {File[]} files */
 async function offer(files) {
@@ -16,8 +20,18 @@ async function offer(files) {
   if (large) return answer(`Nothing was sent: ${large.name} has ${bytes(large.size)}, and a file has at most ${bytes(MAX_BYTES)}.`, true);
   const what = list(files.map(({ name, size }) => `${visible(name)} (${bytes(size)})`));
   if (!(await ask('Send to everyone?', [make('p', {}, what)], 'Send'))) return undefined;
+  cancelReply();
+  tab.uploads = [...(tab.uploads ?? []), ...files.map(({ name }) => name)];
+  save();
   for (const file of files) await send(file, replyTo);
   return undefined;
+}
+
+/** @param {string} name */
+function forget(name) {
+  const at = tab.uploads?.indexOf(name) ?? -1;
+  if (at >= 0) tab.uploads?.splice(at, 1);
+  save();
 }
 
 /**
@@ -33,7 +47,9 @@ async function send(file, replyTo) {
       progress.value = done;
       if (done >= file.size) stage.textContent = 'copying to other members…';
     });
+    forget(file.name);
   } catch (error) {
+    setTimeout(forget, MOVING_TIME, file.name);
     answer(`${file.name} was not sent: ${reason(error)}`, true);
   }
   row.remove();
@@ -48,6 +64,9 @@ function take(event, files) {
   event.preventDefault();
   offer([...files]);
 }
+
+for (const name of tab.uploads?.splice(0) ?? []) answer(`The upload of ${name} was interrupted. Send it again if it is not in the chat.`, true);
+save();
 
 const chooser = find(HTMLInputElement, '#chooser');
 $('#attach').addEventListener('click', () => chooser.click());

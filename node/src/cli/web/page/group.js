@@ -13,7 +13,7 @@ const LOOK_INTERVAL = 2000;
 /** The most absent people that the page remembers. */
 const MAX_AWAY = 200;
 
-/** @type {Map<string, Member>} Everybody who is here, by person, in the order in which they came. */
+/** @type {Map<string, Member>} Everybody who is here, by person. */
 export const members = new Map();
 
 /** @type {Set<string>} The names of people who were here. */
@@ -106,16 +106,16 @@ export async function look() {
   try {
     if (recalls > 0) {
       recalls -= 1;
-      recall(await act({ do: 'leaders' }));
+      recall(await act({ do: 'leaders' }, 2 * LOOK_INTERVAL));
     }
-    see(await act({ do: 'status' }));
+    see(await act({ do: 'status' }, 2 * LOOK_INTERVAL));
   } catch {
     // The stream of events says what is wrong.
   }
 }
 
 export function showPeople() {
-  const all = [...members.values()];
+  const all = [...members.values()].sort((one, other) => one.name.localeCompare(other.name));
   for (const name of away) if (away.size > MAX_AWAY || memberCalled(name)) away.delete(name);
   me.name = members.get(me.person)?.name ?? me.name;
   $('#leads').replaceChildren(leader() ? `${leader()} leads` : 'Electing a leader…');
@@ -124,7 +124,7 @@ export function showPeople() {
     const roles = [isMe(id) && 'you', name === leader() && 'leads', via !== 'peer' && `with ${hostOf(name)}`];
     const properties = { className: 'person', disabled: isMe(id), title: isMe(id) ? '' : `Write to ${name} alone` };
     const about = make('small', {}, roles.filter(Boolean).join(', '));
-    return make('li', {}, make('button', { ...properties, onclick: () => writeTo(name) }, face(name), name, about));
+    return make('li', {}, make('button', { ...properties, onclick: () => writeTo(name) }, face(name), make('span', {}, name), about));
   }));
   showRecipient();
 }

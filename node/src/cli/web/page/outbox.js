@@ -12,7 +12,10 @@ import { visible } from './text.js';
 const MAX_WAITING = 50;
 
 /** The pause before another try, in ms. */
-const RETRY = 1000;
+const RETRY = 250;
+
+/** The first wait for a reply, in ms. It doubles with each try, since the link may only be slow. */
+const PATIENCE = 2000;
 
 /** @type {Map<string, string>} The ids of the messages that this member has taken, by their keys. */
 const taken = new Map();
@@ -23,7 +26,7 @@ const shown = new Map();
 /** @type {(message: Outgoing, error: unknown) => void} */
 let onRefusal = () => {};
 
-let isOpen = false, isSending = false;
+let isOpen = false, isSending = false, tries = 0;
 
 /** @param {typeof onRefusal} handler */
 export const whenRefused = handler => (onRefusal = handler);
@@ -78,13 +81,14 @@ async function flush() {
   if (!next || !isOpen || isSending) return;
   isSending = true;
   try {
-    const reply = await act({ do: 'type', ...next });
+    const reply = await act({ do: 'type', ...next }, PATIENCE * 2 ** Math.min(tries++, 4));
+    tries = 0;
     if (reply.shown) answer(reply.shown);
     if (!reply.message) remove(next.key);
     else if (tab.outbox.includes(next) && !taken.has(next.key)) taken.set(next.key, reply.message);
   } catch (error) {
     if (error instanceof Unanswered) {
-      await new Promise(resolve => setTimeout(resolve, RETRY));
+      await new Promise(resolve => setTimeout(resolve, RETRY * Math.min(tries, 8)));
     } else {
       remove(next.key);
       onRefusal(next, error);

@@ -1,7 +1,7 @@
 // The entry point: it connects the parts, and lets newcomers in.
 
 /** @import { State } from './connection.js' */
-import { act, reason } from './api.js';
+import { act, isRevoked, reason } from './api.js';
 import { restoreDraft } from './compose.js';
 import { claim, follow } from './connection.js';
 import { $, ask, draw, find, make, modal, show, warn } from './dom.js';
@@ -13,7 +13,7 @@ import { recount } from './notify.js';
 import * as outbox from './outbox.js';
 import { squares } from './picture.js';
 import './search.js';
-import { guest, setGuest, tab } from './session.js';
+import { guest, setGuest, signOut, storedGuest, tab } from './session.js';
 import { restoreWhispers } from './whispers.js';
 
 let isJoining = false;
@@ -33,8 +33,8 @@ function onState(state) {
 function turnAway() {
   if (!guest) return warn('member', tab.link ? 'This link is not valid any more: open the new one' : 'Open this page by its link: @web shows one');
   const onclick = () => {
-    setGuest(null);
-    claim();
+    signOut();
+    location.reload();
   };
   return warn('member', 'You were removed, or this link is not valid any more', make('button', { onclick }, 'Join again'));
 }
@@ -87,3 +87,5 @@ showRecipient();
 restoreWhispers();
 follow({ onEvent: handle, onState });
 look();
+// A guest who has moved here takes the place of a revoked one, so that new tabs find them.
+if (tab.guest && (await isRevoked(storedGuest()?.token ?? ''))) setGuest(guest);

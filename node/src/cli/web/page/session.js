@@ -9,7 +9,7 @@
 /** @typedef {{ person: string, name: string }} Recipient */
 /** @typedef {{ text: string, command: boolean, to: Recipient | null, replyTo: string | null }} Draft */
 /** @typedef {{ message: Message, own: boolean, state?: string }} Whisper */
-/** @typedef {{ link: string, draft: Draft, outbox: Outgoing[], whispers: Whisper[], guest?: Guest }} Tab */
+/** @typedef {{ link: string, draft: Draft, outbox: Outgoing[], whispers: Whisper[], uploads?: string[], guest?: Guest }} Tab */
 
 /** The most characters of private lines that move along. Browsers limit the length of a URL. */
 const MAX_MOVED_WHISPERS = 300_000;
@@ -27,7 +27,7 @@ function parse(json) {
 }
 
 /** @returns {Guest | null} */
-const storedGuest = () => parse(localStorage.getItem('guest'));
+export const storedGuest = () => parse(localStorage.getItem('guest'));
 
 /**
  * @param {string} link
@@ -58,7 +58,10 @@ export const tab = restore();
 /** This tab's guest. The owner has none, and neither has somebody who has yet to join. */
 export let guest = tab.guest ?? (storedGuest()?.link === tab.link ? storedGuest() : null);
 
+let hasMoved = false;
+
 export function save() {
+  if (hasMoved) return;
   try {
     sessionStorage.setItem('tab', JSON.stringify(tab));
   } catch {
@@ -79,7 +82,7 @@ export function setGuest(next) {
 /** Forgets the guest and all that was theirs. The link stays, so that somebody else can join. */
 export function signOut() {
   setGuest(null);
-  Object.assign(tab, blank(tab.link));
+  Object.assign(tab, blank(tab.link), { uploads: [] });
   save();
 }
 
@@ -92,6 +95,9 @@ export function moveTo(url) {
   const whispers = [...tab.whispers], sound = localStorage.getItem('sound');
   while (JSON.stringify(whispers).length > MAX_MOVED_WHISPERS) whispers.shift();
   const moved = JSON.stringify({ guest, sound, tab: { ...tab, whispers } });
+  // A later visit to this origin must not find what has moved on.
+  sessionStorage.removeItem('tab');
+  hasMoved = true;
   location.replace(`${url}#${new URLSearchParams({ moved })}`);
 }
 

@@ -44,4 +44,13 @@ export function settle({ id, state }) {
   for (const line of document.querySelectorAll(`.private[data-id="${CSS.escape(id)}"]`)) place(line, state);
 }
 
+/**
+ * Takes the states that this member knows. Other messages that were waiting have stayed at a former member.
+ * @param {{ messages: { id: string, state: string }[] }} reply
+ */
+export function settleAll({ messages }) {
+  for (const { message: { id }, state } of tab.whispers) if (state === 'waiting') settle({ id, state: 'left at your former member' });
+  messages.forEach(settle);
+}
+
 export const restoreWhispers = () => tab.whispers.forEach(display);
