@@ -1,9 +1,12 @@
 //! Mentions, replies, retractions and private messages that wait.
 
 use std::fs::{self, File};
+use std::process::Command;
+use std::sync::Arc;
 
+use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, history, place_of};
-use mesh_tests::{Cluster, Peer};
+use mesh_tests::{Cluster, Peer, Process};
 use serde_json::json;
 
 use super::Crew;
@@ -89,6 +92,39 @@ fn a_private_message_waits_on_disk_only_if_a_script_asks_for_that() {
 }
 
 #[test]
+fn retracting_the_last_message_never_takes_a_public_one_for_a_private_one() {
+    let mut mesh = Cluster::of(["bob"]);
+    let alice = mesh.start(mesh.through_first("alice").with("--web", 0));
+    let retract = || Visitor::owner(alice).act(r#"{"do":"type","line":"@retract"}"#)["event"].clone();
+    place_of(alice, &alice.say("important"));
+    alice.ask(json!({"do": "msg", "to": "bob", "text": "hunter2", "keep": true}));
+    assert_eq!(retract(), "error");
+    // Times have whole milliseconds, and a tie counts as private.
+    eventually("a later message is retracted", || {
+        alice.say("oops");
+        retract() == "reply"
+    });
+    assert_eq!(texts(alice)[0], "important");
+}
+
+#[test]
+fn a_headless_member_takes_a_private_message_only_while_somebody_follows_its_events() {
+    let crew = Crew::of(&["alice"]);
+    let start = |command: &mut Command| Process::start("bob", command, Arc::default(), |_| ());
+    let _bob = start(&mut crew.launch("bob").switch("--headless").command());
+    let alice = crew.mesh.peer("alice");
+    alice.meets("bob");
+    let is_delivered = || alice.ask(json!({"do": "msg", "to": "bob", "text": "psst"}))["delivered"].clone();
+    assert_eq!(is_delivered(), false);
+    let events = start(&mut crew.command("bob", &["events", "--json"]));
+    eventually("the events are followed", || {
+        alice.say("anybody?");
+        !events.stdout().is_empty()
+    });
+    assert_eq!(is_delivered(), true);
+}
+
+#[test]
 fn a_message_that_is_sent_again_with_its_key_is_heard_once() {
     let mesh = Cluster::of(["alice", "bob"]);
     let say = json!({"do": "say", "text": "once", "key": "ab".repeat(16)});
@@ -104,8 +140,8 @@ fn the_output_of_a_command_is_one_message_and_never_a_command() {
         fs::write(crew.path("input"), content).unwrap();
         crew.command("alice", &["say", "--stdin"]).stdin(File::open(crew.path("input")).unwrap()).output().unwrap()
     };
-    assert!(say(b"@exit\n\tindented\n").status.success());
-    crew.mesh.peer("alice").hears("@exit\n\tindented");
+    assert!(say(b"@exit\n\t\x1b[1;31m\x1b[Kindented\x1b[m\x1b[2J\n").status.success());
+    crew.mesh.peer("alice").hears("@exit\n\tindented\u{1b}[2J");
     for refused in [&b""[..], &[b'x'; 70_000]] {
         let output = say(refused);
         assert!(!output.status.success() && !output.stderr.is_empty(), "{output:?}");

@@ -73,7 +73,14 @@ async fn resolve(node: &Node, speaker: Speaker<'_>, target: Target) -> Result<Me
         }
         _ => {
             let own = lines.rfind(|line| Person::of(line.message.from_id) == Person::of(speaker.id()));
-            own.ok_or("none of the latest messages is yours".into())
+            let private = speaker.kept().await?.iter().map(|kept| kept.sent_at).max();
+            match own {
+                // Somebody who wants a private message back must not lose an earlier public one.
+                _ if private >= own.as_ref().map(|line| line.message.sent_at) && private.is_some() => {
+                    Err("your last message was private and cannot be retracted: name a public one by its number".into())
+                }
+                own => own.ok_or("none of the latest messages is yours".into()),
+            }
         }
     };
     found.map(|line| line.message.id).map_err(CommandError::NoMessage)

@@ -81,6 +81,7 @@ fn read_text() -> Result<String, Failure> {
         return Err(too_long());
     }
     let text = input::decode(&bytes).ok_or_else(|| refuse("is not UTF-8 or UTF-16 text"))?;
+    let text = input::without_colours(&text);
     let text = text.strip_suffix("\r\n").or_else(|| text.strip_suffix('\n')).unwrap_or(&text);
     (text.len() <= MAX_TEXT_BYTES).then(|| text.into()).ok_or_else(too_long)
 }

@@ -20,6 +20,9 @@ pub(super) fn send(target: &Target, path: &Path, json: bool) -> Result<(), Failu
 }
 
 pub(super) fn fetch(target: &Target, file: &str, output: &Path, json: bool) -> Result<(), Failure> {
+    if ["-", "/dev/stdout"].map(Path::new).contains(&output) {
+        return Err(Failure::Arguments("the member writes the file, so --output must be a path and not stdout".into()));
+    }
     transfer(target, &json!({ "do": "fetch", "file": file.trim(), "output": whole(output)? }), json).map(drop)
 }
 

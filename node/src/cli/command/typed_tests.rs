@@ -1,0 +1,200 @@
+//! Tests of typed lines.
+
+use super::*;
+use crate::Query;
+
+fn say(text: &str) -> Typed {
+    Typed::Command(Command::Say { text: text.into() })
+}
+
+fn msg(to: &str, text: &str) -> Typed {
+    Typed::Command(Command::Msg { to: to.into(), text: text.into() })
+}
+
+#[track_caller]
+fn is_refused_with_usage(line: &str) {
+    let error = parse(line).unwrap_err();
+    assert!(error.starts_with("nothing was sent: type `@"), "{line}: {error}");
+}
+
+#[test]
+fn what_is_no_command_is_said_as_it_was_typed() {
+    for text in ["Hi", " Hi  all ", "mail bob@home", " @members", "\"@exit\""] {
+        assert_eq!(parse(text), Ok(say(text)));
+    }
+    for nothing in ["", " ", "\t  "] {
+        assert_eq!(parse(nothing), Ok(Typed::Nothing));
+    }
+}
+
+#[test]
+fn a_text_that_begins_with_an_at_begins_with_two() {
+    assert_eq!(parse("@@exit"), Ok(say("@exit")));
+    assert_eq!(parse("@@"), Ok(say("@")));
+    assert_eq!(parse("@@@bob"), Ok(say("@@bob")));
+}
+
+#[test]
+fn a_slash_is_an_at_as_in_other_chats_and_nothing_that_begins_with_one_is_said_by_mistake() {
+    assert_eq!(parse("/msg carol my password"), Ok(msg("carol", "my password")));
+    assert_eq!((parse("/quit").is_err(), parse("/HELP")), (true, Ok(Typed::Help)));
+    assert_eq!(parse("/exit"), Ok(Typed::Command(Command::Leave)));
+    assert_eq!((parse("//usr/bin"), parse("//")), (Ok(say("/usr/bin")), Ok(say("/"))));
+    assert_eq!((parse("/@x").is_err(), parse("and/or")), (true, Ok(say("and/or"))));
+    let error = parse("/usr").unwrap_err();
+    assert!(error.ends_with("a text that begins with / is typed with //)"), "{error}");
+}
+
+#[test]
+fn only_a_known_name_that_is_no_command_begins_a_mention() {
+    let names = ["Alice", "bob", "meg", "exit"].map(|name| name.parse().unwrap());
+    let parse = |draft| parse_among(draft, true, &names);
+    for mention in ["@alice can you look?", "@BOB: hi", "@meg hi", "@bob,\n  see this\n"] {
+        assert_eq!(parse(mention), Ok(say(mention)));
+    }
+    for refused in ["@carol hi", "@mgs bob secret", "@meg bob secret", "/alice hi"] {
+        parse(refused).unwrap_err();
+    }
+    assert_eq!((parse("@exit"), parse("@msg bob hi")), (Ok(Typed::Command(Command::Leave)), Ok(msg("bob", "hi"))));
+}
+
+#[test]
+fn a_dropped_file_may_come_in_quotes() {
+    assert_eq!(parse("@send '/tmp/a b.png' "), Ok(Typed::Command(Command::Send { path: "/tmp/a b.png".into() })));
+}
+
+#[test]
+fn a_path_is_text() {
+    assert_eq!(parse("/var/log is full"), Ok(say("/var/log is full")));
+}
+
+#[test]
+fn a_paste_is_one_unchanged_message_whatever_it_begins_with() {
+    for first in ["/exit", "@remove bob", "@@ -1 +1 @@", "// note", "@Override", "@propose tea", "  x", ""] {
+        let paste = format!("{first}\n/exit\n");
+        assert_eq!(parse_draft(&paste, false), Ok(say(&paste)));
+    }
+    assert_eq!(parse_draft("@propose a\nb", true), Ok(Typed::Command(Command::Propose { text: "a\nb".into() })));
+}
+
+#[test]
+fn nothing_that_looks_private_is_said_to_everyone() {
+    for before in ["", " ", "\n", "\u{feff}", "\u{a0}"] {
+        for text in ["key", "  key:\n\tvalue\n"] {
+            assert_eq!(parse_draft(&format!("{before}/MSG bob {text}"), false), Ok(msg("bob", text)));
+            for miss in ["@mgs bob", "/msgbob", "/mesg bob", "/dm bob"] {
+                parse_draft(&format!("{before}{miss} {text}"), false).unwrap_err();
+            }
+        }
+    }
+    parse_draft("@bob a\nb", true).unwrap_err();
+}
+
+#[test]
+fn each_command_is_known() {
+    for (line, command) in [
+        ("@members", Command::Members),
+        ("@nick Zoë", Command::Nick { name: "Zoë".into() }),
+        ("@leader ", Command::Leader),
+        ("@status", Command::Status),
+        ("@exit\t", Command::Leave),
+        ("@history", Command::History(Query::Last(20))),
+        ("@history 7 ", Command::History(Query::Last(7))),
+        ("@history 1000000", Command::History(Query::Last(10_000))),
+        ("@search two words", Command::Search { words: "two words".into(), last: 20, before: None }),
+        ("@takeover", Command::Takeover { lost: Vec::new() }),
+        ("@takeover yes ", Command::Takeover { lost: vec!["yes".into()] }),
+        ("@calc 1 + 1", Command::Calc { expression: "1 + 1".into() }),
+        ("@MEMBERS", Command::Members),
+        ("@Propose tea at five?", Command::Propose { text: "tea at five?".into() }),
+        ("@propose tea at five?", Command::Propose { text: "tea at five?".into() }),
+        ("@consent 3", Command::Vote { on: Motion::Number(3), consent: true }),
+        ("@reject #3 ", Command::Vote { on: Motion::Number(3), consent: false }),
+        ("@proposals", Command::Proposals),
+        ("@remove Bob", Command::Remove { name: "Bob".into() }),
+        ("@invite once ", Command::Invite { seconds: 24 * 60 * 60 }),
+    ] {
+        assert_eq!(parse(line), Ok(Typed::Command(command)));
+    }
+    assert_eq!((parse("@help"), parse("@invite ")), (Ok(Typed::Help), Ok(Typed::Invite)));
+    is_refused_with_usage("@invite twice");
+    for form in forms() {
+        let typed = parse(&format!("@{}", form.name));
+        assert!(!typed.is_err_and(|error| error.starts_with("there is no command")), "{}", form.name);
+    }
+}
+
+#[test]
+fn a_private_message_has_a_name_and_a_text() {
+    assert_eq!(parse("@msg bob Hi  there "), Ok(msg("bob", "Hi  there ")));
+    assert_eq!(parse("@msg  bob\t @exit"), Ok(msg("bob", "@exit")));
+    for bad in ["@msg", "@msg ", "@msg bob", "@msg bob  "] {
+        assert_eq!(parse(bad), Err("nothing was sent: type `@msg NAME TEXT`".into()), "{bad}");
+    }
+}
+
+#[test]
+fn a_command_with_something_behind_it_is_not_guessed_at() {
+    assert_eq!(parse("@exit now"), Err("nothing was sent: type `@exit`".into()));
+    for bad in ["@members all", "@history all", "@history 0", "@history -1", "@history 1 2", "@search", "@search  "] {
+        is_refused_with_usage(bad);
+    }
+}
+
+#[test]
+fn an_unknown_command_is_answered_with_the_nearest_one() {
+    for (line, nearest) in [
+        ("@memebrs", "@members"),
+        ("@LEADRE", "@leader"),
+        ("@quit", "@exit"),
+        ("@mgs bob Hi", "@msg"),
+        ("@stat", "@status"),
+        ("@halp", "@help"),
+        ("@hist", "@history"),
+        ("@serach", "@search"),
+        ("@take-over", "@takeover"),
+    ] {
+        let error = parse(line).unwrap_err();
+        assert!(error.contains(&format!("nothing was sent: did you mean {nearest}? (")), "{line}: {error}");
+    }
+    for line in ["@", "/vmlinuz is gone"] {
+        let error = parse(line).unwrap_err();
+        assert!(error.contains("nothing was sent (@help"), "{line}: {error}");
+    }
+    let error = parse("@b\x1b[2J").unwrap_err();
+    assert!(!error.contains('\x1b'), "{error}");
+    assert!(parse(&format!("@{}", "x".repeat(1_000_000))).is_err());
+}
+
+#[test]
+fn a_vote_is_on_a_number_and_nothing_is_proposed_without_words() {
+    for bad in
+        ["@consent", "@consent x", "@reject -1", "@reject 1 2", "@propose", "@propose  ", "@calc", "@proposals 1"]
+    {
+        is_refused_with_usage(bad);
+    }
+}
+
+#[test]
+fn edits_are_counted() {
+    for (from, to, distance) in [("", "", 0), ("abc", "abc", 0), ("", "abc", 3), ("kitten", "sitting", 3)] {
+        assert_eq!(edits(&from.chars().collect::<Vec<_>>(), to), distance);
+    }
+}
+
+#[test]
+fn a_draft_may_begin_with_a_mention_unless_it_looks_like_a_mistyped_private_message() {
+    let names = ["bob", "meg", "help"].map(|name| name.parse().unwrap());
+    for draft in ["@bob look", "@Bob, look", "@bob's box is down", "@meg hello"] {
+        assert_eq!(parse_among(draft, true, &names), Ok(say(draft)));
+    }
+    assert!(["@eve look", "@meg bob hunter2"].iter().all(|draft| parse_among(draft, true, &names).is_err()));
+    assert_eq!(parse_among("@help", true, &names), Ok(Typed::Help));
+}
+
+#[test]
+fn a_path_may_be_quoted_or_escaped_as_terminals_drop_it() {
+    for line in ["@send My Notes.txt", "@send 'My Notes.txt' ", r"@send My\ Notes.txt"] {
+        assert_eq!(parse(line), Ok(Typed::Command(Command::Send { path: "My Notes.txt".into() })), "{line}");
+    }
+}
