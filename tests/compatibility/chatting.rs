@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use mesh_tests::Cluster;
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually, history, place_of, until_voters};
+use mesh_tests::places::{eventually, eventually_within, history, place_of, until_voters};
+use mesh_tests::{Cluster, PATIENCE};
 use serde_json::json;
 
 #[test]
@@ -49,17 +49,22 @@ fn the_release_reads_plain_text_and_current_members_get_the_rest_from_each_other
 #[test]
 fn a_retraction_reaches_a_member_that_gets_its_snapshot_from_the_release() {
     let ([released, _], mut mesh) = (crate::versions(), Cluster::empty());
-    mesh.start(mesh.launch("old").using(&released).with("--priority", 9).with("--history", 20)).ready();
-    mesh.start(mesh.through_first("alice").with("--history", 20)).ready();
+    mesh.start(mesh.launch("old").using(&released).with("--priority", 9)).ready();
+    mesh.start(mesh.through_first("alice")).ready();
     until_voters(&mesh, 2);
     let alice = mesh.peer("alice");
-    (0..300).for_each(|number| _ = place_of(alice, &alice.say(&format!("line {number}"))));
+    // Together these are more than a member keeps in memory.
+    for batch in 0..130 {
+        (0..900).for_each(|_| alice.tell(json!({"do": "say", "text": "x"})));
+        place_of(alice, &alice.say(&batch.to_string()));
+    }
     let password = alice.say("hunter2");
     place_of(alice, &alice.say("oops"));
     alice.ask(json!({"do": "retract", "message": password}));
     let bob = mesh.join("bob");
-    eventually("bob lacks the start and the password", || {
-        let texts: Vec<_> = history(bob).iter().map(|entry| entry["text"].clone()).collect();
-        texts.ends_with(&[json!("line 299"), json!("oops")]) && texts[0] != "line 0"
+    eventually_within(6 * PATIENCE, "bob lacks the password", || {
+        let entries = &bob.ask(json!({"do": "history", "last": 2}))["entries"];
+        entries[0]["text"] == "129" && entries[1]["text"] == "oops"
     });
+    assert!(bob.ask(json!({"do": "history", "from": 1, "limit": 1}))["first"].as_u64() > Some(2), "it had a snapshot");
 }
