@@ -78,3 +78,13 @@ fn a_revocation_reaches_a_member_that_was_away_and_survives_its_restart() {
     start(&mut mesh, "carol");
     assert!([link, dora, emil].iter().all(|visitor| is_refused(&visitor.at(mesh.peer("carol")))));
 }
+
+#[test]
+fn a_member_without_a_page_revokes_the_link() {
+    let mut mesh = mesh(&["alice"]);
+    let link = newcomer(mesh.peer("alice"));
+    let bob = mesh.join("bob");
+    eventually("bob knows of the page", || bob.ask(json!({"do": "web", "new": true})).is("reply"));
+    assert!(is_refused(&link));
+    Visitor::with_link(&bob.ask(json!({"do": "web", "new": true})).text("link")).join("dora");
+}

@@ -232,9 +232,14 @@ impl Command {
                 details: Some(node.details().await?),
             },
             Self::Doctor => Reply::Diagnosis { findings: node.diagnose().await? },
-            Self::Web | Self::NewWeb if links().is_none() => return Err(CommandError::NoPage),
-            Self::Web => web(node.lobby().link().await?, None),
-            Self::NewWeb => node.lobby().replace_link().await.map(|(token, unreached)| web(token, Some(unreached)))?,
+            Self::Web => web(&links().ok_or(CommandError::NoPage)?.page, node.lobby().link().await?, None),
+            Self::NewWeb => {
+                // A member without a page revokes as well, and shows the new link to another's.
+                let other = node.lobby().pages().await?.pop().map(|(_, url)| url);
+                let page = links().map(|links| links.page.clone()).or(other).ok_or(CommandError::NoPage)?;
+                let (token, unreached) = node.lobby().replace_link().await?;
+                web(&page, token, Some(unreached))
+            }
             Self::Events => Reply::Following {},
             Self::Leave => Reply::Leaving,
         })
@@ -271,8 +276,8 @@ async fn remove(node: &Node, name: String) -> Outcome {
     Ok(Reply::Removed { id, notice: if is_open { OPEN_GROUP } else { SECRET_KEPT }, name })
 }
 
-fn web(token: Token, unreached: Option<Vec<Name>>) -> Reply {
-    let link = links().map(|links| links.for_guests(token)).unwrap_or_default();
+fn web(page: &str, token: Token, unreached: Option<Vec<Name>>) -> Reply {
+    let link = format!("{page}#{token}");
     Reply::Web { qr: qr::rows(&link).unwrap_or_default(), link, unreached }
 }
 
