@@ -90,7 +90,7 @@ def transfer(stack: ExitStack) -> None:
     for member in members:
         member.delay = 0
     fetch = [*members[-1].program, "fetch", file, "--output", str(folder / "copy")]
-    works = [
+    works: list[Callable[[], object]] = [
         partial(receive, listener.getsockname(), folder),
         partial(subprocess.check_output, fetch),
         partial(while_chatting, members, fetch),
