@@ -67,5 +67,14 @@ fn chat_through(
         browser.run("return fetch('health').then(answer => answer.json()).then(facts => 'name' in facts)"),
         false
     );
+
+    // The only other page is on plain HTTP, so this one has nowhere to go.
+    mesh.start(mesh.through_first("bob").with("--web", 0)).ready();
+    mesh.say_to_all("bob", "from next door");
+    browser.shows("from next door");
+    browser.run("Worker.prototype.postMessage = pages => window.probed = pages");
+    mesh.peer("alice").kill();
+    browser.until("window.probed");
+    assert_eq!(browser.run("return window.probed.length"), 0);
     Ok(())
 }

@@ -297,3 +297,9 @@ fn variables_for_a_member_do_not_concern_an_invitation_that_asks_none() {
     let Parsed::Invite(invited) = parse("--once").unwrap() else { panic!() };
     assert!(invited.control.is_some() && invited.data_dir.is_none());
 }
+
+#[test]
+fn discovery_takes_a_truth_value_or_an_interface() {
+    let interface = |value| options(&format!("--name al --discover={value}")).discovery.map(|found| found.interface);
+    assert_eq!(["false", "true", "eth0"].map(interface), [None, Some(None), Some(Some("eth0".into()))]);
+}

@@ -5,8 +5,8 @@ use std::process::Command;
 use std::sync::Arc;
 
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually, history, place_of};
-use mesh_tests::{Cluster, Peer, Process};
+use mesh_tests::places::{eventually, eventually_within, history, place_of};
+use mesh_tests::{Cluster, PATIENCE, Peer, Process};
 use serde_json::json;
 
 use super::Crew;
@@ -71,6 +71,25 @@ fn a_retraction_needs_no_quorum_and_a_newcomer_never_hears_the_text() {
     dave.hears("oops");
     assert_eq!((texts(dave), dave.times_heard("hunter2") + dave.times_heard("hunter3")), (vec!["oops".into()], 0));
     eventually("bob has only that", || texts(crew.mesh.peer("bob")) == ["oops"]);
+}
+
+#[test]
+fn retractions_and_replies_survive_a_merge_whichever_history_wins() {
+    let mut crew = Crew::of(&[]);
+    for name in ["alice", "bob"] {
+        let peer = crew.mesh.start(crew.mesh.launch(name).with("--data-dir", crew.path(name).display()));
+        let (question, password) = (peer.say("question"), peer.say("hunter2"));
+        place_of(peer, &peer.ask(json!({"do": "say", "text": "answer", "reply_to": question})).text("message"));
+        peer.ask(json!({"do": "retract", "message": password}));
+    }
+    crew.start("carol");
+    for peer in crew.mesh.live() {
+        eventually_within(3 * PATIENCE, "both sides' messages are confirmed, without the passwords", || {
+            let entries = history(peer);
+            let replies = entries.iter().filter(|reply| entries.iter().any(|entry| entry["id"] == reply["reply_to"]));
+            entries.iter().all(|entry| entry["index"].is_u64()) && (entries.len(), replies.count()) == (4, 2)
+        });
+    }
 }
 
 #[test]

@@ -20,6 +20,27 @@ fn the_prompt_is_the_name() {
 }
 
 #[test]
+fn a_person_mentions_replies_retracts_and_writes_to_somebody_who_is_away() {
+    let mut mesh = Cluster::of(["Alice", "Carol"]);
+    let (alice, mut bob) = (mesh.peer("Alice"), terminal(&mesh.through_first("Bob")));
+    bob.exp_string("Bob> ").unwrap();
+    bob.send_line("@alice can you look?").unwrap();
+    let question = alice.hears("@alice can you look?").text("id");
+    bob.send_line(&format!("@reply {question} never mind")).unwrap();
+    bob.exp_string("can you look?").unwrap();
+    let reply = alice.hears("never mind");
+    assert_eq!(reply["reply_to"], question);
+    bob.send_line("@retract").unwrap();
+    assert_eq!(alice.wait("the retraction", |event| event.is("retracted"))["id"], reply["id"]);
+    mesh.peer("Carol").tell(serde_json::json!({"do": "leave"}));
+    bob.exp_string("Carol is leaving").unwrap();
+    bob.send_line("@msg carol psst").unwrap();
+    bob.exp_string("waiting: ").unwrap();
+    mesh.join("Carol").wait("the message", |event| event.is("private"));
+    bob.exp_string("is delivered to Carol").unwrap();
+}
+
+#[test]
 fn a_line_being_typed_is_not_torn() {
     let mesh = Cluster::of(["Alice"]);
     let mut bob = terminal(&mesh.through_first("Bob"));

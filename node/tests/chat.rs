@@ -1,0 +1,35 @@
+//! The chat's features, as a program uses them.
+
+use std::io::Cursor;
+use std::time::Duration;
+
+use futures::{StreamExt as _, TryStreamExt as _};
+use node::{Config, Event, Node, Update, runtime};
+
+#[test]
+fn a_bot_replies_with_a_file_that_another_member_reads_and_then_retracts_it() {
+    let all = runtime::timeout(Duration::from_secs(30), async {
+        let (bot, events) = Node::start(Config::new("bot".parse().unwrap())).await.unwrap();
+        let mut config = Config::new("alice".parse().unwrap());
+        config.leaders = vec![bot.address().clone()];
+        let (alice, heard) = Node::start(config).await.unwrap();
+        let (mut updates, mut heard, question) = (events.updates(), heard.updates(), alice.say("ping").await.unwrap());
+        while !matches!(updates.next().await.unwrap(), Update::Event(Event::Message(_))) {}
+        let sent = bot.speaker().replying_to(question).send_file("pong", 4, Cursor::new("pong")).await.unwrap();
+
+        let annotation = loop {
+            if let Update::Annotated(_, annotation) = heard.next().await.unwrap() {
+                break annotation;
+            }
+        };
+        assert_eq!((annotation.reply_to, annotation.file.as_ref()), (Some(question), Some(&sent.file)));
+        let chunks: Vec<_> = alice.archive().fetch(sent.file.id).await.unwrap().try_collect().await.unwrap();
+        assert_eq!(chunks.concat(), b"pong");
+
+        bot.speaker().retract(sent.message).await.unwrap();
+        while !matches!(heard.next().await.unwrap(), Update::Retracted(id) if id == sent.message) {}
+        assert_eq!(alice.archive().find(sent.message).await.unwrap(), None);
+        assert!(alice.archive().fetch(sent.file.id).await.is_err());
+    });
+    runtime::block_on(all).expect("it ends in time");
+}
