@@ -89,8 +89,8 @@ pub(crate) struct Client {
     half_since: Option<Instant>,
     /// The reason why no more bytes come.
     ended: Option<&'static str>,
-    /// True once any bytes have come.
-    has_begun: bool,
+    /// The first two bytes, which tell whether the client speaks another protocol.
+    start: Vec<u8>,
     /// The answer to a client that speaks another protocol.
     last_word: Option<Bytes>,
 }
@@ -106,7 +106,7 @@ impl Client {
             join_timeout: JOIN_TIMEOUT,
             half_since: None,
             ended: None,
-            has_begun: false,
+            start: Vec::new(),
             last_word: None,
         }
     }
@@ -122,8 +122,9 @@ impl Client {
 
     /// Takes bytes from the client. The caller then calls [`Client::poll_step`] until it returns `None`.
     pub(crate) fn handle_bytes(&mut self, bytes: &[u8], now: Instant) {
-        let begins = !std::mem::replace(&mut self.has_begun, true);
-        if begins && frame::is_http_or_tls(bytes) {
+        let missing = 2 - self.start.len();
+        self.start.extend(bytes.iter().take(missing));
+        if missing > 0 && frame::is_http_or_tls(&self.start) {
             // This is a browser, most likely. A web page may make it send bytes that look like frames.
             self.last_word = Some(error("this port speaks only the gateway's protocol: see docs/guide/gateway.md"));
             return self.handle_end("it speaks another protocol");

@@ -38,7 +38,7 @@ pub(crate) struct Frame {
 
 /// Returns true if the first bytes of a connection may be an HTTP method or a TLS handshake.
 pub(crate) fn is_http_or_tls(start: &[u8]) -> bool {
-    matches!(start, [b'A'..=b'Z' | 0x16] | [b'A'..=b'Z', b'A'..=b'Z', ..] | [0x16, 3, ..])
+    matches!(start, [b'A'..=b'Z', b'A'..=b'Z', ..] | [0x16, 3, ..])
 }
 
 /// Returns a frame with an answer to a join.

@@ -401,6 +401,16 @@ fn where_a_token_is_asked_for_only_who_says_it_may_join_and_a_wrong_one_ends_the
     assert!(!desk.is_open(eve) && last[0] == text(AUTH, "\u{1}") && last[1].1.contains("token is wrong"), "{last:?}");
 }
 
+#[test]
+fn another_protocol_is_told_by_two_bytes_even_if_they_come_singly() {
+    for (start, is_frame) in [(b"X\0\0", true), (b"GET", false)] {
+        let mut desk = Desk::new();
+        let client = desk.connect();
+        start.iter().for_each(|byte| desk.input(Input::Bytes(client, vec![*byte])));
+        assert_eq!(desk.is_open(client), is_frame, "{start:?}");
+    }
+}
+
 proptest! {
     #[test]
     fn it_does_not_matter_how_a_conversation_is_cut(cuts in prop::collection::vec(1usize..40, 1..20), seed in 0u64..1000) {
