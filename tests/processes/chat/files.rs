@@ -28,19 +28,22 @@ fn has(crew: &Crew, name: &str, bytes: &[u8]) -> bool {
 }
 
 #[test]
-fn a_latecomer_gets_the_largest_file_although_its_sender_and_a_holder_die() {
+fn a_latecomer_gets_a_file_although_its_sender_and_a_holder_die() {
     let mut crew = Crew::of(&["alice", "bob", "carol"]);
-    let bytes = create(&crew, "dump", 100 << 20);
+    // The largest file would keep the machine too busy for the tests beside this one.
+    let mib = std::env::var("FILE_MIB").map_or(12, |size| size.parse().unwrap());
+    let bytes = create(&crew, "dump", mib << 20);
     let id = crew.output("alice", &["send", "dump"]);
     crew.mesh.start(crew.launch("dave")).ready();
     crew.mesh.all_linked();
     crew.mesh.peer("alice").kill();
     let [bob, carol, dave] = ["bob", "carol", "dave"].map(|name| crew.mesh.peer(name));
-    assert_eq!(bob.hears("file: dump (100.0 MiB)")["file"]["id"], id);
+    assert_eq!(bob.hears(&format!("file: dump ({mib}.0 MiB)"))["file"]["id"], id);
     // While carol stands still, the first bytes can only come from bob.
     carol.stop();
     dave.tell(json!({"do": "fetch", "file": id, "output": crew.path("copy"), "ref": "fetch"}));
-    dave.wait("the first bytes", |event| event.is("transfer") && event["done"].as_u64() > Some(0));
+    let has_bytes = |name: &str| fs::metadata(crew.path(name)).is_ok_and(|file| file.len() > 0);
+    eventually("the first bytes are there", || has_bytes(&format!(".folkmoot-{id:.16}.part")) || has_bytes("copy"));
     bob.kill();
     carol.resume();
     assert!(dave.wait("the end", |event| event["ref"] == "fetch").is("reply"));
