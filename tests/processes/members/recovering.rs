@@ -1,5 +1,6 @@
 //! Histories on disk come through merges and the loss of every disk.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
 use std::net::TcpListener;
 use std::path::Path;
@@ -43,7 +44,14 @@ fn two_long_histories_merge_without_loss_and_old_proposals_are_not_replayed() {
     let loser = || mesh.peers()[..2].iter().find(|peer| peer.count(|event| event.is("unconfirmed")) > 0);
     eventually("one history gives way", || loser().is_some());
     let merged = loser().unwrap().wait_within(6 * PATIENCE, "the report", |event| event.is("merged"));
-    assert_eq!([&merged["moved"], &merged["stranded"], &merged["withheld"]], [MANY, 0, 1]);
+    // Until it gives way, the loser may also confirm some of the winner's messages, which then move as well.
+    let mut places = BTreeMap::<_, BTreeSet<_>>::new();
+    for event in loser().unwrap().events().iter().filter(|event| event.is("confirmed")) {
+        places.entry(event.text("id")).or_default().insert(event["index"].as_u64());
+    }
+    let moved = places.values().filter(|indexes| indexes.len() > 1).count();
+    assert!(moved >= MANY, "{moved}");
+    assert_eq!([&merged["moved"], &merged["stranded"], &merged["withheld"]], [moved, 0, 1]);
     let last = mesh.peer("carol").say("zz");
     said.push("zz".into());
     for peer in mesh.live() {
