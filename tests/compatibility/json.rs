@@ -48,6 +48,7 @@ fn replies_and_events_keep_their_fields_and_codes() {
         ask(recording, alice, "too long", json!({"do": "say", "text": "x".repeat(65_536)}));
         ask(recording, alice, "remove", json!({"do": "remove", "name": "carol"}));
         recording.note(format!("removed: {}", carol.wait("bye", |event| event.is("bye"))["reason"]));
+        carol.process().exit_code();
         ask(recording, alice, "allow", json!({"do": "allow", "id": carol.id()}));
         until_voters(&mesh, 2);
         alice.kill();

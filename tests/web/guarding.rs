@@ -1,9 +1,9 @@
 //! Strangers, and pages of others in the owner's browser.
 
-use std::fs;
-use std::io::{Read as _, Write as _};
+use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
+use std::{fs, io, iter};
 
 use mesh_tests::Outcome;
 use mesh_tests::http::{Answer, Visitor, exchange};
@@ -103,7 +103,9 @@ fn thousands_of_silent_connections_keep_nobody_out_and_end() {
     let mut last = silent.pop().unwrap();
     last.write_all(b"GET / HTTP/1.1\r\nHost: localhost\r\n").unwrap();
     last.set_read_timeout(Some(HEAD_TIMEOUT)).unwrap();
-    let read = last.read(&mut [0; 1024]);
+    // A signal interrupts a read with a timeout, and other tests' processes cause some.
+    let is_final = |read: &io::Result<usize>| !read.as_ref().is_err_and(|error| error.kind() == ErrorKind::Interrupted);
+    let read = iter::repeat_with(|| last.read(&mut [0; 1024])).find(is_final).unwrap();
     assert!(read.is_ok() && began.elapsed() < HEAD_TIMEOUT, "{read:?} after {:?}", began.elapsed());
 }
 

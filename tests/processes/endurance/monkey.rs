@@ -73,8 +73,9 @@ impl Monkey {
         })
     }
 
+    /// Stops a member that has joined. One that is still joining would outlast its join timeout, and end.
     fn stop(&mut self) -> Option<String> {
-        let name = *self.live_names().choose(&mut self.random)?;
+        let name = *self.members().choose(&mut self.random)?;
         self.spares(name).then(|| {
             self.mesh.peer(name).stop();
             format!("stop {name}")
