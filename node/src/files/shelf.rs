@@ -25,6 +25,9 @@ const MEMORY_QUOTA: u64 = 32 << 20;
 /// The least that a file counts towards the quota, which therefore bounds their number too.
 const MIN_CHARGE: u64 = 16 * 1024;
 
+/// The free space that files leave to the history, which shares their disk.
+const DISK_RESERVE: u64 = 32 * 1024 * 1024;
+
 #[derive(Debug)]
 pub(crate) struct Shelf {
     directory: Option<PathBuf>,
@@ -136,7 +139,12 @@ impl Shelf {
         match wanted {
             _ if wanted > MAX_FILE_BYTES => Err(FileError::TooLarge(wanted)),
             _ if charge(wanted) > free => Err(FileError::Quota { wanted, free, quota, has_disk: self.has_disk() }),
-            _ => Ok(state),
+            _ => match &self.directory {
+                Some(directory) if !fits_on_disk(&directory.with_file_name("."), wanted) => {
+                    Err(FileError::Path(directory.clone(), io::ErrorKind::StorageFull.into()))
+                }
+                _ => Ok(state),
+            },
         }
     }
 
@@ -187,7 +195,11 @@ impl Incoming<'_> {
 
     pub(super) fn push(&mut self, chunk: &[u8]) -> Result<(), FileError> {
         match &mut self.part {
-            Some(part) => part.write_all(chunk).map_err(|error| self.failed(error)),
+            Some(part) => {
+                // A part that has filled the disk must not stay there to be resumed.
+                let written = part.write_all(chunk).inspect_err(|_| _ = part.set_len(0));
+                written.map_err(|error| self.failed(error))
+            }
             None => {
                 // A chunk from a peer is a slice of a larger buffer.
                 self.chunks.push(Bytes::copy_from_slice(chunk));
@@ -237,6 +249,12 @@ impl Drop for Incoming<'_> {
     }
 }
 
+/// Returns false if so many more bytes would leave the history too little room. True if the disk does not say.
+fn fits_on_disk(directory: &Path, bytes: u64) -> bool {
+    let free = rustix::fs::statvfs(directory).map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize));
+    free.map_or(true, |free| free >= bytes.saturating_add(DISK_RESERVE))
+}
+
 fn charge(size: u64) -> u64 {
     size.max(MIN_CHARGE)
 }
@@ -271,6 +289,14 @@ pub(super) fn resume(part: &mut File, manifest: &Manifest) -> io::Result<usize> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_file_never_takes_the_last_room_on_a_disk() {
+        let directory = tempfile::tempdir().unwrap();
+        let disk = rustix::fs::statvfs(directory.path()).unwrap();
+        assert!(fits_on_disk(directory.path(), 1));
+        assert!(!fits_on_disk(directory.path(), disk.f_blocks * disk.f_frsize - DISK_RESERVE / 2));
+    }
 
     fn manifest(chunks: &[&[u8]]) -> Manifest {
         let mut manifest = Manifest::default();
