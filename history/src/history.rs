@@ -37,6 +37,8 @@ pub struct History<P> {
     /// The time of the last line said here, until the log knows of it.
     said: Option<Instant>,
     naming: Naming,
+    /// Tells by its body if a line that has lost its place is offered again.
+    is_repeatable: fn(&[u8]) -> bool,
     events: VecDeque<HistoryEvent<P>>,
 }
 
@@ -77,6 +79,7 @@ impl<P: Peer> History<P> {
             saying: None,
             said: None,
             naming: Naming::default(),
+            is_repeatable: |_| true,
             events: VecDeque::new(),
         };
         history.pump(now);
@@ -106,8 +109,19 @@ impl<P: Peer> History<P> {
         self.pump(now);
     }
 
+    /// Limits the lines that are offered again after losing their places to those with such bodies.
+    pub fn repeat_only(&mut self, is_repeatable: fn(&[u8]) -> bool) {
+        self.is_repeatable = is_repeatable;
+    }
+
+    /// Returns true if this line is offered again after losing its place.
+    pub fn repeats(&self, line: &Say) -> bool {
+        (self.is_repeatable)(&line.body)
+    }
+
     /// Offers lines again that this peer knew as confirmed, but that its log lacks. The last lines come first.
-    pub fn take_back(&mut self, lines: Vec<Say>, now: Instant) {
+    pub fn take_back(&mut self, mut lines: Vec<Say>, now: Instant) {
+        lines.retain(|line| self.repeats(line));
         if lines.is_empty() {
             return;
         }
@@ -425,7 +439,9 @@ impl<P: Peer> History<P> {
             LogEvent::Decided { index, piece, applies } => return self.confirm(*index, piece.clone(), *applies, now),
             LogEvent::Undecided { index, entry } => {
                 if let Entry::Line(say) = &**entry {
-                    self.pool.take_back(say.clone().into(), now);
+                    if self.repeats(say) {
+                        self.pool.take_back(say.clone().into(), now);
+                    }
                     self.events.push_back(HistoryEvent::Unconfirmed { id: say.id, was: *index });
                 }
             }

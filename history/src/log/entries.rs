@@ -114,7 +114,7 @@ impl<P> Entries<P> {
     }
 
     /// Returns the weight of all entries.
-    pub(super) fn weight(&self) -> usize {
+    pub fn weight(&self) -> usize {
         self.weight
     }
 

@@ -17,8 +17,8 @@ use super::proposer::{Lead, Proposer};
 use super::replica::Replica;
 use super::voters::Voters;
 use super::{
-    DiskState, Durable, Entries, Entry, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Peer, Piece, Read,
-    Write,
+    Config, DiskState, Durable, Entries, Entry, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Peer, Piece,
+    Read, Write,
 };
 use crate::{Batch, Index, Regime, Session};
 
@@ -42,11 +42,13 @@ impl<P: Peer> Log<P> {
         let mut effects = Effects::new();
         let mut replica = Replica::new(me, durable, &mut effects);
         replica.review_snapshot(&config, false, &mut effects);
+        let mut peers = Peers::new(me, now);
+        peers.is_whole = config.has_store;
         Self {
             config,
             clock: Clock { now, heartbeat: config.heartbeat, patience: 4 * config.heartbeat },
             replica,
-            peers: Peers::new(me, now),
+            peers,
             lead: Lead::new(),
             asks_at: None,
             catch_up: CatchUp::new(),
@@ -59,8 +61,44 @@ impl<P: Peer> Log<P> {
     /// Turns a newcomer's log into a founder's: see [`found`](Self::found). Does nothing if the log has entries.
     pub fn begin(&mut self, now: Instant) {
         if self.replica.is_blank() {
-            self.step(now, |log| log.replica.begin(log.peers.me(), &mut log.effects));
+            self.step(now, |log| log.replica.begin(log.peers.foundation(), &mut log.effects));
         }
+    }
+
+    /// Fixes the number of voters at that of the `founders`, which must be odd and at most
+    /// [`MAX_VOTERS`](crate::MAX_VOTERS). From now on this peer can begin only one log, whose first configuration names
+    /// the founders. A voter is replaced only by a peer that reports a [disk with the history](Self::handle_disk).
+    pub fn fix_voters(&mut self, founders: &[P], now: Instant) {
+        let mut founders = founders.to_vec();
+        founders.sort_unstable();
+        self.step(now, |log| log.peers.founders = Config::of(&founders));
+    }
+
+    /// Notes whether the application still lacks the state that replaces entries missing from this peer's disk.
+    /// Meanwhile the peer takes no other voter's place.
+    pub fn handle_restoring(&mut self, is_restoring: bool, now: Instant) {
+        let is_whole = self.config.has_store && !is_restoring;
+        if self.peers.is_whole != is_whole {
+            self.effects.review(Review::Voters);
+            self.step(now, |log| log.peers.is_whole = is_whole);
+        }
+    }
+
+    /// Gives up the ballot under which this peer leads. If it is still elected, it prepares a greater one.
+    pub fn resign(&mut self, now: Instant) {
+        self.step(now, |log| log.lead.end());
+    }
+
+    /// Takes a snapshot soon, unless the last one covers all decided entries.
+    pub fn request_snapshot(&mut self, now: Instant) {
+        let decided = self.replica.decided();
+        self.step(now, |log| log.replica.snapshots_mut().request(decided));
+    }
+
+    /// Drops the entries up to `index` from memory, as far as a snapshot covers them. A store may then delete those
+    /// before [`first_in_memory`](Self::first_in_memory).
+    pub fn expire(&mut self, index: u64, now: Instant) {
+        self.step(now, |log| log.replica.snapshots_mut().expired = index);
     }
 
     /// Handles the result of an election. The leader may be this peer itself.
@@ -114,7 +152,7 @@ impl<P: Peer> Log<P> {
     pub fn handle_disk(&mut self, peer: P, disk: DiskState, now: Instant) {
         self.step(now, |log| {
             log.peers.note_disk(peer, disk);
-            log.effects.review(Review::Quorum);
+            log.effects.review(if log.peers.founders.is_some() { Review::Voters } else { Review::Quorum });
         });
     }
 
@@ -191,12 +229,12 @@ impl<P: Peer> Log<P> {
 
     /// Begins a takeover: a person has said that the [missing voters](Self::missing_voters), exactly `lost`, are dead.
     /// The reachable members go on without them, in a new regime. Returns false if no voter is missing, if `lost`
-    /// differs, or if this peer is not the elected leader.
+    /// differs, if this peer is not the elected leader, or if [disks are lacking](Self::disks_lacking).
     pub fn takeover(&mut self, lost: &[P], now: Instant) -> bool {
         let missing = self.missing_voters();
         let mut lost = lost.to_vec();
         lost.sort_unstable();
-        let may = self.peers.is_elected() && !missing.is_empty() && missing == lost;
+        let may = self.peers.is_elected() && !missing.is_empty() && missing == lost && self.disks_lacking() == 0;
         if may {
             self.step(now, |log| log.proposer().prepare(true));
         }
@@ -333,7 +371,7 @@ impl<P: Peer> Log<P> {
         let now = self.clock.now;
         self.catch_up.review(self.replica.regime());
         if self.begins_at().is_some_and(|at| at <= now) {
-            self.replica.begin(self.peers.me(), &mut self.effects);
+            self.replica.begin(self.peers.foundation(), &mut self.effects);
         }
         if self.peers.must_adopt(&self.replica) {
             self.lead.elect(false, now);

@@ -36,8 +36,8 @@
 //! [`Log`] hands each input to the parts that it concerns, and then reviews what may have changed. `replica` is this
 //! peer's copy of the log: an `acceptor`, a `chain` and its `snapshots`. `peers` knows the other members. Three roles
 //! work on the copy: a `follower` answers its leader, a `proposer` prepares and leads, and a `learner` fetches decided
-//! entries. `histories` chooses between histories that meet, and `voters` chooses the voters. Whatever leaves the log
-//! goes through `effects`.
+//! entries. `histories` chooses between histories that meet, and `voters` chooses the voters, with `floor` if their
+//! number is fixed. Whatever leaves the log goes through `effects`.
 //!
 //! # Invariants
 //!
@@ -58,6 +58,7 @@ mod durable;
 mod effects;
 mod entries;
 mod entry;
+mod floor;
 mod follower;
 mod giving_way;
 mod histories;

@@ -6,7 +6,7 @@ use std::time::Instant;
 use super::clock::Clock;
 use super::disks::DiskState;
 use super::effects::{Effects, Review};
-use super::entry::Peer;
+use super::entry::{Config, Peer};
 use super::limits::TAKEOVER_TIMEOUT;
 use super::members::{Loss, Members};
 use super::message::{LogMessage, Standing};
@@ -28,6 +28,10 @@ pub(super) struct Peers<P> {
     /// The disks of this peer and of those in reach, members or not.
     disks: BTreeMap<P, DiskState>,
     pub(super) pacing: Pacing<P>,
+    /// The first configuration, if the number of voters is fixed.
+    pub(super) founders: Option<Config<P>>,
+    /// True if this peer has a disk with everything that a voter must hold.
+    pub(super) is_whole: bool,
     /// The elected leader.
     leader: Option<P>,
     /// The content of the elected leader's last heartbeat.
@@ -53,6 +57,8 @@ impl<P: Peer> Peers<P> {
             standings: Standings::new(),
             disks: BTreeMap::new(),
             pacing: Pacing::new(),
+            founders: None,
+            is_whole: false,
             leader: None,
             shown: None,
         }
@@ -128,6 +134,17 @@ impl<P: Peer> Peers<P> {
         self.disks.get(&peer).is_some_and(|disk| disk.has_failed)
     }
 
+    /// Returns true if a peer has a working disk with everything that a voter must hold.
+    pub(super) fn has_whole_disk(&self, peer: P) -> bool {
+        let has_history = self.disks.get(&peer).is_some_and(|disk| disk.has_history);
+        (if peer == self.me { self.is_whole } else { has_history }) && !self.has_failed_disk(peer)
+    }
+
+    /// Returns the first configuration of a log that this peer begins.
+    pub(super) fn foundation(&self) -> Config<P> {
+        self.founders.clone().unwrap_or_else(|| Config { voters: vec![self.me], tie_breaker: self.me, fork: None })
+    }
+
     /// Returns true if a peer in reach has a log on its disk, even if it is not a member yet.
     pub(super) fn reaches_stored_history(&self) -> bool {
         self.disks.values().any(|disk| disk.has_history)
@@ -136,7 +153,9 @@ impl<P: Peer> Peers<P> {
     /// Returns true if this peer has founded a log that nobody has used, and a peer in reach has a used one on its disk.
     /// It then leads nothing until it has adopted that history, which would otherwise lose for want of a quorum.
     pub(super) fn must_adopt(&self, replica: &Replica<P>) -> bool {
-        replica.is_unused_foundation_of(self.me) && self.disks.values().any(|disk| disk.is_used)
+        self.founders.is_none()
+            && replica.is_unused_foundation_of(self.me)
+            && self.disks.values().any(|disk| disk.is_used)
     }
 
     /// Returns the history that this peer [must adopt](Self::must_adopt) and a member to get it from, once one is known.

@@ -6,6 +6,7 @@ use super::clock::Clock;
 use super::effects::{AfterSync, Effects, Review};
 use super::entries::Entries;
 use super::entry::{Config, Entry, Peer};
+use super::floor;
 use super::leader::{Leading, Reported};
 use super::limits::{MAX_SYNC_BYTES, MAX_UNDECIDED_BYTES, MAX_VOTERS, TAKEOVER_TIMEOUT};
 use super::message::Promise;
@@ -283,13 +284,17 @@ impl<P: Peer> Proposer<'_, P> {
         let me = self.peers.me();
         if self.replica.is_blank() {
             // There is nothing to take over.
-            return self.replica.begin(me, self.effects);
+            return self.replica.begin(self.peers.foundation(), self.effects);
         }
         let mut ranked = self.peers.members().in_rank(voters);
         ranked.truncate(MAX_VOTERS);
         if !ranked.contains(&me) {
             ranked.pop();
             ranked.push(me);
+        }
+        if let Some(founders) = &self.peers.founders {
+            let config = self.replica.chain().config().map_or(founders, |(_, config)| config);
+            ranked = floor::after_takeover(config, voters, self.peers);
         }
         if let Some(config) = Config::of(&ranked) {
             self.replica.take_over(config, ballot, self.effects);

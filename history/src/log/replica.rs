@@ -227,9 +227,8 @@ impl<P: Peer> Replica<P> {
         self.acceptor.append(entries, effects);
     }
 
-    /// Begins the log with a configuration of its founder alone, which is decided at once.
-    pub(super) fn begin(&mut self, founder: P, effects: &mut Effects<P>) {
-        let first = Config { voters: vec![founder], tie_breaker: founder, fork: None };
+    /// Begins the log with its first configuration, which is decided at once.
+    pub(super) fn begin(&mut self, first: Config<P>, effects: &mut Effects<P>) {
         self.acceptor.append(Entries::from_iter([Piece::from(Entry::Config(first))]), effects);
         effects.disk.write(Op::Decided(1));
         self.decide_to(1, effects);
@@ -459,7 +458,8 @@ impl<P: Peer> Replica<P> {
     /// ones. `prepares` is true if this peer has promised its accepted log to itself, and needs it.
     pub(super) fn review_snapshot(&mut self, config: &LogConfig, prepares: bool, effects: &mut Effects<P>) {
         // The next snapshot begins as soon as this one is on disk.
-        let covered = self.snapshots.covers().min(self.chain.decided().saturating_sub(config.keep_entries as u64));
+        let old = self.chain.decided().saturating_sub(config.keep_entries as u64);
+        let covered = self.snapshots.covers().min(old.max(self.snapshots.expired));
         self.snapshots.review(&self.chain, config, effects);
         let has_aside = !self.acceptor.is_aligned() && !self.acceptor.tail().is_empty();
         if has_aside && !prepares && self.accepted_regime() == self.chain.regime() && self.acceptor.len() <= covered {
@@ -475,6 +475,10 @@ impl<P: Peer> Replica<P> {
     /// Completes a snapshot with the application's state.
     pub(super) fn keep_state(&mut self, index: Index, state: Bytes, effects: &mut Effects<P>) -> bool {
         self.snapshots.keep_state(index, state, effects)
+    }
+
+    pub(super) fn snapshots_mut(&mut self) -> &mut Snapshots<P> {
+        &mut self.snapshots
     }
 
     /// Notes that the snapshot at `index` is on disk.

@@ -26,22 +26,31 @@ pub(super) struct Snapshots<P> {
     due: Option<Snapshot<P>>,
     /// The weight of the entries since the last one was due.
     weight: usize,
+    /// The index up to which entries leave memory however few there are.
+    pub(super) expired: u64,
 }
 
 impl<P: Peer> Snapshots<P> {
     /// Begins with the snapshot at the start of the log, if there is one.
     pub(super) fn new(start: Option<Snapshot<P>>) -> Self {
-        Self { latest: start, is_written: false, is_on_its_way: false, due: None, weight: 0 }
+        Self { latest: start, is_written: false, is_on_its_way: false, due: None, weight: 0, expired: 0 }
     }
 
     /// Notes more decided entries.
     pub(super) fn weigh(&mut self, piece: &Piece<P>) {
-        self.weight += piece.weight();
+        self.weight = self.weight.saturating_add(piece.weight());
+    }
+
+    /// Makes a snapshot due, if anything was decided since the last.
+    pub(super) fn request(&mut self, decided: u64) {
+        if self.latest.as_ref().map_or(0, |snapshot| snapshot.index) < decided {
+            self.weight = usize::MAX;
+        }
     }
 
     /// Replaces the latest snapshot by that of another peer, or by none, because the log has other entries now.
     pub(super) fn replace(&mut self, snapshot: Option<Snapshot<P>>) {
-        (self.latest, self.due) = (snapshot, None);
+        (self.latest, self.due, self.expired) = (snapshot, None, 0);
         (self.is_written, self.is_on_its_way) = (false, false);
     }
 

@@ -7,7 +7,7 @@ use super::entry::{Config, Entry, Peer, RunningHash};
 use super::leader::Leading;
 use super::limits::TAKEOVER_TIMEOUT;
 use super::quorum::Weight;
-use super::{DiskState, Lineage, Log, Standing};
+use super::{DiskState, Entries, Lineage, Log, Standing, within_message};
 use crate::{Applied, Ballot, Batch, Index, Regime, Session, Verdict};
 
 impl<P: Peer> Log<P> {
@@ -37,7 +37,7 @@ impl<P: Peer> Log<P> {
 
     /// Returns what other members should know about this member's disk: see [`handle_disk`](Self::handle_disk).
     pub fn disk_state(&self) -> DiskState {
-        let has_history = self.config.has_store && !self.replica.is_blank();
+        let has_history = self.peers.is_whole && !self.replica.is_blank();
         let has_failed = self.peers.has_failed_disk(self.me());
         DiskState { has_history, is_used: has_history && self.replica.is_used(), has_failed }
     }
@@ -53,6 +53,24 @@ impl<P: Peer> Log<P> {
         let mut missing = self.voters();
         missing.retain(|voter| !self.peers.can_vote(*voter, &self.replica));
         missing
+    }
+
+    /// Returns the number of voters, if it is [fixed](Self::fix_voters).
+    pub fn fixed_voters(&self) -> Option<usize> {
+        self.peers.founders.as_ref().map(|founders| founders.voters.len())
+    }
+
+    /// Returns how many more members with disks a takeover needs. With fixed voters it needs a majority of their number.
+    pub fn disks_lacking(&self) -> usize {
+        let is_ready = |peer: &P| self.peers.has_whole_disk(*peer) && !self.is_elsewhere(*peer);
+        let disks = self.peers.members().reachable().chain([self.me()]).filter(is_ready).count();
+        self.fixed_voters().map_or(0, |voters| (voters / 2 + 1).saturating_sub(disks))
+    }
+
+    /// Returns the decided entries after `index`, as many as fit one message, or `None` if memory lacks the first.
+    pub fn decided_after(&self, index: u64) -> Option<Entries<P>> {
+        let chain = self.replica.chain();
+        (chain.base() <= index).then(|| within_message(chain.after(index)))
     }
 
     /// Returns true if this peer and the voters that `counts` accepts are a quorum.

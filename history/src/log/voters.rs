@@ -5,6 +5,7 @@ use std::time::Instant;
 use super::clock::Clock;
 use super::effects::{Effects, Review};
 use super::entry::{Config, Peer};
+use super::floor;
 use super::leader::Leading;
 use super::limits::{LEAVE_TIMEOUT, MAX_VOTERS, TAKEOVER_TIMEOUT};
 use super::message::LogMessage;
@@ -73,9 +74,12 @@ impl<P: Peer> Voters<P> {
         }
         self.review_at = None;
         let (_, config) = replica.chain().config()?;
-        let (voters, members) = (config.voters.len(), peers.members());
+        let members = peers.members();
+        // With a floor, no removal is more drastic than another, and every addition is urgent.
+        let (voters, voters_for_adding) =
+            if peers.founders.is_some() { (usize::MAX, 0) } else { (config.voters.len(), config.voters.len()) };
         let removals = config.voters.iter().filter_map(|voter| members.remove_at(*voter, voters, leading.since()));
-        let additions = members.ranked().iter().filter_map(|peer| members.add_at(*peer, voters));
+        let additions = members.ranked().iter().filter_map(|peer| members.add_at(*peer, voters_for_adding));
         let awaited = config.voters.iter().any(|voter| peers.standings().is_elsewhere(*voter, replica.history()));
         self.review_at =
             removals.chain(additions).chain(awaited.then_some(now + TAKEOVER_TIMEOUT)).filter(|at| *at > now).min();
@@ -95,6 +99,9 @@ impl<P: Peer> Voters<P> {
         let acceptor = replica.acceptor();
         if !acceptor.configs().is_empty() || acceptor.promised() != Some(leading.ballot()) {
             return None;
+        }
+        if peers.founders.is_some() {
+            return floor::replacement(config, self.leaving.is_some(), leading, replica, peers, now);
         }
         let (me, members) = (peers.me(), peers.members());
         let wants_out = |voter: P| members.is_leaving(voter) || voter == me && self.leaving.is_some();
@@ -168,7 +175,9 @@ impl<P: Peer> Voters<P> {
             let has_decided = |voter| peers.standings().get(voter).is_some_and(|theirs| theirs.decided >= at);
             config.carries(Weight::Strict, |voter| voter == me || leading.acked(voter) >= at && has_decided(voter))
         });
-        leaving.told = !voters.contains(&me) && is_known || leaving.until <= clock.now;
+        let has_no_spare = |(_, config)| floor::spares(config, peers).next().is_none();
+        let stays_voter = peers.founders.is_some() && replica.chain().config().is_some_and(has_no_spare);
+        leaving.told = if voters.contains(&me) { stays_voter } else { is_known } || leaving.until <= clock.now;
         if leaving.told {
             effects.emit(LogEvent::Left);
         }

@@ -1,0 +1,52 @@
+//! The choice of voters in a group whose number of voters is fixed: they are replaced one by one, and never dropped.
+
+use std::time::Instant;
+
+use super::entry::{Config, Peer};
+use super::leader::Leading;
+use super::peers::Peers;
+use super::quorum::Weight;
+use super::replica::Replica;
+
+/// Returns the configuration in which a spare that has caught up takes the place of a lost voter. `leaves` is true if
+/// this leader is leaving.
+pub(super) fn replacement<P: Peer>(
+    config: &Config<P>,
+    leaves: bool,
+    leading: &mut Leading<P>,
+    replica: &Replica<P>,
+    peers: &Peers<P>,
+    now: Instant,
+) -> Option<Config<P>> {
+    let (me, members) = (peers.me(), peers.members());
+    let is_lost = |voter: &P| match *voter {
+        voter if voter == me => leaves || peers.has_failed_disk(me),
+        voter => {
+            let is_overdue = members.remove_at(voter, usize::MAX, leading.since()).is_some_and(|at| at <= now);
+            is_overdue || members.is_leaving(voter) || peers.has_failed_disk(voter)
+        }
+    };
+    let lost = config.voters.iter().copied().find(is_lost);
+    let is_steady = |peer: &P| if *peer == me { !leaves } else { members.add_at(*peer, 0).is_some_and(|at| at <= now) };
+    let spare = spares(config, peers).find(is_steady).filter(|_| lost.is_some());
+    leading.nominate(spare.filter(|spare| *spare != me));
+    let (lost, spare) = lost.zip(spare.filter(|spare| leading.keeps_up(*spare)))?;
+    let voters: Vec<P> = config.voters.iter().map(|voter| if *voter == lost { spare } else { *voter }).collect();
+    let next = Config::of(&members.in_rank(&voters))?;
+    [config, &next].iter().all(|of| of.carries(Weight::Strict, |voter| peers.can_vote(voter, replica))).then_some(next)
+}
+
+/// Returns the members that could take a voter's place, the highest-ranked first.
+pub(super) fn spares<P: Peer>(config: &Config<P>, peers: &Peers<P>) -> impl Iterator<Item = P> {
+    let is_spare = |peer: &P| !config.has(*peer) && peers.has_whole_disk(*peer) && !peers.members().is_leaving(*peer);
+    peers.members().ranked().iter().copied().filter(is_spare)
+}
+
+/// Returns the voters after a takeover by the members that are `present`. Missing voters keep the remaining seats until
+/// spares replace them, so that a quorum is never smaller than before.
+pub(super) fn after_takeover<P: Peer>(config: &Config<P>, present: &[P], peers: &Peers<P>) -> Vec<P> {
+    let mut voters = peers.members().in_rank(present);
+    voters.retain(|peer| peers.has_whole_disk(*peer));
+    let missing: Vec<P> = config.voters.iter().copied().filter(|voter| !voters.contains(voter)).collect();
+    voters.into_iter().chain(missing).take(config.voters.len()).collect()
+}
