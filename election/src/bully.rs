@@ -169,6 +169,17 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         });
     }
 
+    /// Yields the lead like [`hand_over`](Self::hand_over), and does not ask for it back: this peer claims again only
+    /// when the lead falls vacant.
+    pub fn step_down(&mut self, to: P, now: Instant) {
+        self.step(now, |this| {
+            if this.is_leader() && this.view.reaches(to) {
+                this.hold.abstains = true;
+                this.yield_to(to, Reason::Yielded(this.view.me()), now);
+            }
+        });
+    }
+
     /// Begins to leave. This peer never claims again, and if it leads, it yields to the next in rank.
     pub fn handle_leave(&mut self, now: Instant) {
         self.step(now, |this| this.view.leave());
@@ -224,7 +235,8 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     ///
     /// The wait runs on while the peers settle who leads: this peer may outrank the next leader just as well.
     fn watch_rank(&mut self, now: Instant) {
-        if self.is_leader() || !self.view.is_ready() {
+        self.hold.abstains &= !self.is_leader();
+        if self.is_leader() || !self.view.is_ready() || self.hold.abstains {
             return self.hold.stop();
         }
         let State::Following(following) = self.leadership.state() else { return };

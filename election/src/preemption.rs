@@ -15,6 +15,8 @@ pub(crate) struct Preemption {
     running: Option<Running>,
     fall: Option<Instant>,
     doublings: u32,
+    /// True from a voluntary end of this peer's lead until its next.
+    pub(crate) abstains: bool,
 }
 
 /// A wait that has begun.
@@ -27,7 +29,7 @@ struct Running {
 
 impl Preemption {
     pub(crate) fn new() -> Self {
-        Self { running: None, fall: None, doublings: 0 }
+        Self { running: None, fall: None, doublings: 0, abstains: false }
     }
 
     /// Notes a fall: this peer stopped leading against its will.
