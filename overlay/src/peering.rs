@@ -199,6 +199,17 @@ impl Peering {
         self.pursue_all(now);
     }
 
+    /// Replaces the peers that get no links because their history cannot be mixed with this one's.
+    pub fn set_foreign(&mut self, foreign: BTreeSet<PeerId>, now: Instant) {
+        self.access.foreign = foreign;
+        self.pursue_all(now);
+    }
+
+    /// Returns the peer to which a seed last led.
+    pub fn found_at(&self, seed: &Address) -> Option<PeerId> {
+        self.book.found_at(seed)
+    }
+
     /// Returns the reason why a peer gets no link, if there is one.
     pub fn refusal(&self, peer: PeerId) -> Option<Refusal> {
         self.access.refusal(peer)

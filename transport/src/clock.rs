@@ -19,6 +19,13 @@ pub fn slept() -> Duration {
     Duration::from_micros(SLEPT.fetch_max(read, Ordering::Relaxed).max(read))
 }
 
+/// Returns the time since the machine's start, including its sleep. Other processes can read the same clock, so a
+/// deadline on it stays true however long its message takes.
+pub fn uptime() -> Duration {
+    use rustix::time::{ClockId, clock_gettime};
+    Duration::try_from(clock_gettime(ClockId::Boottime)).unwrap_or_default()
+}
+
 #[cfg(target_os = "linux")]
 fn read_slept() -> u64 {
     use rustix::time::{ClockId, clock_gettime};

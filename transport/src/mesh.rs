@@ -213,6 +213,17 @@ impl Mesh {
         self.shared.end_unwelcome_links();
     }
 
+    /// Replaces the peers whose history cannot be mixed with this one's. They are refused like peers that are not allowed.
+    pub fn set_foreign(&self, foreign: BTreeSet<PeerId>) {
+        self.shared.peering(|peering, now| peering.set_foreign(foreign, now));
+        self.shared.end_unwelcome_links();
+    }
+
+    /// Returns the peer to which a seed last led.
+    pub fn found_at(&self, seed: &Address) -> Option<PeerId> {
+        self.shared.decide(|peering, _| peering.found_at(seed))
+    }
+
     /// Sends a message to one peer, over its link or through others. The message arrives at most once. It is lost if a
     /// link on its way ends before it was written.
     ///

@@ -13,6 +13,8 @@ pub(super) struct Access {
     barred: BTreeSet<PeerId>,
     /// The only peers that may be linked, if there is a list.
     allowed: Option<BTreeSet<PeerId>>,
+    /// The peers whose history cannot be mixed with this one's.
+    pub(super) foreign: BTreeSet<PeerId>,
 }
 
 impl Access {
@@ -30,7 +32,7 @@ impl Access {
             return Some(Refusal::Barred);
         }
         let is_listed = self.allowed.as_ref().is_none_or(|allowed| allowed.contains(&peer));
-        (!is_listed).then_some(Refusal::NotAllowed)
+        (!is_listed || self.foreign.contains(&peer)).then_some(Refusal::NotAllowed)
     }
 
     /// Returns the reason to end the link to a peer, if there is one.

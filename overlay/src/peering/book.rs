@@ -104,6 +104,11 @@ impl Book {
         }
     }
 
+    /// Returns the peer to which a seed last led.
+    pub(super) fn found_at(&self, seed: &Address) -> Option<PeerId> {
+        *self.seeds.get(seed)?
+    }
+
     /// Returns the seeds that led to a peer.
     pub(super) fn led_to(&self, peer: PeerId) -> impl Iterator<Item = Target> {
         let seeds = self.seeds.iter().filter(move |(_, found)| **found == Some(peer));
