@@ -39,6 +39,6 @@ pub use crate::feed::Verdict;
 pub use crate::guests::{Bearer, Guest, Guests, SecretTag};
 pub use crate::id::{FileId, MessageKey, ParseIdError, Person, Token};
 pub use crate::mailbox::{KeepError, Kept, KeptState};
-pub use crate::message::{TAG_ANSWER, TAG_CHAT, TAG_FILE_REQUEST, TAG_GUEST_COMMAND};
+pub use crate::message::{TAG_ANSWER, TAG_CHAT, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_STATE_REQUEST};
 pub use crate::people::Role;
 pub use crate::record::Record;

@@ -18,6 +18,9 @@ pub const TAG_FILE_REQUEST: u16 = TAG_CHAT + 2;
 /// [`Person`](crate::Person), then the command. The answer is a line of JSON.
 pub const TAG_GUEST_COMMAND: u16 = TAG_CHAT + 3;
 
+/// A request for a snapshot of replicated state, or for a piece of one.
+pub const TAG_STATE_REQUEST: u16 = TAG_CHAT + 4;
+
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Message {
     /// Facts that the receiver may lack. If any is news, it answers with its digest.

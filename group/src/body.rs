@@ -1,11 +1,12 @@
 //! Bodies of the history's lines: text, entries of the application, proposals and votes.
 
 use bytes::Bytes;
-use history::{Author, MessageId, Say};
+use history::{Author, Index, MessageId, Say};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::event;
 use crate::name::Name;
 use crate::timestamp::Timestamp;
 
@@ -88,4 +89,14 @@ pub struct Line {
     pub sent_at: Timestamp,
     /// The text.
     pub text: String,
+}
+
+/// Returns the program's own entry, if it is one.
+pub fn own_entry(index: Index, say: &Say) -> Option<event::Entry> {
+    match Body::read(say) {
+        Some((from, Body::Entry { kind, bytes })) => {
+            Some(event::Entry { index, id: say.id, from, kind, bytes: Bytes::copy_from_slice(&bytes) })
+        }
+        _ => None,
+    }
 }

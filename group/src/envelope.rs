@@ -11,6 +11,8 @@ use crate::condition::Condition;
 use crate::lease::Renewal;
 use crate::name::Name;
 use crate::private_line::PrivateLine;
+use crate::service::Tags;
+use crate::service::bootstrap::Stance;
 
 /// The first byte of a frame that holds an [`Envelope`].
 pub(crate) const ENVELOPE: u8 = 2;
@@ -42,6 +44,16 @@ pub(crate) enum Envelope {
     Condition(Condition),
     /// Tag 7: a private message that has waited at the sender, with the name of an author who is no longer there.
     Private(Name, PrivateLine),
+    /// Tag 8, urgent, before anything else from a member with fixed voters: its stance, and true if it wants an answer.
+    Stance(Stance, bool),
+    /// Tag 9, after each hello and with each condition, from a member that has tags.
+    Tags(Tags),
+    /// Tag 10, urgent, from a leader that steps down: a person chose the receiver, whatever its rank.
+    Appointment,
+    /// Tag 11, urgent, to the leader: a numbered request for an index that covers every confirmed entry.
+    Barrier(u64),
+    /// Tag 12, urgent, in answer: the number and the index.
+    BarrierAt(u64, u64),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -77,6 +89,11 @@ impl Envelope {
             Self::Grant(ballot, round) => encode(&(ENVELOPE, 5_u16, ballot, round)),
             Self::Condition(condition) => encode(&(ENVELOPE, 6_u16, condition)),
             Self::Private(name, line) => encode(&(ENVELOPE, 7_u16, name, line)),
+            Self::Stance(stance, asks) => encode(&(ENVELOPE, 8_u16, stance, asks)),
+            Self::Tags(tags) => encode(&(ENVELOPE, 9_u16, tags)),
+            Self::Appointment => encode(&(ENVELOPE, 10_u16)),
+            Self::Barrier(number) => encode(&(ENVELOPE, 11_u16, number)),
+            Self::BarrierAt(number, index) => encode(&(ENVELOPE, 12_u16, number, index)),
         }
     }
 
@@ -91,8 +108,18 @@ impl Envelope {
             [0, 5, content @ ..] => decode(content).map(|(ballot, round)| Self::Grant(ballot, round)),
             [0, 6, content @ ..] => decode(content).map(Self::Condition),
             [0, 7, content @ ..] => decode(content).map(|(name, line)| Self::Private(name, line)),
+            [0, 8, content @ ..] => decode(content).map(|(stance, asks)| Self::Stance(stance, asks)),
+            [0, 9, content @ ..] => decode(content).map(Self::Tags),
+            [0, 10] => Ok(Self::Appointment),
+            [0, 11, content @ ..] => decode(content).map(Self::Barrier),
+            [0, 12, content @ ..] => decode(content).map(|(number, index)| Self::BarrierAt(number, index)),
             _ => Err(DecodeError::FrameKind(ENVELOPE)),
         }
+    }
+
+    pub(crate) fn is_urgent(&self) -> bool {
+        let is_of_the_lead = matches!(self, Self::Renewal(_) | Self::Grant(..) | Self::Appointment);
+        is_of_the_lead || matches!(self, Self::Stance(..) | Self::Barrier(_) | Self::BarrierAt(..))
     }
 }
 

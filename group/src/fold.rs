@@ -14,6 +14,7 @@ use crate::body::Body;
 use crate::leaders::{self, Leaders};
 use crate::lease::Record;
 use crate::proposals::{self, Proposals};
+use crate::service::once::{self, Runs};
 use crate::text;
 
 /// The state at some place of the log, with enough of it to go back as far as the log can.
@@ -29,6 +30,8 @@ pub(crate) struct Fold {
     /// True if `state` still contains entries that the log has taken back.
     stale: bool,
     pub(crate) lease: Record,
+    /// True if snapshots also hold the lease and the runs, which version 0.1.0 could not read.
+    pub(crate) has_fixed_voters: bool,
 }
 
 /// The state after the entries up to some place. A snapshot keeps it in this form.
@@ -36,12 +39,15 @@ pub(crate) struct Fold {
 struct State {
     proposals: Proposals,
     leaders: Leaders,
+    #[serde(skip)]
+    runs: Runs,
 }
 
 /// The part of a log entry that concerns the state.
 enum Step {
     Proposals(proposals::Step),
     Leaders(leaders::Note),
+    Runs(MessageId, once::Step),
 }
 
 impl State {
@@ -53,13 +59,17 @@ impl State {
                 self.leaders.apply(note);
                 None
             }
+            Step::Runs(id, step) => {
+                self.runs.apply(id, step);
+                None
+            }
         }
     }
 
     /// Reads the state of a snapshot. Those of earlier versions have proposals alone.
     fn read(kept: &[u8]) -> Result<Self, overlay::DecodeError> {
         overlay::decode(kept).or_else(|error| match overlay::decode(kept) {
-            Ok(proposals) => Ok(Self { proposals, leaders: Leaders::default() }),
+            Ok(proposals) => Ok(Self { proposals, ..Self::default() }),
             Err(_) => Err(error),
         })
     }
@@ -76,6 +86,10 @@ impl Fold {
         &self.state.leaders
     }
 
+    pub(crate) fn runs(&self) -> &Runs {
+        &self.state.runs
+    }
+
     /// Applies the next decided entries, from the place `index` on. Returns the proposals that changed.
     pub(crate) fn decide(&mut self, index: Index, piece: &Piece<PeerId>, applies: bool) -> Vec<MessageId> {
         if index.number() <= self.at {
@@ -87,7 +101,8 @@ impl Fold {
         let mut changed = self.refold();
         self.at = index.number() + piece.count() - 1;
         // Most lines are chat.
-        let concerns_state = piece.lines().is_none_or(|lines| lines.bodies().any(Body::is_of_proposals));
+        let is_step = |body: &[u8]| Body::is_of_proposals(body) || once::Step::is_step(body);
+        let concerns_state = piece.lines().is_none_or(|lines| lines.bodies().any(is_step));
         if !applies || !concerns_state {
             return changed;
         }
@@ -125,15 +140,17 @@ impl Fold {
 
     /// Restores the state that a snapshot kept for a place. Returns the proposals that changed.
     pub(crate) fn restore(&mut self, index: u64, kept: &[u8]) -> Vec<MessageId> {
-        self.base = State::default();
-        if !kept.is_empty() {
+        (self.base, self.lease) = (State::default(), Record::UnknownThrough(index));
+        if let Ok((state, lease, runs)) = overlay::decode(kept) {
+            (self.base, self.lease) = (State { runs, ..state }, lease);
+        } else if !kept.is_empty() {
             match State::read(kept) {
                 Ok(state) => self.base = state,
                 Err(error) => error!(%error, index, "cannot read the state of a snapshot"),
             }
         }
         self.since.clear();
-        (self.at, self.stale, self.lease) = (index, true, Record::UnknownThrough(index));
+        (self.at, self.stale) = (index, true);
         self.refold()
     }
 
@@ -149,7 +166,11 @@ impl Fold {
 
     /// Returns the state for a snapshot.
     pub(crate) fn kept(&self) -> Bytes {
-        overlay::encode(&self.state).map(Bytes::from).unwrap_or_else(|error| {
+        let encoded = match self.has_fixed_voters {
+            true => overlay::encode(&(&self.state, self.lease, &self.state.runs)),
+            false => overlay::encode(&self.state),
+        };
+        encoded.map(Bytes::from).unwrap_or_else(|error| {
             error!(%error, "the state is longer than its bounds allow");
             Bytes::new()
         })
@@ -170,6 +191,7 @@ fn step_of(entry: &Entry<PeerId>) -> Option<Step> {
             };
             Some(Step::Proposals(step))
         }
+        Entry::Line(say) => once::Step::read(&say.body).map(|step| Step::Runs(say.id, step)),
         Entry::Note { tag: proposals::NOTE, body } => {
             overlay::decode(body).ok().map(|note| Step::Proposals(proposals::Step::Note(note)))
         }

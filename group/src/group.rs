@@ -5,6 +5,7 @@ mod context;
 mod direct;
 mod engine;
 mod forgers;
+mod gate;
 mod inspect;
 mod layers;
 mod members;
@@ -16,6 +17,7 @@ mod output;
 mod peers;
 mod requests;
 mod retention;
+mod services;
 mod settings;
 mod takeover;
 #[cfg(test)]
@@ -40,7 +42,7 @@ pub use self::output::{Direct, Output, Task};
 pub use self::requests::Done;
 pub use self::retention::Memory;
 pub use self::settings::{Restored, Settings};
-pub use self::timeline::{HistoryQuery, Searchable, own_entry};
+pub use self::timeline::{HistoryQuery, Searchable};
 use crate::body::{Body, Line};
 use crate::condition::Condition;
 use crate::envelope::Envelope;
@@ -60,7 +62,7 @@ impl Group {
     /// Creates the state machine of a peer that wants to be a member. Without an address to join through, it founds a
     /// group.
     pub fn new(settings: Settings, now: Now) -> Self {
-        Self { engine: Engine::new(settings, now) }
+        Self { engine: Engine::new(settings, None, now) }
     }
 
     /// Returns the engine at the moment of an input.

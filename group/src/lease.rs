@@ -1,10 +1,18 @@
 //! The leader's lease as the log records it, and the messages that renew it.
 
+mod leasing;
+mod ledger;
+#[cfg(test)]
+mod model;
+mod rounds;
+
 use std::time::{Duration, Instant};
 
 use history::{Ballot, Entry, Index, Piece};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
+
+pub(crate) use self::leasing::{Action, Leasing, Wish};
 
 /// The tag of a note that holds an [`Outstanding`].
 pub(crate) const NOTE: u16 = 3;
@@ -26,22 +34,23 @@ pub struct Lease {
 }
 
 /// The leases that may still be running. Each note replaces the one before, and a release is the default value.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Outstanding {
-    /// The length of the longest.
+    /// The length of the longest, with the time that its holder may take to stop.
     pub(crate) length: Duration,
     /// Their only holder, who need not wait for itself. `None` if there may be several.
     pub(crate) holder: Option<PeerId>,
 }
 
 /// What the decided entries say about leases.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) enum Record {
     /// There is no note, which leaves the [`FOUNDERS_LEASE`].
     #[default]
     Never,
     Noted(Outstanding),
-    /// The entries up to this index are unknown, and no note follows them. Snapshots have no room for leases.
+    /// The entries up to this index are unknown, and no note follows them. Only with fixed voters do snapshots
+    /// have room for leases.
     UnknownThrough(u64),
 }
 
@@ -59,7 +68,7 @@ impl Record {
 }
 
 /// A numbered heartbeat of the leader.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub(crate) struct Renewal {
     pub(crate) ballot: Ballot<PeerId>,
     pub(crate) round: u64,

@@ -118,11 +118,12 @@ mod proposals;
 mod register;
 mod reply;
 mod roster;
+pub mod service;
 pub mod text;
 mod timestamp;
 mod words;
 
-pub use crate::body::user_id;
+pub use crate::body::{own_entry, user_id};
 pub use crate::calc::ExpressionError;
 pub use crate::condition::Condition;
 pub use crate::deprecated::*;
@@ -134,7 +135,7 @@ pub use crate::error::{
 pub use crate::event::{ByeReason, Entry, Event, Leader, LeftReason, Member, Message, Private, Via};
 pub use crate::group::{
     Direct, Done, Group, HistoryQuery, Listed, Memory, Now, Outgoing, Output, Recovered, Restored, Searchable,
-    Settings, Sizes, Task, own_entry,
+    Settings, Sizes, Task,
 };
 pub use crate::lease::Lease;
 pub use crate::limits::{

@@ -198,6 +198,7 @@ impl Message {
             Self::Compact(_) => "Compact",
             Self::Decisions(_) => "Decisions",
             Self::Envelope(Envelope::Renewal(_) | Envelope::Grant(..)) => "Lease",
+            Self::Envelope(Envelope::Stance(..)) => "Stance",
             Self::Envelope(_) => "Envelope",
         }
     }
@@ -218,7 +219,8 @@ impl Message {
     /// Returns the class of the message: urgent messages overtake the others.
     pub(crate) fn class(&self) -> Class {
         match self {
-            Self::Election(_) | Self::Envelope(Envelope::Renewal(_) | Envelope::Grant(..)) => Class::Urgent,
+            Self::Election(_) => Class::Urgent,
+            Self::Envelope(envelope) if envelope.is_urgent() => Class::Urgent,
             _ => Class::Bulk,
         }
     }

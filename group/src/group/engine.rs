@@ -3,18 +3,20 @@
 //! Each part owns its fields. It gets the lower parts that it needs as arguments. It returns the changes that concern
 //! higher parts, and the [`Engine`] passes them on.
 
+mod admittance;
 mod receive;
 
 use std::time::{Duration, Instant};
 
-use history::{Author, History, MessageId};
-use overlay::{Address, DialError, PeerId, PeerInfo, Unreachable};
+use history::{Author, Ballot, History, MessageId};
+use overlay::{Address, DialError, PeerId, PeerInfo, Refusal, Unreachable};
 use tracing::{info, warn};
 
 use super::context::Context;
 use super::direct::DirectMessages;
 use super::forgers::Forgers;
-use super::layers::{Layers, Recovered};
+use super::gate::Gate;
+use super::layers::{Cause, Layers, Recovered};
 use super::members::{Members, MembersEvent};
 use super::membership::{self, Membership};
 use super::now::Now;
@@ -28,9 +30,12 @@ use super::users::Users;
 use super::voting::Voting;
 use super::{admission, takeover};
 use crate::body::Body;
+use crate::envelope::Envelope;
 use crate::error::{BacklogFull, MsgError, TakeoverError};
 use crate::message::{Claim, Message, Request, Response};
 use crate::name::Name;
+use crate::service::Service;
+use crate::service::bootstrap::Bootstrap;
 
 /// The parts of one member, the lowest first.
 #[derive(Clone, Debug)]
@@ -53,24 +58,48 @@ pub(super) struct Engine {
     pub(super) voting: Voting,
     pub(super) forgers: Forgers,
     pub(super) layers: Layers,
+    /// The peers that the other parts do not see.
+    pub(super) gate: Gate,
     pub(super) timeout: Duration,
+    /// How long the application's work may go on after its lease.
+    stopping: Duration,
+    /// The index that the saved state of the application covers, and true if the disk has all entries after it.
+    pub(super) state: Option<(u64, bool)>,
 }
 
 impl Engine {
-    pub(super) fn new(settings: Settings, now: Now) -> Self {
+    pub(super) fn new(settings: Settings, service: Option<Service>, now: Now) -> Self {
+        let gate = Gate::new(Bootstrap::new(settings.me.id, admittance::stance(&settings, service.as_ref())));
+        let Service { stopping, tags, .. } = service.unwrap_or_default();
         let members = Members::new(&settings, now.instant);
         let membership = Membership::new(&settings, now.instant);
         let direct = DirectMessages::new(run_of(&settings.me).private_session());
-        let (forgers, layers, timeout) = (Forgers::default(), Layers::new(&settings), settings.timeout);
-        let founds = settings.seeds.is_empty();
+        let (forgers, layers, timeout) = (Forgers::default(), Layers::new(&settings, tags), settings.timeout);
+        let (founds, is_sealed) =
+            (settings.seeds.is_empty() && !gate.is_shut(), gate.bootstrap.stance().sealed().is_some());
         let mut outbox = Outbox::default();
-        let (timeline, fold) = Timeline::new(settings, &mut outbox, now.instant);
+        let (timeline, fold) = Timeline::new(settings, is_sealed, &mut outbox, now.instant);
         let cx = Context { now, timeline, outbox };
         let (requests, replies) = (Requests::default(), Replies::default());
         let (users, voting) = (Users::default(), Voting::new(fold));
-        let mut engine =
-            Self { cx, members, membership, requests, replies, users, direct, voting, forgers, layers, timeout };
+        let mut engine = Self {
+            cx,
+            members,
+            membership,
+            requests,
+            replies,
+            users,
+            direct,
+            voting,
+            forgers,
+            layers,
+            gate,
+            timeout,
+            stopping,
+            state: None,
+        };
         engine.cx.timeline.history_mut().log_mut().hold_back(true, now.instant);
+        engine.adopt_charter();
         if founds {
             membership::found(&mut engine.members, &engine.cx);
             engine.drain();
@@ -89,16 +118,27 @@ impl Engine {
     }
 
     pub(super) fn handle_reachable(&mut self, peer: PeerInfo, direct: bool) {
+        if self.gate.bootstrap.accepts(peer.id) {
+            self.meet(peer, direct);
+        } else {
+            self.gate.hold(peer, direct, &mut self.cx.outbox, self.cx.now.instant);
+        }
+        self.settle();
+    }
+
+    fn meet(&mut self, peer: PeerInfo, direct: bool) {
         let id = peer.id;
         self.layers.handle_reachable(&peer, &self.members, &mut self.cx);
         self.members.handle_reachable(peer, direct, &mut self.cx);
         self.follow_members();
         self.direct.handle_path(id, &self.members, &mut self.cx);
         self.membership.handle_reachable(id, &mut self.members, &mut self.cx);
-        self.settle();
     }
 
     pub(super) fn handle_path(&mut self, peer: PeerId, direct: bool) {
+        if self.gate.keeps_out(peer) {
+            return self.gate.handle_path(peer, direct);
+        }
         self.layers.greet(peer, &self.members, &mut self.cx);
         self.members.handle_path(peer, direct, &mut self.cx);
         if !direct {
@@ -111,13 +151,19 @@ impl Engine {
     }
 
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, why: Unreachable) {
+        if !self.gate.handle_unreachable(peer) {
+            self.part(peer, why);
+        }
+        self.settle();
+    }
+
+    fn part(&mut self, peer: PeerId, why: Unreachable) {
         self.membership.handle_unreachable(peer, self.cx.now.instant);
         self.forgers.handle_unreachable(peer);
         self.members.handle_unreachable(peer, why, &mut self.cx);
         self.layers.handle_unreachable(peer, why, &mut self.cx);
         self.follow_members();
         self.requests.handle_lost(peer);
-        self.settle();
     }
 
     pub(super) fn handle_barred(&mut self, by: Option<PeerId>) {
@@ -134,6 +180,9 @@ impl Engine {
     }
 
     pub(super) fn handle_seed_failed(&mut self, address: Address, error: DialError) {
+        // A peer with another history refuses this one, which says nothing about its own group.
+        let is_foreign = error == DialError::Refused(Refusal::NotAllowed) && self.gate.meets_foreigners();
+        let error = if is_foreign { DialError::Connect("it has another history".into()) } else { error };
         if self.membership.handle_seed_failed(address, error) {
             self.settle();
         }
@@ -190,6 +239,7 @@ impl Engine {
             self.direct.poll_timeout(),
             self.voting.poll_timeout(),
             self.layers.poll_timeout(),
+            self.gate.poll_timeout(),
         ];
         parts.into_iter().flatten().min()
     }
@@ -259,10 +309,20 @@ impl Engine {
     pub(super) fn leave(&mut self) {
         // The release goes into the log before the configuration that lets this member go.
         self.drain();
+        let is_fixed = self.cx.timeline.history().log().fixed_voters().is_some();
+        if self.membership.is_member() && (is_fixed || self.layers.leasing.is_guarded()) {
+            return self.hand_over(Cause::Leave);
+        }
         self.review_lead(true);
         if self.membership.leave(&mut self.members, &mut self.cx) {
             self.settle();
         }
+    }
+
+    /// Gives up the lead, if this peer has it, once its lease is released.
+    pub(super) fn hand_over(&mut self, cause: Cause) {
+        self.layers.handover.begin(cause, self.cx.now.instant + self.layers.patience);
+        self.settle();
     }
 
     // The ways between the parts.
@@ -274,6 +334,7 @@ impl Engine {
         }
         self.pursue_membership();
         self.drain();
+        self.review_state();
         self.layers.review(&self.members, &mut self.cx);
         self.voting.review(&self.members, &mut self.cx);
         self.voting.put_notes(&self.members, &mut self.cx);
@@ -287,13 +348,35 @@ impl Engine {
     /// Lets the ballot and the lease follow the log, all of whose events must have been handled.
     fn review_lead(&mut self, leaves: bool) {
         let leaves = leaves || self.membership.is_leaving();
-        if self.layers.review_lead(self.voting.lease(), leaves, &mut self.members, &mut self.cx) {
-            self.drain();
+        let Self { layers, voting, members, membership, cx, .. } = self;
+        match layers.review_lead(voting.lease(), leaves, members, cx) {
+            Some(Cause::Outranked(from, request)) => {
+                members.election_mut().handle_message(from, request, cx.now.instant)
+            }
+            Some(Cause::StepDown(heir, is_chosen)) => {
+                cx.outbox
+                    .multicast(Vec::from_iter(is_chosen.then_some(heir)), Message::Envelope(Envelope::Appointment));
+                members.election_mut().step_down(heir, cx.now.instant);
+            }
+            Some(Cause::Leave) => _ = membership.leave(members, cx),
+            None => return,
+        }
+        self.drain();
+    }
+
+    /// Tells the log whether the disk has all that the application's state needs.
+    fn review_state(&mut self) {
+        if let Some((saved, is_complete)) = self.state {
+            let has_gap = self.cx.timeline.missed_through().is_some_and(|missed| saved < missed.number());
+            self.cx.timeline.history_mut().log_mut().handle_restoring(has_gap || !is_complete, self.cx.now.instant);
         }
     }
 
     /// Takes the next step into a group. Returns true if this peer founds one.
     fn pursue_membership(&mut self) -> bool {
+        if !self.review_gate() {
+            return false;
+        }
         if !self.membership.is_member() {
             // What the history has shown by now is from before this peer was a member.
             self.drain();
@@ -406,10 +489,20 @@ impl Engine {
     fn serve(&mut self, from: PeerId, id: u64, request: &Request) {
         if self.members.election().is_leader()
             && let Some(response) =
-                requests::serve((from, id), request, &mut self.replies, &mut self.members, &mut self.cx)
+                requests::serve((from, id), request, self.fence(), &mut self.replies, &mut self.members, &mut self.cx)
         {
             self.follow_members();
             self.respond(from, id, response);
+        }
+    }
+
+    /// Returns the fencing token for a program's request. A leader without a quorum may have a successor and not know it,
+    /// and with fixed voters it needs the lease as well.
+    fn fence(&self) -> Option<Ballot<PeerId>> {
+        let log = self.cx.timeline.history().log();
+        match log.fixed_voters() {
+            Some(_) => self.layers.leasing.lease(log, self.cx.now.instant).map(|lease| lease.ballot),
+            None => self.cx.timeline.fence(self.members.meets_strangers()),
         }
     }
 

@@ -243,7 +243,7 @@ impl Group {
 
     /// Returns the lease, if this member holds it at the moment `now`.
     pub fn lease(&self, now: Instant) -> Option<Lease> {
-        self.engine.layers.leasing.lease(self.history().log(), now).filter(|_| self.has_quorum())
+        self.engine.layers.leasing.lease(self.history().log(), now)
     }
 
     /// Returns the conditions of this peer and of the reachable ones. Version 0.1.0 sends none.

@@ -16,6 +16,12 @@ impl Engine {
         let mut casts = Vec::new();
         for frame in frames {
             match message::read_frame(frame) {
+                Ok(Incoming::Message(message)) if matches!(*message, Message::Envelope(Envelope::Stance(..))) => {
+                    self.handle_stance(from, *message);
+                }
+                _ if self.gate.keeps_out(from) => {
+                    self.gate.handle_other(from, &mut self.cx.outbox, self.cx.now.instant)
+                }
                 Ok(Incoming::Cast(bytes)) => casts.push(bytes),
                 Ok(Incoming::Extension(tag, content)) => {
                     if self.members.peers().reaches(from) && !self.members.register().is_barred(from) {
@@ -34,6 +40,16 @@ impl Engine {
         }
         self.deliver_casts(from, casts);
         self.settle();
+    }
+
+    fn handle_stance(&mut self, from: PeerId, message: Message) {
+        let peer = self.gate.outsider(from).or(self.members.peers().info(from)).cloned();
+        if let (Some(peer), Message::Envelope(Envelope::Stance(stance, asks))) = (peer, message) {
+            self.review_gate();
+            self.gate.handle_stance(&peer, stance, asks, &mut self.cx.outbox, self.cx.now.instant);
+            // The peer's next messages may be in the same read.
+            self.review_gate();
+        }
     }
 
     fn deliver_casts(&mut self, from: PeerId, casts: Vec<Bytes>) {

@@ -1,7 +1,8 @@
 //! The features that rest on the envelope between members. Each is a state machine above the roster and the history.
 
+mod barriers;
 mod damping;
-mod leasing;
+mod handover;
 mod pre_vote;
 mod recovery;
 mod survey;
@@ -12,8 +13,10 @@ use std::time::{Duration, Instant};
 use history::LogMessage;
 use overlay::{PeerId, PeerInfo, Unreachable};
 
+use self::barriers::Barriers;
 use self::damping::Damping;
-use self::leasing::Leasing;
+pub(super) use self::handover::Cause;
+use self::handover::Handover;
 use self::pre_vote::PreVote;
 pub use self::recovery::Recovered;
 use self::recovery::Recovery;
@@ -25,7 +28,9 @@ use super::members::Members;
 use super::settings::Settings;
 use crate::envelope::{EXTENSIONS, Envelope, NETWORKS};
 use crate::extension::Extension;
-use crate::lease::Record;
+use crate::lease::{self, Action, Leasing, Record, Wish};
+use crate::message::Message;
+use crate::service::Tags;
 
 #[derive(Clone, Debug)]
 pub(super) struct Layers {
@@ -35,17 +40,18 @@ pub(super) struct Layers {
     pub(super) survey: Survey,
     pub(super) pre_vote: PreVote,
     damping: Damping,
-    /// A request to yield that waits for the release of the lease: its sender, and the end of the wait.
-    request: Option<(PeerId, election::Message<PeerId>, Instant)>,
+    pub(super) handover: Handover,
+    pub(super) barriers: Barriers,
     /// The time that an answer may take: the timeout, or more over slow links.
     pub(super) patience: Duration,
 }
 
 impl Layers {
-    pub(super) fn new(Settings { me, heartbeat, timeout, .. }: &Settings) -> Self {
-        let (versions, recovery, survey, pre_vote, damping) = Default::default();
-        let leasing = Leasing::new(me.id, *heartbeat, *timeout);
-        Self { versions, recovery, leasing, survey, damping, request: None, patience: *timeout, pre_vote }
+    pub(super) fn new(Settings { me, heartbeat, timeout, seed, .. }: &Settings, tags: Tags) -> Self {
+        let (versions, recovery, mut survey, pre_vote, damping, handover): (_, _, Survey, _, _, _) = Default::default();
+        let (leasing, barriers) = (Leasing::new(me.id, *heartbeat, *timeout), Barriers::new(*seed, *timeout));
+        survey.handle_tags(me.id, tags);
+        Self { versions, recovery, leasing, survey, damping, handover, barriers, patience: *timeout, pre_vote }
     }
 
     /// Sends the hello, and what follows it.
@@ -68,9 +74,9 @@ impl Layers {
         cx.outbox.extend(Extension::Lost(peer));
         self.recovery.handle_unreachable(peer, cx);
         self.pre_vote.handle_unreachable(peer);
-        self.survey.conditions.remove(&peer);
+        self.survey.handle_unreachable(peer);
         self.damping.handle_unreachable(peer, why, cx.now.instant);
-        self.request.take_if(|(from, ..)| *from == peer);
+        self.handover.handle_unreachable(peer);
     }
 
     pub(super) fn handle_envelope(
@@ -89,13 +95,21 @@ impl Layers {
             Envelope::Disk(report) => self.recovery.handle_report(from, report, cx),
             Envelope::Voters(names) => members.remember_names(names),
             Envelope::Offers(offers) => cx.timeline.history_mut().handle_offers(offers, cx.now.instant),
-            Envelope::Renewal(renewal) => self.leasing.handle_renewal(from, renewal, cx),
+            Envelope::Renewal(renewal) => {
+                if self.leasing.handle_renewal(from, renewal, cx.timeline.history().log()) {
+                    cx.outbox.send(from, Message::Envelope(Envelope::Grant(renewal.ballot, renewal.round)));
+                }
+            }
             Envelope::Grant(ballot, round) => {
-                self.leasing.handle_grant(from, ballot, round, cx.timeline.history().log())
+                self.leasing.handle_grant(from, (ballot, round), cx.timeline.history().log(), cx.now.instant);
             }
             Envelope::Condition(condition) => self.survey.handle(from, condition, members, cx),
-            // The engine gives it to the part for private messages.
-            Envelope::Private(..) => {}
+            Envelope::Tags(tags) => self.survey.handle_tags(from, tags),
+            Envelope::Appointment => self.handover.handle_appointment(from, members),
+            Envelope::Barrier(number) => self.barriers.handle_request(from, number),
+            Envelope::BarrierAt(number, index) => self.barriers.handle_answer(number, index),
+            // The engine gives these to other parts.
+            Envelope::Private(..) | Envelope::Stance(..) => {}
         }
     }
 
@@ -108,8 +122,8 @@ impl Layers {
         }
     }
 
-    /// Passes a message to the election. A request to yield is dropped while its sender is damped, and otherwise waits
-    /// for [`review_lead`](Self::review_lead).
+    /// Passes a message to the election. A request to yield is dropped while its sender is damped or passed
+    /// over, and otherwise waits for [`review_lead`](Self::review_lead).
     pub(super) fn handle_election(
         &mut self,
         from: PeerId,
@@ -122,8 +136,8 @@ impl Layers {
             election::Message::Election { take_over: true, rank }
                 if election.is_leader() && Some(rank) > election.rank() =>
             {
-                if !self.damping.holds_back(from, now) {
-                    self.request.get_or_insert((from, message, now + self.patience));
+                if !self.damping.holds_back(from, now) && !self.handover.was_passed_over(from) {
+                    self.handover.begin(Cause::Outranked(from, message), now + self.patience);
                 }
             }
             _ => election.handle_message(from, message, now),
@@ -134,29 +148,59 @@ impl Layers {
         self.recovery.review(&self.versions, members, cx);
     }
 
-    /// Lets the log lead, takes the lease or releases it, and yields the lead once a release is confirmed. Returns
-    /// true if the election has had an input.
+    /// Lets the log lead, takes the lease or releases it, and serves reads. Returns the cause of a handover that may go
+    /// ahead, now that the lease is released.
     pub(super) fn review_lead(
         &mut self,
         record: Record,
         leaves: bool,
-        members: &mut Members,
+        members: &Members,
         cx: &mut Context,
-    ) -> bool {
+    ) -> Option<Cause> {
         self.pre_vote.review(self.patience / 2, members, cx);
-        self.leasing.review(record, leaves || self.request.is_some(), members, cx);
-        let waits = cx.timeline.has_quorum() && self.leasing.is_noting(cx.timeline.history().log());
-        let Some((from, message, _)) = self.request.take_if(|(.., until)| !waits || *until <= cx.now.instant) else {
-            return false;
-        };
-        members.election_mut().handle_message(from, message, cx.now.instant);
-        true
+        self.review_lease(record, leaves, members, cx);
+        if self.leasing.is_new() {
+            self.renew(record, members, cx);
+            self.review_lease(record, leaves, members, cx);
+        }
+        while self.barriers.review(self.leasing.rounds(cx.timeline.history().log()), members, cx) {
+            self.renew(record, members, cx);
+        }
+        let log = cx.timeline.history().log();
+        let is_guarded = log.established().is_some() && self.leasing.is_guarded();
+        let is_noting = cx.timeline.has_quorum() && self.leasing.is_noting(log);
+        self.handover.poll((is_guarded, is_noting), self.patience, members, cx.now.instant)
     }
 
     /// Does the work that is due. `beats` is true if the election's timer was.
     pub(super) fn handle_timeout(&mut self, record: Record, beats: bool, members: &Members, cx: &mut Context) {
-        if beats || self.leasing.poll_timeout().is_some_and(|due| due <= cx.now.instant) {
-            self.leasing.renew(record, members, cx);
+        if beats || self.leasing.is_due(cx.now.instant) {
+            self.renew(record, members, cx);
+        }
+    }
+
+    fn review_lease(&mut self, record: Record, leaves: bool, members: &Members, cx: &mut Context) {
+        let wish = Wish { releases: leaves || self.handover.is_pending(), has_quorum: cx.timeline.has_quorum() };
+        let (log, now) = (cx.timeline.history().log(), cx.now.instant);
+        let (len, is_fenced) = (log.accepted_len() + 1, || cx.timeline.fence(members.meets_strangers()).is_some());
+        match self.leasing.review(record, wish, is_fenced, log, now) {
+            Some(Action::Note(note)) => {
+                let body = overlay::encode(&note).expect("a length and an id fit a message");
+                if cx.timeline.history_mut().note(lease::NOTE, body.into(), now) {
+                    self.leasing.handle_noted(note, len);
+                }
+            }
+            Some(Action::Resign) => cx.timeline.history_mut().log_mut().resign(now),
+            None => {}
+        }
+    }
+
+    fn renew(&mut self, record: Record, members: &Members, cx: &mut Context) {
+        let log = cx.timeline.history().log();
+        let mut voters = log.established().map(|_| log.voters()).unwrap_or_default();
+        if let Some(renewal) = self.leasing.renew(record, &voters, log, cx.now.instant) {
+            voters.retain(|voter| members.peers().reaches(*voter));
+            cx.outbox.multicast(voters, Message::Envelope(Envelope::Renewal(renewal)));
         }
     }
 

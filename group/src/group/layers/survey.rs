@@ -1,4 +1,4 @@
-//! The exchange of the members' conditions. Through it, a changed address gets into the roster.
+//! The exchange of the members' conditions and tags. Through it, a changed address gets into the roster.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -11,6 +11,7 @@ use crate::group::context::Context;
 use crate::group::members::Members;
 use crate::message::Message;
 use crate::roster::{Edit, Home};
+use crate::service::Tags;
 
 /// The time after which an unchanged condition is sent again, because a relay may lose it.
 const REFRESH: Duration = Duration::from_secs(20);
@@ -19,6 +20,8 @@ const REFRESH: Duration = Duration::from_secs(20);
 pub(crate) struct Survey {
     /// Those of the reachable peers and of this one.
     pub(crate) conditions: BTreeMap<PeerId, Condition>,
+    /// The tags of those that have any.
+    pub(crate) tags: BTreeMap<PeerId, Tags>,
     sent_at: Option<Instant>,
 }
 
@@ -26,6 +29,24 @@ impl Survey {
     pub(super) fn greet(&self, peer: PeerId, members: &Members, cx: &mut Context) {
         if let Some(own) = self.conditions.get(&members.me().id) {
             cx.outbox.send(peer, Message::Envelope(Envelope::Condition(own.clone())));
+        }
+        self.send_tags(vec![peer], members, cx);
+    }
+
+    pub(super) fn handle_tags(&mut self, from: PeerId, tags: Tags) {
+        if tags.are_sound() && !tags.is_empty() {
+            self.tags.insert(from, tags);
+        }
+    }
+
+    pub(super) fn handle_unreachable(&mut self, peer: PeerId) {
+        self.conditions.remove(&peer);
+        self.tags.remove(&peer);
+    }
+
+    fn send_tags(&self, to: Vec<PeerId>, members: &Members, cx: &mut Context) {
+        if let Some(own) = self.tags.get(&members.me().id) {
+            cx.outbox.multicast(to, Message::Envelope(Envelope::Tags(own.clone())));
         }
     }
 
@@ -36,7 +57,8 @@ impl Survey {
             self.conditions.get(&from) != Some(&condition) || self.sent_at.is_none_or(|at| at + REFRESH <= now);
         if from == members.me().id && is_due {
             self.sent_at = Some(now);
-            let everybody = members.peers().reachable().collect();
+            let everybody: Vec<_> = members.peers().reachable().collect();
+            self.send_tags(everybody.clone(), members, cx);
             cx.outbox.multicast(everybody, Message::Envelope(Envelope::Condition(condition.clone())));
         }
         condition.addresses.first().into_iter().for_each(|address| members.note_address(from, address.clone()));

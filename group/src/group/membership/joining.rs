@@ -22,8 +22,7 @@ const GO_ALONE_AFTER: Duration = Duration::from_secs(2);
 pub(super) enum Step {
     /// Found a group.
     Found,
-    /// Give up. The errors are the last one of each address.
-    GiveUp(Vec<(Address, Option<DialError>)>),
+    GiveUp,
     /// Ask this leader for admission, and the others for theirs.
     Ask(Option<PeerId>),
 }
@@ -37,6 +36,8 @@ pub(super) struct Joining {
     /// The deadline for becoming a member; a founder is one at once.
     deadline: Instant,
     began: Instant,
+    /// True while it may not join, and so does not give up either.
+    is_waiting: bool,
     /// True if it was a member before. Then it goes on alone rather than not at all.
     returns: bool,
     /// The last error of each address, if there was one.
@@ -64,6 +65,7 @@ impl Joining {
             heartbeat: settings.heartbeat,
             deadline: now + settings.join_timeout,
             began: now,
+            is_waiting: false,
             returns: settings.disk.as_ref().is_some_and(|disk| !disk.log.is_empty()),
             attempts: settings.seeds.iter().map(|address| (address.clone(), None)).collect(),
             newcomers: BTreeMap::new(),
@@ -146,20 +148,50 @@ impl Joining {
         }
     }
 
+    /// Returns the last error of each address.
+    pub(super) fn attempts(&self) -> Vec<(Address, Option<DialError>)> {
+        self.attempts.clone().into_iter().collect()
+    }
+
+    pub(super) fn is_overdue(&self, now: Instant) -> bool {
+        self.deadline <= now
+    }
+
+    pub(super) fn wait(&mut self, now: Instant) {
+        self.is_waiting = true;
+        if self.ask_at <= now {
+            self.ask_at = now + self.heartbeat;
+        }
+    }
+
+    /// Starts the time to join again. Returns true if there is no address to join through.
+    pub(super) fn begin_anew(&mut self, returns: bool, now: Instant) -> bool {
+        (self.deadline, self.began, self.ask_at) = (now + (self.deadline - self.began), now, now);
+        (self.returns, self.is_waiting) = (returns, false);
+        // The others were not up yet, which says nothing about them now.
+        self.attempts.values_mut().for_each(|error| _ = error.take_if(|error| !error.is_final()));
+        self.attempts.is_empty()
+    }
+
     /// Returns the step that is due.
     pub(super) fn next_step(&mut self, now: Instant) -> Option<Step> {
+        // The time for which the process was suspended does not count.
+        let pause = now.saturating_duration_since(self.ask_at + self.heartbeat);
+        (self.deadline, self.began) = (self.deadline + pause, self.began + pause);
+        self.ask_at += pause;
         if self.goes_on_alone(now) {
             info!("nobody answers: this member goes on alone");
             for (address, error) in &self.attempts {
                 if let Some(error) =
                     error.as_ref().filter(|error| error.is_final() || matches!(error, DialError::NoPeer(_)))
+                    && *error != DialError::Refused(Refusal::Oneself)
                 {
                     warn!("going on without the member at {address}: {error}");
                 }
             }
             Some(Step::Found)
         } else if self.has_failed(now) {
-            Some(Step::GiveUp(self.attempts.clone().into_iter().collect()))
+            Some(Step::GiveUp)
         } else if self.founds_at().is_some_and(|due| due <= now) {
             info!("no group answers: this member starts one");
             Some(Step::Found)
@@ -204,6 +236,9 @@ impl Joining {
     }
 
     pub(super) fn poll_timeout(&self) -> Instant {
+        if self.is_waiting {
+            return self.ask_at;
+        }
         self.founds_at().into_iter().fold(self.deadline.min(self.ask_at), Instant::min)
     }
 }

@@ -213,10 +213,7 @@ impl Membership {
         let founds = matches!(step, Some(Step::Found));
         match step {
             Some(Step::Found) => found(members, cx),
-            Some(Step::GiveUp(attempts)) => {
-                self.stage = Stage::Gone;
-                cx.outbox.push(Output::NotJoined(attempts));
-            }
+            Some(Step::GiveUp) => self.give_up(cx),
             Some(Step::Ask(leader)) => {
                 if let Some(leader) = leader.filter(|leader| members.peers().reaches(*leader)) {
                     cx.outbox.send(leader, Message::Join(request(members, false)));
@@ -226,6 +223,36 @@ impl Membership {
             None => {}
         }
         founds
+    }
+
+    pub(super) fn is_joining(&self) -> bool {
+        matches!(self.stage, Stage::Joining(_))
+    }
+
+    /// Returns true if a newcomer's time to join is over.
+    pub(super) fn is_overdue(&self, now: Instant) -> bool {
+        matches!(&self.stage, Stage::Joining(joining) if joining.is_overdue(now))
+    }
+
+    /// Lets a newcomer wait, in place of [`pursue`](Self::pursue), while it may not join.
+    pub(super) fn wait(&mut self, now: Instant) {
+        if let Stage::Joining(joining) = &mut self.stage {
+            joining.wait(now);
+        }
+    }
+
+    /// Gives a newcomer that has waited its whole time again. Returns true if it has no address to join through.
+    pub(super) fn begin_anew(&mut self, has_history: bool, now: Instant) -> bool {
+        let Stage::Joining(joining) = &mut self.stage else { return false };
+        joining.begin_anew(has_history, now) && has_history
+    }
+
+    /// Ends a newcomer's attempt to join.
+    pub(super) fn give_up(&mut self, cx: &mut Context) {
+        if let Stage::Joining(joining) = &self.stage {
+            cx.outbox.push(Output::NotJoined(joining.attempts()));
+            self.stage = Stage::Gone;
+        }
     }
 
     fn pursue_readmission(&mut self, members: &mut Members, cx: &mut Context) {

@@ -1,6 +1,8 @@
 //! The leader's work on the requests of members.
 
 use bytes::Bytes;
+use history::Ballot;
+use overlay::PeerId;
 
 use super::replies::{Asked, Replies};
 use crate::calc;
@@ -26,10 +28,11 @@ pub enum Done {
     Unknown,
 }
 
-/// Serves a request. Returns the answer, if there is one at once.
+/// Serves a request. Returns the answer, if there is one at once. A program's request needs a `fence`.
 pub(crate) fn serve(
     asked: Asked,
     request: &Request,
+    fence: Option<Ballot<PeerId>>,
     replies: &mut Replies,
     members: &mut Members,
     cx: &mut Context,
@@ -52,7 +55,7 @@ pub(crate) fn serve(
         },
         Request::Named { name, bytes } => match replies.known(asked) {
             Some(known) => known.response(),
-            None => begin(asked, name, bytes, replies, members, cx).err().map(|unserved| Response::Done(Err(unserved))),
+            None => begin(asked, name, bytes, fence, replies, cx).err().map(|unserved| Response::Done(Err(unserved))),
         },
     }
 }
@@ -62,12 +65,11 @@ fn begin(
     asked: Asked,
     name: &str,
     bytes: &Bytes,
+    fence: Option<Ballot<PeerId>>,
     replies: &mut Replies,
-    members: &Members,
     cx: &mut Context,
 ) -> Result<(), Unserved> {
-    // A leader that has lost its quorum may have a successor, and not know it.
-    let ballot = cx.timeline.fence(members.meets_strangers()).ok_or(Unserved::NoQuorum)?;
+    let ballot = fence.ok_or(Unserved::NoQuorum)?;
     if !replies.begin(asked) {
         return Err(Unserved::Busy);
     }

@@ -7,14 +7,15 @@ use history::{Batch, Entry, History, Index, Lineage, MessageId, Piece, Say};
 use overlay::PeerId;
 use tracing::{info, warn};
 
-use super::query::{Lookup, message_of, own_entry};
+use super::query::{Lookup, message_of};
 use super::recent::Recent;
-use crate::body::Body;
+use crate::body::{Body, own_entry};
 use crate::event::Event;
 use crate::extension;
 use crate::group::outbox::Outbox;
 use crate::group::output::Output;
 use crate::news::News;
+use crate::service::once::Step;
 
 /// Entries that the group has decided.
 #[derive(Clone, Debug)]
@@ -160,11 +161,14 @@ impl Delivery {
         if let Entry::Line(say) = entry {
             // A returning member may have been welcomed into another history. Then the application knows the places of
             // that one.
-            let has_events = !Body::is_of_proposals(&say.body) && extension::annotation(&say.body).is_none();
+            let is_internal = Body::is_of_proposals(&say.body) || Step::is_step(&say.body);
+            let has_events = !is_internal && extension::annotation(&say.body).is_none();
             if self.recent.was_shown(index) && has_events {
                 self.unconfirm(say.id, index, outbox);
             }
-            self.keep(say.clone().into(), outbox);
+            if history.repeats(say) {
+                self.keep(say.clone().into(), outbox);
+            }
         }
     }
 
@@ -232,7 +236,7 @@ impl Delivery {
     /// Offers the lines again that had a place in the abandoned history, as far as memory has them. With a disk, older
     /// ones stay in the table `former`.
     fn take_back(&self, lost: Vec<(Index, Say)>, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
-        let lines: Vec<Say> = lost.into_iter().map(|(_, say)| say).collect();
+        let lines: Vec<Say> = lost.into_iter().map(|(_, say)| say).filter(|say| history.repeats(say)).collect();
         history.take_back(lines.clone(), now);
         Batch::gather(lines).into_iter().for_each(|lines| self.keep(lines, outbox));
     }

@@ -25,7 +25,7 @@ use tracing::error;
 pub(super) use self::delivery::Decided;
 use self::delivery::Delivery;
 pub(super) use self::query::Lookup;
-pub use self::query::{HistoryQuery, Searchable, own_entry};
+pub use self::query::{HistoryQuery, Searchable};
 use self::quorum::Quorum;
 use super::outbox::Outbox;
 use super::output::Output;
@@ -86,12 +86,13 @@ pub(super) struct Timeline {
 
 impl Timeline {
     /// Creates the history of a newcomer, or restores it from the disk. Also returns the proposals in it.
-    pub(super) fn new(settings: Settings, outbox: &mut Outbox, now: Instant) -> (Self, Fold) {
+    pub(super) fn new(settings: Settings, has_fixed_voters: bool, outbox: &mut Outbox, now: Instant) -> (Self, Fold) {
         let Settings { me, heartbeat, seed, memory, disk, .. } = settings;
         let (run, has_disk) = (run_of(&me), disk.is_some());
         let config = LogConfig { heartbeat, ..memory.log(has_disk) };
         let kept: Vec<_> = disk.iter().flat_map(|disk| &disk.pool).map(|say| say.id).collect();
-        let (history, recent, fold) = restore::restore((me.id, run.session()), config, disk, seed, now);
+        let (history, recent, fold) =
+            restore::restore((me.id, run.session()), config, (disk, has_fixed_voters), seed, now);
         let delivery = Delivery::new(recent, has_disk);
         // The last run may have ended before it removed confirmed lines from the disk.
         let applied = history.log().applied();
@@ -203,7 +204,7 @@ impl Timeline {
         self.delivery.replay_annotations(&self.history, outbox);
     }
 
-    fn say_encoded(&mut self, author: Author, body: Bytes, now: Instant) -> Result<MessageId, BacklogFull> {
+    pub(super) fn say_encoded(&mut self, author: Author, body: Bytes, now: Instant) -> Result<MessageId, BacklogFull> {
         self.history.say(Some(author), body, now).map_err(|error| match error {
             SayError::BacklogFull(_) => BacklogFull,
             error => unreachable!("a body of checked length fits the pool: {error}"),

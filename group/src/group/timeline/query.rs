@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use bytes::Bytes;
 use history::{Batch, History, Index, Lineage, Log, MessageId, Pool, Say};
 use overlay::PeerId;
 
 use super::recent::Recent;
-use crate::body::Body;
+use crate::body::{Body, own_entry};
 use crate::error::HistoryError;
 use crate::event;
 use crate::reply::{Line, Page};
@@ -224,16 +223,6 @@ pub(super) fn message_of(say: &Say, earlier: bool) -> Option<event::Message> {
             sent_at: line.sent_at,
             earlier,
         }),
-        _ => None,
-    }
-}
-
-/// Returns the program's own entry, if it is one.
-pub fn own_entry(index: Index, say: &Say) -> Option<event::Entry> {
-    match Body::read(say) {
-        Some((from, Body::Entry { kind, bytes })) => {
-            Some(event::Entry { index, id: say.id, from, kind, bytes: Bytes::copy_from_slice(&bytes) })
-        }
         _ => None,
     }
 }

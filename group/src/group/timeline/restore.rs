@@ -13,7 +13,7 @@ use crate::group::settings::Restored;
 pub(super) fn restore(
     (me, session): (PeerId, Session),
     config: LogConfig,
-    disk: Option<Restored>,
+    (disk, has_fixed_voters): (Option<Restored>, bool),
     seed: u64,
     now: Instant,
 ) -> (History<PeerId>, Recent, Fold) {
@@ -26,6 +26,7 @@ pub(super) fn restore(
     history.resume(pool, now);
     // The application got all of this before, or will get it as earlier lines.
     let mut fold = Fold::default();
+    fold.has_fixed_voters = has_fixed_voters;
     while let Some(event) = history.poll_event() {
         match event {
             HistoryEvent::Decided { index, piece, applies, .. } => {

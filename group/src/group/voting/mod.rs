@@ -24,6 +24,7 @@ use crate::leaders::Leaders;
 use crate::lease::Record;
 use crate::name::Name;
 use crate::proposals::{Open, Proposal, ProposalState};
+use crate::service::once::Runs;
 
 /// The longest wait for the confirmation of a proposal or a vote. After it the author hears that there is no quorum.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
@@ -84,6 +85,16 @@ impl Voting {
     /// Returns what the decided entries say about leases.
     pub(super) fn lease(&self) -> Record {
         self.fold.lease
+    }
+
+    /// Returns the keys of the jobs that run once.
+    pub(super) fn runs(&self) -> &Runs {
+        self.fold.runs()
+    }
+
+    /// Lets snapshots hold what only a group with fixed voters can read.
+    pub(super) fn fix_voters(&mut self) {
+        self.fold.has_fixed_voters = true;
     }
 
     /// Returns the state for a snapshot.

@@ -1,0 +1,78 @@
+//! The one way in which a leader gives up the lead: it ends its lease, confirms the release, and only then hands over.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use overlay::PeerId;
+
+use crate::group::members::Members;
+
+/// The reasons for a handover.
+#[derive(Clone, Debug)]
+pub(crate) enum Cause {
+    /// A member of higher rank has sent this request.
+    Outranked(PeerId, election::Message<PeerId>),
+    /// The application steps down in favour of a member. True if it chose that one itself.
+    StepDown(PeerId, bool),
+    Leave,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Handover {
+    /// The handover that waits for the release of the lease, and the end of the wait for its confirmation.
+    pending: Option<(Cause, Instant)>,
+    /// The leader that appointed this member, and the members who may not take the lead from it by their rank.
+    appointed: Option<(PeerId, BTreeSet<PeerId>)>,
+}
+
+impl Handover {
+    /// Begins a handover. A request to yield never replaces another cause, and nothing replaces a departure.
+    pub(crate) fn begin(&mut self, cause: Cause, until: Instant) {
+        match (&self.pending, &cause) {
+            (Some((Cause::Leave, _)), _) | (Some(_), Cause::Outranked(..)) => {}
+            _ => self.pending = Some((cause, until)),
+        }
+    }
+
+    pub(crate) fn is_pending(&self) -> bool {
+        self.pending.is_some()
+    }
+
+    pub(super) fn handle_appointment(&mut self, from: PeerId, members: &Members) {
+        if members.election().leader() == Some(from) {
+            self.appointed = Some((from, members.partners().clone()));
+        }
+    }
+
+    pub(super) fn handle_unreachable(&mut self, peer: PeerId) {
+        self.pending
+            .take_if(|(cause, _)| matches!(cause, Cause::Outranked(to, _) | Cause::StepDown(to, _) if *to == peer));
+        self.appointed.iter_mut().for_each(|(_, passed_over)| _ = passed_over.remove(&peer));
+    }
+
+    /// Returns true if a peer was present when a person chose this member to lead instead.
+    pub(super) fn was_passed_over(&self, peer: PeerId) -> bool {
+        self.appointed.as_ref().is_some_and(|(_, passed_over)| passed_over.contains(&peer))
+    }
+
+    /// Returns the cause once the handover may go ahead. It waits for guards until they expire, and then for as long as
+    /// `patience` for the confirmation of the release.
+    pub(super) fn poll(
+        &mut self,
+        (is_guarded, is_noting): (bool, bool),
+        patience: Duration,
+        members: &Members,
+        now: Instant,
+    ) -> Option<Cause> {
+        let (leader, me) = (members.election().leader(), members.me().id);
+        if let Some((by, _)) = self.appointed.as_mut().filter(|_| leader == Some(me)) {
+            *by = me;
+        }
+        self.appointed.take_if(|(by, _)| leader != Some(*by));
+        if let Some((_, until)) = self.pending.as_mut().filter(|_| is_guarded) {
+            *until = now + patience;
+            return None;
+        }
+        self.pending.take_if(|(_, until)| !is_noting || *until <= now).map(|(cause, _)| cause)
+    }
+}

@@ -1,0 +1,172 @@
+//! The inputs and views of a member that serves [services](crate::service).
+
+use std::collections::BTreeMap;
+
+use history::{Ballot, MessageId};
+use overlay::{Address, PeerId};
+
+use super::engine::Engine;
+use super::layers::Cause;
+use super::{Group, Now, Settings};
+use crate::error::BacklogFull;
+use crate::service::once::Step;
+use crate::service::{Charter, Duty, Obstacle, Run, RunKey, RunState, Service, StepDownError, Tags};
+
+impl Group {
+    /// Creates a member that can take part in a group with fixed voters. Its driver must also serve
+    /// [`poll_duty`](Self::poll_duty), and call [`handle_listed`](Self::handle_listed) until it is a member.
+    pub fn with_service(settings: Settings, service: Service, now: Now) -> Self {
+        Self { engine: Engine::new(settings, Some(service), now) }
+    }
+
+    // The founding.
+
+    /// Takes the addresses to join through, each with the peer to which it has led, which may be this one. A name stands
+    /// once for each machine behind it.
+    pub fn handle_listed(&mut self, listed: Vec<(Address, Option<PeerId>)>, now: Now) {
+        self.engine.gate.bootstrap.handle_listed(listed);
+        self.at(now).settle();
+    }
+
+    /// Returns the next duty. Poll it after the last output.
+    pub fn poll_duty(&mut self) -> Option<Duty> {
+        self.engine.gate.poll_duty()
+    }
+
+    /// Notes that the charter of [`Duty::Store`] would survive a crash.
+    pub fn handle_stored(&mut self, now: Now) {
+        self.at(now).handle_stored();
+    }
+
+    /// Returns the sealed charter, if the group has fixed voters.
+    pub fn charter(&self) -> Option<&Charter> {
+        self.engine.gate.bootstrap.stance().sealed()
+    }
+
+    /// Returns what keeps this peer from becoming a member, if it has to do with fixed voters.
+    pub fn obstacle(&self) -> Option<Obstacle> {
+        self.engine.gate.obstacle().map(|(obstacle, _)| obstacle).filter(|_| !self.is_member())
+    }
+
+    // The lease.
+
+    /// Notes that the application has guards of the [lease](Self::lease) that this member holds, or that it has dropped
+    /// the last one of this ballot. A handover waits for them, until the lease and the stopping time are over.
+    pub fn handle_guards(&mut self, ballot: Ballot<PeerId>, has_any: bool, now: Now) {
+        self.engine.layers.leasing.handle_guards(ballot, has_any);
+        self.at(now).settle();
+    }
+
+    /// Gives up a lease that the application has seen lapse. The next one has a greater ballot.
+    pub fn forfeit_lease(&mut self, now: Now) {
+        self.engine.layers.leasing.forfeit();
+        self.at(now).settle();
+    }
+
+    /// Begins to hand the lead over to the member called `heir`, or to the highest-ranked other one.
+    ///
+    /// # Errors
+    ///
+    /// This member does not lead, or there is no such successor.
+    pub fn step_down(&mut self, heir: Option<&str>, now: Now) -> Result<(), StepDownError> {
+        let members = &self.engine.members;
+        if !members.election().is_leader() {
+            return Err(StepDownError::NotLeader(members.leader().map(|leader| leader.name.clone())));
+        }
+        let is_partner = |peer: &PeerId| members.partners().contains(peer);
+        let to = match heir.map(|name| (name, members.find(name).map(|id| id.user))) {
+            Some((_, Some(peer))) if peer == members.me().id => Err(StepDownError::Oneself(members.name().clone())),
+            Some((name, peer)) => peer.filter(is_partner).ok_or_else(|| StepDownError::Unknown(name.into())),
+            None => {
+                let ranks = self.roster().map(|member| member.rank).filter(|rank| is_partner(&rank.peer));
+                ranks.max().map(|rank| rank.peer).ok_or(StepDownError::Alone)
+            }
+        }?;
+        self.at(now).hand_over(Cause::StepDown(to, heir.is_some()));
+        Ok(())
+    }
+
+    /// Returns true while a handover waits for the release of the lease.
+    pub fn is_releasing(&self) -> bool {
+        self.engine.layers.handover.is_pending()
+    }
+
+    /// Returns the tags of this peer and of the reachable ones, as far as they have any.
+    pub fn tags(&self) -> &BTreeMap<PeerId, Tags> {
+        &self.engine.layers.survey.tags
+    }
+
+    // Jobs that run once. Only a group with fixed voters can hold their entries.
+
+    /// Claims a key. Once the claim is [confirmed](Self::has_confirmed), [`run`](Self::run) tells whose it is.
+    ///
+    /// # Errors
+    ///
+    /// The backlog of unconfirmed lines is full.
+    pub fn claim(&mut self, key: RunKey, now: Now) -> Result<MessageId, BacklogFull> {
+        self.put(&Step::Claim { key, runner: self.name().clone(), at: now.wall }, now)
+    }
+
+    /// Records the end of a claim's run. Without a state the run never began, and the key is free again.
+    ///
+    /// # Errors
+    ///
+    /// The backlog of unconfirmed lines is full.
+    pub fn end_run(
+        &mut self,
+        (key, claim): (RunKey, MessageId),
+        state: Option<RunState>,
+        now: Now,
+    ) -> Result<MessageId, BacklogFull> {
+        self.put(&Step::End { key, claim, state }, now)
+    }
+
+    /// Returns the run of a key. It counts as lost while the process that claimed it is not on the roster.
+    pub fn run(&self, key: RunKey) -> Option<Run> {
+        let run = self.engine.voting.runs().get(key)?.clone();
+        let session =
+            |member: super::Listed<'_>| history::Author::new(member.rank.peer.uuid(), member.incarnation.0).session();
+        let is_gone = run.state == RunState::Running && self.roster().map(session).all(|of| of != run.claim.session);
+        Some(if is_gone { Run { state: RunState::Lost, ..run } } else { run })
+    }
+
+    fn put(&mut self, step: &Step, now: Now) -> Result<MessageId, BacklogFull> {
+        let timeline = &mut self.at(now).cx.timeline;
+        timeline.say_encoded(timeline.run(), step.to_body(), now.instant)
+    }
+
+    // Replicated state.
+
+    /// Begins a linearizable read, and returns the number of the [barrier](Self::barrier) that it must wait for.
+    pub fn request_barrier(&mut self, now: Now) -> u64 {
+        self.at(now).layers.barriers.request(now.instant)
+    }
+
+    /// Returns the number and the index of the latest barrier. It serves all reads up to that number: state that has
+    /// reached the index has every entry that was confirmed anywhere when they began.
+    pub fn barrier(&self) -> Option<(u64, u64)> {
+        self.engine.layers.barriers.passed
+    }
+
+    /// Notes the index up to which the application has saved its state, and whether the disk has all later entries. Until
+    /// it has, this member takes no other voter's place.
+    pub fn handle_state(&mut self, saved: u64, is_complete: bool, now: Now) {
+        self.engine.state = Some((saved, is_complete));
+        self.at(now).settle();
+    }
+
+    /// Takes a snapshot of the log soon, at which [`expire`](Self::expire) can cut it later.
+    pub fn request_snapshot(&mut self, now: Now) {
+        self.at(now).handle_history(|history| history.log_mut().request_snapshot(now.instant));
+    }
+
+    /// Forgets the entries up to the index of a stored snapshot. Returns true if the disk may delete them too, which
+    /// needs [saved state](Self::handle_state) that covers them.
+    pub fn expire(&mut self, index: u64, now: Now) -> bool {
+        if self.charter().is_none() || self.engine.state.is_some_and(|(saved, _)| saved < index) {
+            return false;
+        }
+        self.at(now).handle_history(|history| history.log_mut().expire(index, now.instant));
+        index < self.history().log().first_in_memory()
+    }
+}

@@ -1,0 +1,77 @@
+//! What services need beyond a chat: a fixed number of voters, jobs that run once, and replicated state.
+//!
+//! A chat prefers to go on, so anybody founds a group and voters shrink to one. A service prefers to stop. Its group is
+//! founded once, by a fixed number of members that have all stored the same [`Charter`], and mixes with no other.
+
+pub(crate) mod bootstrap;
+mod charter;
+mod obstacle;
+pub(crate) mod once;
+mod position;
+mod tags;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use overlay::PeerId;
+use thiserror::Error;
+
+pub use self::charter::{Charter, VoterCount, VoterCountError};
+pub use self::obstacle::Obstacle;
+pub use self::once::{Run, RunKey, RunKeyError, RunState};
+pub use self::position::{Excerpt, Next, Position};
+pub use self::tags::{Tag, TagError, Tags};
+use crate::error::Ended;
+use crate::name::Name;
+use crate::text;
+
+/// The longest time that the holder of a lease may take to stop its work.
+pub const MAX_STOPPING: Duration = Duration::from_secs(60);
+
+/// The settings beside [`Settings`](crate::Settings): see [`Group::with_service`](crate::Group::with_service).
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Service {
+    /// The number of voters that a blank member insists on. Without it, the member joins a group of either kind.
+    pub voters: Option<VoterCount>,
+    /// The charter that the disk has kept.
+    pub charter: Option<Charter>,
+    /// How long work may go on after the lease has ended, at most [`MAX_STOPPING`]. A successor waits for it.
+    pub stopping: Duration,
+    /// What this member tells the others about itself.
+    pub tags: Tags,
+}
+
+/// An action for the driver: see [`Group::poll_duty`](crate::Group::poll_duty).
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Duty {
+    /// Put this on the disk, if there is one, and then call [`Group::handle_stored`](crate::Group::handle_stored).
+    Store(Charter),
+    /// From now on exactly these peers get no links, because they have another history.
+    Refuse(BTreeSet<PeerId>),
+}
+
+/// The reasons why the lead did not move.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
+pub enum StepDownError {
+    /// This member does not lead. The field is the leader.
+    #[error("this member does not lead{}", .0.as_ref().map(|name| format!(": ask {name}")).unwrap_or_default())]
+    NotLeader(Option<Name>),
+    /// No reachable member has the name of the successor.
+    #[error("no member in reach is called `{}`: `members` lists them", text::quote(.0))]
+    Unknown(String),
+    /// The successor is the leader itself.
+    #[error("{0} leads already: name the member that should take over, or nobody")]
+    Oneself(Name),
+    /// There is nobody to take over.
+    #[error("no other member is in reach, so this one goes on leading")]
+    Alone,
+    /// The successor did not take over in time.
+    #[error("nobody took over, so this member goes on leading: `doctor` may say why")]
+    Declined,
+    /// The member has left.
+    #[error(transparent)]
+    Ended(#[from] Ended),
+}

@@ -1,0 +1,200 @@
+//! The founding of a group with fixed voters, such that one list of addresses founds one history.
+//!
+//! A member *pledges* itself, on disk, to a set of founders when the list leads to exactly these peers and none of them
+//! is bound to another set. It never pledges again. The charter is *sealed* once all founders have pledged, so two sealed
+//! charters share no member. While one listed address keeps its disk, the list therefore cannot seal a second one.
+
+#[cfg(test)]
+mod model;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use overlay::{Address, PeerId};
+use serde::{Deserialize, Serialize};
+
+use super::charter::{Charter, VoterCount};
+use super::obstacle::Obstacle;
+
+/// What a member is bound to, as it tells the others.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub(crate) enum Stance {
+    /// It has a history without fixed voters.
+    Unfixed,
+    /// It has no history, and joins a group of either kind.
+    Open,
+    /// It has no history, and insists on this number of voters.
+    Blank(VoterCount),
+    /// It has stored this charter.
+    Bound(Charter),
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Bootstrap {
+    me: PeerId,
+    stance: Stance,
+    /// The charter on its way to the disk.
+    storing: Option<Charter>,
+    /// Each address to join through, with the peer to which it has led. `None` until the driver has resolved them.
+    listed: Option<Vec<(Address, Option<PeerId>)>>,
+    /// The stances of the reachable peers that have reported one.
+    reports: BTreeMap<PeerId, Stance>,
+}
+
+impl Stance {
+    pub(crate) fn sealed(&self) -> Option<&Charter> {
+        if let Self::Bound(charter @ Charter { is_sealed: true, .. }) = self { Some(charter) } else { None }
+    }
+
+    fn voters(&self) -> Option<usize> {
+        match self {
+            Self::Unfixed | Self::Open => None,
+            Self::Blank(voters) => Some(voters.get()),
+            Self::Bound(charter) => Some(charter.founders.len()),
+        }
+    }
+
+    fn founders(&self) -> Option<&[PeerId]> {
+        if let Self::Bound(charter) = self { Some(&charter.founders) } else { None }
+    }
+}
+
+impl Bootstrap {
+    pub(crate) fn new(me: PeerId, stance: Stance) -> Self {
+        Self { me, stance, storing: None, listed: None, reports: BTreeMap::new() }
+    }
+
+    pub(crate) fn handle_listed(&mut self, listed: Vec<(Address, Option<PeerId>)>) {
+        self.listed = Some(listed);
+    }
+
+    pub(crate) fn handle_report(&mut self, from: PeerId, stance: Stance) {
+        // Reports may overtake each other on a relay, and a charter that is sealed stays so.
+        let is_stale = self.reports.get(&from).is_some_and(|known| known.sealed().is_some());
+        if !is_stale && !matches!(&stance, Stance::Bound(charter) if !charter.is_sound()) {
+            self.reports.insert(from, stance);
+        }
+    }
+
+    pub(crate) fn handle_unreachable(&mut self, peer: PeerId) {
+        self.reports.remove(&peer);
+    }
+
+    /// Notes that this member has joined a group without fixed voters, or founded one.
+    pub(crate) fn handle_joined(&mut self) {
+        if !self.is_strict() {
+            self.stance = Stance::Unfixed;
+        }
+    }
+
+    /// Notes that the charter from [`poll_store`](Self::poll_store) is on disk.
+    pub(crate) fn handle_stored(&mut self) {
+        if let Some(charter) = self.storing.take() {
+            self.stance = Stance::Bound(charter);
+        }
+    }
+
+    /// Returns the next charter to put on the disk.
+    pub(crate) fn poll_store(&mut self) -> Option<Charter> {
+        if self.storing.is_some() || self.stance.sealed().is_some() || self.stance == Stance::Unfixed {
+            return None;
+        }
+        self.storing =
+            self.sealing().or_else(|| self.pledging().map(|founders| Charter { founders, is_sealed: false }));
+        self.storing.clone()
+    }
+
+    pub(crate) fn stance(&self) -> &Stance {
+        &self.stance
+    }
+
+    pub(crate) fn report_of(&self, peer: PeerId) -> Option<&Stance> {
+        self.reports.get(&peer)
+    }
+
+    /// Returns true if this member deals only with peers that have its sealed charter.
+    pub(crate) fn is_strict(&self) -> bool {
+        self.stance.voters().is_some() || self.storing.is_some()
+    }
+
+    /// Returns true if this member may exchange more than stances with a peer.
+    pub(crate) fn accepts(&self, peer: PeerId) -> bool {
+        !self.is_strict() || self.stance.sealed().is_some() && self.reports.get(&peer) == Some(&self.stance)
+    }
+
+    /// Returns true if one of the two has fixed voters, and both have histories that differ.
+    pub(crate) fn is_foreign(&self, theirs: &Stance) -> bool {
+        let has_history = |stance: &Stance| *stance == Stance::Unfixed || stance.sealed().is_some();
+        has_history(&self.stance) && has_history(theirs) && self.stance != *theirs
+    }
+
+    /// Returns the addresses of the other members, if each of them leads to one of these peers.
+    pub(crate) fn leads_only_to(&self, peers: impl Fn(PeerId) -> bool) -> Option<Vec<Address>> {
+        let others = self.listed.as_ref()?.iter().filter(|(_, peer)| *peer != Some(self.me));
+        let addresses: Option<Vec<_>> = others.map(|(at, peer)| peer.is_some_and(&peers).then(|| at.clone())).collect();
+        addresses.filter(|addresses| !addresses.is_empty())
+    }
+
+    /// Returns why a member that insists on fixed voters has no sealed charter, and true if waiting will not help.
+    pub(crate) fn obstacle(&self) -> Option<(Obstacle, bool)> {
+        let (voters, listed) =
+            (self.stance.voters().filter(|_| self.stance.sealed().is_none())?, self.listed.as_ref()?);
+        let others = || listed.iter().filter(|(_, peer)| *peer != Some(self.me));
+        let reported = || others().filter_map(|(at, peer)| Some((at, (*peer)?, self.reports.get(peer.as_ref()?)?)));
+        for (address, _, theirs) in reported() {
+            match theirs.voters() {
+                None => return Some((Obstacle::Unfixed(address.clone()), *theirs == Stance::Unfixed)),
+                Some(other) if other != voters => return Some((Obstacle::Voters(address.clone(), other), true)),
+                Some(_) => {}
+            }
+        }
+        let known: BTreeSet<_> = listed.iter().filter_map(|(_, peer)| *peer).collect();
+        let is_whole = listed.iter().all(|(_, peer)| peer.is_some());
+        let differs = |founders: &[PeerId], peer| !founders.contains(&peer) || is_whole && !known.iter().eq(founders);
+        let strangers = reported().filter(|(_, peer, theirs)| {
+            let (mine, theirs) = (self.stance.founders(), theirs.founders());
+            mine.or(theirs)
+                .is_some_and(|founders| differs(founders, *peer) || theirs.is_some_and(|set| set != founders))
+        });
+        let strangers: Vec<_> = strangers.map(|(address, ..)| address.clone()).collect();
+        let count = known.len() + listed.iter().filter(|(_, peer)| peer.is_none()).count();
+        if count != voters && !(listed.is_empty() && voters == 1) && self.stance.founders().is_none() {
+            // A name may gain addresses as more machines come up.
+            let is_final = count > voters || listed.iter().all(|(address, _)| address.is_of_one_machine());
+            return Some((Obstacle::Count { listed: count, voters }, is_final));
+        }
+        if !strangers.is_empty() {
+            return Some((Obstacle::Interrupted(strangers), false));
+        }
+        let is_silent = |peer: &Option<PeerId>| peer.is_none_or(|peer| !self.reports.contains_key(&peer));
+        let absent: Vec<_> = others().filter(|(_, peer)| is_silent(peer)).map(|(at, _)| at.clone()).collect();
+        (!absent.is_empty()).then_some((Obstacle::Absent(absent), false))
+    }
+
+    /// Returns a sealed charter that this member may adopt: a peer's, or its own once all founders have pledged.
+    fn sealing(&self) -> Option<Charter> {
+        let fits = |charter: &&Charter| match self.stance.founders() {
+            Some(founders) => founders == charter.founders,
+            None => self.stance.voters().is_none_or(|voters| voters == charter.founders.len()),
+        };
+        let own = self.stance.founders().filter(|founders| {
+            founders.iter().all(|peer| *peer == self.me || self.reports.get(peer) == Some(&self.stance))
+        });
+        let own = own.map(|founders| Charter { founders: founders.to_vec(), is_sealed: true });
+        own.or_else(|| self.reports.values().filter_map(Stance::sealed).find(fits).cloned())
+    }
+
+    /// Returns the founders to which a blank member may pledge itself: those of its list, or of another founder's.
+    fn pledging(&self) -> Option<Vec<PeerId>> {
+        let Stance::Blank(voters) = self.stance else { return None };
+        let listed: Option<BTreeSet<_>> = self.listed.as_ref()?.iter().map(|(_, peer)| *peer).collect();
+        let listed = listed.map(|peers| if peers.is_empty() { vec![self.me] } else { Vec::from_iter(peers) });
+        let is_free = |founders: &Vec<PeerId>| {
+            let agrees = |theirs: &Stance| *theirs == self.stance || theirs.founders() == Some(founders);
+            founders.len() == voters.get()
+                && founders.contains(&self.me)
+                && founders.iter().all(|peer| *peer == self.me || self.reports.get(peer).is_some_and(agrees))
+        };
+        let pledged = self.reports.values().filter_map(Stance::founders).map(<[_]>::to_vec);
+        listed.into_iter().chain(pledged).find(is_free)
+    }
+}

@@ -1,0 +1,50 @@
+//! What keeps a member out of a group with fixed voters, in words for its operator.
+
+use overlay::Address;
+use thiserror::Error;
+
+/// The reasons why a member is not in its group yet.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Error)]
+#[non_exhaustive]
+pub enum Obstacle {
+    /// The group is founded once the members at these addresses are up and have stored the charter.
+    #[error("waiting for {} to found the group", list(.0))]
+    Absent(Vec<Address>),
+    /// The addresses name another number of members than there are to be voters.
+    #[error(
+        "no group answers, and founding one with --voters {voters} takes exactly {voters} members, but --leader names \
+         {listed}: list each founder once, including this member, or start a member of the existing group"
+    )]
+    Count {
+        /// The number of members that the addresses may lead to.
+        listed: usize,
+        /// The number of voters.
+        voters: usize,
+    },
+    /// The member at this address has another number of voters.
+    #[error("the member at {0} has --voters {1}: all members need the same number, which is fixed at the founding")]
+    Voters(Address, usize),
+    /// The member at this address has no fixed voters.
+    #[error("the member at {0} runs without --voters: start it with that option and an empty data directory")]
+    Unfixed(Address),
+    /// The members at these addresses have another history.
+    #[error(
+        "another history answers at {}, and a group with --voters never mixes with one: check --leader and --data-dir, \
+         or move this data directory aside to join as a new member",
+        list(.0)
+    )]
+    Foreign(Vec<Address>),
+    /// An earlier founding was interrupted, and one of its members has lost its disk or been replaced.
+    #[error(
+        "a founding with other members than those at {} was begun and not completed: bring those members back, or, if \
+         the group has never run, empty the data directories of all that wait and start them again",
+        list(.0)
+    )]
+    Interrupted(Vec<Address>),
+}
+
+fn list(addresses: &[Address]) -> String {
+    let mut texts: Vec<_> = addresses.iter().map(Address::as_str).collect();
+    texts.dedup();
+    texts.join(", ")
+}
