@@ -4,7 +4,7 @@
 //! a new directory, it becomes a new member.
 
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
@@ -15,7 +15,8 @@ use thiserror::Error;
 use super::columns::{self, ENTRY, Log, Unread};
 use super::files::Files;
 use super::log_bounds::LogBounds;
-use super::schema;
+use super::state::{StateFile, States};
+use super::{charter, schema};
 
 /// The size of the pieces in which entries are copied.
 const PIECE_BYTES: usize = 1 << 20;
@@ -69,19 +70,34 @@ pub fn write(directory: &Path, path: &Path, progress: impl FnMut(u64, u64)) -> R
         }
         File::open(std::path::absolute(path)?.with_file_name("."))?.sync_all()
     };
-    let copied = reading(directory, |source| {
-        let mut target = schema::connect(partial.as_ref())?;
-        target.pragma_update(None, "journal_mode", "MEMORY")?;
-        schema::migrate(&mut target, schema::STEPS, |target| copy(source, target, progress))
+    // The state comes first, so that the entries reach at least as far.
+    let state = States::of(directory).latest().map_err(|error| BackupError::Copy(directory.into(), error.to_string()));
+    let copied = state.and_then(|state| {
+        reading(directory, |source| {
+            let mut target = schema::connect(partial.as_ref())?;
+            target.pragma_update(None, "journal_mode", "MEMORY")?;
+            schema::migrate(&mut target, schema::STEPS, |target| {
+                state.into_iter().try_for_each(|state| copy_state(state, source, target))?;
+                copy(source, target, progress)
+            })
+        })
     });
     let written = copied.and_then(|decided| publish().map(|()| decided).map_err(unwritable));
     written.inspect_err(|_| _ = fs::remove_file(&partial))
 }
 
 /// Returns true if a database is a backup, and turns it into an ordinary one that only lacks an identity.
-pub(super) fn claim(connection: &Connection) -> rusqlite::Result<bool> {
+pub(super) fn claim(connection: &Connection, directory: &Path) -> rusqlite::Result<bool> {
+    if connection.table_exists(None, "backup_state")? {
+        let (states, mut pieces) = (States::of(directory), connection.prepare("SELECT piece FROM backup_state")?);
+        let mut draft = states.draft().map_err(as_sql)?;
+        for piece in pieces.query_map([], |row| row.get::<_, Vec<u8>>(0))? {
+            draft.write_all(&piece?).map_err(as_sql)?;
+        }
+        states.publish(draft).map_err(as_sql)?;
+    }
     let is_backup = connection.table_exists(None, "backup")?;
-    connection.execute_batch("DROP TABLE IF EXISTS backup")?;
+    connection.execute_batch("DROP TABLE IF EXISTS backup; DROP TABLE IF EXISTS backup_state")?;
     Ok(is_backup)
 }
 
@@ -99,6 +115,7 @@ fn reading<T>(directory: &Path, read: impl FnOnce(&Connection) -> columns::Resul
 
 fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, u64)) -> columns::Result<u64> {
     let Log { bounds: LogBounds { base, mut decided, .. }, regime, .. } = columns::log(source)?;
+    charter::read(source)?.iter().try_for_each(|founders| charter::write(target, founders))?;
     for snapshot in columns::snapshots(source, regime)? {
         decided = decided.max(snapshot.index);
         columns::write_snapshot(target, &snapshot)?;
@@ -133,6 +150,22 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
         }
     }
     Ok(decided)
+}
+
+/// Copies the application's state, which stands for the entries that the log no longer has.
+fn copy_state(mut state: StateFile, source: &Connection, target: &Connection) -> columns::Result<()> {
+    if state.position().index() < columns::log(source)?.bounds.base {
+        return Err(as_sql(io::Error::other("its state is being replaced: try again in a moment")).into());
+    }
+    target.execute_batch("CREATE TABLE backup_state (piece BLOB NOT NULL) STRICT")?;
+    for offset in (0..state.size()).step_by(PIECE_BYTES) {
+        target.execute("INSERT INTO backup_state VALUES (?)", [state.piece(offset, PIECE_BYTES).map_err(as_sql)?])?;
+    }
+    Ok(())
+}
+
+fn as_sql(error: io::Error) -> rusqlite::Error {
+    rusqlite::Error::SqliteFailure(rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_IOERR), Some(error.to_string()))
 }
 
 fn copy_table(source: &Connection, target: &Connection, table: &str, rows: &str) -> rusqlite::Result<()> {

@@ -233,9 +233,12 @@ pub(super) fn write_snapshot(connection: &Connection, snapshot: &Snapshot<PeerId
     Ok(())
 }
 
-/// Reads all snapshots, the earliest first. If a snapshot does not name its history, `regime` is that history.
+/// Reads the earliest snapshot and the latest. If a snapshot does not name its history, `regime` is that history.
 pub(super) fn snapshots(connection: &Connection, regime: Option<Regime<PeerId>>) -> Result<Vec<Snapshot<PeerId>>> {
-    let mut statement = connection.prepare("SELECT idx, state, program, checksum FROM snapshot ORDER BY idx")?;
+    let mut statement = connection.prepare(
+        "SELECT idx, state, program, checksum FROM snapshot
+         WHERE idx IN ((SELECT min(idx) FROM snapshot), (SELECT max(idx) FROM snapshot)) ORDER BY idx",
+    )?;
     let mut rows = statement.query([])?;
     let mut snapshots = Vec::new();
     while let Some(row) = rows.next()? {
@@ -350,10 +353,10 @@ fn unsigned(row: &SqlRow<'_>, column: usize) -> rusqlite::Result<u64> {
 
 /// A checksum under construction. It includes the length of each value, so that no byte can move from one column to the
 /// next.
-struct Sum(FnvHasher);
+pub(super) struct Sum(FnvHasher);
 
 impl Sum {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self(FnvHasher::default())
     }
 
@@ -362,7 +365,7 @@ impl Sum {
         self
     }
 
-    fn bytes(self, bytes: &[u8]) -> Self {
+    pub(super) fn bytes(self, bytes: &[u8]) -> Self {
         let mut sum = self.number(bytes.len() as u64);
         sum.0.write(bytes);
         sum
@@ -375,11 +378,11 @@ impl Sum {
         }
     }
 
-    fn finish(self) -> i64 {
+    pub(super) fn finish(self) -> i64 {
         self.0.finish().cast_signed()
     }
 
-    fn check(self, stored: i64, what: impl FnOnce() -> String) -> Result<()> {
+    pub(super) fn check(self, stored: i64, what: impl FnOnce() -> String) -> Result<()> {
         if self.finish() == stored {
             Ok(())
         } else {

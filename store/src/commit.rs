@@ -2,17 +2,36 @@
 
 use chat::Record;
 use group::Name;
-use history::Op;
+use group::service::Charter;
+use history::{Op, Snapshot};
 use overlay::{Incarnation, PeerId};
 use rusqlite::{Connection, Result, Transaction, TransactionBehavior, params};
 
 use super::batch::Batch;
 use super::columns::{self, Log};
 use super::displaced::Ledger;
-use super::{names, records, schema};
+use super::retention::{self, Expired};
+use super::{charter, names, records, schema};
 
 /// The most peers in the address book. The one that has been absent longest goes first.
 const MAX_REMEMBERED: u32 = 256;
+
+/// Work that goes with the next commit, which then waits for the disk.
+#[derive(Clone, Debug)]
+pub(super) enum Chore {
+    Charter(Charter),
+    Delete(Expired),
+    /// From now on, entries that a snapshot of the same history replaces are not saved as displaced.
+    Discard,
+    Sync,
+}
+
+/// What becomes of old snapshots and entries.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Policy {
+    pub(super) keeps_snapshots: bool,
+    discards: bool,
+}
 
 /// The database, as its only writer uses it.
 #[derive(Debug)]
@@ -25,6 +44,8 @@ pub(super) struct Database {
     pub(super) names: Option<Vec<(PeerId, Name)>>,
     /// The chat's records to write with it.
     pub(super) records: Vec<Record>,
+    pub(super) chores: Vec<Chore>,
+    pub(super) policy: Policy,
     /// True if commits on this connection currently wait for the disk.
     synchronous: bool,
 }
@@ -32,22 +53,35 @@ pub(super) struct Database {
 impl Database {
     /// Takes over a connection whose commits wait for the disk.
     pub(super) fn new(connection: Connection, log: Log) -> Self {
-        Self { connection, log, displaced: Ledger::default(), names: None, records: Vec::new(), synchronous: true }
+        let (displaced, names, records, chores, policy) = Default::default();
+        Self { connection, log, displaced, names, records, chores, policy, synchronous: true }
     }
 
     /// Writes all batches or none. Returns true if they are on disk, and false if the system still has to write them
     /// there.
     pub(super) fn commit(&mut self, batches: &[Batch]) -> Result<bool> {
-        let synchronous = batches.iter().any(Batch::promises) || self.records.iter().any(Record::is_durable);
+        let is_awaited = self.records.iter().any(Record::is_durable) || !self.chores.is_empty();
+        let synchronous = is_awaited || batches.iter().any(Batch::promises);
         if self.synchronous != synchronous {
             schema::set_synchronous(&self.connection, synchronous)?;
             self.synchronous = synchronous;
         }
-        let (mut log, mut displaced) = (self.log.clone(), self.displaced.clone());
+        let (mut log, mut displaced, mut policy) = (self.log.clone(), self.displaced.clone(), self.policy);
         log.commits += u64::from(synchronous);
         let transaction = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         for batch in batches {
-            apply(&transaction, batch, &mut log, &mut displaced)?;
+            apply(&transaction, batch, &mut log, &mut displaced, policy)?;
+        }
+        for chore in &self.chores {
+            match chore {
+                Chore::Charter(founders) => {
+                    charter::write(&transaction, founders)?;
+                    policy.keeps_snapshots = true;
+                }
+                Chore::Delete(expired) => retention::delete(&transaction, expired, &mut log)?,
+                Chore::Discard => policy.discards = true,
+                Chore::Sync => {}
+            }
         }
         self.names.iter().try_for_each(|names| names::write(&transaction, names))?;
         records::write(&transaction, &self.records)?;
@@ -55,7 +89,8 @@ impl Database {
             columns::write_log(&transaction, &log)?;
         }
         transaction.commit()?;
-        (self.log, self.displaced, self.names) = (log, displaced, None);
+        (self.log, self.displaced, self.names, self.policy) = (log, displaced, None, policy);
+        self.chores.clear();
         self.records.clear();
         Ok(synchronous)
     }
@@ -65,7 +100,7 @@ impl Database {
         let mut log = self.log.clone();
         log.commits += 1;
         let transaction = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        apply(&transaction, &Batch { ops, ..Batch::default() }, &mut log, &mut self.displaced)?;
+        apply(&transaction, &Batch { ops, ..Batch::default() }, &mut log, &mut self.displaced, self.policy)?;
         columns::write_log(&transaction, &log)?;
         columns::write_identity(&transaction, to, run)?;
         let [from, to] = [from, to].map(|id| id.uuid().into_bytes());
@@ -94,15 +129,23 @@ impl Database {
     }
 }
 
-fn apply(transaction: &Transaction<'_>, batch: &Batch, log: &mut Log, displaced: &mut Ledger) -> Result<()> {
+fn apply(
+    transaction: &Transaction<'_>,
+    batch: &Batch,
+    log: &mut Log,
+    displaced: &mut Ledger,
+    policy: Policy,
+) -> Result<()> {
     for op in &batch.ops {
         let before = log.bounds;
         log.bounds.apply(op).expect("a batch is checked when it is handed in");
-        if before.cuts < log.bounds.cuts {
+        let is_discarded =
+            matches!(op, Op::Restart(snapshot) if policy.discards && continues(transaction, snapshot, log));
+        if before.cuts < log.bounds.cuts && !is_discarded {
             let kept = if matches!(op, Op::Restart(_)) { 0 } else { log.bounds.decided };
             displaced.save(transaction, kept, before.decided)?;
         }
-        apply_op(transaction, op, log)?;
+        apply_op(transaction, op, log, policy)?;
         if let Op::Append { entries, .. } = op {
             displaced.watch(entries, log.bounds.last);
         }
@@ -130,7 +173,7 @@ fn apply(transaction: &Transaction<'_>, batch: &Batch, log: &mut Log, displaced:
 }
 
 /// Applies one change of the log. The bounds in `log` already include it.
-fn apply_op(transaction: &Transaction<'_>, op: &Op<PeerId>, log: &mut Log) -> Result<()> {
+fn apply_op(transaction: &Transaction<'_>, op: &Op<PeerId>, log: &mut Log, policy: Policy) -> Result<()> {
     match op {
         Op::Promised(ballot) => log.promised = Some(*ballot),
         Op::Accepted(ballot) => log.accepted = *ballot,
@@ -146,6 +189,10 @@ fn apply_op(transaction: &Transaction<'_>, op: &Op<PeerId>, log: &mut Log) -> Re
             cut(transaction, *fork)?;
         }
         Op::DropAside => after(transaction, "DELETE FROM aside WHERE idx > ?", 0)?,
+        Op::Snapshot(snapshot) if policy.keeps_snapshots => {
+            columns::write_snapshot(transaction, snapshot)?;
+            after(transaction, "UPDATE snapshot SET taken_at = unixepoch() WHERE idx = ?", snapshot.index)?;
+        }
         Op::Snapshot(snapshot) => {
             // The first snapshot stays: the log begins after it, and may need it again.
             after(transaction, "DELETE FROM snapshot WHERE idx > ?", log.bounds.base)?;
@@ -157,6 +204,13 @@ fn apply_op(transaction: &Transaction<'_>, op: &Op<PeerId>, log: &mut Log) -> Re
         }
     }
     Ok(())
+}
+
+/// Returns true if a snapshot is certainly of the history on this disk: no takeover lies between them.
+fn continues(connection: &Connection, snapshot: &Snapshot<PeerId>, log: &Log) -> bool {
+    let stored = columns::snapshots(connection, log.regime).ok().and_then(|mut snapshots| snapshots.pop());
+    let own = stored.and_then(|own| own.lineage.regime()).or(snapshot.lineage.at(1));
+    own == snapshot.lineage.regime() && log.promised.is_none_or(|ballot| Some(ballot.regime) <= own)
 }
 
 fn apply_pool(transaction: &Transaction<'_>, batch: &Batch) -> Result<()> {

@@ -32,6 +32,7 @@
 
 pub mod backup;
 mod batch;
+mod charter;
 mod columns;
 mod commit;
 mod damage;
@@ -51,13 +52,16 @@ mod quarantine;
 mod queue;
 mod reader;
 mod records;
+mod retention;
 mod row;
 mod schema;
 mod search;
 mod shortage;
 mod snapshot;
+pub mod state;
 mod stranded;
 mod syncs;
+mod upkeep;
 mod worker;
 mod writer;
 
@@ -75,6 +79,7 @@ use std::time::Instant;
 use async_channel::Receiver;
 use chat::{Annotation, Record};
 use futures::FutureExt as _;
+use group::service::Charter;
 use group::{HistoryError, Line, Name, Page, Recovered};
 use history::{Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Say, Session};
 use overlay::PeerId;
@@ -84,7 +89,9 @@ pub use self::displaced::Displaced;
 pub use self::error::{Aside, OpenError, Unusable};
 pub use self::open::Found;
 pub use self::queue::Refused;
+pub use self::retention::{Expired, Keep};
 pub use self::syncs::Syncs;
+pub use self::upkeep::Upkeep;
 pub use self::writer::Event;
 
 use self::damage::Damage;
@@ -107,6 +114,7 @@ const MAX_EVENTS: usize = 1024;
 pub struct Store {
     queue: Arc<Queue>,
     recovered: Recovered,
+    charter: Option<Charter>,
     reader: Worker<Reader>,
     searcher: Worker<Searcher>,
     ending: Arc<AtomicBool>,
@@ -151,7 +159,7 @@ impl Store {
     }
 
     fn begin(directory: &Path) -> Result<Opened, Unusable> {
-        let Unlocked { files, lock, database, mark, found, recovered } = open::open(directory)?;
+        let Unlocked { files, lock, database, mark, found, recovered, charter } = open::open(directory)?;
         let footing = Footing::new(&files);
         let no_thread = |_| Unusable::Short(Shortage::Threads);
         let connect = || schema::connect_to_read(&files.history());
@@ -191,6 +199,7 @@ impl Store {
             searcher: Worker::start("store-search", searcher, ending.clone(), open).map_err(no_thread)?,
             queue,
             recovered,
+            charter,
             ending,
             ended,
             #[cfg(test)]
@@ -222,6 +231,16 @@ impl Store {
         &self.recovered
     }
 
+    /// Returns the charter that the store held when it was opened.
+    pub fn charter(&self) -> Option<&Charter> {
+        self.charter.as_ref()
+    }
+
+    /// Returns what a member of a group with fixed voters needs beside the log.
+    pub fn upkeep(&self) -> Upkeep<'_> {
+        Upkeep { queue: &self.queue, reader: &self.reader, searcher: &self.searcher }
+    }
+
     /// Replaces the stored names of members and voters, together with the next batch.
     pub fn save_names(&self, names: Vec<(PeerId, Name)>) {
         self.queue.put_names(names);
@@ -229,7 +248,7 @@ impl Store {
 
     /// Writes records of the chat together with the next batch. Resolves to true once they are written.
     pub fn save_records(&self, records: Vec<Record>) -> impl Future<Output = bool> + Send + use<> {
-        self.queue.put_records(records).map(|written| written.is_ok())
+        self.queue.put_extras(records, None).map(|written| written.is_ok())
     }
 
     /// Returns all records of the chat.

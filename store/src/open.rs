@@ -7,6 +7,7 @@ use std::time::SystemTime;
 
 use bytes::Bytes;
 use group::Recovered;
+use group::service::Charter;
 use history::{Durable, Entries, Say, Write, hand_over};
 use overlay::{Address, Incarnation, PeerId};
 use rusqlite::config::DbConfig;
@@ -23,7 +24,7 @@ use super::high_water::{HighWater, HighWaterFile};
 use super::log_bounds::LogBounds;
 use super::quarantine;
 use super::schema;
-use super::{backup, identity, names};
+use super::{backup, charter, identity, names};
 use crate::lock::{DirectoryLock, LockError};
 
 /// The state that the store kept.
@@ -54,6 +55,7 @@ pub(super) struct Unlocked {
     pub(super) mark: HighWaterFile,
     pub(super) found: Found,
     pub(super) recovered: Recovered,
+    pub(super) charter: Option<Charter>,
 }
 
 /// Locks and checks a directory. Creates the directory and its files if they are missing.
@@ -67,12 +69,14 @@ pub(super) fn open(directory: &Path) -> Result<Unlocked, Unusable> {
             warn!(moved_to = %aside.display(), "the data directory has lost its history.db: this is a new member");
         }
     }
-    let (database, found) = load(&files).map_err(|trouble| trouble.explain(&files))?;
+    let (mut database, found) = load(&files).map_err(|trouble| trouble.explain(&files))?;
     let recovered = recovered(&database).map_err(|trouble| trouble.explain(&files))?;
+    let charter = charter::read(&database.connection).map_err(|error| Trouble::from(error).explain(&files))?;
+    database.policy.keeps_snapshots = charter.is_some();
     let mark = HighWaterFile::open(&files.mark())?;
     mark.write(HighWater { id: found.identity.id(), commits: database.log.commits })?;
     sync_directory(directory)?;
-    Ok(Unlocked { files, lock, database, mark, found, recovered })
+    Ok(Unlocked { files, lock, database, mark, found, recovered, charter })
 }
 
 /// Returns true if there is a database. Deletes an empty file, which SQLite would take for a new one.
@@ -183,7 +187,7 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
                 columns::write_log(connection, &Log::default())?;
             }
             // A peer that lost its history must not return under its old id, so a new or restored database has a new one.
-            let is_new = is_new || backup::claim(connection)?;
+            let is_new = is_new || backup::claim(connection, &files.directory)?;
             if is_new {
                 let new = identity::create(&files.identity()).map_err(unwritable)?;
                 columns::write_identity(connection, new.id(), Incarnation(0))?;
@@ -257,9 +261,7 @@ fn is_new(connection: &Connection, version: i64) -> Result<bool, Trouble> {
     let tables: i64 = connection.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0))?;
     match (schema::application_id(connection)?, version, tables) {
         (0, 0, 0) => Ok(true),
-        (schema::APPLICATION_ID, version, _) if usize::try_from(version).is_ok_and(|v| v <= schema::STEPS.len()) => {
-            Ok(false)
-        }
+        (schema::APPLICATION_ID, version, _) if (0..=schema::CHARTERED.0).contains(&version) => Ok(false),
         (schema::APPLICATION_ID, version, _) => Err(Trouble::Unusable(Unusable::Newer(version))),
         _ => Err(Trouble::Unusable(Unusable::Foreign)),
     }

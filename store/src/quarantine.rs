@@ -39,7 +39,7 @@ fn paths(files: &Files) -> Vec<PathBuf> {
             paths.push(path.into());
         }
     }
-    paths.extend([files.mark(), files.identity(), files.damaged()]);
+    paths.extend([files.mark(), files.identity(), files.damaged(), files.directory.join("state")]);
     paths
 }
 

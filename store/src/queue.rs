@@ -10,6 +10,7 @@ use group::Name;
 use overlay::PeerId;
 
 use super::batch::{Batch, Refusal};
+use super::commit::Chore;
 use super::displaced::Displaced;
 use super::log_bounds::LogBounds;
 use super::syncs::Syncs;
@@ -53,8 +54,8 @@ struct State {
     syncs: Syncs,
     /// The names that go with the next batch.
     names: Option<Vec<(PeerId, Name)>>,
-    /// The chat's records that go with it, and those who wait until they are written.
-    records: (Vec<Record>, Vec<oneshot::Sender<()>>),
+    /// The chat's records and the chores that go with it, and those who wait for the decided length after them.
+    extras: Extras,
     /// The decided length after the last commit, and the displaced entries then.
     displaced: (u64, Displaced),
     /// True if the queue accepts no more batches. The writer still writes the earlier ones.
@@ -62,6 +63,8 @@ struct State {
     /// True if the writer also skips the waiting batches. Tests use this to simulate the end of the process.
     abandoned: bool,
 }
+
+pub(super) type Extras = (Vec<Record>, Vec<Chore>, Vec<oneshot::Sender<u64>>);
 
 #[derive(Clone, Copy, Debug)]
 struct Outstanding {
@@ -79,7 +82,7 @@ impl Queue {
             last_ticket: 0,
             syncs: Syncs::default(),
             names: None,
-            records: Default::default(),
+            extras: Default::default(),
             displaced: Default::default(),
             closed: false,
             abandoned: false,
@@ -95,16 +98,17 @@ impl Queue {
         self.lock().names.take()
     }
 
-    pub(super) fn put_records(&self, records: Vec<Record>) -> oneshot::Receiver<()> {
+    pub(super) fn put_extras(&self, records: Vec<Record>, chore: Option<Chore>) -> oneshot::Receiver<u64> {
         let (done, written) = oneshot::channel();
-        let (all, waiting) = &mut self.lock().records;
+        let (all, chores, waiting) = &mut self.lock().extras;
         all.extend(records);
+        chores.extend(chore);
         waiting.push(done);
         written
     }
 
-    pub(super) fn take_records(&self) -> (Vec<Record>, Vec<oneshot::Sender<()>>) {
-        std::mem::take(&mut self.lock().records)
+    pub(super) fn take_extras(&self) -> Extras {
+        std::mem::take(&mut self.lock().extras)
     }
 
     pub(super) fn note_displaced(&self, decided: u64, counts: Displaced) {

@@ -23,6 +23,9 @@ pub(super) const STEPS: &[&str] = &[
     include_str!("schema/4.sql"),
 ];
 
+/// The version of a store with a charter, and the step to it. Other stores keep the version of the last of [`STEPS`].
+pub(super) const CHARTERED: (i64, &str) = (5, include_str!("schema/5.sql"));
+
 /// The tables that need no new version.
 pub(super) const ADDITIONS: &str = include_str!("schema/additions.sql");
 

@@ -68,6 +68,19 @@ impl Searcher {
         }
     }
 
+    /// Takes the lines up to an index out of the index, before the history deletes them. An index that cannot do that
+    /// is removed.
+    pub(super) fn forget(&mut self, through: u64) {
+        if self.index.is_none() && self.path.exists() && self.footing.check().is_ok() {
+            self.index = open(&self.path, self.peer).ok();
+        }
+        let Some(index) = &mut self.index else { return };
+        if forget(index, &self.history, self.peer, through).is_err() {
+            self.index = None;
+            let _ = self.footing.check().map(|()| remove(&self.path));
+        }
+    }
+
     /// Searches once more with a new index if the old one fails.
     fn search_words(&mut self, query: &Query) -> Result<Page, Failure> {
         match self.indexed(query) {
@@ -221,10 +234,9 @@ fn update_chunk(
     while let Some(row) = rows.next().map_err(unread)? {
         let place = columns::index(row).map_err(Failure::History)?.number();
         let text: String = row.get(1).map_err(unread)?;
-        let said = Words::of(&text).iter().collect::<Vec<_>>().join(" ");
         let mut add =
             transaction.prepare_cached("INSERT INTO words (rowid, said) VALUES (?, ?)").map_err(Failure::Index)?;
-        add.execute(params![place, said]).map_err(Failure::Index)?;
+        add.execute(params![place, tokens(&text)]).map_err(Failure::Index)?;
         taken += 1;
         if taken == CHUNK {
             upto = place;
@@ -233,6 +245,35 @@ fn update_chunk(
     cover(&transaction, peer, cuts, upto).map_err(Failure::Index)?;
     transaction.commit().map_err(Failure::Index)?;
     Ok(upto)
+}
+
+/// Removes the words of the lines up to an index. The table keeps no text, so it must be told each line's words.
+fn forget(index: &mut Connection, history: &Connection, peer: PeerId, through: u64) -> columns::Result<()> {
+    let cuts = columns::log(history)?.bounds.cuts;
+    let upto = covered(index, peer, cuts)?;
+    let transaction = index.transaction()?;
+    // A line must not be removed twice, which could happen if the history's deletion was interrupted.
+    transaction
+        .execute_batch("CREATE TABLE IF NOT EXISTS forgotten (cuts INTEGER PRIMARY KEY, upto INTEGER) STRICT")?;
+    let before = "SELECT coalesce(max(upto), 0) FROM forgotten WHERE cuts = ?";
+    let before: u64 = transaction.query_row(before, [cuts], |row| row.get(0))?;
+    let mut lines =
+        history.prepare("SELECT idx, text FROM entries WHERE idx > ? AND idx <= ? AND session IS NOT NULL")?;
+    for line in
+        lines.query_map([before, through.min(upto)], |row| Ok((row.get::<_, u64>(0)?, row.get::<_, String>(1)?)))?
+    {
+        let (place, text) = line?;
+        let mut remove =
+            transaction.prepare_cached("INSERT INTO words (words, rowid, said) VALUES ('delete', ?, ?)")?;
+        remove.execute(params![place, tokens(&text)])?;
+    }
+    transaction.execute("INSERT OR REPLACE INTO forgotten VALUES (?, ?)", [cuts, through.max(before)])?;
+    cover(&transaction, peer, cuts, upto.max(through))?;
+    Ok(transaction.commit()?)
+}
+
+fn tokens(text: &str) -> String {
+    Words::of(text).iter().collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the places of lines that contain all the words, the newest first. The result has one place more than the

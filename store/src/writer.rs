@@ -91,11 +91,11 @@ impl Writer {
             let began = Instant::now();
             self.database.names = self.queue.take_names();
             let waiting;
-            (self.database.records, waiting) = self.queue.take_records();
+            (self.database.records, self.database.chores, waiting) = self.queue.take_extras();
             if !self.write(&batches) {
                 break;
             }
-            waiting.into_iter().for_each(|caller| _ = caller.send(()));
+            waiting.into_iter().for_each(|caller| _ = caller.send(self.database.log.bounds.decided));
             self.queue.note_displaced(self.database.log.bounds.decided, self.database.displaced.counts);
             self.queue.done(batches.len(), began.elapsed());
             self.tell(Event::Written { ticket: last });

@@ -1,0 +1,85 @@
+//! The deletion of a prefix of the log, one snapshot at a time.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use chat::{Annotation, FileId};
+use group::extension;
+use history::Entry;
+use rusqlite::{Connection, OptionalExtension as _};
+
+use super::columns::{self, ENTRY, Log};
+
+/// How much of the history a member keeps.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Keep {
+    /// The latest entries, as long as the database holds no more than this many bytes.
+    Bytes(u64),
+    /// The entries that this member stored within this time.
+    Age(Duration),
+}
+
+/// The oldest part of the log, which need not be kept.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Expired {
+    /// The index of its last entry.
+    pub index: u64,
+    /// True if it has entries of the application.
+    pub has_entries: bool,
+    /// The files that no later message brings.
+    pub files: BTreeSet<FileId>,
+    /// The number of times that the log had been cut. After another cut, the index means something else.
+    cuts: u64,
+}
+
+/// Returns the bytes that the database holds, and the part of the log up to its first snapshot if that has expired.
+pub(super) fn review(connection: &mut Connection, keep: Keep) -> columns::Result<(u64, Option<Expired>)> {
+    let connection = connection.transaction()?;
+    let used = "SELECT (page_count - freelist_count) * page_size
+                FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
+    let (used, bounds) = (connection.query_row(used, [], |row| row.get(0))?, columns::log(&connection)?.bounds);
+    let has_expired = match keep {
+        Keep::Bytes(most) => used > most,
+        Keep::Age(age) => connection
+            .prepare_cached("SELECT 1 FROM snapshot WHERE idx > ? AND taken_at < unixepoch() - ?")?
+            .exists([bounds.base, age.as_secs()])?,
+    };
+    let first = "SELECT idx FROM snapshot WHERE idx > ? ORDER BY idx";
+    let first = connection.query_row(first, [bounds.base], |row| row.get(0)).optional()?;
+    let Some(index) = first.filter(|_| has_expired) else { return Ok((used, None)) };
+    let has_entries =
+        connection.prepare_cached("SELECT 1 FROM entries WHERE idx <= ? AND kind = 'entry'")?.exists([index])?;
+    let mut files = files(&connection, "idx <= ?", index)?;
+    if !files.is_empty() {
+        files = &files - &self::files(&connection, "idx > ?", index)?;
+    }
+    Ok((used, Some(Expired { index, has_entries, files, cuts: bounds.cuts })))
+}
+
+/// Deletes an expired part, unless the log has been cut or replaced since.
+pub(super) fn delete(connection: &Connection, expired: &Expired, log: &mut Log) -> rusqlite::Result<()> {
+    let index = expired.index;
+    if expired.cuts == log.bounds.cuts && connection.prepare("SELECT 1 FROM snapshot WHERE idx = ?")?.exists([index])? {
+        connection.execute("DELETE FROM entries WHERE idx <= ?", [index])?;
+        connection.execute("DELETE FROM snapshot WHERE idx < ?", [index])?;
+        let bounds = &mut log.bounds;
+        (bounds.base, bounds.folded, bounds.decided) = (index, bounds.folded.max(index), bounds.decided.max(index));
+    }
+    Ok(())
+}
+
+fn files(connection: &Connection, side: &str, index: u64) -> columns::Result<BTreeSet<FileId>> {
+    let sql = format!("SELECT {ENTRY} FROM entries WHERE session IS NULL AND kind = 'line' AND {side}");
+    let mut statement = connection.prepare_cached(&sql)?;
+    let (mut rows, mut files) = (statement.query([index])?, BTreeSet::new());
+    while let Some(row) = rows.next()? {
+        if let Ok(Entry::Line(say)) = columns::entry(row)?.decode().as_deref() {
+            let annotation =
+                extension::annotation(&say.body).and_then(|(tag, content)| Annotation::decode(tag, content));
+            files.extend(annotation.and_then(|annotation| annotation.file).map(|file| file.id));
+        }
+    }
+    Ok(files)
+}

@@ -1,0 +1,72 @@
+//! The store's work for a group with fixed voters: its charter, and the deletion of old entries.
+
+use futures::FutureExt as _;
+use group::HistoryError;
+use group::service::Charter;
+
+use super::commit::Chore;
+use super::queue::Queue;
+use super::reader::Reader;
+use super::retention::{self, Expired, Keep};
+use super::search::Searcher;
+use super::worker::Worker;
+
+/// See [`Store::upkeep`](crate::Store::upkeep). Each write goes with the next batch and waits for the disk. It resolves to
+/// the decided length there, or to `None` if the store was closed first.
+#[derive(Clone, Copy)]
+pub struct Upkeep<'a> {
+    pub(super) queue: &'a Queue,
+    pub(super) reader: &'a Worker<Reader>,
+    pub(super) searcher: &'a Worker<Searcher>,
+}
+
+impl Upkeep<'_> {
+    /// Writes the charter. From then on, version 0.1.0 refuses the directory.
+    pub fn save_charter(self, charter: Charter) -> impl Future<Output = Option<u64>> + Send + use<> {
+        self.write(Chore::Charter(charter))
+    }
+
+    /// Writes nothing new, but makes all earlier writes survive a loss of power.
+    pub fn sync(self) -> impl Future<Output = Option<u64>> + Send + use<> {
+        self.write(Chore::Sync)
+    }
+
+    /// Stops saving the entries that another member's snapshot of the same history replaces.
+    pub fn discard_replaced(self) -> impl Future<Output = Option<u64>> + Send + use<> {
+        self.write(Chore::Discard)
+    }
+
+    /// Returns the bytes that the database holds, and the oldest part of the log if that need not be kept.
+    ///
+    /// # Errors
+    ///
+    /// The log cannot be read, or too many requests wait.
+    pub fn review(
+        self,
+        keep: Keep,
+    ) -> impl Future<Output = Result<(u64, Option<Expired>), HistoryError>> + Send + use<> {
+        self.reader.ask(move |reader| reader.damage.note(retention::review(&mut reader.connection, keep)))
+    }
+
+    /// Takes a part of the log out of the search index. It must still be there for that.
+    ///
+    /// # Errors
+    ///
+    /// Too many requests wait.
+    pub fn unindex(self, expired: &Expired) -> impl Future<Output = Result<(), HistoryError>> + Send + use<> {
+        let index = expired.index;
+        self.searcher.ask(move |searcher| {
+            searcher.forget(index);
+            Ok(())
+        })
+    }
+
+    /// Deletes a part of the log, which must have [left the memory](group::Group::expire).
+    pub fn delete(self, expired: Expired) -> impl Future<Output = Option<u64>> + Send + use<> {
+        self.write(Chore::Delete(expired))
+    }
+
+    fn write(self, chore: Chore) -> impl Future<Output = Option<u64>> + Send + use<> {
+        self.queue.put_extras(Vec::new(), Some(chore)).map(Result::ok)
+    }
+}
