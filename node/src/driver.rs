@@ -7,12 +7,15 @@
 mod backpressure;
 mod calls;
 mod commands;
+mod feed;
 mod inputs;
 mod layers;
+mod lease;
 mod monitor;
 mod outputs;
 mod readers;
 mod replies;
+mod services;
 mod users;
 
 use std::sync::Arc;
@@ -21,13 +24,15 @@ use std::time::{Duration, Instant};
 use async_channel::Receiver;
 use futures::FutureExt;
 use futures::channel::oneshot;
-use futures::future::join;
+use futures::future::{OptionFuture, join};
+use group::service::Duty;
 use group::{ByeReason, Event, Group, Name, Now, Output};
 use transport::{Mesh, runtime};
 
 use self::backpressure::Room;
-pub(crate) use self::calls::{Call, Context};
+pub(crate) use self::calls::{Call, Context, Handle};
 pub(crate) use self::commands::{Msg, Submit, UserCommand, take_together};
+pub(crate) use self::feed::{Feed, QUORUM_TIMEOUT, Submission, Supply};
 pub(crate) use self::inputs::UserInputs;
 use self::inputs::{Input, Inputs, Open, Source};
 pub(crate) use self::layers::{Layers, Shared};
@@ -37,10 +42,11 @@ pub(crate) use self::readers::Reader;
 use self::readers::Readers;
 use self::replies::Replies;
 pub(crate) use self::replies::Started;
+pub(crate) use self::services::Services;
 use crate::cast::Casts;
 use crate::clock::{alarm, now};
 use crate::config::Config;
-use crate::error::StartError;
+use crate::error::{BuildError, StartError};
 use crate::handlers::Handlers;
 use crate::inbox::Notice;
 use crate::reports::Report;
@@ -63,6 +69,7 @@ pub(crate) struct Channels {
     pub(crate) lines: Receiver<Submit>,
     pub(crate) users: UserInputs,
     pub(crate) layers: Layers,
+    pub(crate) services: Services,
     /// True if the application's own stream of events has no reader who would see a private message.
     pub(crate) is_unattended: bool,
     /// The readers of events: the gateway, if there is one, and the application.
@@ -77,7 +84,7 @@ pub(crate) struct Channels {
 struct Exit {
     bye: ByeReason,
     /// The reason why the member did not start. The application gets it once the port is free again.
-    failure: Option<StartError>,
+    failure: Option<BuildError>,
 }
 
 /// The task of a running member.
@@ -87,6 +94,7 @@ pub(crate) struct Driver {
     outputs: Outputs,
     handlers: Handlers,
     layers: Layers,
+    services: Services,
     is_unattended: bool,
     monitor: Monitor,
     name: Name,
@@ -106,6 +114,7 @@ impl Driver {
             lines,
             users,
             layers,
+            services,
             is_unattended,
             readers,
             started,
@@ -119,6 +128,7 @@ impl Driver {
             outputs: Outputs::new((mesh, casts), storage, readers, Replies::new(started)),
             handlers: Handlers::default(),
             layers,
+            services,
             is_unattended,
             monitor: Monitor::new(config.timeout),
             name: config.name.clone(),
@@ -214,8 +224,8 @@ impl Driver {
             Input::Storage(event) => self.handle_storage(event, now),
             Input::Mesh(event) => self.handle_mesh(event, now),
             Input::Call(Call::Run(call)) => {
-                let Self { group, outputs, handlers, layers, .. } = self;
-                call(Context { group, outputs, handlers, layers, now });
+                let Self { group, outputs, handlers, layers, services, .. } = self;
+                call(Context { group, outputs, handlers, layers, services, now });
             }
             Input::Call(Call::AsUser(command)) => self.handle(Input::User(command), now),
             Input::User(UserCommand::Msg(msg)) => {
@@ -244,6 +254,9 @@ impl Driver {
                 caller.into_iter().for_each(|caller| _ = caller.send(()));
             }
             Input::Notice(Notice::Handed { sender, id, taken }) => self.group.handle_handed(sender, id, taken),
+            Input::Notice(Notice::Unguarded(ballot)) => self.services.lease.handle_unguarded(ballot, &mut self.group),
+            Input::Notice(Notice::Abandoned { claim, state }) => self.services.end_run((claim, state, None)),
+            Input::Stored => self.group.handle_stored(now),
             Input::Read(read, entries) => self.group.handle_read(read, entries, now),
             Input::Displaced(read, page) => self.group.handle_displaced(read, page, now),
             Input::Done(from, id, done) => self.group.handle_done(from, id, done, now),
@@ -271,6 +284,7 @@ impl Driver {
                 if self.group.is_member() {
                     self.monitor.handle_dial_failed(&address, &error);
                 }
+                self.services.handle_seed_failed(&address, &error);
                 self.group.handle_seed_failed(address, error, now);
             }
         }
@@ -336,8 +350,12 @@ impl Driver {
             match output {
                 Some(output) => self.carry_out_one(output),
                 None if self.layers.finish_turn(&mut self.group, &mut self.outputs) => {}
+                None if self.services.drive(&mut self.group, &mut self.outputs) => {}
                 None => break,
             }
+        }
+        while let Some(duty) = self.group.poll_duty() {
+            self.do_duty(duty);
         }
         if let Some(index) = self.group.missed_through() {
             self.outputs.readers.report(Report::Missed(index));
@@ -367,7 +385,8 @@ impl Driver {
             }
             Output::NotJoined(attempts) => {
                 let failure = StartError::not_joined(self.join_timeout, attempts, self.group.me().id);
-                self.exit(ByeReason::Left, Some(failure));
+                let failure = self.group.obstacle().map_or(failure.into(), BuildError::Obstacle);
+                self.exit.get_or_insert(Exit { bye: ByeReason::Left, failure: Some(failure) });
             }
             Output::Expelled => self.exit(ByeReason::Removed, Some(StartError::Removed)),
             Output::Depart => self.exit(ByeReason::Left, None),
@@ -375,15 +394,30 @@ impl Driver {
         }
     }
 
+    fn do_duty(&mut self, duty: Duty) {
+        match duty {
+            Duty::Store(charter) => {
+                let stored =
+                    self.outputs.storage.as_mut().map(|storage| storage.upkeep(|store| store.save_charter(charter)));
+                self.inputs.add(
+                    OptionFuture::from(stored)
+                        .map(|stored| if stored == Some(None) { Input::Wake } else { Input::Stored }),
+                );
+            }
+            Duty::Refuse(peers) => self.outputs.mesh().set_foreign(peers),
+            _ => {}
+        }
+    }
+
     /// Ends the loop after this turn. The first reason stands.
     fn exit(&mut self, bye: ByeReason, failure: Option<StartError>) {
-        self.exit.get_or_insert(Exit { bye, failure });
+        self.exit.get_or_insert(Exit { bye, failure: failure.map(BuildError::from) });
     }
 
     /// Says goodbye to the other members and to users, and releases everything that the member has.
     async fn finish(self, Exit { bye, failure }: Exit) {
-        let Self { mut inputs, outputs, gateway, layers, .. } = self;
-        drop(layers);
+        let Self { mut inputs, outputs, gateway, layers, services, .. } = self;
+        drop((layers, services));
         inputs.close_users();
         if bye == ByeReason::Removed {
             runtime::sleep(REMOVAL_NOTICE).await;

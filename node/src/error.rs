@@ -1,7 +1,10 @@
 //! The reasons why a member does not start.
 
+use std::io;
+use std::path::PathBuf;
 use std::time::Duration;
 
+use group::service::{MAX_STOPPING, Obstacle, TagError, VoterCountError};
 use group::{Name, NameRefusal};
 use overlay::{Address, DialError, PeerId, Refusal};
 use store::{OpenError, Shortage};
@@ -59,6 +62,50 @@ pub enum StartError {
     /// A runtime that ended during the start.
     #[error("the program's runtime ended while this member started")]
     Interrupted,
+}
+
+/// The reasons why a member with the settings of a [`Builder`](crate::Builder) did not start.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum BuildError {
+    /// A reason that any member may have.
+    #[error(transparent)]
+    Start(#[from] StartError),
+    /// A number that cannot be that of the voters.
+    #[error(transparent)]
+    Voters(#[from] VoterCountError),
+    /// Fixed voters without a data directory.
+    #[error("--voters needs --data-dir, because a voter must keep its promises over a restart")]
+    NoDataDir,
+    /// A feature that needs fixed voters, without them.
+    #[error(
+        "{0} needs a group with fixed voters: start every member with --voters N, such as --voters 3, and --data-dir"
+    )]
+    NeedsVoters(&'static str),
+    /// A data directory whose group was founded with another number of voters.
+    #[error("{path} belongs to a group with --voters {1}, which is fixed at the founding: give that number, or none", path = .0.display())]
+    OtherVoters(PathBuf, usize),
+    /// A data directory whose group has no fixed voters.
+    #[error(
+        "{} holds the history of a group without --voters, which cannot get them later: choose an empty --data-dir, or \
+         leave out --voters", .0.display()
+    )]
+    Unfixed(PathBuf),
+    /// Members that this one can neither found a group with nor join.
+    #[error(transparent)]
+    Obstacle(Obstacle),
+    /// A stopping time that is too long.
+    #[error("--stop-after is at most {} s, because every failover may wait that long", MAX_STOPPING.as_secs())]
+    Stopping,
+    /// A limit of the history that is too low to keep anything.
+    #[error("--keep is at least 1MiB or 1s")]
+    Keep,
+    /// Tags that a member cannot have.
+    #[error(transparent)]
+    Tag(#[from] TagError),
+    /// A state machine that cannot be restored.
+    #[error("cannot restore the state from {path}: {1}", path = .0.display())]
+    State(PathBuf, #[source] io::Error),
 }
 
 impl StartError {

@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::pin::pin;
+use std::panic::AssertUnwindSafe;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::thread;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::FutureExt;
-use futures::channel::oneshot;
+use futures::channel::{mpsc, oneshot};
 use futures::future::{BoxFuture, Either, select};
+use futures::{FutureExt, Stream, StreamExt};
 use group::{Done, MAX_REQUEST_NAMES, ServeError, Task};
 use overlay::PeerId;
 use serde::{Serialize, Serializer};
@@ -64,19 +67,75 @@ pub struct Job {
 /// The longest time for one request. No caller waits for so long.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The most requests that wait in a stream of [`Requests`]. Further ones fail.
+const MAX_UNREAD: usize = 1024;
+
+const NO_ANSWER: &str = "it ended without an answer";
+
 /// A function that carries out requests.
 #[derive(Clone)]
-pub(crate) struct Handler(Arc<dyn Fn(Job) -> BoxFuture<'static, Result<Bytes, String>> + Send + Sync>);
+pub(crate) struct Handler {
+    does: Arc<dyn Fn(Job) -> BoxFuture<'static, Result<Bytes, String>> + Send + Sync>,
+    /// True if it is the program's code, which must not run on the thread that sends the heartbeats.
+    may_block: bool,
+}
+
+/// The requests of one name, for the program to serve on its own runtime: see [`Node::requests`](crate::Node::requests).
+#[derive(Debug)]
+pub struct Requests(mpsc::Receiver<Request>);
+
+/// A request that waits for its answer. Dropping it fails the request.
+#[derive(Debug)]
+pub struct Request {
+    job: Job,
+    reply: oneshot::Sender<Result<Bytes, String>>,
+}
+
+impl Request {
+    /// Returns what is asked.
+    pub fn job(&self) -> &Job {
+        &self.job
+    }
+
+    /// Answers with bytes, or with the text of an error.
+    pub fn respond(self, answer: Result<Bytes, String>) {
+        let _ = self.reply.send(answer);
+    }
+}
+
+impl Stream for Requests {
+    type Item = Request;
+
+    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Request>> {
+        self.0.poll_next_unpin(cx)
+    }
+}
 
 /// The requests that this member can carry out.
 #[derive(Default)]
-pub(crate) struct Handlers(BTreeMap<String, Handler>);
+pub(crate) struct Handlers {
+    by_name: BTreeMap<String, Handler>,
+    /// The way to the handlers' thread, which starts with the first request for it.
+    thread: Option<mpsc::UnboundedSender<BoxFuture<'static, ()>>>,
+}
 
 impl Handler {
     pub(crate) fn new<A: Future<Output = Result<Bytes, String>> + Send + 'static>(
         does: impl Fn(Job) -> A + Send + Sync + 'static,
     ) -> Self {
-        Self(Arc::new(move |job| does(job).boxed()))
+        Self { does: Arc::new(move |job| does(job).boxed()), may_block: true }
+    }
+
+    /// Creates a handler that passes its requests to a stream.
+    pub(crate) fn with_stream() -> (Self, Requests) {
+        let (sender, requests) = mpsc::channel(MAX_UNREAD);
+        let sender = std::sync::Mutex::new(sender);
+        let pass_on = Self::new(move |job| {
+            let (reply, answer) = oneshot::channel();
+            let _ = sender.lock().map(|mut sender| sender.try_send(Request { job, reply }));
+            answer.map(|answer| answer.unwrap_or_else(|_| Err(NO_ANSWER.into())))
+        });
+        (Self { may_block: false, ..pass_on }, Requests(requests))
     }
 }
 
@@ -89,43 +148,58 @@ impl fmt::Debug for Handler {
 impl Handlers {
     /// Serves requests of a name from now on, in place of the handler before.
     pub(crate) fn serve(&mut self, name: String, handler: Handler) -> Result<(), ServeError> {
-        if self.0.len() >= MAX_REQUEST_NAMES && !self.0.contains_key(&name) {
+        if self.by_name.len() >= MAX_REQUEST_NAMES && !self.by_name.contains_key(&name) {
             return Err(ServeError::TooMany);
         }
-        self.0.insert(name, handler);
+        self.by_name.insert(name, handler);
         Ok(())
     }
 
     /// Begins a request. Returns its outcome, with the member that asks and the number of the request. The request
     /// stops when the outcome is dropped.
-    pub(crate) fn run(&self, task: Task) -> impl Future<Output = (PeerId, u64, Done)> + Send + use<> {
+    pub(crate) fn run(&mut self, task: Task) -> impl Future<Output = (PeerId, u64, Done)> + Send + use<> {
         let Task { from, id, name, bytes, ballot } = task;
-        let handler = self.0.get(&name).cloned();
-        let outcome = handler.map(|handler| begin(handler, Job { from, bytes, fence: Fence(ballot) }));
+        let handler = self.by_name.get(&name).cloned();
+        let outcome = handler.map(|handler| self.begin(handler, Job { from, bytes, fence: Fence(ballot) }));
         async move {
             let done = match outcome {
                 None => Done::Unknown,
                 // A handler that panics never answers.
-                Some(outcome) => outcome.await.unwrap_or_else(|_| Done::Failed("it ended without an answer".into())),
+                Some(outcome) => outcome.await.unwrap_or_else(|_| Done::Failed(NO_ANSWER.into())),
             };
             (from, id, done)
         }
     }
+
+    fn begin(&mut self, Handler { does, may_block }: Handler, job: Job) -> oneshot::Receiver<Done> {
+        let (mut done, outcome) = oneshot::channel();
+        let work = async move {
+            let doing = async { runtime::timeout(REPLY_TIMEOUT, does(job)).await };
+            let ended = match select(pin!(doing), done.cancellation()).await {
+                Either::Left((ended, _)) => ended,
+                Either::Right(_) => return,
+            };
+            let _ = done.send(match ended {
+                Some(Ok(bytes)) => Done::Answer(bytes),
+                Some(Err(why)) => Done::Failed(why),
+                None => Done::Failed(format!("it took longer than {} s", REPLY_TIMEOUT.as_secs())),
+            });
+        };
+        if may_block {
+            self.thread = self.thread.take().or_else(start_thread);
+            self.thread.as_ref().map(|thread| thread.unbounded_send(work.boxed()));
+        } else {
+            runtime::spawn(work);
+        }
+        outcome
+    }
 }
 
-fn begin(handler: Handler, job: Job) -> oneshot::Receiver<Done> {
-    let (mut done, outcome) = oneshot::channel();
-    runtime::spawn(async move {
-        let doing = async { runtime::timeout(REPLY_TIMEOUT, (handler.0)(job)).await };
-        let ended = match select(pin!(doing), done.cancellation()).await {
-            Either::Left((ended, _)) => ended,
-            Either::Right(_) => return,
-        };
-        let _ = done.send(match ended {
-            Some(Ok(bytes)) => Done::Answer(bytes),
-            Some(Err(why)) => Done::Failed(why),
-            None => Done::Failed(format!("it took longer than {} s", REPLY_TIMEOUT.as_secs())),
-        });
-    });
-    outcome
+/// Starts the thread on which handlers run side by side. It ends with the member.
+fn start_thread() -> Option<mpsc::UnboundedSender<BoxFuture<'static, ()>>> {
+    let (sender, work) = mpsc::unbounded();
+    let serving =
+        work.for_each_concurrent(None, |work: BoxFuture<'static, ()>| AssertUnwindSafe(work).catch_unwind().map(drop));
+    let started = thread::Builder::new().name("handlers".into()).spawn(|| runtime::block_on(serving));
+    started.inspect_err(|error| tracing::warn!(%error, "a request cannot be served")).ok().map(|_| sender)
 }

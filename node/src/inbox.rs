@@ -8,21 +8,26 @@ use async_channel::Sender;
 use futures::channel::{mpsc, oneshot};
 use futures::task::AtomicWaker;
 use futures::{Stream, StreamExt};
+use group::service::{RunKey, RunState};
 use group::{Direct, Private};
-use history::MessageId;
+use history::{Ballot, MessageId};
 use overlay::{PeerId, Unreachable};
 
 /// The most private lines that wait for one user. All clients of a gateway may write to one of them at the same moment.
 const MAX_PRIVATE_LINES: usize = 1024;
 
-/// A notice from a user's side to the driver. The queue of notices has no bound of its own: each user ends once, and
-/// each private line has one outcome.
+/// A notice from a user's side to the driver. The queue of notices has no bound of its own: each user, lease and claim
+/// ends once, and each private line has one outcome.
 #[derive(Debug)]
 pub(crate) enum Notice {
     /// The end of a user, its reason, and the caller that waits for it.
     Gone { id: PeerId, why: Unreachable, caller: Option<oneshot::Sender<()>> },
     /// The outcome of a private line from this peer. `taken` is true if the program accepted it.
     Handed { sender: PeerId, id: MessageId, taken: bool },
+    /// The last guard of the lease under this ballot is dropped.
+    Unguarded(Ballot<PeerId>),
+    /// The holder of a claim has dropped it. The state is that of its run, if it had begun.
+    Abandoned { claim: (RunKey, MessageId), state: Option<RunState> },
 }
 
 /// The way of notices to the driver.

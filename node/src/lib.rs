@@ -33,7 +33,7 @@
 //!
 //! `say` and `cast` wait up to `timeout` when a peer's queue is full. A slow peer catches up later. Without
 //! [`Config::data_dir`] a member writes no file. It starts no thread beside the runtime's, except for a search, a host
-//! name, a gateway and files. With a data directory, SQLite has threads of its own. The library prints nothing.
+//! name, a gateway, files and request handlers. With a data directory, SQLite has threads of its own. The library prints nothing.
 
 mod access;
 mod allow_file;
@@ -51,6 +51,7 @@ mod driver;
 mod error;
 mod events;
 mod exchange;
+mod extras;
 mod files;
 mod followed;
 mod gateway;
@@ -58,11 +59,15 @@ mod gateway_token;
 mod handlers;
 mod inbox;
 mod input;
+mod leading;
+mod listing;
+mod machine;
 mod node;
 mod ports;
 mod private_file;
 mod query;
 mod reports;
+mod retention;
 mod secret_file;
 mod start;
 mod status;
@@ -77,13 +82,15 @@ pub use crate::allow_file::{AllowFile, AllowFileError};
 pub use crate::config::{Config, ConfigError};
 pub use crate::deprecated::*;
 pub use crate::diagnosis::{Finding, FindingKind};
-pub use crate::error::StartError;
+pub use crate::error::{BuildError, StartError};
 pub use crate::events::{Events, Updates};
 pub use crate::files::{Download, FileError};
 pub use crate::gateway_token::{GatewayToken, GatewayTokenError};
-pub use crate::handlers::{Fence, Job};
+pub use crate::handlers::{Fence, Job, Request, Requests};
 pub use crate::inbox::{PrivateLine, PrivateLines};
-pub use crate::node::{Archive, Builder, Lobby, Node, PostError, SentFile, Speaker};
+pub use crate::leading::Leading;
+pub use crate::machine::{Replicated, StateMachine, SubmitError, Unavailable};
+pub use crate::node::{Archive, Builder, Claim, ClaimError, Lobby, Node, PostError, SentFile, Speaker, Turn};
 pub use crate::private_file::{PrivateFile, PrivateFileError};
 pub use crate::query::{Post, Posts, Query};
 pub use crate::reports::{Details, Disk, Report};
@@ -92,12 +99,16 @@ pub use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 pub use crate::tickets::InviteOnceError;
 pub use crate::update::{Stage, Transfer, Update};
 pub use crate::user::User;
+pub use ::group::service::{
+    Obstacle, Run, RunKey, RunKeyError, RunState, StepDownError, Tag, TagError, Tags, VoterCountError,
+};
 pub use ::group::{
     AllowError, AppendError, BacklogFull, ByeReason, CalcError, CastError, Delivery, Ended, Entry, Event,
     ExpressionError, HistoryError, HistoryQuery, Leader, LeaderError, LeftReason, Line, Member, Members, Message,
     MsgError, Name, NameError, NameRefusal, Page, Private, Proposal, ProposalState, ProposeError, RemoveError,
     RemoveRefusal, RequestError, SayError, ServeError, TakeoverError, Timestamp, UserRefusal, Via, VoteError, text,
 };
+pub use bytes::Bytes;
 pub use chat::file::Attachment;
 pub use chat::{
     Annotation, Bearer, FileId, Full, Guest, Guests, KeepError, Kept, KeptState, MessageKey, Person, Token, mention,
@@ -105,7 +116,7 @@ pub use chat::{
 pub use history::{Index, MessageId};
 pub use overlay::{Address, PeerId};
 pub use secure::{Secret, SecretId, Secrets};
-pub use store::{Aside, Displaced, OpenError, Shortage, Syncs, Unusable, backup, file_id, lock};
+pub use store::{Aside, Displaced, Keep, OpenError, Shortage, Syncs, Unusable, backup, file_id, lock};
 pub use transport::{Traffic, runtime};
 
 /// The targets of a fuzzer.

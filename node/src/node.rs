@@ -2,8 +2,10 @@
 
 mod archive;
 mod builder;
+mod claim;
 mod decide;
 mod inspect;
+mod lead;
 mod lobby;
 mod progress;
 mod speaker;
@@ -22,18 +24,19 @@ use group::{
     Member, Members, MsgError, Name, Now, Page, RemoveError, SayError, TakeoverError, UserRefusal, text,
 };
 use history::{Index, MessageId};
-use overlay::{Address, PeerId};
+use overlay::{Address, DialError, PeerId};
 use transport::{Mesh, runtime};
 
 pub use self::archive::Archive;
 pub use self::builder::Builder;
+pub use self::claim::{Claim, ClaimError, Turn};
 pub use self::lobby::Lobby;
 pub use self::speaker::{PostError, SentFile, Speaker};
 use crate::access::Access;
 use crate::cast::Casts;
 use crate::config::Config;
 use crate::driver::{Call, Context, Msg, Shared, Submit, UserCommand, take_together};
-use crate::error::StartError;
+use crate::error::{BuildError, StartError};
 use crate::events::Events;
 use crate::inbox::PrivateLines;
 use crate::user::{User, Users};
@@ -94,7 +97,16 @@ impl Node {
     /// A setting makes no sense, a port or the data directory is not usable, or the leader refuses the name. It is also
     /// an error if nobody admits the member in time. No part of it keeps running.
     pub async fn start(config: Config) -> Result<(Self, Events), StartError> {
-        Self::builder(config).start().await
+        let (limit, addresses) = (config.join_timeout, config.leaders.clone());
+        Self::builder(config).start().await.map_err(|error| match error {
+            BuildError::Start(error) => error,
+            // Without the builder's settings, only another history can be in the way.
+            other => {
+                let attempts =
+                    addresses.into_iter().map(|at| (at, Some(DialError::Connect(other.to_string())))).collect();
+                StartError::NotJoined { limit, attempts }
+            }
+        })
     }
 
     /// Prepares a start with settings that [`Config`] does not have.
@@ -264,7 +276,8 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// There is a quorum, another member leads, or `lost` does not name exactly the missing voters.
+    /// There is a quorum, another member leads, or `lost` does not name exactly the missing voters. With fixed voters,
+    /// the last error also comes while [disks are lacking](Self::disks_lacking).
     pub async fn takeover(&self, lost: Vec<String>) -> Result<(), TakeoverError> {
         self.call(move |cx| cx.group.takeover(&lost, cx.now)).await?
     }
@@ -388,7 +401,8 @@ impl Node {
         self.call(|cx| cx.outputs.readers.subscribe()).await
     }
 
-    /// Leaves the group, in 2 s at most. A leader hands over first. The stream of events ends with
+    /// Leaves the group, in 2 s at most. A leader hands over first, once its [guards](Self::leading) are dropped or have
+    /// expired, which may take longer. The stream of events ends with
     /// [`Event::Bye`](crate::Event::Bye).
     pub async fn leave(&self) {
         // After an error the member has left already.

@@ -48,6 +48,9 @@ pub struct Details {
     pub versions: BTreeMap<Name, String>,
     /// The state of the data directory, if there is one.
     pub disk: Option<Disk>,
+    /// The number of voters, if the group was founded with a fixed one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fixed_voters: Option<usize>,
 }
 
 /// The state of a data directory.

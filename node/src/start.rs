@@ -1,12 +1,15 @@
 //! The start of a member: its storage, its mesh, its gateway, and the driver that connects them.
 
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_channel::{Receiver, Sender};
 use chat::{Chat, Record};
+use futures::FutureExt as _;
 use futures::channel::oneshot;
+use futures::future::{BoxFuture, Either, OptionFuture, select};
 use group::{Group, Member, Memory, Restored, Settings};
 use overlay::{Address, Farewell, Incarnation, PeerId, PeerInfo};
 use store::{OpenError, Shortage, Unusable};
@@ -15,15 +18,16 @@ use transport::{ListenError, Mesh, PlainListener, runtime};
 use crate::cast::Casts;
 use crate::clock::now;
 use crate::config::Config;
-use crate::driver::{Call, Channels, Driver, Layers, Reader, Shared, Submit};
-use crate::error::StartError;
+use crate::driver::{Call, Channels, Driver, Feed, Handle, Layers, Reader, Services, Shared, Submit};
+use crate::error::{BuildError, StartError};
 use crate::events::Events;
 use crate::exchange::Exchange;
+use crate::extras::Extras;
 use crate::files::{Files, Shelf};
 use crate::gateway_token::GatewayToken;
 use crate::storage::{Kept, Storage};
 use crate::user::{Users, users};
-use crate::{gateway, ports, tickets};
+use crate::{gateway, listing, ports, retention, tickets};
 
 /// The most parts of `say` and `say_all` that may wait before their callers do.
 const LINE_QUEUE: usize = 1024;
@@ -35,12 +39,10 @@ const CALL_QUEUE: usize = 1280;
 /// Other members with their last addresses, the latest last.
 type AddressBook = Vec<(PeerId, Address)>;
 
-/// The settings beside [`Config`]: see [`Builder`](crate::Builder).
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Extras {
-    pub(crate) file_quota: Option<u64>,
-    pub(crate) is_unattended: bool,
-}
+/// Restores a state machine once the data directory is locked, and starts it. Resolves to the driver's end of it, and
+/// the index that its saved state covers.
+pub(crate) type StartMachine =
+    Box<dyn FnOnce(Handle, Arc<Exchange>) -> BoxFuture<'static, Result<(Feed, u64), BuildError>> + Send>;
 
 /// A running member: what does not change while it runs, and the ways to its driver.
 pub(crate) struct Started {
@@ -58,50 +60,67 @@ pub(crate) struct Started {
 }
 
 /// Starts a member: see [`Node::start`](crate::Node::start).
-pub(crate) async fn start(config: Config, Extras { file_quota, is_unattended }: Extras) -> Result<Started, StartError> {
-    config.validate()?;
+pub(crate) async fn start(
+    config: Config,
+    extras: Extras,
+    machine: Option<StartMachine>,
+) -> Result<Started, BuildError> {
+    config.validate().map_err(StartError::from)?;
+    let mut service = extras.service(&config)?;
     let listener = config.gateway.map(|port| PlainListener::bind(SocketAddr::from((config.gateway_bind, port))));
     let listener = listener.transpose().map_err(StartError::Gateway)?;
-    let Opened { storage, kept, records, shelf } = open(&config, file_quota).await?;
+    let Opened { storage, kept, records, shelf } = open(&config, extras.file_quota).await.map_err(StartError::from)?;
+    let (first, fits) = (kept.as_ref().map_or(0, |kept| kept.first), extras.check(&config, kept.as_ref()));
+    service.charter = kept.as_ref().and_then(|kept| kept.charter.clone());
+    let may_found = service.voters.is_some() && service.charter.is_none();
     let (transport, mut remembered, last, restored) = identity(&config, kept);
     let leaders: Vec<_> = config.leaders.iter().chain(remembered.iter().map(|(_, address)| address)).cloned().collect();
-    let ports = ports::to_try(&config, last.as_ref(), !leaders.is_empty());
-    let (mesh, links) = match ports::listen(transport, ports).await {
+    let ports = ports::to_try(&config, last.as_ref(), !leaders.is_empty() && !may_found);
+    let listening = async {
+        fits.map(|()| ports::listen(transport, ports))?.await.map_err(|error| StartError::Listen(error).into())
+    };
+    let (mesh, links) = match listening.await {
         Ok(listening) => listening,
-        Err(error) => {
-            release(storage).await;
-            return Err(StartError::Listen(error));
-        }
+        Err(error) => return Err(release(None, storage, error).await),
     };
     mesh.set_allowed(config.allowed.clone());
     if let Some(directory) = config.data_dir.clone() {
         runtime::spawn(tickets::keep(directory, mesh.clone()));
     }
+
     let me = mesh.me().clone();
-    let mut group = Group::new(settings(&config, &mesh, leaders, restored), now());
+    let (call_sender, calls) = async_channel::bounded(CALL_QUEUE);
+    let (line_sender, lines) = async_channel::bounded(LINE_QUEUE);
+    let (user_sender, users) = users(me.id);
+    let ((layers, shared), handle) = (layers(&mesh, records, shelf), Handle(call_sender.downgrade()));
+    let address = listener.as_ref().map(PlainListener::local);
+    let beside = async {
+        let feed = OptionFuture::from(machine.map(|start| start(handle.clone(), shared.exchange.clone())))
+            .await
+            .transpose()?;
+        Ok((feed, serve_clients(listener, config.gateway_token.clone(), &user_sender).map_err(StartError::Gateway)?))
+    };
+    let (feed, (mut readers, gateway)) = match beside.await {
+        Ok(started) => started,
+        Err(error) => return Err(release(Some(&mesh), storage, error).await),
+    };
+
+    let mut group = Group::with_service(settings(&config, &mesh, leaders, restored), service, now());
     group.enable_extensions();
     if let Some((storage, _)) = &storage {
         remembered.splice(..0, storage.recovered().absent);
         group.recover(storage.recovered(), now());
     }
+    let mut services = Services::new(user_sender.notices.clone());
+    if let Some((feed, saved)) = feed {
+        services.feed = Some(feed);
+        group.handle_state(saved, first <= saved, now());
+    }
     dial(&mesh, &config.leaders, remembered);
-    let (call_sender, calls) = async_channel::bounded(CALL_QUEUE);
-    let (line_sender, lines) = async_channel::bounded(LINE_QUEUE);
-    let (user_sender, users) = users(me.id);
-    let (started, start) = oneshot::channel();
-    let casts = Arc::new(Casts::new(mesh.clone()));
-    let address = listener.as_ref().map(PlainListener::local);
-    let (mut readers, gateway) = match serve_clients(listener, config.gateway_token.clone(), &user_sender) {
-        Ok(served) => served,
-        Err(error) => {
-            mesh.close(Farewell::Left, Duration::ZERO).await;
-            release(storage).await;
-            return Err(StartError::Gateway(error));
-        }
-    };
-    let (reader, events) = Reader::new();
+
+    let ((started, start), (reader, events)) = (oneshot::channel(), Reader::new());
+    let (casts, is_unattended) = (Arc::new(Casts::new(mesh.clone())), extras.is_unattended);
     readers.push(reader);
-    let (layers, shared) = layers(&mesh, records, shelf);
     let channels = Channels {
         mesh: mesh.clone(),
         links,
@@ -111,13 +130,22 @@ pub(crate) async fn start(config: Config, Extras { file_quota, is_unattended }: 
         lines,
         users,
         layers,
+        services,
         is_unattended,
         readers,
         started,
         gateway,
     };
     runtime::spawn(Driver::new(channels, group, &config).run());
-    let admitted_with = start.await.unwrap_or(Err(StartError::Interrupted))?;
+    let report = |obstacle: &_| extras.report(obstacle);
+    let admitted =
+        match select(start, pin!(listing::follow(&config.leaders, may_found, (&mesh, &handle), &report))).await {
+            Either::Left((admitted, _)) => admitted,
+        };
+    let admitted_with = admitted.unwrap_or(Err(StartError::Interrupted.into()))?;
+    if let Some(keep) = extras.keep {
+        runtime::spawn(retention::run(keep, handle, shared.files.clone()).map(drop));
+    }
     let (calls, lines, users) = (call_sender, line_sender, user_sender);
     Ok(Started { me, gateway: address, admitted_with, calls, lines, users, casts, mesh, shared, events })
 }
@@ -165,11 +193,19 @@ fn dial(mesh: &Mesh, seeds: &[Address], remembered: AddressBook) {
     }
 }
 
-/// Releases the data directory of a member that does not start, so that the caller may try again at once.
-async fn release(storage: Option<(Storage, Receiver<store::Event>)>) {
+/// Releases the port and the data directory of a member that does not start, so that the caller may try again at once.
+async fn release(
+    mesh: Option<&Mesh>,
+    storage: Option<(Storage, Receiver<store::Event>)>,
+    why: BuildError,
+) -> BuildError {
+    if let Some(mesh) = mesh {
+        mesh.close(Farewell::Left, Duration::ZERO).await;
+    }
     if let Some((storage, _events)) = storage {
         storage.close().await;
     }
+    why
 }
 
 /// Starts the gateway, if there is one. It answers clients at once, if only to say that nobody can join yet. Returns
@@ -193,7 +229,7 @@ fn identity(
     kept: Option<Kept>,
 ) -> (transport::Config, AddressBook, Option<Address>, Option<Restored>) {
     let mut transport = mesh_config(config);
-    let Some(Kept { identity, incarnation, addresses, address, restored }) = kept else {
+    let Some(Kept { identity, incarnation, addresses, address, restored, .. }) = kept else {
         return (transport, Vec::new(), None, None);
     };
     (transport.identity, transport.incarnation) = (identity, incarnation);

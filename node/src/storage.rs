@@ -13,6 +13,7 @@ use async_channel::Receiver;
 use bytes::Bytes;
 use chat::Record;
 use election::Epoch;
+use group::service::Charter;
 use group::{FormerRegister, Group, Name, Output, Recovered, Register, Restored, extension};
 use history::{
     DisplacedRead, Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op, Read, Say, Session,
@@ -20,7 +21,7 @@ use history::{
 };
 use overlay::{Address, Incarnation, PeerId};
 use secure::Identity;
-use store::{Batch, Displaced, Event, Found, OpenError, Opened, Refusal, Shortage, Store, Syncs, Unusable};
+use store::{Batch, Displaced, Event, Found, OpenError, Opened, Refusal, Shortage, Store, Syncs, Unusable, Upkeep};
 use tracing::warn;
 use transport::runtime;
 
@@ -102,6 +103,9 @@ pub(crate) struct Kept {
     /// The address that the member told others to dial last time.
     pub(crate) address: Option<Address>,
     pub(crate) restored: Restored,
+    pub(crate) charter: Option<Charter>,
+    /// The index after which the disk has all entries.
+    pub(crate) first: u64,
 }
 
 impl Storage {
@@ -129,7 +133,7 @@ impl Storage {
             }
         };
         let (epoch, register) = roster.map(|bytes| read_roster(&bytes)).unwrap_or_default();
-        let kept = pool.iter().map(|say| say.id).collect();
+        let (kept, charter) = (pool.iter().map(|say| say.id).collect(), store.charter().cloned());
         let storage = Self {
             store,
             path: std::path::absolute(path).unwrap_or_else(|_| path.into()),
@@ -156,7 +160,7 @@ impl Storage {
         let (own, addresses): (Vec<_>, Vec<_>) = addresses.into_iter().partition(|(peer, _)| *peer == id);
         let address = own.into_iter().map(|(_, address)| address).next();
         let restored = Restored { log: durable, pool, recent, epoch, register };
-        Ok((storage, events, Kept { identity, incarnation, addresses, address, restored }))
+        Ok((storage, events, Kept { identity, incarnation, addresses, address, restored, charter, first }))
     }
 
     /// Carries out an output of the group that is for the disk.
@@ -310,6 +314,22 @@ impl Storage {
         let written = self.store.save_records(records);
         self.submit(Batch { ticket: self.ticket, ..Batch::default() });
         written
+    }
+
+    /// Hands in a write that goes with the next batch, and a batch for it.
+    pub(crate) fn upkeep<T>(&mut self, write: impl FnOnce(Upkeep<'_>) -> T) -> T {
+        let written = write(self.store.upkeep());
+        self.submit(Batch { ticket: self.ticket, ..Batch::default() });
+        written
+    }
+
+    /// Returns the ticket of the log's last write.
+    pub(crate) fn ticket(&self) -> u64 {
+        self.ticket
+    }
+
+    pub(crate) fn has_written(&self, ticket: u64) -> bool {
+        ticket <= self.written
     }
 
     /// Returns the times that the disk has taken.

@@ -7,6 +7,7 @@ use group::{Event, Message};
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
+use crate::handlers::Fence;
 use crate::reports::Report;
 
 /// Something that happened: see [`Events::updates`](crate::Events::updates).
@@ -32,6 +33,13 @@ pub enum Update {
     Pages,
     /// Something happened to this member's history.
     Report(Report),
+    /// This member's lease has begun or ended. Only a member of a group with fixed voters reports it.
+    Lease {
+        /// The fencing token of that lease.
+        fence: Fence,
+        /// True at its beginning.
+        held: bool,
+    },
 }
 
 /// The progress of a file, which comes a few times a second.

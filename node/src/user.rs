@@ -64,7 +64,7 @@ pub(crate) struct Users {
     home: PeerId,
     commands: Sender<UserCommand>,
     lines: Sender<Submit>,
-    notices: Notices,
+    pub(crate) notices: Notices,
 }
 
 /// Creates both ends of the way of the commands of a member's users.

@@ -19,13 +19,14 @@ use std::time::Duration;
 
 pub(crate) use self::arguments::{Arguments, Motion, Target};
 pub(crate) use self::error::CommandError;
+use self::fields::Tagged;
 pub(crate) use self::reply::{Outcome, Reply};
 pub(crate) use self::table::{COMMANDS, DAY, Definition, Form, read};
 use crate::cli::links::links;
 use crate::cli::qr;
 use crate::{
     Delivery, FileId, Index, MessageId, MessageKey, Name, NameRefusal, Node, PeerId, Proposal, ProposalState, Query,
-    RemoveError, RemoveRefusal, Status, Token, User, UserRefusal, VoteError,
+    RemoveError, RemoveRefusal, RunKey, Status, Token, User, UserRefusal, VoteError,
 };
 
 /// A command with its arguments.
@@ -66,6 +67,10 @@ pub(crate) enum Command {
     Members,
     Leader,
     Leaders,
+    StepDown {
+        heir: Option<String>,
+    },
+    Held(Held),
     History(Query),
     Find(MessageId),
     Search {
@@ -108,6 +113,14 @@ pub(crate) enum Command {
     Leave,
 }
 
+/// A command about something that a connection holds until it ends. Only the control socket carries these out.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Held {
+    Lead,
+    Once(RunKey),
+    Finish(u8),
+}
+
 /// What a command means for a user who takes part through this member.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Permission {
@@ -133,9 +146,9 @@ impl Command {
             Self::Members | Self::History(_) | Self::Find(_) | Self::Search { .. } | Self::Calc { .. } => {
                 (Question, true)
             }
-            Self::Invite { .. } | Self::Takeover { .. } | Self::Doctor => (MembersOnly, false),
+            Self::Invite { .. } | Self::Takeover { .. } | Self::Doctor | Self::Held(_) => (MembersOnly, false),
             Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } => (MembersOnly, true),
-            Self::Send { .. } | Self::Fetch { .. } | Self::NewWeb => (MembersOnly, true),
+            Self::Send { .. } | Self::Fetch { .. } | Self::NewWeb | Self::StepDown { .. } => (MembersOnly, true),
         }
     }
 
@@ -199,11 +212,15 @@ impl Command {
                 output: output.display().to_string(),
             },
             Self::Nick { name } => rename(name, |name| node.rename(name)).await?,
-            Self::Members => Reply::Members(node.members().await?),
+            Self::Members => Reply::Members(Tagged { list: node.members().await?, tags: node.tags().await? }),
             Self::Leader => {
                 let Status { leader, fence, .. } = node.status().await?;
-                Reply::Leader { leader, fence, lease: node.lease().await?.is_some() }
+                let mut tags = node.tags().await?;
+                let tags = leader.as_ref().and_then(|leader| tags.remove(&leader.id)).unwrap_or_default();
+                Reply::Leader { leader, fence, lease: node.lease().await?.is_some(), tags }
             }
+            Self::StepDown { heir } => Reply::SteppedDown { leader: node.step_down(heir.as_deref()).await? },
+            Self::Held(_) => return Err(CommandError::Invalid("only the control socket takes this command".into())),
             Self::Leaders => Reply::Leaders { leaders: node.leaders().await? },
             Self::History(query) => messages::history(node, query).await?,
             Self::Find(id) => messages::find(node, id).await?,
@@ -223,6 +240,9 @@ impl Command {
                 Reply::Invited { invitation: node.access().invite_once(Duration::from_secs(seconds))?, seconds }
             }
             Self::Takeover { lost } => {
+                if let lacking @ 1.. = node.disks_lacking().await? {
+                    return Err(CommandError::TooFewDisks(lacking));
+                }
                 node.takeover(lost.clone()).await?;
                 Reply::TakenOver { lost }
             }

@@ -70,7 +70,10 @@ fn the_members_are_listed_with_their_leader() {
         "id": ID, "name": "bob", "address": "localhost:8000", "priority": 5, "leader": true, "joined_at": AT, "via": "peer"
     });
     let members = Members { epoch: 3, leader: id(), members: vec![bob] };
-    has(Reply::Members(members), json!({ "epoch": 3, "leader": ID, "members": [shown] }));
+    has(
+        Reply::Members(Tagged { list: members, tags: Default::default() }),
+        json!({ "epoch": 3, "leader": ID, "members": [shown] }),
+    );
 }
 
 #[test]
@@ -80,12 +83,12 @@ fn while_nobody_leads_the_fields_of_the_leader_are_null() {
         "id": ID, "name": "carol", "epoch": 3, "me": false, "since": AT, "reason": "the oldest", "fence": null,
         "lease": false
     });
-    has(Reply::Leader { lease: false, leader: Some(carol), fence: None }, shown);
+    has(Reply::Leader { lease: false, leader: Some(carol), fence: None, tags: Default::default() }, shown);
     let nobody = json!({
         "id": null, "name": null, "epoch": null, "me": false, "since": null, "reason": null, "fence": null,
         "lease": false
     });
-    has(Reply::Leader { lease: false, leader: None, fence: None }, nobody);
+    has(Reply::Leader { lease: false, leader: None, fence: None, tags: Default::default() }, nobody);
 }
 
 #[test]

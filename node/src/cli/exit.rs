@@ -1,5 +1,6 @@
 //! The end of the program. Each failure gives one line on stderr and an exit code.
 
+use std::ffi::OsString;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -14,8 +15,8 @@ use crate::cli::logs::LogError;
 use crate::cli::program;
 use crate::cli::stdout::OutputError;
 use crate::{
-    Address, AllowFileError, GatewayTokenError, NameError, PrivateFileError, SecretFileError, Shortage, StartError,
-    text,
+    Address, AllowFileError, BuildError, GatewayTokenError, NameError, PrivateFileError, SecretFileError, Shortage,
+    StartError, text,
 };
 
 /// The reasons why a member leaves.
@@ -103,6 +104,20 @@ pub(crate) enum Failure {
     /// A member that did not start.
     #[error(transparent)]
     Start(#[from] StartError),
+    /// Settings for services that do not fit each other, the data directory or the group.
+    #[error(transparent)]
+    Service(BuildError),
+    /// A command of `folkmoot run` that cannot be started.
+    #[error("cannot run `{}`: {source}", program.display())]
+    Command {
+        /// The program as the person named it.
+        program: OsString,
+        /// The error of the operating system.
+        source: io::Error,
+    },
+    /// A supervisor that ended before its member.
+    #[error("the supervisor of the command has ended, so the command was stopped: start this again")]
+    Supervisor,
     /// An address on which the program cannot serve a page.
     #[error("the page {error}: {remedy}", error = .0, remedy = .0.remedy("--web", "--web-bind"))]
     Page(ListenError),
@@ -144,6 +159,12 @@ pub(crate) enum Failure {
     Fault,
 }
 
+impl From<BuildError> for Failure {
+    fn from(error: BuildError) -> Self {
+        if let BuildError::Start(error) = error { Self::Start(error) } else { Self::Service(error) }
+    }
+}
+
 impl Failure {
     /// Creates the failure of a system that started no thread.
     pub(crate) fn no_thread(source: io::Error) -> Self {
@@ -171,6 +192,7 @@ impl Failure {
             | Self::Output(_)
             | Self::Short(_)
             | Self::System { .. }
+            | Self::Supervisor
             | Self::Fault => 1,
             Self::Start(StartError::Interrupted | StartError::IdInUse) => 1,
             Self::Arguments(_) | Self::Logs(_) | Self::Start(StartError::Config(_)) => 2,
@@ -184,6 +206,11 @@ impl Failure {
             Self::Start(StartError::NotAllowed(_)) => 4,
             Self::Start(StartError::DataDir(_)) => 6,
             Self::Start(StartError::Removed) => 7,
+            Self::Service(BuildError::Obstacle(_)) => 4,
+            Self::Service(BuildError::OtherVoters(..) | BuildError::Unfixed(_) | BuildError::State(..)) => 6,
+            Self::Service(_) => 2,
+            Self::Command { source, .. } if source.kind() == io::ErrorKind::NotFound => 127,
+            Self::Command { .. } => 126,
             Self::Ask(error) => error.exit_code(),
         }
     }
@@ -261,7 +288,7 @@ impl AskError {
     /// Returns the exit code that scripts see.
     pub(crate) fn exit_code(&self) -> u8 {
         match self {
-            Self::Refused { code, .. } if code == "no_leader" => 3,
+            Self::Refused { code, .. } if ["no_leader", "waiting"].contains(&&**code) => 3,
             Self::Refused { .. } | Self::Undelivered(_) => 1,
             Self::Several(_) => 2,
             Self::Unserved { .. } | Self::OfOtherUser { .. } | Self::Nobody | Self::NoDirectory | Self::Silent(_) => 4,

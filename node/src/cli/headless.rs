@@ -1,8 +1,10 @@
 //! A member without console and input. It runs until SIGINT or SIGTERM, and prints nothing on stdout.
 
-use futures::{StreamExt as _, stream};
+use futures::future::join;
+use futures::{FutureExt as _, StreamExt as _, stream};
 
 use crate::cli::exit::{ExitReason, Failure};
+use crate::cli::job::Supervised;
 use crate::cli::options::Options;
 use crate::cli::session::{self, FrontEnd, Start};
 use crate::cli::signals::Signals;
@@ -17,6 +19,24 @@ pub(crate) async fn run(start: Start, options: Options, mut signals: Signals) ->
     let wanted = options.wanted()?;
     let Some(member) = session::admit(start, wanted, &mut signals, &output).await? else { return Ok(()) };
     session::run(member, stream::pending().boxed(), signals, output, &mut Silent).await
+}
+
+/// Does the same, and runs a job while the member leads. Signals go to the job first. Returns the exit code.
+pub(crate) async fn run_job(
+    start: Start,
+    options: Options,
+    job: Supervised,
+    mut signals: Signals,
+) -> Result<u8, Failure> {
+    let output = Output::nowhere();
+    let wanted = options.wanted()?;
+    let Some(member) = session::admit(start, wanted, &mut signals, &output).await? else { return Ok(0) };
+    let (node, socket, (end, ended)) = (member.node.clone(), member.socket.clone(), async_channel::bounded(1));
+    let running = job.run(node, socket.as_deref(), &mut signals).inspect(|_| _ = end.try_send(()));
+    let mut face = Silent;
+    let session = session::run(member, stream::pending().boxed(), Signals::of(ended), output, &mut face);
+    let (code, left) = join(running, session).await;
+    left.and(code)
 }
 
 /// An interface that shows nothing and takes no input.

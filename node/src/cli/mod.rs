@@ -11,8 +11,10 @@ mod console;
 mod control;
 mod diagnostics;
 mod discovery;
+mod executable;
 mod exit;
 mod headless;
+mod job;
 mod json;
 mod links;
 mod logs;
@@ -39,7 +41,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use exit::Failure;
-use options::{Mode, Parsed};
+use job::Supervised;
+use options::{Mode, Options, Parsed};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit, umask};
 use signals::Signals;
 
@@ -61,6 +64,25 @@ pub fn main() -> ExitCode {
 
 /// Runs the program, and returns its exit code.
 fn run() -> Result<u8, Failure> {
+    if program::name() == job::supervisor::NAME {
+        return job::supervisor::run()
+            .map(|()| 0)
+            .map_err(|source| Failure::System { what: "supervise a job", source });
+    }
+    // A person's command keeps the person's umask, limits and signals, so it starts before this process changes its own.
+    match options::parse(std::env::args_os(), std::env::vars_os())? {
+        Parsed::Once(once) => shell::once::run(once),
+        Parsed::Job(options, job) => Supervised::prepare(job).and_then(|job| run_member(*options, Some(job))),
+        Parsed::Run(options) => run_member(*options, None),
+        Parsed::Told(text) => harden().and_then(|()| stdout::print(&text).map(|()| 0).map_err(Failure::Output)),
+        Parsed::Ask(asking) => harden().and_then(|()| shell::ask(asking)),
+        Parsed::Secret(command) => harden().and_then(|()| shell::secret::run(command)).map(|()| 0),
+        Parsed::Invite(options) => harden().and_then(|()| shell::invite::run(options)).map(|()| 0),
+    }
+}
+
+/// Sets the umask, the limits and the signal mask of this process. It must run before the first thread starts.
+fn harden() -> Result<(), Failure> {
     // The conversation is for the members' eyes only, whatever directory keeps it.
     umask(rustix::fs::Mode::from_raw_mode(0o077));
     // A core file would have the group's secret. A limit can always be lowered. It does not hold for dumps that the
@@ -69,14 +91,11 @@ fn run() -> Result<u8, Failure> {
     // The usual soft limit of 1,024 descriptors is too low for a full page and gateway.
     let maximum = getrlimit(Resource::Nofile).maximum;
     let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
-    signals::survive_file_size_limit().map_err(|source| Failure::System { what: "block signals", source })?;
-    let mut options = match options::parse(std::env::args_os(), std::env::vars_os())? {
-        Parsed::Told(text) => return stdout::print(&text).map(|()| 0).map_err(Failure::Output),
-        Parsed::Ask(asking) => return shell::ask(asking),
-        Parsed::Secret(command) => return shell::secret::run(command).map(|()| 0),
-        Parsed::Invite(options) => return shell::invite::run(options).map(|()| 0),
-        Parsed::Run(options) => *options,
-    };
+    signals::survive_file_size_limit().map_err(|source| Failure::System { what: "block signals", source })
+}
+
+fn run_member(mut options: Options, job: Option<Supervised>) -> Result<u8, Failure> {
+    harden()?;
     if options.mode == Mode::Console && console::terminal::is_present() {
         signals::prepare_for_editor().map_err(|source| Failure::System { what: "block signals", source })?;
     }
@@ -89,16 +108,17 @@ fn run() -> Result<u8, Failure> {
         let signals = Signals::listen(!options.reads_on_hangup());
         let mut signals = signals.map_err(|source| Failure::System { what: "listen for signals", source })?;
         if let Some(at) = options.invitation.take() {
-            let Some(invitation) = at.read(&mut signals).await? else { return Ok(()) };
+            let Some(invitation) = at.read(&mut signals).await? else { return Ok(0) };
             options.check_group(&invitation)?;
             options.accept(invitation);
         }
         let start: session::Start = |wanted| Box::pin(start::start(wanted));
-        match options.mode {
-            Mode::Console => console::run(start, options, signals).await,
-            Mode::Json { events_only } => json::run(start, options, events_only, signals).await,
-            Mode::Headless => headless::run(start, options, signals).await,
+        match (job, options.mode) {
+            (Some(job), _) => headless::run_job(start, options, job, signals).await,
+            (None, Mode::Console) => console::run(start, options, signals).await.map(|()| 0),
+            (None, Mode::Json { events_only }) => json::run(start, options, events_only, signals).await.map(|()| 0),
+            (None, Mode::Headless) => headless::run(start, options, signals).await.map(|()| 0),
         }
     });
-    ended.map(|()| 0).map_err(|failure| if is_guest { failure.of_guest() } else { failure })
+    ended.map_err(|failure| if is_guest { failure.of_guest() } else { failure })
 }

@@ -6,7 +6,9 @@ mod environment;
 mod help;
 mod invite;
 mod page;
+mod run;
 mod secret;
+mod service;
 mod values;
 
 use std::env;
@@ -22,13 +24,15 @@ use self::arguments::Arguments;
 pub(crate) use self::asking::{Asking, Export, Format, Question};
 use self::help::{HELP_WIDTH, grouped, one_line, without_title};
 pub(crate) use self::invite::InviteOptions;
+pub(crate) use self::run::{CommandLine, Job, Once, Restart};
+use self::run::{JobArguments, OnceArguments};
 pub(crate) use self::secret::SecretCommand;
 use self::values::path;
 use crate::cli::admission::invitation::InvitationAt;
 use crate::cli::admission::joining::{Guest, tell_that_it_has_the_secret};
 use crate::cli::exit::Failure;
 use crate::cli::place::Place;
-use crate::cli::settings::{Admission, PageSettings, Wanted};
+use crate::cli::settings::{Admission, PageSettings, ServiceSettings, Wanted};
 use crate::cli::{discovery, program};
 use crate::{AllowFile, Config, Name, Secrets, input};
 
@@ -38,6 +42,10 @@ pub(crate) enum Parsed {
     Told(String),
     /// The options of a member, to run.
     Run(Box<Options>),
+    /// The options of a member, and the command to run while it leads.
+    Job(Box<Options>, Job),
+    /// A command to run unless another member does.
+    Once(Once),
     /// A command for a running member.
     Ask(Asking),
     /// A question about a secret file, or a change of it.
@@ -91,6 +99,7 @@ pub(crate) struct Options {
     /// The search on the local network, if the person wants it.
     discovery: Option<discovery::Settings>,
     file_quota: Option<u64>,
+    service: ServiceSettings,
     /// All other settings, with a stand-in for the name.
     settings: Config,
 }
@@ -116,7 +125,8 @@ impl Options {
         let (admission, allow_file, control) = (self.admission.clone(), self.allow_file.clone(), self.control.clone());
         let (page, discovery) = (self.page.clone(), self.discovery.clone());
         let (file_quota, is_unattended) = (self.file_quota, self.mode == Mode::Headless);
-        Wanted { config, admission, allow_file, control, page, file_quota, is_unattended, discovery }
+        let service = self.service.clone();
+        Wanted { config, admission, allow_file, control, page, file_quota, service, is_unattended, discovery }
     }
 
     /// Checks that an invitation is to the wanted group.
@@ -170,6 +180,8 @@ pub(crate) fn parse(
     environment: impl IntoIterator<Item = (OsString, OsString)>,
 ) -> Result<Parsed, Failure> {
     let mut arguments: Vec<_> = arguments.into_iter().collect();
+    let runs = arguments.get(1).is_some_and(|word| word == "run");
+    let command = runs.then(|| run::take_command(&mut arguments)).flatten();
     if arguments.iter().any(|argument| tells_a_secret(&argument.to_string_lossy())) {
         let what = "an argument is a secret or an invitation, and all users of this machine can see arguments";
         return Err(Failure::Arguments(format!(
@@ -179,7 +191,7 @@ pub(crate) fn parse(
     let program = arguments.first().map_or_else(program::name, |path| program::name_in(path));
     let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default().to_owned();
     let help = format!("{program} {word} --help");
-    if ["secret", "invite", "join"].contains(&&*word) {
+    if ["secret", "invite", "join", "run"].contains(&&*word) {
         arguments.remove(1);
         arguments[0] = format!("{program} {word}").into();
     }
@@ -192,6 +204,7 @@ pub(crate) fn parse(
             let concerning = environment.into_iter().filter(|(name, _)| asks && name != "FOLKMOOT_DATA_DIR");
             parse_command(arguments, concerning, &help, Parsed::Invite)
         }
+        "run" => parse_run(arguments, command, environment.into_iter().collect(), &help),
         "join" => parse_member(&program, arguments, environment, Some(InvitationAt::Stdin)),
         option if option.is_empty() || option.starts_with('-') && !asking::has_command(&arguments) => {
             parse_member(&program, arguments, environment, None)
@@ -229,12 +242,7 @@ fn parse_member(
     let environment: Vec<_> = environment.into_iter().collect();
     match parse_both::<Arguments>(arguments, environment.clone()) {
         Ok(Arguments { version: true, .. }) => Ok(Parsed::Told(version)),
-        Ok(arguments) => {
-            let mut options = arguments.into_options(invitation)?;
-            options.warnings.extend(environment.iter().filter_map(environment::warning::<Arguments>));
-            options.settings.validate().map_err(|error| Failure::Start(error.into()))?;
-            Ok(Parsed::Run(Box::new(options)))
-        }
+        Ok(arguments) => checked::<Arguments>(arguments.into_options(invitation)?, &environment).map(Parsed::Run),
         Err(error) => match error.kind {
             ErrorKind::HelpDisplayed => {
                 Ok(Parsed::Told(format!("{version}{}", grouped(&error.message).trim_start_matches(CLAPS_VERSION))))
@@ -242,6 +250,44 @@ fn parse_member(
             _ => Err(Failure::Arguments(one_line(&error, &format!("{program} --help")))),
         },
     }
+}
+
+/// Parses `folkmoot run`, whose `command` stood behind `--`.
+fn parse_run(
+    arguments: Vec<OsString>,
+    command: Option<CommandLine>,
+    environment: Vec<(OsString, OsString)>,
+    help: &str,
+) -> Result<Parsed, Failure> {
+    let has = |option: &str| arguments.iter().any(|given| given.to_string_lossy().split('=').next() == Some(option));
+    let refuse = |why: &str| Failure::Arguments(format!("{why}; see {help}"));
+    if has("--help") || has("-h") {
+        return Ok(Parsed::Told(run::HELP.into()));
+    }
+    let is_once = has("--once");
+    if is_once == has("--on-leader") {
+        return Err(refuse("choose either --on-leader or --once KEY"));
+    }
+    let command = command.ok_or_else(|| refuse("the command is missing: put it at the end, behind --"))?;
+    let invalid = |error| Failure::Arguments(one_line(&error, help));
+    if is_once {
+        return Ok(Parsed::Once(parse_both::<OnceArguments>(arguments, environment).map_err(invalid)?.with(command)));
+    }
+    let JobArguments { restart, member, .. } = parse_both(arguments, environment.clone()).map_err(invalid)?;
+    let mut options = checked::<JobArguments>(member.into_options(None)?, &environment)?;
+    if matches!(options.mode, Mode::Json { .. }) {
+        return Err(refuse("the command keeps stdout, so leave out --json and use `folkmoot events --json`"));
+    }
+    (options.mode, options.service.runs_job) = (Mode::Headless, true);
+    let stop_after = *options.service.stop_after.get_or_insert(run::STOP_AFTER);
+    Ok(Parsed::Job(options, Job { command, restart: restart.unwrap_or_default(), stop_after }))
+}
+
+/// Validates the options of a member, and adds a warning for each variable that the command `C` does not know.
+fn checked<C: StructOpt>(mut options: Options, environment: &[(OsString, OsString)]) -> Result<Box<Options>, Failure> {
+    options.warnings.extend(environment.iter().filter_map(environment::warning::<C>));
+    options.settings.validate().map_err(|error| Failure::Start(error.into()))?;
+    Ok(Box::new(options))
 }
 
 /// Parses a command line, with the options of the environment that it lacks.

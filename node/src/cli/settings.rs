@@ -2,12 +2,13 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use crate::cli::admission::joining::Guest;
 use crate::cli::discovery;
 use crate::cli::place::Place;
 use crate::cli::public_url::PublicUrl;
-use crate::{AllowFile, Config, SecretFile};
+use crate::{AllowFile, Config, Keep, SecretFile, Tag};
 
 /// The port of a member without `--port`.
 pub(crate) const USUAL_PORT: u16 = 8000;
@@ -24,10 +25,22 @@ pub(crate) struct Wanted {
     /// The settings of its page, if it has one.
     pub(crate) page: Option<PageSettings>,
     pub(crate) file_quota: Option<u64>,
+    pub(crate) service: ServiceSettings,
     /// True if no front end shows the member's private messages.
     pub(crate) is_unattended: bool,
     /// The search on the local network, if the person wants it.
     pub(crate) discovery: Option<discovery::Settings>,
+}
+
+/// The settings that services rely on: see [`Builder`](crate::Builder).
+#[derive(Clone, Debug)]
+pub(crate) struct ServiceSettings {
+    pub(crate) voters: Option<usize>,
+    pub(crate) keep: Option<Keep>,
+    pub(crate) stop_after: Option<Duration>,
+    pub(crate) tags: Vec<Tag>,
+    /// True for `run --on-leader`.
+    pub(crate) runs_job: bool,
 }
 
 /// The source of a member's secrets.

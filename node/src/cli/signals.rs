@@ -5,7 +5,7 @@ use std::{io, thread};
 
 use async_signal::Signal;
 use futures::StreamExt;
-use futures::stream::{BoxStream, Fuse, select};
+use futures::stream::{BoxStream, Fuse, Stream, select};
 use nix::sys::signal::{SIGINT, SIGWINCH, SIGXFSZ, SigSet};
 
 /// The requests to end: SIGINT, SIGTERM, SIGQUIT, and SIGHUP, which a closed terminal sends.
@@ -22,6 +22,11 @@ impl Signals {
         let caught = async_signal::Signals::new([Signal::Int, Signal::Term, Signal::Quit].into_iter().chain(hangup))?;
         let each = caught.filter_map(|signal| async move { signal.ok().map(|_| ()) });
         Ok(Self(select(each, blocked_interrupts()?).boxed().fuse()))
+    }
+
+    /// Returns signals that come from elsewhere, for a session whose end another task decides.
+    pub(crate) fn of(requests: impl Stream<Item = ()> + Send + 'static) -> Self {
+        Self(requests.boxed().fuse())
     }
 
     /// Resolves at the next signal.

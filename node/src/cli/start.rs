@@ -1,7 +1,10 @@
 //! The start of a member, and the notices about its port.
 
 use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::{Arc, Mutex, PoisonError};
 
+use futures::future::{OptionFuture, join, pending, select};
 use tracing::warn;
 
 use crate::cli::admission::following::{follow, follow_list};
@@ -11,11 +14,12 @@ use crate::cli::control::{self, Control};
 use crate::cli::diagnostics;
 use crate::cli::discovery::Search;
 use crate::cli::exit::Failure;
+use crate::cli::place::{self, Place};
 use crate::cli::session::Member;
-use crate::cli::settings::{Admission, USUAL_PORT, Wanted};
+use crate::cli::settings::{Admission, ServiceSettings, USUAL_PORT, Wanted};
 use crate::cli::signals::hangups;
 use crate::cli::web::Page;
-use crate::{Config, Events, Node, StartError, runtime};
+use crate::{BuildError, Builder, Config, Events, Node, StartError, runtime};
 
 /// Starts a member with the secrets that it was given, and with its control socket and its page.
 ///
@@ -24,8 +28,17 @@ use crate::{Config, Events, Node, StartError, runtime};
 /// The member did not start, or the one that invited it did not answer. It is also an error if the control socket, the
 /// page or the search on the local network cannot start.
 pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
-    let Wanted { mut config, admission, allow_file, control: place, page, file_quota, is_unattended, discovery } =
-        wanted;
+    let Wanted {
+        mut config,
+        admission,
+        allow_file,
+        control: place,
+        page,
+        file_quota,
+        service,
+        is_unattended,
+        discovery,
+    } = wanted;
     if config.insecure && config.has_secret() {
         warn!("--insecure does nothing beside a secret: leave it out");
     }
@@ -41,8 +54,14 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     }
     // During the start a hangup must not end the process either.
     let hangups = hangups().map_err(|source| Failure::System { what: "listen for signals", source })?;
+    let runs_job = service.runs_job;
     let builder = Node::builder(config.clone()).file_quota(file_quota).unattended(is_unattended);
-    let (node, events) = report_start(builder.start().await, &config).await?;
+    let started = while_explaining(with_service(builder, service), |why| async {
+        let why = move || why.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let on_page = OptionFuture::from(page.as_ref().map(|page| page.explain_wait(why.clone())));
+        join(on_page, control::explain_wait(socket.as_ref(), &place, &config, why)).await;
+    });
+    let (node, events) = report_start(started.await, &config).await?;
     let file = match admission {
         Admission::Open => None,
         Admission::SecretFile(file) => Some(file),
@@ -57,10 +76,46 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     if let Some(page) = page {
         page.serve(&node).await?;
     }
+    // A service often has no runtime directory, and its job is promised a socket.
+    let spare = config.data_dir.as_ref().filter(|_| runs_job && place == Place::Usual && place::directory().is_none());
+    let socket = socket.or_else(|| control::open(&Place::At(spare?.join("control.sock"))).ok()?);
     let control = Control::start(socket, &place, &node);
     let discovery = search.map(|search| search.announce(&node, config));
     let socket = control.as_ref().map(|control| control.path().to_owned());
     Ok(Member { node, events, socket, services: Box::new((discovery, control)) })
+}
+
+fn with_service(builder: Builder, service: ServiceSettings) -> Builder {
+    let ServiceSettings { voters, keep, stop_after, tags, runs_job } = service;
+    let mut builder = tags.into_iter().fold(builder.voters(voters).keep(keep), Builder::tag);
+    if let Some(time) = stop_after {
+        builder = builder.stop_after(time);
+        builder.extras.needs_voters = Some(if runs_job { "run --on-leader" } else { "--stop-after" });
+    }
+    builder
+}
+
+/// Starts a member. If it has to wait for the founding of its group, `explain` runs meanwhile with the latest reason.
+async fn while_explaining<F>(
+    builder: Builder,
+    explain: impl FnOnce(Arc<Mutex<String>>) -> F,
+) -> Result<(Node, Events), BuildError>
+where
+    F: Future<Output = ()>,
+{
+    let (why, (tell, told)) = (Arc::<Mutex<String>>::default(), async_channel::bounded(1));
+    let latest = why.clone();
+    let builder = builder.on_obstacle(move |obstacle| {
+        *latest.lock().unwrap_or_else(PoisonError::into_inner) = obstacle.to_string();
+        let _ = tell.try_send(());
+    });
+    let explaining = async {
+        if told.recv().await.is_ok() {
+            explain(why).await;
+        }
+        pending().await
+    };
+    select(pin!(builder.start()), pin!(explaining)).await.factor_first().0
 }
 
 /// Takes the outcome of a start, and reports the port if nobody could expect it.
@@ -69,7 +124,7 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
 ///
 /// The member did not start. If a member of the same group holds a founder's port, the error names that member. Perhaps
 /// the person meant to join it.
-async fn report_start(started: Result<(Node, Events), StartError>, config: &Config) -> Result<(Node, Events), Failure> {
+async fn report_start(started: Result<(Node, Events), BuildError>, config: &Config) -> Result<(Node, Events), Failure> {
     match started {
         Ok((node, events)) => {
             let address = node.address();
@@ -80,7 +135,7 @@ async fn report_start(started: Result<(Node, Events), StartError>, config: &Conf
             }
             Ok((node, events))
         }
-        Err(StartError::Listen(error)) => match error.taken() {
+        Err(BuildError::Start(StartError::Listen(error))) => match error.taken() {
             Some(address) if config.leaders.is_empty() => {
                 let by = who_listens(address, config).await;
                 Err(Failure::PortTaken { address, by })

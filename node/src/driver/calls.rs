@@ -2,10 +2,11 @@
 
 use std::iter;
 
+use async_channel::WeakSender;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, ready};
-use group::{Entry, Group, HistoryError, HistoryQuery, Lease, Member, Name, Now, Page, Searchable};
+use group::{Ended, Entry, Group, HistoryError, HistoryQuery, Lease, Member, Name, Now, Page, Searchable};
 use history::Index;
 use overlay::PeerId;
 use secure::Secret;
@@ -16,6 +17,7 @@ use super::commands::UserCommand;
 use super::layers::Layers;
 use super::monitor;
 use super::outputs::Outputs;
+use super::services::Services;
 use crate::diagnosis::Finding;
 use crate::handlers::{Fence, Handlers};
 use crate::query::Query;
@@ -31,12 +33,42 @@ pub(crate) enum Call {
     AsUser(UserCommand),
 }
 
+/// The way to the driver for the member's own tasks. It keeps no member in its group that nobody else holds.
+#[derive(Clone, Debug)]
+pub(crate) struct Handle(pub(crate) WeakSender<Call>);
+
+impl Handle {
+    /// Runs a closure on the driver, and does not wait for that.
+    pub(crate) async fn send(&self, call: impl FnOnce(Context<'_>) + Send + 'static) -> Result<(), Ended> {
+        self.0.upgrade().ok_or(Ended)?.send(Call::Run(Box::new(call))).await.map_err(|_| Ended)
+    }
+
+    /// Runs a closure on the driver, and returns its result.
+    pub(crate) async fn call<T: Send + 'static>(
+        &self,
+        call: impl FnOnce(Context<'_>) -> T + Send + 'static,
+    ) -> Result<T, Ended> {
+        let (reply, answer) = oneshot::channel();
+        self.send(|cx| drop(reply.send(call(cx)))).await?;
+        answer.await.map_err(|_| Ended)
+    }
+
+    /// Begins some work on the member's storage, and waits for it elsewhere.
+    pub(crate) async fn with_storage<W: Future + Send + 'static>(
+        &self,
+        begin: impl FnOnce(&mut Storage) -> W + Send + 'static,
+    ) -> Result<W::Output, Ended> {
+        Ok(self.call(|cx| cx.outputs.storage.as_mut().map(begin)).await?.ok_or(Ended)?.await)
+    }
+}
+
 /// The parts of a member that a call works on.
 pub(crate) struct Context<'a> {
     pub(crate) group: &'a mut Group,
     pub(crate) outputs: &'a mut Outputs,
     pub(crate) handlers: &'a mut Handlers,
     pub(crate) layers: &'a mut Layers,
+    pub(crate) services: &'a mut Services,
     pub(crate) now: Now,
 }
 
@@ -57,7 +89,8 @@ impl Context<'_> {
     pub(crate) fn details(&self) -> Details {
         let version = |member: Member| Some((member.name, self.group.version_of(member.id)?.to_owned()));
         let versions = self.group.members().into_iter().filter_map(version).collect();
-        Details { versions, disk: self.outputs.storage.as_ref().map(Storage::details) }
+        let fixed_voters = self.group.history().log().fixed_voters();
+        Details { versions, disk: self.outputs.storage.as_ref().map(Storage::details), fixed_voters }
     }
 
     /// Looks up lines, hidden ones included. The caller waits for the disk or the search, and the driver does not.

@@ -44,6 +44,8 @@ pub(super) enum Input {
     Displaced(history::DisplacedRead, Option<Vec<history::Say>>),
     /// The outcome of a request that this member carried out as the leader.
     Done(PeerId, u64, Done),
+    /// The charter is on disk.
+    Stored,
     /// No input, but something may be due or possible that was not before.
     Wake,
     /// The end of the application's handle.

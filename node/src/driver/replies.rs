@@ -7,10 +7,10 @@ use futures::channel::oneshot;
 use group::{AppendError, Delivery, Event, Member, SayError};
 use history::{Index, MessageId};
 
-use crate::error::StartError;
+use crate::error::BuildError;
 
 /// The caller that waits until the member has started.
-pub(crate) type Started = oneshot::Sender<Result<Vec<Member>, StartError>>;
+pub(crate) type Started = oneshot::Sender<Result<Vec<Member>, BuildError>>;
 
 /// The answer about lines to everyone: those that were said, and the error of the next one, if any.
 pub(crate) type Said = (Vec<MessageId>, Result<(), SayError>);
@@ -86,7 +86,7 @@ impl Replies {
     }
 
     /// Answers the caller of the start. Later calls change nothing.
-    pub(super) fn handle_start(&mut self, outcome: Result<Vec<Member>, StartError>) {
+    pub(super) fn handle_start(&mut self, outcome: Result<Vec<Member>, BuildError>) {
         if let Some(started) = self.started.take() {
             let _ = started.send(outcome);
         }

@@ -1,19 +1,28 @@
 //! The settings that came after [`Config`] was frozen.
 
 use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt as _;
+use futures::channel::oneshot;
+use group::service::{Obstacle, Tag};
+use store::Keep;
+use transport::runtime;
 
 use super::{About, Node};
 use crate::config::Config;
-use crate::error::StartError;
+use crate::error::{BuildError, StartError};
 use crate::events::Events;
-use crate::start::{Extras, Started, start};
+use crate::extras::{Extras, Listener};
+use crate::machine::{Replicated, Restored, StateMachine};
+use crate::start::{StartMachine, Started, start};
 
 /// A member that is about to start: see [`Node::builder`].
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Builder {
     config: Config,
-    extras: Extras,
+    pub(crate) extras: Extras,
 }
 
 impl Builder {
@@ -35,15 +44,85 @@ impl Builder {
         self
     }
 
+    /// Insists on a group with this fixed number of voters: 1, 3, 5 or 7. It needs a data directory, which remembers it.
+    ///
+    /// The group is founded when [`Config::leaders`] leads to exactly that many members without a history, this one
+    /// included. Until then, or until an existing group answers, the start waits.
+    pub fn voters(mut self, voters: impl Into<Option<usize>>) -> Self {
+        self.extras.voters = voters.into();
+        self
+    }
+
+    /// Calls a function whenever the start waits for another reason. It must not block.
+    pub fn on_obstacle(mut self, listener: impl Fn(&Obstacle) + Send + Sync + 'static) -> Self {
+        self.extras.on_obstacle = Some(Listener(Arc::new(listener)));
+        self
+    }
+
+    /// Gives the holder of a [guard](Node::leading) this long to stop after the lease has ended, at most a minute. No
+    /// other member gets a guard meanwhile, so a failover takes as much longer. It needs [`voters`](Self::voters).
+    pub fn stop_after(mut self, time: Duration) -> Self {
+        self.extras.stopping = time;
+        self.extras.needs_voters.get_or_insert("a stopping time");
+        self
+    }
+
+    /// Deletes the oldest entries beyond a size or an age, with their files. A program's own entries go only once a
+    /// snapshot of its [state machine](Self::start_with) covers them. It needs [`voters`](Self::voters).
+    pub fn keep(mut self, keep: impl Into<Option<Keep>>) -> Self {
+        self.extras.keep = keep.into();
+        self.extras.needs_voters = self.extras.needs_voters.or(self.extras.keep.map(|_| "--keep"));
+        self
+    }
+
+    /// Adds a tag, which the other members see in [`Node::tags`].
+    pub fn tag(mut self, tag: Tag) -> Self {
+        self.extras.tags.push(tag);
+        self
+    }
+
     /// Starts the member, as [`Node::start`] does.
     ///
     /// # Errors
     ///
-    /// Those of [`Node::start`].
-    pub async fn start(self) -> Result<(Node, Events), StartError> {
+    /// Those of [`Node::start`], or the settings here do not fit each other, the data directory or the group.
+    pub async fn start(self) -> Result<(Node, Events), BuildError> {
+        self.launch(None).await
+    }
+
+    /// Starts the member with a state machine, which is given in its state before the first entry. Every member that may
+    /// vote should run the same one. It needs [`voters`](Self::voters).
+    ///
+    /// # Errors
+    ///
+    /// Those of [`start`](Self::start), or the machine cannot load its snapshot.
+    pub async fn start_with<M: StateMachine>(
+        mut self,
+        machine: M,
+    ) -> Result<(Node, Events, Replicated<M>), BuildError> {
+        self.extras.needs_voters = Some("a state machine");
+        let (path, (started, replicated)) = (self.config.data_dir.clone().unwrap_or_default(), oneshot::channel());
+        let start: StartMachine = Box::new(|driver, exchange| {
+            let folder = path.join("state");
+            let restore = move || {
+                let restored = Restored::open(machine, &path)?;
+                let (saved, (replicated, feed)) = (restored.index(), restored.start(driver, exchange)?);
+                let _ = started.send(replicated);
+                Ok((feed, saved))
+            };
+            runtime::spawn_blocking(restore)
+                .map(move |done| done.flatten().map_err(|error| BuildError::State(folder, error)))
+                .boxed()
+        });
+        let (node, events) = self.launch(Some(start)).await?;
+        Ok((node, events, replicated.await.map_err(|_| StartError::Interrupted)?))
+    }
+
+    async fn launch(self, machine: Option<StartMachine>) -> Result<(Node, Events), BuildError> {
         let (name, group) = (self.config.name.clone(), self.config.group.clone());
+        // The future is large, and would weigh on the caller's stack.
         let Started { me, gateway, admitted_with, calls, lines, users, casts, mesh, shared, events } =
-            start(self.config, self.extras).await?;
+            Box::pin(start(self.config, self.extras, machine)).await?;
         // The name may differ from the requested one, if two groups met meanwhile.
         let admitted_as = admitted_with.iter().find(|member| member.id == me.id).map(|member| member.name.clone());
         let name = admitted_as.unwrap_or(name);

@@ -7,7 +7,7 @@ use group::{
 use history::MessageId;
 
 use super::Node;
-use crate::handlers::{Handler, Job};
+use crate::handlers::{Handler, Job, Requests};
 
 impl Node {
     /// Asks the leader for the value of an arithmetic expression.
@@ -26,7 +26,9 @@ impl Node {
     ///
     /// A job runs once as long as its leader lives. After a leader's death, the next one may run the job again. A
     /// leader that was stopped may even run it at the same time. Use [`Job::fence`] to guard effects outside of the
-    /// group that must not happen twice.
+    /// group that must not happen twice. With fixed voters, a job begins only while this member holds the lease.
+    ///
+    /// All handlers share one thread, apart from the member's own. One that blocks delays the others, and no heartbeat.
     ///
     /// # Errors
     ///
@@ -44,6 +46,20 @@ impl Node {
         }
         let (name, handler) = (name.to_owned(), Handler::new(handler));
         self.call(|cx| cx.handlers.serve(name, handler)).await?
+    }
+
+    /// Returns the requests of a name as a stream, to serve them on any runtime. They come as they would to a
+    /// [handler](Self::handle_requests).
+    ///
+    /// # Errors
+    ///
+    /// Those of [`handle_requests`](Self::handle_requests).
+    pub async fn requests(&self, name: &str) -> Result<Requests, ServeError> {
+        if !is_request_name(name) {
+            return Err(ServeError::Name(name.len()));
+        }
+        let (name, (handler, requests)) = (name.to_owned(), Handler::with_stream());
+        self.call(|cx| cx.handlers.serve(name, handler)).await?.map(|()| requests)
     }
 
     /// Asks the leader to carry out a program's own request: see [`handle_requests`](Self::handle_requests). If the

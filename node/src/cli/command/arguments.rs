@@ -12,6 +12,9 @@ pub(crate) trait Arguments {
     /// Returns the name of a member.
     fn name(&mut self, field: &str) -> Result<String, String>;
 
+    /// Returns the name of a member, or `None` without one.
+    fn name_if_any(&mut self, field: &str) -> Result<Option<String>, String>;
+
     /// Returns the names of members.
     fn names(&mut self, field: &str) -> Result<Vec<String>, String>;
 

@@ -4,8 +4,9 @@ use thiserror::Error;
 
 use crate::text::{self, TextError};
 use crate::{
-    AllowError, CalcError, Ended, FileError, Full, HistoryError, InviteOnceError, KeepError, LeaderError, MsgError,
-    NameRefusal, PostError, ProposeError, RemoveError, RemoveRefusal, SayError, TakeoverError, UserRefusal, VoteError,
+    AllowError, CalcError, ClaimError, Ended, FileError, Full, HistoryError, InviteOnceError, KeepError, LeaderError,
+    MsgError, NameRefusal, PostError, ProposeError, RemoveError, RemoveRefusal, SayError, StepDownError, TakeoverError,
+    UserRefusal, VoteError,
 };
 
 /// The reasons why a command failed.
@@ -52,6 +53,12 @@ pub(crate) enum CommandError {
     Vote(#[from] VoteError),
     #[error(transparent)]
     Takeover(#[from] TakeoverError),
+    #[error("a takeover needs a majority of --voters: start {0} more with an empty --data-dir first")]
+    TooFewDisks(usize),
+    #[error(transparent)]
+    StepDown(#[from] StepDownError),
+    #[error(transparent)]
+    Claim(#[from] ClaimError),
     #[error("nobody was removed: {0}")]
     Remove(#[from] RemoveError),
     #[error(transparent)]
@@ -146,6 +153,15 @@ impl CommandError {
             Self::History(HistoryError::Words(_)) => "no_words",
             Self::History(HistoryError::Disk(_)) => "disk_failed",
             Self::History(HistoryError::Gone(_)) => "gone",
+            Self::TooFewDisks(_) => "too_few_disks",
+            Self::StepDown(StepDownError::NotLeader(_)) => "not_leader",
+            Self::StepDown(StepDownError::Unknown(_)) => "unknown_member",
+            Self::StepDown(StepDownError::Ended(_)) | Self::Claim(ClaimError::Ended(_)) => "left",
+            Self::StepDown(_) => "no_successor",
+            Self::Claim(ClaimError::NeedsVoters) => "no_voters",
+            Self::Claim(ClaimError::NoQuorum) => "no_quorum",
+            Self::Claim(ClaimError::BacklogFull(_)) => "backlog_full",
+            Self::Claim(ClaimError::Full) => "quota",
             Self::Takeover(TakeoverError::Held) => "quorum_held",
             Self::Takeover(TakeoverError::NotLeader(_)) => "not_leader",
             Self::Takeover(TakeoverError::Others(_)) => "wrong_lost",

@@ -1,9 +1,14 @@
 //! The fields of replies whose form differs from that of their values.
 
+use std::collections::BTreeMap;
+
 use secure::Invitation;
 use serde::{Serialize, Serializer};
 
-use crate::{Annotation, Attachment, FileId, Kept, KeptState, Leader, Line, MessageId, Name, Posts, Timestamp, text};
+use crate::{
+    Annotation, Attachment, FileId, Kept, KeptState, Leader, Line, Member, Members, MessageId, Name, PeerId, Posts,
+    Tags, Timestamp, text,
+};
 
 /// Serializes a leader. While nobody leads, `me` is false and all other fields are null.
 pub(super) fn of_leader<S: Serializer>(leader: &Option<Leader>, serializer: S) -> Result<S::Ok, S::Error> {
@@ -25,6 +30,34 @@ pub(super) fn of_leader<S: Serializer>(leader: &Option<Leader>, serializer: S) -
         reason: Some(reason),
     });
     fields.unwrap_or_default().serialize(serializer)
+}
+
+/// The list of members, with the tags of those that have any.
+#[derive(Debug)]
+pub(crate) struct Tagged {
+    pub(super) list: Members,
+    pub(super) tags: BTreeMap<PeerId, Tags>,
+}
+
+impl Serialize for Tagged {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(Serialize)]
+        struct Entry<'a> {
+            #[serde(flatten)]
+            member: &'a Member,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            tags: Option<&'a Tags>,
+        }
+        #[derive(Serialize)]
+        struct Fields<'a> {
+            epoch: u64,
+            leader: String,
+            members: Vec<Entry<'a>>,
+        }
+        let Members { epoch, leader, members } = &self.list;
+        let members = members.iter().map(|member| Entry { member, tags: self.tags.get(&member.id) }).collect();
+        Fields { epoch: *epoch, leader: leader.to_string(), members }.serialize(serializer)
+    }
 }
 
 /// Serializes an invitation as the line that people pass on.

@@ -4,14 +4,14 @@ use secure::Invitation;
 use serde::Serialize;
 
 use super::error::CommandError;
-use super::fields;
+use super::fields::{self, Tagged};
 use super::text::shown::Shown;
 use super::text::{format, history, notices, phrases, proposals};
 use crate::cli::qr;
 use crate::text::{self, escape};
 use crate::{
-    Address, Attachment, Details, Fence, Finding, Index, Kept, KeptState, Leader, Members, MessageId, Name, Node,
-    PeerId, Posts, Proposal, ProposalState, Status, Timestamp,
+    Address, Attachment, Details, Fence, Finding, Index, Kept, KeptState, Leader, MessageId, Name, Node, PeerId, Posts,
+    Proposal, ProposalState, Status, Tags, Timestamp,
 };
 
 /// The outcome of a command.
@@ -71,13 +71,18 @@ pub(crate) enum Reply {
     Renamed {
         name: String,
     },
-    Members(Members),
+    Members(Tagged),
     Leader {
         #[serde(flatten, serialize_with = "fields::of_leader")]
         leader: Option<Leader>,
         fence: Option<Fence>,
         /// True if this member holds the lease.
         lease: bool,
+        #[serde(skip_serializing_if = "Tags::is_empty")]
+        tags: Tags,
+    },
+    SteppedDown {
+        leader: Leader,
     },
     Leaders {
         leaders: Vec<Leader>,
@@ -180,8 +185,14 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
             let notices: String = notices.map(|notice| format!("**{notice}**\n")).collect();
             return Some(Shown::Command(notices + &invitation.to_text()));
         }
-        Ok(Reply::Members(list)) => format::members(list, node.id(), ids, now),
-        Ok(Reply::Leader { leader, .. }) => format::leader(leader.as_ref(), now),
+        Ok(Reply::Members(Tagged { list, tags })) => {
+            let tagged =
+                list.members.iter().filter_map(|member| Some(format!("\n{}: {}", member.name, tags.get(&member.id)?)));
+            format::members(list, node.id(), ids, now) + &tagged.collect::<String>()
+        }
+        Ok(Reply::Leader { leader, tags, .. }) if tags.is_empty() => format::leader(leader.as_ref(), now),
+        Ok(Reply::Leader { leader, tags, .. }) => format!("{}\n{tags}", format::leader(leader.as_ref(), now)),
+        Ok(Reply::SteppedDown { leader }) => format!("{} leads now", leader.name),
         Ok(Reply::Leaders { leaders }) => format::leaders(leaders),
         Ok(Reply::History { posts: page, .. }) => return Some(history::last(history::rows(page), page.more)),
         Ok(Reply::Found(page)) => return Some(history::found(history::rows(page), page.more)),
@@ -208,7 +219,9 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::TakenOver { lost }) => format!("going on without {}", lost.join(", ")),
         Ok(Reply::Status { group, status, details }) => format::status(status, details.as_ref(), group, node.gateway()),
         Err(error @ CommandError::NoProposal(_)) => return complaint(format!("{error}: @proposals lists them")),
-        Err(error @ CommandError::Takeover(_)) => return complaint(format!("nothing was taken over: {error}")),
+        Err(error @ (CommandError::Takeover(_) | CommandError::TooFewDisks(_))) => {
+            return complaint(format!("nothing was taken over: {error}"));
+        }
         Err(error) => return complaint(escape(&error.to_string()).into_owned()),
     };
     Some(Shown::Answer(answer))

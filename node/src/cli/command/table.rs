@@ -3,9 +3,9 @@
 use std::fmt::Display;
 use std::str::FromStr;
 
-use super::Command;
 use super::arguments::{Arguments, Target};
 use super::paging::{MAX_LINES, USUAL_LINES};
+use super::{Command, Held};
 use crate::Query;
 
 /// The definition of a command.
@@ -83,6 +83,10 @@ pub(crate) static COMMANDS: &[Definition] = &[
         .in_shell(&[], "Show who leads, and why"),
     define("leaders", "", "the last 20 leaders, and why each of them led", |_| Ok(Command::Leaders))
         .in_shell(&[], "Show the last leaders, and why each of them led"),
+    define("step-down", "[NAME]", "hands your lead over, to that member or to the next in rank", |given| {
+        Ok(Command::StepDown { heir: given.name_if_any("name")? })
+    })
+    .in_shell(&["name"], "Hand the lead over, to NAME or to the next in rank"),
     define("history", "[N]", "the last N lines (20) with their places and times; · marks one without a place", history)
         .in_shell(&["last"], "Show the last N lines [default: 20]"),
     define("search", "WORDS", "the last 20 lines that have all the words", |given| {
@@ -143,6 +147,16 @@ pub(crate) static COMMANDS: &[Definition] = &[
     .in_shell(&["new"], "Print the guest URL; with `new`, first revoke the old one and its guests"),
     define("events", "", "shows what happens from now on", |_| Ok(Command::Events))
         .in_shell(&[], "Show what happens, until the member leaves"),
+    define("lead", "", "waits for the lease, and guards it while the connection lasts", |_| {
+        Ok(Command::Held(Held::Lead))
+    }),
+    define("once", "KEY", "claims a key, unless somebody in the group has had it", |given| {
+        Ok(Command::Held(Held::Once(parse(&given.text("key")?, "a key")?)))
+    }),
+    define("finish", "CODE", "records the exit code of the run that this connection has won", |given| {
+        let code = given.number("code")?.and_then(|code| code.try_into().ok());
+        Ok(Command::Held(Held::Finish(code.ok_or("the field \"code\" is a number from 0 to 255")?)))
+    }),
     define("leave", "", "leaves the group and ends the program", |_| Ok(Command::Leave)),
 ];
 

@@ -38,7 +38,7 @@ static OWN: [Form; 3] = [
 ];
 
 /// The commands of programs for which a person types something else, or nothing.
-const REPLACED: [&str; 5] = ["say", "invite", "takeover", "events", "leave"];
+const REPLACED: [&str; 8] = ["say", "invite", "takeover", "events", "leave", "lead", "once", "finish"];
 
 /// Returns the forms of all commands that a person can type, without their sign.
 pub(crate) fn forms() -> impl Iterator<Item = &'static Form> {
@@ -174,6 +174,10 @@ impl Arguments for Words<'_> {
             "" => Err(self.usage()),
             name => Ok(name.into()),
         }
+    }
+
+    fn name_if_any(&mut self, field: &str) -> Result<Option<String>, String> {
+        Ok(self.name(field).ok())
     }
 
     fn names(&mut self, _: &str) -> Result<Vec<String>, String> {

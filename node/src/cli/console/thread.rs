@@ -58,7 +58,7 @@ impl Thread {
                 (Some(Shown::News(format!("**{}**", notices::transfer(&transfer)))), None)
             }
             Update::Report(report) => (Some(Shown::Complaint(report.to_string())), None),
-            Update::Transfer(_) | Update::Guests | Update::Pages => (None, None),
+            Update::Transfer(_) | Update::Guests | Update::Pages | Update::Lease { .. } => (None, None),
         }
     }
 

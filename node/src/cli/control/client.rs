@@ -11,9 +11,10 @@ use futures::{AsyncBufReadExt as _, AsyncWriteExt as _, FutureExt as _, StreamEx
 use serde_json::json;
 use transport::runtime::{self, UnixStream};
 
+use super::held::Holdings;
 use crate::cli::announcement::{self, Reporter};
-use crate::cli::command::Command;
 use crate::cli::command::json::{EventLines, Object, Request, line};
+use crate::cli::command::{Command, Held};
 use crate::cli::stdin::{Input, Partial};
 use crate::cli::stdout::MAX_WAITING_BYTES;
 use crate::{Event, Node, Status, Update, Updates};
@@ -29,6 +30,9 @@ pub(super) struct Client<'a> {
     answer: Fuse<LocalBoxFuture<'a, String>>,
     /// The events, if the client wants them.
     events: Option<(Updates, Form)>,
+    holdings: Holdings,
+    /// True while the answer is that to `lead`, which may take for ever. The end of the input cancels it.
+    awaits_lead: bool,
     unread: Vec<u8>,
 }
 
@@ -53,7 +57,17 @@ enum Happening {
 impl<'a> Client<'a> {
     pub(super) fn new(stream: &'a UnixStream, node: &'a Node) -> Self {
         let (input, answer) = (BufReader::new(stream), Fuse::terminated());
-        Self { node, stream, input, partial: Partial::default(), answer, events: None, unread: Vec::new() }
+        Self {
+            node,
+            stream,
+            input,
+            partial: Partial::default(),
+            answer,
+            events: None,
+            holdings: Holdings::default(),
+            awaits_lead: false,
+            unread: Vec::new(),
+        }
     }
 
     /// Serves the client until it ends its input, or the member leaves.
@@ -95,17 +109,26 @@ impl<'a> Client<'a> {
 
     /// Waits for the next thing to do. The client first gets its answer, and only then may the rest go on.
     async fn next(&mut self, closed: &Receiver<Infallible>) -> io::Result<Happening> {
-        let Self { stream, input, partial, answer, events, unread, .. } = self;
+        let Self { stream, input, partial, answer, events, holdings, awaits_lead, unread, .. } = self;
         let is_answering = !answer.is_terminated();
+        let mut news = pin!(holdings.news().fuse());
         let mut written =
             pin!(async { if unread.is_empty() { pending().await } else { stream.write(unread).await } }.fuse());
         let mut event =
             pin!(async { if let Some((events, _)) = events { events.next().await } else { pending().await } }.fuse());
-        let mut read = pin!(async { if is_answering { pending().await } else { read(input, partial).await } }.fuse());
+        let read = async {
+            match (is_answering, *awaits_lead) {
+                (false, _) => read(input, partial).await,
+                (true, true) if input.fill_buf().await?.is_empty() => Ok(Input::End),
+                (true, _) => pending().await,
+            }
+        };
+        let mut read = pin!(read.fuse());
         let mut closed = pin!(async { if is_answering { pending().await } else { closed.recv().await } }.fuse());
         Ok(select_biased! {
             written = written => Happening::Written(written?),
             line = &mut *answer => Happening::Answer(line),
+            line = news => Happening::Answer(line),
             input = read => Happening::Input(input?),
             _ = closed => Happening::Closed,
             event = event => Happening::Event(event),
@@ -114,7 +137,10 @@ impl<'a> Client<'a> {
 
     /// Begins a command.
     async fn begin(&mut self, request: Request) {
-        if request.command == Ok(Command::Events) {
+        self.awaits_lead = request.command == Ok(Command::Held(Held::Lead));
+        if let Ok(Command::Held(command)) = request.command {
+            self.answer = self.holdings.clone().answer(command, request.wishes, self.node).boxed_local().fuse();
+        } else if request.command == Ok(Command::Events) {
             let events = follow(self.node, request.wishes.shown).await;
             // The events begin behind the answer.
             let line = request.answer(self.node).await;

@@ -4,6 +4,7 @@
 //! the group and announces nothing. The lines are those of [`json`](crate::cli::json).
 
 mod client;
+mod held;
 mod server;
 mod socket;
 
@@ -19,9 +20,9 @@ use async_channel::Sender;
 use transport::runtime::block_on;
 
 pub(crate) use self::socket::Socket;
-use crate::Node;
 use crate::cli::exit::Failure;
 use crate::cli::place::{self, Place};
+use crate::{Config, Name, Node};
 
 /// The time for the last lines to clients, once the member has left.
 const LAST_LINES: Duration = Duration::from_millis(50);
@@ -52,7 +53,7 @@ impl Control {
     /// Serves clients of a member from now on, at the opened socket or at the usual place. Without these, or without a
     /// thread for it, the member does without.
     pub(crate) fn start(opened: Option<Socket>, place: &Place, node: &Node) -> Option<Self> {
-        let usual = || if *place == Place::Usual { open_usual(node) } else { None };
+        let usual = || if *place == Place::Usual { open_usual(node.group(), node.name()) } else { None };
         let complain =
             |error: &io::Error| tracing::warn!(%error, "nobody can ask this member: look at ulimit -u and -n");
         Self::serve(opened.or_else(usual)?, node.clone()).inspect_err(complain).ok()
@@ -85,9 +86,17 @@ impl Drop for Control {
     }
 }
 
+/// Tells clients why a member has not started yet, until this is dropped.
+pub(crate) async fn explain_wait(opened: Option<&Socket>, place: &Place, config: &Config, why: impl Fn() -> String) {
+    let usual = (*place == Place::Usual).then(|| open_usual(&config.group, &config.name)).flatten();
+    if let Some(Ok(listener)) = opened.or(usual.as_ref()).map(Socket::listener) {
+        server::refuse(listener, why).await;
+    }
+}
+
 /// Opens the socket at its usual place. A member is no worse without it.
-fn open_usual(node: &Node) -> Option<Socket> {
-    let path = place::usual(node.group(), node.name().as_str())?;
+fn open_usual(group: &str, name: &Name) -> Option<Socket> {
+    let path = place::usual(group, name.as_str())?;
     let complain = |error: &io::Error| {
         let path = path.display();
         tracing::warn!(%error, "there is no control socket at {path}: choose another place with --control, or `none`");

@@ -55,6 +55,15 @@ pub(super) async fn serve(
     while clients.next().await.is_some() {}
 }
 
+/// Answers every client with the error `waiting`, and hangs up.
+pub(super) async fn refuse(listener: UnixListener, why: impl Fn() -> String) {
+    loop {
+        let (mut stream, _) = transport::next_connection("a command", || listener.accept()).await;
+        let line = error(&Wishes::default(), "waiting", &why()) + "\n";
+        let _ = stream.write_all(line.as_bytes()).now_or_never();
+    }
+}
+
 /// Restores a deleted socket, and warns once if that fails.
 fn restore(socket: &Weak<Mutex<Socket>>, is_lost: &mut bool) -> Option<UnixListener> {
     let restored = socket.upgrade()?.lock().ok()?.restore();

@@ -9,6 +9,7 @@ use structopt::clap::AppSettings;
 
 use super::help::HELP_WIDTH;
 use super::page::PageOptions;
+use super::service::ServiceOptions;
 use super::values::{address, boolean, ip, member, milliseconds, mode, path, port, priority, seconds, size, zoned};
 use super::{Mode, Options};
 use crate::cli::admission::invitation::InvitationAt;
@@ -34,6 +35,7 @@ OTHER COMMANDS:
     folkmoot secret new PATH                    make a secret for a group
     folkmoot invite --once                      invite one person
     folkmoot join --name carol --data-dir PATH  join by pasting an invitation
+    folkmoot run --help                         run a command on one machine only
 
 On the console, your text goes to everyone; @help lists the commands, @exit
 leaves.
@@ -154,6 +156,9 @@ pub(super) struct Arguments {
     /// The permissions of the log files, such as 640 for a log shipper in your group [default: 600]
     #[structopt(long, value_name = "MODE", parse(try_from_str = mode))]
     log_mode: Option<u32>,
+
+    #[structopt(flatten)]
+    service: ServiceOptions,
 
     /// The port for clients of the byte protocol, traditionally 9000; 0 takes any free port [default: off]
     #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
@@ -288,6 +293,7 @@ impl Arguments {
             page,
             discovery,
             file_quota,
+            service: self.service.into(),
             settings,
         })
     }

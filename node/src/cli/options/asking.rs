@@ -198,6 +198,7 @@ fn operands(command: &Definition) -> impl Iterator<Item = (&'static str, &'stati
 fn subcommand<'a, 'b>(command: &Definition) -> Option<App<'a, 'b>> {
     let operand = |(field, kind)| match kind {
         "[N]" => Arg::with_name(field).value_name("N").validator(|text| count(&text).map(drop)),
+        "[NAME]" => Arg::with_name(field).value_name("NAME"),
         "[new]" => Arg::with_name(field).possible_value("new"),
         "TEXT" => {
             Arg::with_name(field).value_name(kind).required_unless("stdin").conflicts_with("stdin").multiple(true)

@@ -12,7 +12,7 @@ use crate::text::quote;
 const PREFIX: &str = "FOLKMOOT_";
 
 /// The options that may stand several times. Their variables have commas between the values.
-const LISTS: [&str; 1] = ["leader"];
+const LISTS: [&str; 2] = ["leader", "tag"];
 
 /// The switches that may have a value.
 const WITH_VALUE: [&str; 1] = ["discover"];

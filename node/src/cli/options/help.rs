@@ -3,11 +3,12 @@
 use structopt::clap::{Error, ErrorKind};
 
 /// The groups of options in the help, each with a heading and its first option. Clap 2 itself knows no headings.
-pub(super) const GROUPS: [(&str, &str); 7] = [
+pub(super) const GROUPS: [(&str, &str); 8] = [
     ("JOINING", "--name"),
     ("NETWORK", "--port"),
     ("SECURITY", "--secret-file"),
     ("FILES", "--data-dir"),
+    ("SERVICES", "--voters"),
     ("PROGRAMS", "--gateway"),
     ("SCREEN", "--no-color"),
     ("ABOUT", "--version"),

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use overlay::AddressError;
 
-use crate::Address;
 use crate::cli::clock::duration;
 use crate::cli::settings::USUAL_PORT;
+use crate::{Address, Keep};
 
 /// The longest time in seconds, a day. Nobody looks for a group for longer, and no moment in time overflows.
 const MAX_SECONDS: f64 = 86_400.0;
@@ -59,6 +59,20 @@ pub(super) fn boolean(text: &str) -> Option<bool> {
 pub(super) fn size(text: &str) -> Result<u64, String> {
     let size = text.trim().parse::<bytesize::ByteSize>();
     size.map(|size| size.0).map_err(|_| format!("`{text}` is not a size: write bytes, or a unit as in 500MiB or 2GB"))
+}
+
+/// Parses a limit of the history. A bare `M` could be either megabytes or minutes, and a wrong guess deletes data.
+pub(super) fn keep(text: &str) -> Result<Keep, String> {
+    let keep = match text.trim().chars().next_back() {
+        Some('B' | 'b') => size(text).ok().map(Keep::Bytes),
+        Some('M') => None,
+        _ => duration(text).map(Keep::Age),
+    };
+    keep.ok_or_else(|| format!("`{text}` is neither a size nor an age: write it like 100MiB, 2GB, 12h or 30d"))
+}
+
+pub(super) fn voters(text: &str) -> Result<usize, String> {
+    text.parse().map_err(|_| format!("`{text}` is not a number of voters: write 1, 3, 5 or 7"))
 }
 
 /// Parses the permissions of a file, in octal.

@@ -42,7 +42,8 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
     };
     (command["do"], command["shown"]) = (json!(name), json!(!json));
     let mut member = find(&target)?;
-    let answer = member.ask(&command)?;
+    // A handover waits for the leader's work to stop.
+    let answer = if name == "step-down" { member.ask_at_length(&command, |_| {})? } else { member.ask(&command)? };
     let reply = answer.reply();
     let line = match name {
         "events" => return reply.map_err(Failure::from).and_then(|_| follow(member, json)),

@@ -6,6 +6,7 @@ mod export;
 mod files;
 mod find;
 pub(crate) mod invite;
+pub(crate) mod once;
 mod pages;
 mod progress;
 pub(crate) mod secret;

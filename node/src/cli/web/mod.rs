@@ -27,6 +27,7 @@ mod serving;
 mod stream;
 mod tally;
 mod transfers;
+mod waiting;
 
 use std::thread;
 
@@ -55,12 +56,23 @@ impl Page {
         Ok(Self { listener, settings })
     }
 
+    /// Answers probes for a member that has not started yet, until this is dropped.
+    pub(crate) async fn explain_wait(&self, why: impl Fn() -> String) {
+        waiting::serve(&self.listener, &self.guard(), why).await;
+    }
+
+    fn guard(&self) -> guard::Guard {
+        let PageSettings { advertised, url, .. } = &self.settings;
+        guard::Guard::new(advertised.iter().map(|host| host.to_lowercase()).collect(), url.clone())
+    }
+
     /// Serves the page of a member until it leaves.
     ///
     /// # Errors
     ///
     /// The system gives no thread.
     pub(crate) async fn serve(self, node: &Node) -> Result<(), Failure> {
+        let guard = self.guard();
         let PageSettings { advertised, url, data_dir, .. } = self.settings;
         let (kept, lobby) = (address::kept_tokens(data_dir.as_deref()), node.lobby());
         let owner = kept.map_or_else(|| Token(rand::random()), |(owner, _)| owner);
@@ -68,7 +80,6 @@ impl Page {
         if let Some(url) = &url {
             links.page = format!("{}{}/", url.origin, url.prefix);
         }
-        let guard = guard::Guard::new(advertised.map(|host| host.to_lowercase()).into_iter().collect(), url);
         // After an error the member has left already, which its session reports.
         if let Some((_, guests)) = kept {
             let _ = lobby.adopt_link(guests).await;

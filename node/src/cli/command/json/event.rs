@@ -50,6 +50,9 @@ impl EventLines {
             Update::Transfer(transfer) => Some(line("transfer", transfer)),
             Update::Report(Report::Merged(displaced)) => Some(line("merged", displaced)),
             Update::Report(Report::Missed(index)) => Some(line("missed", Object([("through", json!(index))]))),
+            Update::Lease { fence, held } => {
+                Some(line("lease", Object([("held", json!(held)), ("fence", json!(fence))])))
+            }
             Update::Guests | Update::Pages => None,
         };
         first.into_iter().chain(rest.into_iter().flatten())

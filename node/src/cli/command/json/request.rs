@@ -93,6 +93,10 @@ impl Arguments for Fields {
         self.get(field)
     }
 
+    fn name_if_any(&mut self, field: &str) -> Result<Option<String>, String> {
+        self.optional(field)
+    }
+
     fn names(&mut self, field: &str) -> Result<Vec<String>, String> {
         self.get(field)
     }

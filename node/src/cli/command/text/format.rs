@@ -140,7 +140,8 @@ pub(crate) fn status(status: &Status, details: Option<&Details>, group: &str, ga
     let confirmed = if status.confirmed == 0 { "nothing yet".into() } else { format!("up to #{}", status.confirmed) };
     rows.push(["confirmed".to_owned(), confirmed]);
     rows.push(["waiting".to_owned(), count(status.unconfirmed as u64)]);
-    rows.push(["voters".to_owned(), status.voters.to_string()]);
+    let fixed = details.and_then(|details| details.fixed_voters).map(|fixed| format!(" (fixed at {fixed})"));
+    rows.push(["voters".to_owned(), status.voters.to_string() + &fixed.unwrap_or_default()]);
     rows.push(["quorum".to_owned(), quorum(status)]);
     rows.extend(details.into_iter().flat_map(detail_rows));
     rows.extend(secrets(status));

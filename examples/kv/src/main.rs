@@ -1,0 +1,130 @@
+//! A replicated key-value store with compare-and-set, on tokio. `docs/guide/services.md` shows how to run it.
+//!
+//! A client sends lines, and gets one line for each, in order: `set KEY VALUE`, `cas KEY OLD NEW`, `get KEY`, or
+//! `peek KEY` for a read that may be stale. `-` stands for no value. Lines that are sent together run concurrently.
+//! `missing` counts the voters that are away.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::io::{self, BufRead as _, Read, Write};
+use std::time::Duration;
+
+use futures::{StreamExt as _, stream};
+use node::{Config, Entry, Keep, Node, Replicated, StateMachine, Tag};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+
+const USAGE: &str = "usage: kv NAME DATA_DIR MEMBER_IP:PORT CLIENT_IP:PORT FOUNDER_IP:PORT...";
+
+/// The kind of this program's entries in the log.
+const KIND: u16 = 1;
+
+/// The longest request, in bytes, and the most requests of one client that run at once.
+const MAX_LINE: u64 = 16 * 1024;
+const MAX_OPEN: usize = 256;
+
+#[derive(Default)]
+struct Store(BTreeMap<String, String>);
+
+impl Store {
+    fn get(&self, key: &str) -> &str {
+        self.0.get(key).map_or("-", String::as_str)
+    }
+}
+
+impl StateMachine for Store {
+    type Output = &'static str;
+
+    fn apply(&mut self, entry: &Entry) -> &'static str {
+        match String::from_utf8_lossy(&entry.bytes).split_whitespace().collect::<Vec<_>>()[..] {
+            _ if entry.kind != KIND => return "error: not an entry of this program",
+            ["cas", key, old, _] if self.get(key) != old => return "mismatch",
+            ["set", key, "-"] | ["cas", key, _, "-"] => self.0.remove(key),
+            ["set", key, value] | ["cas", key, _, value] => self.0.insert(key.into(), value.into()),
+            _ => return "error: not a write",
+        };
+        "ok"
+    }
+
+    fn save(&self, to: &mut dyn Write) -> io::Result<()> {
+        self.0.iter().try_for_each(|(key, value)| writeln!(to, "{key} {value}"))
+    }
+
+    fn load(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        let pair = |line: String| line.split_once(' ').map(|(key, value)| (key.into(), value.into()));
+        let pairs = io::BufReader::new(from).lines().map(|line| pair(line?).ok_or(io::ErrorKind::InvalidData.into()));
+        self.0 = pairs.collect::<io::Result<_>>()?;
+        Ok(())
+    }
+}
+
+async fn answer(node: &Node, store: &Replicated<Store>, line: String) -> Result<String, Box<dyn Error + Send + Sync>> {
+    let look_up = |key: String| move |store: &Store| format!("value {}", store.get(&key));
+    Ok(match line.split_whitespace().collect::<Vec<_>>()[..] {
+        ["get", key] => store.read(look_up(key.into())).await?,
+        ["peek", key] => store.read_local(look_up(key.into())).await?.0,
+        ["set", _, _] | ["cas", _, _, _] => store.submit(KIND, line.clone().into()).await?.into(),
+        ["missing"] => node.status().await?.missing.len().to_string(),
+        _ => Err("write `set KEY VALUE`, `cas KEY OLD NEW`, `get KEY` or `peek KEY`")?,
+    })
+}
+
+async fn serve(client: TcpStream, node: Node, store: Replicated<Store>) -> io::Result<()> {
+    client.set_nodelay(true)?;
+    let (input, mut output) = client.into_split();
+    // A line that is too long, or not UTF-8, ends the connection.
+    let lines = stream::unfold(BufReader::new(input), |mut input| async {
+        let mut line = String::new();
+        (&mut input).take(MAX_LINE).read_line(&mut line).await.ok()?;
+        line.ends_with('\n').then_some((line, input))
+    });
+    let mut answers = Box::pin(lines.map(|line| answer(&node, &store, line)).buffered(MAX_OPEN).ready_chunks(MAX_OPEN));
+    while let Some(ready) = answers.next().await {
+        let lines = ready.into_iter().map(|answer| answer.unwrap_or_else(|error| format!("error: {error}")) + "\n");
+        output.write_all(lines.collect::<String>().as_bytes()).await?;
+    }
+    Ok(())
+}
+
+/// Returns the number in an optional environment variable.
+fn setting(name: &str) -> Result<Option<u64>, String> {
+    std::env::var(name).ok().map(|text| text.parse().map_err(|_| format!("{name} is not a number"))).transpose()
+}
+
+async fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
+    let [name, data_dir, member, clients, founders @ ..] = arguments else { return Err(USAGE.into()) };
+    let member: std::net::SocketAddr = member.parse()?;
+    let mut config = Config::new(name.parse()?);
+    (config.bind, config.port, config.data_dir) = (member.ip(), member.port(), Some(data_dir.into()));
+    config.leaders = founders.iter().map(|founder| founder.parse()).collect::<Result<_, _>>()?;
+    config.priority = setting("KV_PRIORITY")?.unwrap_or(0).try_into()?;
+    config.timeout = setting("KV_TIMEOUT_MS")?.map_or(config.timeout, Duration::from_millis);
+    // Members on other machines need a secret.
+    if let Some(path) = std::env::var_os("KV_SECRET_FILE") {
+        config.secrets = node::SecretFile::open(path)?.secrets().clone();
+    }
+    let listener = TcpListener::bind(clients).await?;
+    let builder = Node::builder(config)
+        .voters(founders.len())
+        .keep(Keep::Bytes(setting("KV_KEEP_MIB")?.unwrap_or(100) << 20))
+        .tag(Tag::new("kv", &listener.local_addr()?.to_string())?)
+        .on_obstacle(|obstacle| eprintln!("{obstacle}"));
+    let (node, mut events, store) = builder.start_with(Store::default()).await?;
+    println!("serving on {}", listener.local_addr()?);
+    loop {
+        tokio::select! {
+            accepted = listener.accept() => drop(tokio::spawn(serve(accepted?.0, node.clone(), store.clone()))),
+            event = events.next() => match event {
+                Some(node::Event::Leader(Some(leader))) => println!("{} leads", leader.name),
+                Some(_) => {}
+                None => return Err("this member is no longer in its group".into()),
+            },
+        }
+    }
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> std::process::ExitCode {
+    let ended = run(&std::env::args().skip(1).collect::<Vec<_>>()).await;
+    u8::from(ended.inspect_err(|error| eprintln!("kv: {error}")).is_err()).into()
+}

@@ -1,0 +1,92 @@
+//! All processes that a command has started, including those that left its process group.
+
+use std::fs;
+
+use rustix::io::Errno;
+use rustix::process::{self, Pid, Signal, WaitOptions, WaitStatus};
+
+/// The processes of a command that descends from this process, which has no other children that matter.
+pub(super) struct Family {
+    /// The command's first process, which leads its process group.
+    head: Pid,
+    status: Option<WaitStatus>,
+}
+
+impl Family {
+    /// Makes this process the parent of orphans below it, so that a daemon cannot escape. Only Linux can do that.
+    pub(super) fn adopt_orphans() {
+        #[cfg(target_os = "linux")]
+        let _ = process::set_child_subreaper(Some(process::getpid()));
+    }
+
+    pub(super) fn of(head: u32) -> Option<Self> {
+        Some(Self { head: Pid::from_raw(head.try_into().ok()?)?, status: None })
+    }
+
+    /// Sends a signal to each process once.
+    pub(super) fn signal(&self, signal: Signal) {
+        // A process that has ended meanwhile needs none.
+        let _ = process::kill_process_group(self.head, signal);
+        let strays = descendants().into_iter().filter(|process| process.group != self.head);
+        strays.for_each(|stray| _ = process::kill_process(stray.id, signal));
+    }
+
+    /// Collects the processes that have ended. Returns true if none is left.
+    pub(super) fn reap(&mut self) -> bool {
+        loop {
+            match process::wait(WaitOptions::NOHANG) {
+                Ok(Some((id, status))) if id == self.head => self.status = Some(status),
+                Ok(Some(_)) | Err(Errno::INTR) => {}
+                Ok(None) => return false,
+                Err(_) => return process::test_kill_process_group(self.head).is_err(),
+            }
+        }
+    }
+
+    /// Returns the exit code of the first process in the shell's form, once it has been collected.
+    pub(super) fn code(&self) -> Option<u8> {
+        let status = self.status?;
+        status.exit_status().or(status.terminating_signal().map(|signal| 128 + signal))?.try_into().ok()
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Process {
+    id: Pid,
+    parent: Pid,
+    group: Pid,
+}
+
+/// Returns the descendants of this process. Without `/proc` there are none.
+fn descendants() -> Vec<Process> {
+    let folders = fs::read_dir("/proc").into_iter().flatten().flatten();
+    let mut others: Vec<_> = folders.filter_map(|folder| parse(&fs::read(folder.path().join("stat")).ok()?)).collect();
+    let (mut found, mut parents) = (Vec::new(), vec![process::getpid()]);
+    while let Some(parent) = parents.pop() {
+        for child in others.extract_if(.., |process| process.parent == parent) {
+            parents.push(child.id);
+            found.push(child);
+        }
+    }
+    found
+}
+
+/// Parses `/proc/PID/stat`. The name in its parentheses may have any bytes.
+fn parse(stat: &[u8]) -> Option<Process> {
+    let stat = String::from_utf8_lossy(stat);
+    let pid = |text: &str| Pid::from_raw(text.parse().ok().filter(|id| *id > 0)?);
+    let mut fields = stat.rsplit_once(") ")?.1.split(' ').skip(1);
+    Some(Process { id: pid(stat.split(' ').next()?)?, parent: pid(fields.next()?)?, group: pid(fields.next()?)? })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_cannot_pass_for_the_fields_behind_it() {
+        let [id, parent, group] = [70, 8, 9].map(|id| Pid::from_raw(id).expect("positive"));
+        assert_eq!(parse(b"70 (a) S 1 2 \xff) S 8 9 9 0"), Some(Process { id, parent, group }));
+        assert_eq!(parse(b"2 (kthreadd) S 0 0 0"), None);
+    }
+}

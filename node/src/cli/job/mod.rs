@@ -1,0 +1,159 @@
+//! `folkmoot run --on-leader`: a command that runs while this member holds the lease.
+//!
+//! The member passes the deadlines of its lease to a [`supervisor`] process, and keeps its guard until that reports
+//! that nothing of the command is left.
+
+mod family;
+mod orders;
+mod restarts;
+pub(crate) mod supervisor;
+
+use std::ffi::OsString;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::CommandExt as _;
+use std::path::Path;
+use std::pin::pin;
+use std::process::Command;
+use std::time::Instant;
+use std::{env, io};
+
+use futures::future::OptionFuture;
+use futures::{FutureExt as _, StreamExt as _, select_biased};
+use tracing::{info, warn};
+use transport::runtime::sleep;
+
+use self::family::Family;
+use self::orders::{Line, Order, Report};
+use self::restarts::{Next, RESTART_PAUSE, Restarts};
+use crate::cli::executable;
+use crate::cli::exit::Failure;
+use crate::cli::options::{CommandLine, Job};
+use crate::cli::signals::Signals;
+use crate::{Leading, Node};
+
+/// A job, and the connection to its supervisor.
+pub(crate) struct Supervised {
+    job: Job,
+    stream: UnixStream,
+}
+
+/// The end of one run of a job.
+enum End {
+    /// It ended by itself with this code.
+    Own(u8),
+    /// The lease was lost.
+    Deposed,
+    /// A signal asked this process to end.
+    Signalled(u8),
+}
+
+impl Supervised {
+    /// Starts the supervisor. The command inherits what this process has at that moment, such as its umask and limits.
+    ///
+    /// # Errors
+    ///
+    /// The command cannot be run, which had better show now than at a failover.
+    pub(crate) fn prepare(job: Job) -> Result<Self, Failure> {
+        executable::check(&job.command.program)?;
+        Family::adopt_orphans();
+        let spawn = || {
+            let (ours, theirs) = UnixStream::pair()?;
+            let mut command = Command::new(env::current_exe()?);
+            command.arg0(supervisor::NAME).stdin(OwnedFd::from(theirs)).process_group(0);
+            // The service manager listens to the member alone.
+            command.env_remove("NOTIFY_SOCKET").env_remove("WATCHDOG_USEC").spawn().map(|_| ours)
+        };
+        Ok(Self { job, stream: spawn().map_err(|source| Failure::System { what: "start a supervisor", source })? })
+    }
+
+    /// Runs the job whenever the member leads. Returns the exit code when the member should leave, or has left.
+    ///
+    /// # Errors
+    ///
+    /// The command cannot be started, or the supervisor is gone.
+    pub(crate) async fn run(self, node: Node, socket: Option<&Path>, signals: &mut Signals) -> Result<u8, Failure> {
+        let (job, mut line) = (self.job, Line::<Report>::new(self.stream));
+        let mut restarts = Restarts::new(job.restart);
+        loop {
+            let guard = select_biased! {
+                () = signals.stream().select_next_some() => return Ok(0),
+                _ = line.heard.next() => return Err(Failure::Supervisor),
+                guard = node.leading().fuse() => guard,
+            };
+            let Ok(guard) = guard else { return Ok(0) };
+            let began = Instant::now();
+            line.send(&start(&job, &guard, &node, socket)).await;
+            let code = match attend(&job, guard, &mut line, signals).await? {
+                End::Own(code) => code,
+                End::Signalled(code) => return Ok(code),
+                End::Deposed => continue,
+            };
+            match restarts.handle_end(code, began.elapsed()) {
+                Next::Exit => return Ok(code),
+                Next::Restart if code == 0 => {}
+                Next::Restart => warn!("the command ended with {code}, and starts again"),
+                Next::StepDown => {
+                    warn!("the command ended with {code} and keeps failing, so this member steps down");
+                    node.step_down(None).await.map_or_else(|error| warn!("{error}"), drop);
+                }
+            }
+            select_biased! {
+                () = signals.stream().select_next_some() => return Ok(0),
+                () = sleep(RESTART_PAUSE).fuse() => {}
+            }
+        }
+    }
+}
+
+fn start(job: &Job, guard: &Leading, node: &Node, socket: Option<&Path>) -> Order {
+    let control = socket.and_then(|path| std::path::absolute(path).ok()).map_or("none".into(), OsString::from);
+    let variables = [
+        ("FOLKMOOT_FENCE", guard.fence().to_string().into()),
+        ("FOLKMOOT_NAME", node.name().as_str().into()),
+        ("FOLKMOOT_GROUP", node.group().into()),
+        ("FOLKMOOT_CONTROL", control),
+    ];
+    let CommandLine { program, arguments } = job.command.clone();
+    let variables = variables.map(|(name, value)| (name.to_owned(), value)).into();
+    Order::Start { program, arguments, variables, until: guard.deadline(), stop_after: job.stop_after }
+}
+
+/// Keeps the supervisor informed until nothing of the command is left, and only then drops the guard.
+async fn attend(job: &Job, guard: Leading, line: &mut Line<Report>, signals: &mut Signals) -> Result<End, Failure> {
+    let (mut family, mut is_signalled, mut is_stopping) = (None, false, false);
+    loop {
+        let mut renewed = pin!(OptionFuture::from((!is_stopping).then(|| guard.nap().fuse())));
+        let order = select_biased! {
+            report = line.heard.next() => match report {
+                Some(Report::Started(id)) => {
+                    info!(id, fence = %guard.fence(), "the command runs");
+                    family = Family::of(id);
+                    continue;
+                }
+                Some(Report::Ended { code, .. }) if is_signalled => return Ok(End::Signalled(code)),
+                Some(Report::Ended { code, is_own: true }) => return Ok(End::Own(code)),
+                Some(Report::Ended { .. }) => return Ok(End::Deposed),
+                Some(Report::Failed(number)) => {
+                    let source = io::Error::from_raw_os_error(number);
+                    return Err(Failure::Command { program: job.command.program.clone(), source });
+                }
+                None => break,
+            },
+            () = signals.stream().select_next_some() => {
+                is_signalled = true;
+                Order::Stop
+            }
+            is_valid = renewed => if is_valid == Some(true) { Order::Extend(guard.deadline()) } else {
+                warn!("this member no longer holds the lease, so the command is stopped");
+                Order::Stop
+            },
+        };
+        line.send(&order).await;
+        is_stopping |= matches!(order, Order::Stop);
+    }
+    if let Some(family) = &mut family {
+        supervisor::stop(family, transport::clock::uptime() + job.stop_after).await;
+    }
+    Err(Failure::Supervisor)
+}

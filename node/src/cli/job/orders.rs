@@ -1,0 +1,59 @@
+//! The lines between a member and the supervisor of its job. Deadlines are [uptimes](transport::clock::uptime).
+
+use std::ffi::OsString;
+use std::time::Duration;
+
+use futures::io::BufReader;
+use futures::stream::{Fuse, LocalBoxStream};
+use futures::{AsyncBufReadExt as _, AsyncWriteExt as _, FutureExt as _, StreamExt as _};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use transport::runtime::UnixStream;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Order {
+    /// Starts the command, unless the deadline has passed.
+    Start {
+        program: OsString,
+        arguments: Vec<OsString>,
+        variables: Vec<(String, OsString)>,
+        until: Duration,
+        stop_after: Duration,
+    },
+    Extend(Duration),
+    Stop,
+}
+
+/// Each start is answered by `Failed`, or by `Ended` after perhaps `Started`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Report {
+    /// The command runs with this process id.
+    Started(u32),
+    /// The command could not be started, with this error number.
+    Failed(i32),
+    /// No process of the command is left. `is_own` is true if it ended before anybody stopped it.
+    Ended { code: u8, is_own: bool },
+}
+
+/// One end of the connection.
+pub(super) struct Line<T> {
+    stream: UnixStream,
+    /// What the other end says, until it is gone.
+    pub(super) heard: Fuse<LocalBoxStream<'static, T>>,
+}
+
+impl<T: DeserializeOwned + 'static> Line<T> {
+    pub(super) fn new(stream: std::os::unix::net::UnixStream) -> Self {
+        let stream = UnixStream::from(stream);
+        let parse = |(): &mut (), line: std::io::Result<String>| {
+            std::future::ready(line.ok().and_then(|line| serde_json::from_str(&line).ok()))
+        };
+        Self { heard: BufReader::new(stream.clone()).lines().scan((), parse).boxed_local().fuse(), stream }
+    }
+
+    /// Sends a line. If the other end is gone, [`heard`](Self::heard) ends and says so.
+    pub(super) async fn send(&self, message: &impl Serialize) {
+        let line = serde_json::to_string(message).expect("it is made of texts and numbers") + "\n";
+        (&self.stream).write_all(line.as_bytes()).map(drop).await;
+    }
+}

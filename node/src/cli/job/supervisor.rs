@@ -1,0 +1,93 @@
+//! The process that owns a job, and ends it on time even if its member is stopped or killed.
+
+use std::io;
+use std::os::fd::AsFd as _;
+use std::os::unix::process::CommandExt as _;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use async_signal::Signals;
+use futures::{FutureExt as _, StreamExt as _, select_biased};
+use rustix::process::Signal;
+use transport::clock::uptime;
+use transport::runtime::{block_on, sleep};
+
+use super::family::Family;
+use super::orders::{Line, Order, Report};
+
+/// The name by which the program knows that it is the supervisor. `pkill folkmoot` does not match it.
+pub(crate) const NAME: &str = "job-supervisor";
+
+/// The longest time between two looks at the clock, whose timers stand still while the machine sleeps.
+const MAX_NAP: Duration = Duration::from_millis(250);
+
+/// The time between two looks at a job that is being stopped.
+const STOPPING_NAP: Duration = Duration::from_millis(10);
+
+/// Follows the orders on stdin until the member is gone.
+pub(crate) fn run() -> io::Result<()> {
+    #[cfg(target_os = "linux")]
+    let _ = rustix::thread::set_name(c"job-supervisor");
+    Family::adopt_orphans();
+    let stream = io::stdin().as_fd().try_clone_to_owned()?.into();
+    block_on(async {
+        // The member decides what these mean. Unlike ignored signals, caught ones do not pass to the command.
+        use async_signal::Signal::{Child, Hup, Int, Quit, Term};
+        let mut signals = Signals::new([Child, Hup, Int, Quit, Term])?;
+        let mut line = Line::new(stream);
+        while let Some(order) = line.heard.next().await {
+            let Order::Start { program, arguments, variables, until, stop_after } = order else { continue };
+            let mut command = Command::new(program);
+            command.args(arguments).envs(variables).stdin(Stdio::null()).process_group(0);
+            let report = match (uptime() < until).then(|| command.spawn()) {
+                Some(Ok(child)) => {
+                    line.send(&Report::Started(child.id())).await;
+                    let family = Family::of(child.id()).expect("a child has an id");
+                    watch(family, until, stop_after, &mut line, &mut signals).await
+                }
+                Some(Err(error)) => Report::Failed(error.raw_os_error().unwrap_or_default()),
+                None => Report::Ended { code: 0, is_own: false },
+            };
+            line.send(&report).await;
+        }
+        Ok(())
+    })
+}
+
+/// Lets a job run until it ends, its deadline passes or the member says so, and then stops what is left of it.
+async fn watch(
+    mut family: Family,
+    mut until: Duration,
+    stop_after: Duration,
+    line: &mut Line<Order>,
+    signals: &mut Signals,
+) -> Report {
+    while family.code().is_none() && uptime() < until {
+        select_biased! {
+            order = line.heard.next() => match order {
+                Some(Order::Extend(later)) => until = later,
+                _ => break,
+            },
+            _ = signals.next().fuse() => _ = family.reap(),
+            () = sleep(until.saturating_sub(uptime()).min(MAX_NAP)).fuse() => {}
+        }
+    }
+    let is_own = family.code().is_some();
+    stop(&mut family, until.min(uptime()) + stop_after).await;
+    Report::Ended { code: family.code().unwrap_or_default(), is_own }
+}
+
+/// Asks all processes to end, kills them from `kill_at` on, and returns when none is left.
+pub(super) async fn stop(family: &mut Family, kill_at: Duration) {
+    if !family.reap() && uptime() < kill_at {
+        family.signal(Signal::TERM);
+        family.signal(Signal::CONT);
+    }
+    while !family.reap() {
+        let left = kill_at.saturating_sub(uptime());
+        if left.is_zero() {
+            family.signal(Signal::KILL);
+        }
+        sleep(left.clamp(Duration::from_millis(1), STOPPING_NAP)).await;
+    }
+}

@@ -1,0 +1,128 @@
+//! The command line of `folkmoot run`.
+
+use std::ffi::OsString;
+use std::str::FromStr;
+use std::time::Duration;
+
+use structopt::StructOpt;
+use structopt::clap::AppSettings;
+
+use super::arguments::Arguments;
+use super::help::HELP_WIDTH;
+use crate::RunKey;
+use crate::cli::place::{Place, Target};
+
+/// The time between SIGTERM and SIGKILL without `--stop-after`.
+pub(super) const STOP_AFTER: Duration = Duration::from_secs(2);
+
+pub(super) const HELP: &str = "\
+Runs a command on one machine of a group with --voters, without a shell.
+
+USAGE:
+    folkmoot run --on-leader [--restart WHEN] [options of a member] -- CMD...
+    folkmoot run --once KEY [--control PATH] -- CMD...
+
+OPTIONS:
+    --on-leader       Start a member, and run CMD while it holds the lease. CMD
+                      gets FOLKMOOT_FENCE, FOLKMOOT_NAME, FOLKMOOT_GROUP and
+                      FOLKMOOT_CONTROL. `folkmoot --help` lists a member's options
+    --restart WHEN    What follows the end of CMD: never (leave the group),
+                      on-failure or always [default: never]
+    --stop-after S    The time from SIGTERM to SIGKILL [default: 2]
+    --once KEY        Ask the member on this machine, and run CMD unless somebody
+                      in the group has had this key. --control, --member and
+                      --group choose the member
+
+EXIT CODES:
+    That of CMD, or 128 + n if signal n ended it
+    0    stopped while waiting for the lead, or another member had the key
+    126  CMD cannot be run
+    127  CMD was not found";
+
+/// A program with its arguments.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct CommandLine {
+    pub(crate) program: OsString,
+    pub(crate) arguments: Vec<OsString>,
+}
+
+/// A command that runs while its member leads.
+#[derive(Clone, Debug)]
+pub(crate) struct Job {
+    pub(crate) command: CommandLine,
+    pub(crate) restart: Restart,
+    pub(crate) stop_after: Duration,
+}
+
+/// The ends of a job after which it starts again.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum Restart {
+    #[default]
+    Never,
+    OnFailure,
+    Always,
+}
+
+/// A command that one member of the group runs for each key.
+#[derive(Debug)]
+pub(crate) struct Once {
+    pub(crate) key: String,
+    pub(crate) target: Target,
+    pub(crate) command: CommandLine,
+}
+
+#[derive(StructOpt)]
+pub(super) struct JobArguments {
+    #[structopt(long = "on-leader")]
+    _on_leader: bool,
+
+    #[structopt(long, value_name = "WHEN")]
+    pub(super) restart: Option<Restart>,
+
+    #[structopt(flatten)]
+    pub(super) member: Arguments,
+}
+
+#[derive(StructOpt)]
+#[structopt(global_setting = AppSettings::StrictUtf8, global_setting = AppSettings::DisableVersion, set_term_width = HELP_WIDTH)]
+pub(super) struct OnceArguments {
+    #[structopt(long, value_name = "KEY", validator = |key| key.parse::<RunKey>().map(drop).map_err(|why| why.to_string()))]
+    once: Option<String>,
+
+    #[structopt(long, value_name = "NAME")]
+    member: Option<String>,
+
+    #[structopt(long, value_name = "NAME")]
+    group: Option<String>,
+
+    #[structopt(long, value_name = "PATH")]
+    control: Option<Place>,
+}
+
+impl OnceArguments {
+    pub(super) fn with(self, command: CommandLine) -> Once {
+        let Self { once, member, group, control } = self;
+        let target = Target { control: control.unwrap_or_default(), member, group };
+        Once { key: once.unwrap_or_default(), target, command }
+    }
+}
+
+impl FromStr for Restart {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        match text {
+            "never" | "no" => Ok(Self::Never),
+            "on-failure" => Ok(Self::OnFailure),
+            "always" => Ok(Self::Always),
+            _ => Err(format!("`{text}` is not a rule for restarts: write never, on-failure or always")),
+        }
+    }
+}
+
+/// Removes the command behind `--` from the arguments of `folkmoot run`, and returns it.
+pub(super) fn take_command(arguments: &mut Vec<OsString>) -> Option<CommandLine> {
+    let dashes = arguments.iter().position(|argument| argument == "--")?;
+    let mut command = arguments.split_off(dashes).into_iter().skip(1);
+    Some(CommandLine { program: command.next()?, arguments: command.collect() })
+}

@@ -1,0 +1,38 @@
+//! The options of a member that services rely on.
+
+use std::time::Duration;
+
+use structopt::StructOpt;
+
+use super::values::{keep, seconds, voters};
+use crate::cli::settings::ServiceSettings;
+use crate::{Keep, Tag};
+
+// A doc comment here would replace the description of the whole program.
+#[derive(StructOpt)]
+pub(super) struct ServiceOptions {
+    /// Keep exactly this many voters, 1, 3, 5 or 7, and stop rather than split. It needs --data-dir, and a --leader for
+    /// each founder [default: none: the voters follow the members]
+    #[structopt(long, value_name = "N", parse(try_from_str = voters))]
+    voters: Option<usize>,
+
+    /// Delete the oldest history beyond a size or an age, such as 100MiB or 30d. It needs --voters [default: keep
+    /// everything]
+    #[structopt(long, value_name = "SIZE|AGE", parse(try_from_str = keep))]
+    keep: Option<Keep>,
+
+    /// The time that the leader's work gets to stop after its lease has ended, in seconds. It needs --voters [default:
+    /// 2 with `run --on-leader`, otherwise 0]
+    #[structopt(long, value_name = "S", parse(try_from_str = seconds))]
+    stop_after: Option<Duration>,
+
+    /// Something that `members` and `leader` show about this member, such as http=10.0.0.5:80; may be repeated
+    #[structopt(name = "tag", long, value_name = "KEY=VALUE", number_of_values = 1)]
+    tags: Vec<Tag>,
+}
+
+impl From<ServiceOptions> for ServiceSettings {
+    fn from(ServiceOptions { voters, keep, stop_after, tags }: ServiceOptions) -> Self {
+        Self { voters, keep, stop_after, tags, runs_job: false }
+    }
+}

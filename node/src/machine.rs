@@ -1,0 +1,177 @@
+//! Replicated state: a program's state machine, which every member feeds the same entries in the same order.
+
+mod runner;
+mod transfer;
+mod waiting;
+
+use std::io::{self, Read, Write};
+use std::sync::mpsc;
+
+use bytes::Bytes;
+use futures::channel::oneshot;
+use group::{Entry, MAX_ENTRY_BYTES};
+use history::MessageId;
+use thiserror::Error;
+
+pub(crate) use self::runner::Restored;
+use self::runner::Work;
+use self::waiting::Query;
+use crate::driver::{Handle, QUORUM_TIMEOUT, Submission};
+
+/// State that follows from the confirmed entries alone: see [`Builder::start_with`](crate::Builder::start_with).
+///
+/// It runs on a thread of its own, so its methods may block without costing the member its lead.
+pub trait StateMachine: Send + 'static {
+    /// What an entry gives the caller that submitted it.
+    type Output: Send;
+
+    /// Applies the next entry. The result must depend on nothing but the state and the entry: no clock, no random number
+    /// and no order of a hash map. An entry that makes no sense must not panic, because every member gets it at each start.
+    fn apply(&mut self, entry: &Entry) -> Self::Output;
+
+    /// Writes the whole state. No entry is applied meanwhile.
+    ///
+    /// # Errors
+    ///
+    /// The state cannot be written. The member keeps its log, and tries again later.
+    fn save(&self, to: &mut dyn Write) -> io::Result<()>;
+
+    /// Replaces the whole state with one that [`save`](Self::save) wrote, here or at another member. The bytes are intact.
+    ///
+    /// # Errors
+    ///
+    /// The bytes cannot be understood. The machine stops, or the member does not start.
+    fn load(&mut self, from: &mut dyn Read) -> io::Result<()>;
+}
+
+/// The handle of a running [`StateMachine`]. It works while a [`Node`](crate::Node) of its member exists.
+#[derive(Debug)]
+pub struct Replicated<M: StateMachine> {
+    driver: Handle,
+    inbox: mpsc::Sender<Work<M>>,
+}
+
+/// The reasons why a write has no output.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
+pub enum SubmitError {
+    /// The entry was never sent, so it is safe to submit it again.
+    #[error("not applied: {0}")]
+    NotApplied(Unavailable),
+    /// The entry was sent. It may have been applied, or may be applied later, but never twice.
+    #[error("may or may not be applied: {0}")]
+    Unknown(Unavailable),
+}
+
+/// The reasons why the replicated state did not serve a read or a write.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
+pub enum Unavailable {
+    /// The entry has this many bytes, which is too many.
+    #[error("an entry has at most {MAX_ENTRY_BYTES} bytes, not {0}")]
+    TooLong(usize),
+    /// No leader with a quorum answered in time, or the backlog stayed full.
+    #[error("no quorum answered within {} s", QUORUM_TIMEOUT.as_secs())]
+    NoQuorum,
+    /// This member's state did not get far enough in time.
+    #[error("this member's state has not caught up with the group")]
+    Behind,
+    /// The member has left, or its state machine has failed.
+    #[error("this member has left, or its state machine has stopped")]
+    Stopped,
+}
+
+impl<M: StateMachine> Clone for Replicated<M> {
+    fn clone(&self) -> Self {
+        Self { driver: self.driver.clone(), inbox: self.inbox.clone() }
+    }
+}
+
+impl<M: StateMachine> Replicated<M> {
+    /// Appends an entry, as [`Node::append`](crate::Node::append) does, and returns its output once this member has
+    /// applied it. It waits up to 5 s for a quorum and for room in the backlog, and then up to 10 s for the output.
+    ///
+    /// # Errors
+    ///
+    /// See [`SubmitError`], which tells whether the entry may still take effect.
+    pub async fn submit(&self, kind: u16, bytes: Bytes) -> Result<M::Output, SubmitError> {
+        if bytes.len() > MAX_ENTRY_BYTES {
+            return Err(SubmitError::NotApplied(Unavailable::TooLong(bytes.len())));
+        }
+        let (reply, output) = oneshot::channel();
+        let write = Box::new(Unsent { kind, bytes, reply: Some(reply), inbox: self.inbox.clone() });
+        // If the member has left, dropping the write answers.
+        let _ = self.driver.send(|cx| cx.services.feed.as_mut().map_or((), |feed| feed.submit(write, cx.now))).await;
+        output.await.unwrap_or(Err(SubmitError::Unknown(Unavailable::Stopped)))
+    }
+
+    /// Reads a state that has every write that any member had acknowledged before this call. `query` runs on the
+    /// machine's thread. A read costs a round trip to a majority, shared with other reads, and no write to a disk.
+    ///
+    /// # Errors
+    ///
+    /// There is no quorum for 5 s, this member's state is still behind 10 s later, or it has stopped.
+    pub async fn read<T: Send + 'static>(
+        &self,
+        query: impl FnOnce(&M) -> T + Send + 'static,
+    ) -> Result<T, Unavailable> {
+        let ((query, answer), inbox) = (Query::new(|state, _| query(state)), self.inbox.clone());
+        let reading = Box::new(move |index| send(&inbox, index, query));
+        let sent =
+            self.driver.send(|cx| cx.services.feed.as_mut().map_or((), |feed| feed.read(reading, cx.group, cx.now)));
+        sent.await.map_err(|_| Unavailable::Stopped)?;
+        answer.await.unwrap_or(Err(Unavailable::NoQuorum))
+    }
+
+    /// Reads this member's state without asking anybody, so it may be stale. Also returns the index that the state has
+    /// reached, which is 0 before the first entry.
+    ///
+    /// # Errors
+    ///
+    /// The state machine has stopped.
+    pub async fn read_local<T: Send + 'static>(
+        &self,
+        query: impl FnOnce(&M) -> T + Send + 'static,
+    ) -> Result<(T, u64), Unavailable> {
+        let (query, answer) = Query::new(|state, index| (query(state), index));
+        send(&self.inbox, 0, query);
+        answer.await.unwrap_or(Err(Unavailable::Stopped))
+    }
+}
+
+fn send<M: StateMachine>(inbox: &mpsc::Sender<Work<M>>, index: u64, query: Query<M>) {
+    if let Err(mpsc::SendError(Work::Read(_, query))) = inbox.send(Work::Read(index, query)) {
+        query.fail(Unavailable::Stopped);
+    }
+}
+
+/// A write that waits in the driver.
+struct Unsent<M: StateMachine> {
+    kind: u16,
+    bytes: Bytes,
+    reply: Option<waiting::Reply<M>>,
+    inbox: mpsc::Sender<Work<M>>,
+}
+
+impl<M: StateMachine> Submission for Unsent<M> {
+    fn entry(&self) -> Option<(u16, Bytes)> {
+        self.reply.as_ref().filter(|reply| !reply.is_canceled()).map(|_| (self.kind, self.bytes.clone()))
+    }
+
+    fn finish(mut self: Box<Self>, id: Option<MessageId>) {
+        match (self.reply.take(), id) {
+            (Some(reply), Some(id)) => drop(self.inbox.send(Work::Expect(id, reply))),
+            (Some(reply), None) => drop(reply.send(Err(SubmitError::NotApplied(Unavailable::NoQuorum)))),
+            (None, _) => {}
+        }
+    }
+}
+
+impl<M: StateMachine> Drop for Unsent<M> {
+    fn drop(&mut self) {
+        self.reply
+            .take()
+            .into_iter()
+            .for_each(|reply| _ = reply.send(Err(SubmitError::NotApplied(Unavailable::Stopped))));
+    }
+}
