@@ -286,7 +286,7 @@ fn a_private_line_that_a_user_of_the_same_peer_does_not_take_is_given_up_as_else
         net.minds[&ids[0]].outputs.iter().filter_map(outcome).collect::<Vec<_>>()
     };
     net.run(4_000);
-    assert_eq!(told(&net), []);
+    assert!(told(&net).is_empty());
     net.run(2_000);
     assert_eq!(told(&net), [false]);
     // The user takes it after all. The sender has its answer already.
