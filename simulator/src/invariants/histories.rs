@@ -20,6 +20,11 @@ impl Histories {
         *self.takeovers.entry(by).or_default() += 1;
     }
 
+    /// Fixed voters have founded a history together, so any of them may be the first to be of it. S1 counts these.
+    pub fn note_charter(&mut self, regime: Regime<PeerId>) {
+        self.known.insert(regime);
+    }
+
     /// A peer's log is of a history. Returns whether that is a takeover nobody was of before.
     ///
     /// # Errors

@@ -94,6 +94,9 @@ impl Logs {
         at: Instant,
     ) -> Verdict {
         let Some(regime) = log.regime() else { return Ok(()) };
+        if log.fixed_voters().is_some() && regime.number == 0 {
+            self.histories.note_charter(regime);
+        }
         coverage.takeovers += u64::from(self.histories.note(log.me(), regime)?);
         let of = [Some(regime), accepted_lineage(log).regime()];
         self.eligible.note(run, log.me(), of, log.config(), at);

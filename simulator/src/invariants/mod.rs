@@ -33,6 +33,7 @@
 //! | | the exactly-once table is the fold of the log, with a snapshot or without | [`tables`] |
 //! | | members that could reach each other for 30 s are one group | [`reunion`] |
 //! | | no two members of one history hold the lease at once | `sim/checks.rs` |
+//! | S1 to S6 | with fixed voters: one history, a floor, one job at a time, growing tokens, one state, no gap | [`services`] |
 //! | | epochs never go back | [`epochs`] |
 //! | | one leader per epoch | [`leaders`] |
 //! | | names and ranks are unique among the admitted; a version of the roster is one roster | [`rosters`] |
@@ -75,6 +76,7 @@ pub mod rest;
 pub mod reunion;
 pub mod rosters;
 pub mod salvaged;
+pub mod services;
 pub mod spread;
 pub mod tables;
 
@@ -141,6 +143,8 @@ pub struct Invariants {
     pub in_place: in_place::InPlace,
     /// The number of times that each process told its owner that a line lost its place.
     pub unconfirmed: BTreeMap<u32, u32>,
+    /// Fixed voters, jobs and replicated state.
+    pub services: services::Services,
     /// Fences.
     pub fences: fences::Fences,
     /// The processes that lead, and are of a history that another is to stand before.
@@ -337,6 +341,7 @@ impl Invariants {
                 self.logs.causes.note_unconfirmed(run, *id, *was, history)?;
             }
             Event::Left { id, .. } => self.privates.note_lost(run, *id, now),
+            Event::Entry(entry) => self.services.note_entry(entry.index.number(), entry.id),
             Event::Alarm(what) => return Err(format!("an alarm: {what}")),
             _ => {}
         }

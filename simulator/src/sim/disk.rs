@@ -8,6 +8,7 @@ use std::ops::Range;
 use std::time::Instant;
 
 use election::Epoch;
+use group::service::{Charter, Position};
 use group::{Name, Recovered, Register, Restored};
 use history::{
     Batch, DisplacedRead, Durable, Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op, Read,
@@ -32,6 +33,7 @@ pub(super) enum Job {
     ReadDisplaced(DisplacedRead),
     Keep(Batch),
     Forget(Session, Range<u64>),
+    Charter(Charter),
 }
 
 /// One peer's disk.
@@ -43,6 +45,9 @@ pub(super) struct Disk {
     /// The decisions about removed peers that it knew.
     pub(super) register: Register,
     pub(super) names: Vec<(PeerId, Name)>,
+    pub(super) charter: Option<Charter>,
+    /// The application's latest snapshot: its position, and the fold up to there.
+    pub(super) saved: (Position, u64),
     pool: BTreeMap<MessageId, Say>,
     /// The decided lines that were cut from the log and are not back in it.
     pub(super) displaced: BTreeMap<(u64, Session), Say>,
@@ -89,6 +94,7 @@ impl Disk {
             Job::Forget(session, numbers) => {
                 self.pool.retain(|id, _| id.session != *session || !numbers.contains(&id.number));
             }
+            Job::Charter(charter) => self.charter = Some(charter.clone()),
             Job::Read(_) | Job::ReadDisplaced(_) => {}
         }
     }
@@ -130,8 +136,12 @@ impl Disk {
     }
 
     pub(super) fn read(&self, read: &Read<PeerId>) -> Entries<PeerId> {
+        self.read_after(read.from)
+    }
+
+    pub(super) fn read_after(&self, index: u64) -> Entries<PeerId> {
         // What is before its start is not there.
-        let Some(from) = read.from.checked_sub(self.log.base) else { return Entries::default() };
+        let Some(from) = index.checked_sub(self.log.base) else { return Entries::default() };
         let from = usize::try_from(from).unwrap_or(usize::MAX);
         let mut bytes = 0;
         let fits = |entry: &std::sync::Arc<Entry<PeerId>>| {

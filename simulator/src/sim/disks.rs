@@ -107,6 +107,7 @@ impl World {
             Job::Write(write) => Some(Input::Written(write.ticket)),
             Job::Read(read) => Some(Input::Read(read, disk.read(&read))),
             Job::ReadDisplaced(read) => Some(Input::Displaced(read, disk.read_displaced(read))),
+            Job::Charter(_) => Some(Input::Stored),
             Job::Keep(_) | Job::Forget(..) => None,
         };
         let (promised, left) = (disk.log.promised, disk.log.left);

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use group::{Group, Now, Settings};
+use group::{Now, Settings};
 use overlay::{Class, Farewell, Incarnation, Overlay, PeerId, PeerInfo, Peering, Unreachable};
 use uuid::Uuid;
 
@@ -64,13 +64,14 @@ impl World {
         let now = Now { instant: self.now(), wall: self.clock.wall(0) };
         let mut peering = Peering::new(&me, TIMEOUT, self.number()).with_probes();
         settings.seeds.iter().for_each(|seed| peering.add_seed(seed.clone(), now.instant));
-        let mut group = Group::new(settings, now);
+        let (mut group, application) = self.new_mind(place, settings, disk.as_ref(), now);
         disk.iter().for_each(|disk| group.recover(disk.recovered(), now));
         let peer = Peer {
             run,
             overlay: Overlay::new(me.clone()),
             info: Rc::new(me),
             group,
+            application,
             links: Default::default(),
             connections: Default::default(),
             peering,

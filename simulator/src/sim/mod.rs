@@ -28,7 +28,7 @@
 //! be a link; `disk` what survives a process; `act` and `rules` schedules, `plan` random ones, with what `stories`
 //! tells; `checks` what must hold, `views` what there is to see, `trace` what happened; `mutation` rules switched off
 //! by a wrapper, to show that it is noticed; `hostile` and `troubled` a member that sends anything; `scale` large
-//! groups.
+//! groups; `services` fixed voters, jobs and replicated state.
 
 mod act;
 mod acting;
@@ -53,6 +53,7 @@ mod plan;
 mod process;
 mod rules;
 mod scale;
+mod services;
 mod stories;
 mod trace;
 mod troubled;

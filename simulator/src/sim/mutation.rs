@@ -27,4 +27,16 @@ pub enum Mutation {
     RefusalIsProof,
     /// A leader that has a fencing token says that it leads, without a lease.
     NoLease,
+    /// A member with an empty disk founds a group by itself, although the voters are fixed.
+    FreeFounding,
+    /// A member that starts again has forgotten that the voters are fixed.
+    ForgottenCharter,
+    /// A successor does not wait for the time that a job takes to stop.
+    NoStopping,
+    /// Fencing tokens come from the wall clock.
+    ClockFence,
+    /// A state machine goes on behind a gap in the log.
+    SkippedGap,
+    /// The log is cut whether or not the state is saved.
+    UnsavedState,
 }

@@ -10,6 +10,7 @@ use overlay::{Address, DialFailure, DialId, Overlay, PeerId, PeerInfo, Peering};
 
 use super::disk::Disk;
 use super::link::{LinkId, Payload};
+use super::services::Application;
 
 /// Something that one process is told, sooner or later.
 #[derive(Clone, Debug)]
@@ -32,6 +33,10 @@ pub(super) enum Input {
     Displaced(history::DisplacedRead, Vec<history::Say>),
     /// The outcome of a request that it served as the leader.
     Done(PeerId, u64, Done),
+    /// Its charter is on the disk.
+    Stored,
+    /// The job of this ballot has stopped.
+    JobStopped(history::Ballot<PeerId>),
 }
 
 #[derive(Debug)]
@@ -42,6 +47,7 @@ pub(super) struct Peer {
     pub(super) overlay: Overlay,
     pub(super) peering: Peering,
     pub(super) group: Group,
+    pub(super) application: Application,
     /// The links that are up at this end.
     pub(super) links: BTreeMap<PeerId, LinkId>,
     /// Those and the ones that are on their way up or down.

@@ -44,6 +44,8 @@ impl World {
             Input::Written(ticket) => self.hand(place, |group, now| group.handle_written(ticket, now)),
             Input::Read(read, entries) => self.hand(place, |group, now| group.handle_read(read, entries, now)),
             Input::Done(from, id, done) => self.hand(place, |group, now| group.handle_done(from, id, done, now)),
+            Input::Stored => self.hand(place, Group::handle_stored),
+            Input::JobStopped(ballot) => self.job_stopped(place, ballot),
             Input::Patience(links) => self.hand(place, |group, now| group.handle_patience(&links, now)),
             Input::DiskFit(fit) => self.hand(place, |group, now| {
                 group.handle_disk(fit, now);
@@ -151,10 +153,11 @@ impl World {
                 self.carry_out_one(place, output);
             } else if let Some(read) = peer.group.poll_displaced() {
                 self.put_to_disk(place, Job::ReadDisplaced(read));
-            } else {
+            } else if !self.drive_application(place) {
                 break;
             }
         }
+        self.check_service(place);
         if self.is_troubled() {
             self.check_bounds(place);
             return self.wake_when_due(place);

@@ -18,6 +18,7 @@ use super::link::{Link, LinkId, Payload};
 use super::mutation::Mutation;
 use super::peer::{Input, Peer};
 use super::rules::Rule;
+use super::services::Setup;
 use super::trace::Trace;
 use super::{HEARTBEAT, Place};
 use crate::invariants::Invariants;
@@ -117,6 +118,8 @@ pub struct World {
     pub(super) next_check: Instant,
     pub(super) mutations: Vec<Mutation>,
     pub(super) hostile: Option<Hostile>,
+    /// The founders, if the voters are fixed.
+    pub(super) setup: Option<Setup>,
     /// The disks of processes that have ended.
     pub(super) disks: BTreeMap<PeerId, Disk>,
     /// The share of the peers that start with a disk.
@@ -165,6 +168,7 @@ impl World {
             next_check: clock.now,
             mutations: Vec::new(),
             hostile: None,
+            setup: None,
             disks: BTreeMap::new(),
             disk_share: 0.0,
             memory: Memory::default(),

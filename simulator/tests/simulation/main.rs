@@ -6,3 +6,4 @@ mod large;
 mod mutations;
 mod random;
 mod schedules;
+mod services;

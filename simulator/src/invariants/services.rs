@@ -1,0 +1,108 @@
+//! What a group with fixed voters promises to services: S1 to S6.
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::time::Instant;
+
+use history::{Ballot, MessageId, Regime};
+use overlay::PeerId;
+
+use super::Verdict;
+
+/// What has happened in such a group.
+#[derive(Debug, Default)]
+pub struct Services {
+    foundation: Option<Regime<PeerId>>,
+    /// The token of the latest job, and the time until which it may run.
+    job: Option<(Ballot<PeerId>, Instant)>,
+    /// The confirmed entries of the application, by index.
+    entries: BTreeMap<u64, MessageId>,
+    /// The number of jobs that have begun.
+    pub jobs: u64,
+    /// The number of times that a member took another's state.
+    pub transfers: u64,
+    /// The number of times that a disk deleted a prefix of its log.
+    pub trims: u64,
+}
+
+/// Returns the state after one more entry.
+pub fn fold(state: u64, index: u64, id: MessageId) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (state, index, id).hash(&mut hasher);
+    hasher.finish()
+}
+
+impl Services {
+    /// S1: the list founds no second history.
+    ///
+    /// # Errors
+    ///
+    /// This foundation is not the first.
+    pub fn note_history(&mut self, regime: Regime<PeerId>) -> Verdict {
+        if regime.number == 0 && *self.foundation.get_or_insert(regime) != regime {
+            return Err(format!("S1: {regime:?} is a second history"));
+        }
+        Ok(())
+    }
+
+    /// S2: the number of `voters` stays `fixed`, and a confirmed entry is on more than half as many `disks`.
+    ///
+    /// # Errors
+    ///
+    /// There are too few of either.
+    pub fn check_floor(fixed: usize, voters: usize, disks: usize) -> Verdict {
+        if voters != fixed || 2 * disks <= fixed {
+            return Err(format!("S2: {voters} of {fixed} voters are left, and the last entry is on {disks} disks"));
+        }
+        Ok(())
+    }
+
+    /// S3 and S4: a job begins after the last has ended, and has a greater token.
+    ///
+    /// # Errors
+    ///
+    /// It does not.
+    pub fn note_job(&mut self, token: Ballot<PeerId>, until: Instant, now: Instant) -> Verdict {
+        self.jobs += 1;
+        match self.job.replace((token, until)) {
+            Some((_, ends)) if now < ends => Err(format!("S3: a job begins {:?} before the last ends", ends - now)),
+            Some((earlier, _)) if token <= earlier => Err(format!("S4: the token {token:?} follows {earlier:?}")),
+            _ => Ok(()),
+        }
+    }
+
+    /// Notes that a job may run longer, or has ended earlier.
+    pub fn note_end(&mut self, token: Ballot<PeerId>, until: Instant) {
+        self.job.iter_mut().filter(|(of, _)| *of == token).for_each(|job| job.1 = until);
+    }
+
+    /// Notes an entry that some member has reported as confirmed.
+    pub fn note_entry(&mut self, index: u64, id: MessageId) {
+        self.entries.insert(index, id);
+    }
+
+    /// S5: the state at an index is the fold of all entries up to it.
+    ///
+    /// # Errors
+    ///
+    /// It is not.
+    pub fn check_state(&self, index: u64, state: u64) -> Verdict {
+        if self.entries.range(..=index).fold(0, |state, (index, id)| fold(state, *index, *id)) != state {
+            return Err(format!("S5: the state at #{index} is not the fold of the log"));
+        }
+        Ok(())
+    }
+
+    /// S6: a disk deletes only entries that its saved state covers.
+    ///
+    /// # Errors
+    ///
+    /// It has deleted more.
+    pub fn note_trim(&mut self, deleted: u64, saved: u64) -> Verdict {
+        self.trims += 1;
+        if saved < deleted {
+            return Err(format!("S6: the log is deleted up to #{deleted}, and the state is saved up to #{saved}"));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,256 @@
+//! A group with fixed voters, whose members each run a job on the leader and a state machine.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use group::service::{Duty, Next, Position, Service};
+use group::{Group, Now, Settings};
+use history::{Ballot, Index};
+use overlay::{Address, Incarnation, PeerId};
+
+use super::Place;
+use super::act::{Identity, Start};
+use super::disk::{Disk, Job};
+use super::mutation::Mutation;
+use super::peer::{Input, Peer};
+use super::world::World;
+use crate::invariants::services::{Services, fold};
+
+/// The longest time that a job takes to stop.
+const STOPPING: Duration = Duration::from_millis(700);
+
+/// The number of entries that a disk keeps.
+const KEEP: u64 = 12;
+
+/// The command line that all members share.
+#[derive(Debug)]
+pub(super) struct Setup {
+    founders: Vec<Place>,
+    /// The member that last ran at each place.
+    last: BTreeMap<Place, (PeerId, Incarnation)>,
+}
+
+/// Replicated state: the position that it has reached, and the fold up to there.
+pub(super) type State = (Position, u64);
+
+/// The application of one process.
+#[derive(Debug, Default)]
+pub(super) struct Application {
+    listed: Option<Vec<(Address, Option<PeerId>)>>,
+    /// The ballot of its guard, the token of its job, and the end of the lease.
+    guard: Option<(Ballot<PeerId>, Ballot<PeerId>, Instant)>,
+    state: State,
+    /// What the group was last told about the saved state.
+    reported: Option<(u64, bool)>,
+    /// The length of the decided log at the last check.
+    checked: u64,
+}
+
+impl World {
+    /// Returns places for the founders of a group with this many fixed voters. All that start from now on list them.
+    pub fn fix_voters(&mut self, voters: usize) -> Vec<Place> {
+        let founders: Vec<_> = (0..voters).map(|_| self.place()).collect();
+        self.give_disks(1.0);
+        self.setup = Some(Setup { founders: founders.clone(), last: BTreeMap::new() });
+        founders
+    }
+
+    /// Starts a member where none runs, as a service manager would, with the disk of the last one or an empty one.
+    pub fn serve(&mut self, place: Place, identity: Identity, priority: u16) {
+        let Some(setup) = &self.setup else { return };
+        let founds = identity == Identity::Lost && self.is_mutated(&Mutation::FreeFounding);
+        let start =
+            Start { place, via: if founds { Vec::new() } else { setup.founders.clone() }, priority, name: None };
+        match setup.last.get(&place).filter(|_| identity == Identity::Kept) {
+            Some(&(id, Incarnation(run))) => self.start_again(&start, id, Incarnation(run + 1)),
+            None => self.start(&start),
+        }
+    }
+
+    /// Appends an entry of the application.
+    pub fn append(&mut self, place: Place) {
+        if self.is_awake(place) && self.mind(place).is_some_and(Group::is_member) {
+            self.hand(place, |group, now| _ = group.append(1, Bytes::from_static(b"entry"), now));
+        }
+    }
+
+    /// Tells a process to step down, if it leads.
+    pub fn step_down(&mut self, place: Place) {
+        if self.is_awake(place) {
+            self.act(format_args!("{place} is told to step down"));
+            self.hand(place, |group, now| drop(group.step_down(None, now)));
+        }
+    }
+
+    /// Returns the index that a process's state has reached, and true if it runs the job.
+    pub fn application(&self, place: Place) -> Option<(u64, bool)> {
+        self.peer(place).map(|peer| (peer.application.state.0.index(), peer.application.guard.is_some()))
+    }
+
+    /// Creates the mind of a process that starts, and its application.
+    pub(super) fn new_mind(
+        &mut self,
+        place: Place,
+        settings: Settings,
+        disk: Option<&Disk>,
+        now: Now,
+    ) -> (Group, Application) {
+        let application =
+            Application { state: disk.map(|disk| disk.saved).unwrap_or_default(), ..Application::default() };
+        let is_free = settings.seeds.is_empty() || self.is_mutated(&Mutation::ForgottenCharter);
+        let stopping = if self.is_mutated(&Mutation::NoStopping) { Duration::ZERO } else { STOPPING };
+        let Some(setup) = &mut self.setup else { return (Group::new(settings, now), application) };
+        setup.last.insert(place, (settings.me.id, settings.me.incarnation));
+        let mut service = Service::default();
+        if !is_free {
+            (service.voters, service.stopping) = (setup.founders.len().try_into().ok(), stopping);
+            service.charter = disk.and_then(|disk| disk.charter.clone());
+        }
+        (Group::with_service(settings, service, now), application)
+    }
+
+    /// Does what the program's driver does after the last output. Returns true if the mind has had an input.
+    pub(super) fn drive_application(&mut self, place: Place) -> bool {
+        self.setup.is_some()
+            && (self.do_duty(place) || self.list(place) || self.guard(place) || self.apply(place) || self.trim(place))
+    }
+
+    /// Notes that a job has stopped, and drops its guard.
+    pub(super) fn job_stopped(&mut self, place: Place, ballot: Ballot<PeerId>) {
+        self.hand(place, |group, now| group.handle_guards(ballot, false, now));
+    }
+
+    /// Checks S1 and S2 after a step of a process.
+    pub(super) fn check_service(&mut self, place: Place) {
+        let (Some(setup), Some(peer)) = (&self.setup, self.peers[place.index()].as_deref_mut()) else { return };
+        let (fixed, decided) = (setup.founders.len(), peer.group.history().log().decided());
+        if std::mem::replace(&mut peer.application.checked, decided) >= decided {
+            return;
+        }
+        let Some(log) = self.peers[place.index()].as_deref().map(|peer| peer.group.history().log()) else { return };
+        let history = log.regime().map_or(Ok(()), |regime| self.invariants.services.note_history(regime));
+        self.must(place, history);
+        // The first entry follows from the charter alone, and a snapshot has none.
+        let Some(last) = Index::new(decided).filter(|_| decided > 1).and_then(|index| log.get(index)) else { return };
+        let disks = self.disks.values().chain(self.peers.iter().flatten().flat_map(|peer| &peer.disk));
+        let has = |disk: &&Disk| {
+            decided <= disk.log.base
+                || disk
+                    .log
+                    .entries
+                    .iter()
+                    .nth((decided - disk.log.base - 1) as usize)
+                    .is_some_and(|entry| entry == last)
+        };
+        self.must(place, Services::check_floor(fixed, log.config().map_or(0, |(_, config)| config.voters.len()), disks.filter(has).count()));
+    }
+
+    fn do_duty(&mut self, place: Place) -> bool {
+        let now = self.now();
+        let Some(peer) = self.peer_mut(place) else { return false };
+        match peer.group.poll_duty() {
+            Some(Duty::Store(charter)) => self.put_to_disk(place, Job::Charter(charter)),
+            Some(Duty::Refuse(peers)) => peer.peering.set_foreign(peers, now),
+            _ => return false,
+        }
+        true
+    }
+
+    fn list(&mut self, place: Place) -> bool {
+        let (founders, now) =
+            (self.setup.iter().flat_map(|setup| setup.founders.clone()).collect::<Vec<_>>(), self.group_now(place));
+        let Some(peer) = self.peer_mut(place).filter(|peer| !peer.group.is_member()) else { return false };
+        let found = |at: Place| if at == place { Some(peer.info.id) } else { peer.peering.found_at(&at.address()) };
+        let listed: Vec<_> = founders.into_iter().map(|at| (at.address(), found(at))).collect();
+        let is_news = peer.application.listed.replace(listed.clone()).as_ref() != Some(&listed);
+        is_news.then(|| peer.group.handle_listed(listed, now)).is_some()
+    }
+
+    /// Runs the job while the process has the lease. It takes a guard at once, even if its last job is still stopping.
+    fn guard(&mut self, place: Place) -> bool {
+        let (now, by_clock) = (self.group_now(place), self.is_mutated(&Mutation::ClockFence));
+        let Some(Peer { group, application, .. }) = self.peers[place.index()].as_deref_mut() else { return false };
+        match (application.guard, group.lease(now.instant)) {
+            (None, None) => {}
+            (Some((ballot, token, _)), Some(lease)) if ballot == lease.ballot => {
+                application.guard = Some((ballot, token, lease.until));
+                self.invariants.services.note_end(token, lease.until + STOPPING);
+            }
+            (Some((ballot, token, until)), _) => {
+                application.guard = None;
+                let ends = until.min(now.instant) + self.between(Duration::ZERO..STOPPING);
+                self.invariants.services.note_end(token, ends);
+                self.input_later(place, ends.saturating_duration_since(now.instant), Input::JobStopped(ballot));
+                return true;
+            }
+            (None, Some(lease)) => {
+                let token =
+                    if by_clock { Ballot { round: now.wall.as_millis(), ..lease.ballot } } else { lease.ballot };
+                application.guard = Some((lease.ballot, token, lease.until));
+                group.handle_guards(lease.ballot, true, now);
+                self.act(format_args!("{place} runs the job"));
+                let is_alone = self.invariants.services.note_job(token, lease.until + STOPPING, now.instant);
+                self.must(place, is_alone);
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Feeds the state machine from memory, from the disk, or else with the state that a member in reach has saved.
+    fn apply(&mut self, place: Place) -> bool {
+        let Some(Peer { group, application, disk: Some(disk), overlay, .. }) = self.peer(place) else { return false };
+        let (mut state, log) = (application.state, group.history().log());
+        let excerpt = match state.0.next(log) {
+            None => return self.report(place, true),
+            Some(Next::Entries(excerpt)) => Some(excerpt),
+            Some(Next::Stored(_)) if !disk.jobs.is_empty() => return false,
+            Some(Next::Stored(excerpt)) => excerpt.fill(disk.read_after(state.0.index())),
+            Some(_) => self.fail(&format!("{place}: the state has diverged without a takeover")),
+        };
+        if let Some(excerpt) = excerpt {
+            state.0.advance(&excerpt, |entry| state.1 = fold(state.1, entry.index.number(), entry.id));
+        } else {
+            let others =
+                self.peers.iter().flatten().filter(|other| !other.paused && overlay.is_reachable(other.info.id));
+            let offer =
+                others.map(|other| other.application.state).find(|(at, _)| log.first_in_memory() - 1 <= at.index());
+            let Some(offer) = offer else { return self.report(place, false) };
+            state = if self.is_mutated(&Mutation::SkippedGap) { (offer.0, state.1) } else { offer };
+            self.invariants.services.transfers += 1;
+            self.peer_mut(place).and_then(|peer| peer.disk.as_mut()).into_iter().for_each(|disk| disk.saved = state);
+        }
+        self.must(place, self.invariants.services.check_state(state.0.index(), state.1));
+        self.peer_mut(place).map(|peer| peer.application.state = state).is_some()
+    }
+
+    fn report(&mut self, place: Place, is_complete: bool) -> bool {
+        let (now, is_silent) = (self.group_now(place), self.is_mutated(&Mutation::UnsavedState));
+        let Some(Peer { group, application, disk: Some(disk), .. }) = self.peer_mut(place) else { return false };
+        let news = (if is_silent { u64::MAX } else { disk.saved.0.index() }, is_complete);
+        (application.reported.replace(news) != Some(news)).then(|| group.handle_state(news.0, news.1, now)).is_some()
+    }
+
+    /// Deletes the log up to its stored snapshot once that is far enough in, and saves the state if that is in the way.
+    fn trim(&mut self, place: Place) -> bool {
+        let now = self.group_now(place);
+        let Some(Peer { group, application, disk: Some(disk), .. }) = self.peers[place.index()].as_deref_mut() else {
+            return false;
+        };
+        let index = disk.log.snapshot.as_ref().map_or(0, |snapshot| snapshot.index);
+        if index < disk.log.base + KEEP || !disk.jobs.is_empty() {
+            return false;
+        }
+        if group.expire(index, now) {
+            disk.log.entries = disk.log.entries.iter().skip((index - disk.log.base) as usize).collect();
+            (disk.log.base, disk.log.start, disk.log.decided) =
+                (index, disk.log.snapshot.clone(), disk.log.decided.max(index));
+            let is_covered = self.invariants.services.note_trim(index, disk.saved.0.index());
+            self.must(place, is_covered);
+            return true;
+        }
+        let may_save = disk.saved.0.index() < index && (index..=disk.log.len()).contains(&application.state.0.index());
+        may_save.then(|| disk.saved = application.state).is_some()
+    }
+}
