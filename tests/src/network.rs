@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{self, Command, Stdio};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -73,6 +73,16 @@ impl Network {
     pub fn place_on(&self, bind: &str, launch: Launch) -> Launch {
         let namespace = self.namespace(launch.name());
         launch.inside(namespace).port(PORT).with("--bind", bind).switch("--insecure")
+    }
+
+    /// Returns the IP address of a host.
+    pub fn address(&self, host: &str) -> &str {
+        &self.host(host).address
+    }
+
+    /// Returns the file of a host's namespace, which a thread can enter.
+    pub fn file(&self, host: &str) -> PathBuf {
+        Path::new(NAMESPACES).join(self.namespace(host))
     }
 
     /// The words with which a command begins that runs on a host.

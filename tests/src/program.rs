@@ -65,7 +65,17 @@ fn build() -> BTreeMap<String, PathBuf> {
     let of_the_test = |name: &String| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
     env::vars().map(|(name, _)| name).filter(of_the_test).for_each(|name| _ = command.env_remove(name));
     let output = command
-        .args(["build", "--workspace", "--bin", "node", "--examples", "--message-format", "json-render-diagnostics"])
+        .args([
+            "build",
+            "--workspace",
+            "--bin",
+            "node",
+            "--bin",
+            "kv",
+            "--examples",
+            "--message-format",
+            "json-render-diagnostics",
+        ])
         .args(["--profile", &profile])
         .arg("--target-dir")
         .arg(target)

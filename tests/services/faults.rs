@@ -1,0 +1,174 @@
+//! Members in network namespaces, and random faults for them. `SERVICE_SEED` repeats the choice of faults.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use mesh_tests::places::eventually_within;
+use mesh_tests::{Network, Process, program};
+use rand::RngExt as _;
+use rand::rngs::SmallRng;
+use rustix::process::Signal;
+use tempfile::TempDir;
+
+use crate::trio::spawn;
+
+pub(crate) const HOSTS: [&str; 5] = ["a", "b", "c", "d", "e"];
+
+/// The longest wait for a recovery. A member that fell often is held back for up to a minute.
+const RECOVERY: Duration = Duration::from_secs(90);
+
+/// Returns the number of faults for a test: `SERVICE_FAULTS`, or 40, divided by `share`.
+pub(crate) fn count(share: usize) -> usize {
+    std::env::var("SERVICE_FAULTS").map_or(40, |count| count.parse().unwrap()) / share
+}
+
+/// The hosts, and a directory for all that they keep.
+pub(crate) struct Site {
+    pub(crate) network: Network,
+    pub(crate) hosts: &'static [&'static str],
+    home: TempDir,
+}
+
+/// The settings that differ from start to start.
+pub(crate) struct Start {
+    pub(crate) host: &'static str,
+    pub(crate) priority: u16,
+    pub(crate) timeout_ms: u64,
+}
+
+/// The program under the faults.
+pub(crate) trait Service {
+    /// Adds the program and its arguments to a command that runs on the host.
+    fn complete(&self, command: &mut Command, start: &Start, dice: &mut SmallRng);
+
+    /// Returns the host that leads, if one of those that are not `spared` does and the service works.
+    fn leader(&self, spared: Option<&str>) -> Option<&'static str>;
+
+    /// Returns true if a host's member misses no voter.
+    fn misses_nobody(&self, host: &str) -> bool;
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Fault {
+    Kill,
+    Pause,
+    Drop,
+    Reset,
+    Wipe,
+    Outrank,
+}
+
+/// The members of a site.
+pub(crate) struct Fleet<'a, S> {
+    members: Vec<Process>,
+    site: &'a Site,
+    service: &'a S,
+    dice: SmallRng,
+    highest: u16,
+}
+
+impl Site {
+    pub(crate) fn of(count: usize) -> Option<Self> {
+        let (hosts, home) = (&HOSTS[..count], tempfile::tempdir().unwrap());
+        assert!(
+            program::clean(program::node())
+                .args(["secret", "new"])
+                .arg(home.path().join("secret"))
+                .output()
+                .unwrap()
+                .status
+                .success()
+        );
+        Some(Self { network: Network::of(hosts.iter().copied())?, hosts, home })
+    }
+
+    pub(crate) fn home(&self) -> &Path {
+        self.home.path()
+    }
+
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
+        self.home().join(name)
+    }
+
+    pub(crate) fn address(&self, host: &str) -> String {
+        format!("{}:8000", self.network.address(host))
+    }
+}
+
+impl<'a, S: Service> Fleet<'a, S> {
+    pub(crate) fn start(site: &'a Site, service: &'a S, dice: SmallRng) -> Self {
+        let mut fleet = Self { members: Vec::new(), site, service, dice, highest: 0 };
+        fleet.members = site.hosts.iter().map(|host| fleet.spawn(host, 0)).collect();
+        fleet.until_whole();
+        fleet
+    }
+
+    /// Inflicts a random fault, on the leader more often than not, and waits until the group has recovered.
+    pub(crate) fn suffer(&mut self) {
+        use Fault::{Drop, Kill, Outrank, Pause, Reset, Wipe};
+        let fault =
+            [Kill, Kill, Pause, Pause, Drop, Drop, Reset, Reset, Outrank, Outrank, Wipe][self.dice.random_range(0..11)];
+        let any = self.site.hosts[self.dice.random_range(0..self.members.len())];
+        let victim = if self.dice.random_bool(0.75) && !matches!(fault, Outrank) { self.leader(None) } else { any };
+        let lasts = self.dice.random_bool(0.8);
+        self.inflict(fault, victim, lasts);
+    }
+
+    /// Inflicts a fault. One that `lasts` is mended only when another host has taken the lead.
+    pub(crate) fn inflict(&mut self, fault: Fault, victim: &'static str, lasts: bool) {
+        println!("{fault:?} at {victim}, lasting: {lasts}");
+        let (network, at) = (&self.site.network, self.site.hosts.iter().position(|host| *host == victim).unwrap());
+        let others: Vec<_> = self.site.hosts.iter().copied().filter(|host| *host != victim).collect();
+        match fault {
+            Fault::Kill | Fault::Wipe => _ = self.members[at].signal(Signal::KILL),
+            Fault::Outrank => _ = self.members[at].signal(Signal::TERM),
+            Fault::Pause => _ = self.members[at].stop(),
+            Fault::Drop => network.split(&[victim], &others),
+            Fault::Reset => network.filter(victim, &["iif eth0 meta l4proto tcp reject with tcp reset"]),
+        }
+        if lasts {
+            self.leader(Some(victim));
+        }
+        match fault {
+            Fault::Pause => _ = self.members[at].signal(Signal::CONT),
+            Fault::Drop => network.mend(),
+            Fault::Reset => network.filter(victim, &[]),
+            Fault::Kill | Fault::Wipe | Fault::Outrank => {
+                eventually_within(RECOVERY, "the member has ended", || !self.members[at].is_running());
+                if matches!(fault, Fault::Wipe) {
+                    fs::remove_dir_all(self.site.path(victim)).unwrap();
+                }
+                self.highest += u16::from(matches!(fault, Fault::Outrank));
+                self.members[at] = self.spawn(victim, if matches!(fault, Fault::Outrank) { self.highest } else { 0 });
+            }
+        }
+        self.until_whole();
+    }
+
+    pub(crate) fn leader(&self, spared: Option<&str>) -> &'static str {
+        let found = std::cell::Cell::new(None);
+        eventually_within(RECOVERY, "somebody leads", || {
+            found.set(self.service.leader(spared));
+            found.get().is_some()
+        });
+        found.get().unwrap()
+    }
+
+    fn until_whole(&self) {
+        eventually_within(RECOVERY, "nobody is missing", || {
+            assert!(self.members.iter().all(Process::is_running), "a member has ended by itself");
+            self.site.hosts.iter().all(|host| self.service.misses_nobody(host))
+        });
+        self.leader(None);
+    }
+
+    fn spawn(&mut self, host: &'static str, priority: u16) -> Process {
+        let mut command = program::clean("ip");
+        command.args(&self.site.network.within(host)[1..]).current_dir(self.site.home());
+        let start = Start { host, priority, timeout_ms: [500, 500, 700, 1_500][self.dice.random_range(0..4)] };
+        self.service.complete(&mut command, &start, &mut self.dice);
+        spawn(host, &mut command)
+    }
+}

@@ -1,0 +1,156 @@
+//! The founding, the floor on voters, the lease for programs, and the settings that are refused.
+
+use std::fs;
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+
+use mesh_tests::places::eventually;
+use mesh_tests::{Launch, ports, program};
+use rustix::process::Signal;
+use serde_json::{Value, json};
+
+use crate::trio::{NAMES, Trio, event, fails, spawn};
+
+fn get(port: u16, path: &str) -> String {
+    let (mut stream, mut answer) = (TcpStream::connect(("127.0.0.1", port)).unwrap(), String::new());
+    write!(stream, "GET {path} HTTP/1.1\r\nHost: localhost:{port}\r\nConnection: close\r\n\r\n").unwrap();
+    stream.read_to_string(&mut answer).unwrap();
+    answer
+}
+
+fn has_line(trio: &Trio, at: usize, text: &str) -> bool {
+    let entries = trio.json(at, "history")["entries"].take();
+    entries.as_array().into_iter().flatten().any(|entry| entry["text"] == text && entry["index"].is_u64())
+}
+
+#[test]
+fn founders_wait_for_all_and_say_for_whom() {
+    let (trio, web) = (Trio::new(), ports::free());
+    let alice = trio.start(0, &["--voters", "3", "--join-timeout", "0.1", "--web", &web.to_string()]);
+    let _bob = trio.start(1, &["--voters", "3"]);
+    let waiting = format!("waiting for 127.0.0.1:{} to found", trio.ports[2]);
+    alice.complaint("who is missing", |line| line.contains(&waiting));
+    assert!(get(web, "/health").starts_with("HTTP/1.1 200"));
+    for path in ["/ready", "/leader", "/"] {
+        assert!(get(web, path).starts_with("HTTP/1.1 503") && get(web, path).contains(&waiting), "{}", get(web, path));
+    }
+    let status = trio.ask(0, &["status"]);
+    assert!(status.code == 3 && status.stderr[0].contains(&waiting), "{status:?}");
+    let _carol = trio.start(2, &["--voters", "3"]);
+    trio.until_leads(0);
+    assert!(get(web, "/leader").starts_with("HTTP/1.1 200"));
+    assert_eq!(trio.json(0, "status")["fixed_voters"], 3);
+}
+
+#[test]
+fn a_wiped_founder_that_is_alone_founds_nothing_and_later_takes_its_old_seat() {
+    let trio = Trio::new();
+    let [alice, bob, carol] = trio.found(&[]);
+    trio.ask(0, &["say", "before"]);
+    eventually("all have the line", || (0..3).all(|at| has_line(&trio, at, "before")));
+    for member in [alice, bob, carol] {
+        member.signal(Signal::KILL);
+        member.exit_code();
+    }
+    fs::remove_dir_all(trio.path("alice")).unwrap();
+    let alice = trio.start(0, &["--voters", "3"]);
+    alice.complaint("that it waits", |line| line.contains("waiting for"));
+    assert!(alice.stdout().is_empty());
+    // The data directories remember the option.
+    let _others = [1, 2].map(|at| trio.start(at, &[]));
+    let is_whole =
+        |status: Value| status["missing"] == json!([]) && status["voters"] == 3 && status["fixed_voters"] == 3;
+    eventually("alice has the line", || has_line(&trio, 0, "before"));
+    eventually("alice votes", || is_whole(trio.json(1, "status")));
+}
+
+#[test]
+fn stepping_down_ends_one_lease_before_the_next_and_tags_show_the_service() {
+    let trio = Trio::new();
+    let members = [0, 1, 2].map(|at| trio.start(at, &["--voters", "3", "--tag", &format!("http={}:80", NAMES[at])]));
+    trio.until_leads(0);
+    eventually("the tags are known", || trio.json(1, "leader")["tags"] == json!({ "http": "alice:80" }));
+    eventually("all are listed", || trio.ask(1, &["members"]).stdout.contains(&"carol: http=carol:80".into()));
+    let fence = trio.json(0, "leader")["fence"].clone();
+    for (at, heir, why) in [(1, "carol", "ask alice"), (0, "dave", "no member in reach"), (0, "alice", "leads already")]
+    {
+        let refused = trio.ask(at, &["step-down", heir]);
+        assert!(refused.code == 1 && refused.stderr[0].contains(why), "{refused:?}");
+    }
+    assert_eq!(trio.ask(0, &["step-down", "carol"]).stdout, ["carol leads now"]);
+    trio.until_leads(2);
+    let next = trio.json(2, "leader")["fence"].clone();
+    assert!(next.as_str() > fence.as_str());
+    let [ended, began] = [(0, false, fence), (2, true, next)].map(|(at, held, fence)| {
+        let line = members[at].line("the lease", |line| line.contains(&format!(r#""held":{held},"fence":{fence}"#)));
+        serde_json::from_str::<Value>(&line).unwrap()["at"].as_str().unwrap().to_owned()
+    });
+    assert!(ended <= began);
+}
+
+#[test]
+fn unusable_settings_are_refused_with_their_remedy() {
+    let trio = Trio::new();
+    let alone =
+        |words: &str| spawn("alone", program::clean(program::node()).current_dir(&trio.home).args(words.split(' ')));
+    for (words, code, why) in [
+        ("--name a --port 0 --voters 2 --data-dir a", 2, "1, 3, 5 or 7"),
+        ("--name a --port 0 --voters 3", 2, "--voters needs --data-dir"),
+        ("--name a --port 0 --voters 3 --data-dir a --join-timeout 0.1", 4, "exactly 3 members"),
+        ("--name a --port 0 --keep 100MiB --data-dir a", 2, "--keep needs a group with fixed voters"),
+        ("--name a --keep 100", 2, "neither a size nor an age"),
+        ("--name a --keep 100M", 2, "neither a size nor an age"),
+        ("--name a --port 0 --tag a=1 --tag a=2", 2, "given twice"),
+        ("run --on-leader --name a --port 0 -- true", 2, "run --on-leader needs a group with fixed voters"),
+        ("run --on-leader --name a --voters 1 --data-dir a", 2, "the command is missing"),
+        ("run --on-leader --name a --voters 1 --data-dir a -- no-such-program", 127, "no-such-program"),
+        ("run --on-leader --name a --voters 1 --data-dir a -- /etc/passwd", 126, "Permission denied"),
+        ("run -- true", 2, "either --on-leader or --once"),
+    ] {
+        fails(&alone(words), code, why);
+    }
+    let fourth = format!("--leader=127.0.0.1:{}", ports::free());
+    fails(&trio.start(0, &["--voters", "3", "--join-timeout", "0.1", &fourth]), 4, "--leader names 4");
+}
+
+#[test]
+fn another_history_is_refused_and_both_stay_whole() {
+    let trio = Trio::new();
+    let [_alice, _bob, carol] = trio.found(&[]);
+    let chat = Launch::new("dave", &trio.group).with("--data-dir", trio.path("dave").display());
+    let dave = spawn("dave", &mut chat.json());
+    dave.write(b"{\"do\":\"say\",\"text\":\"elsewhere\"}\n");
+    event(&dave, "confirmed");
+    dave.close_stdin();
+    dave.exit_code();
+    fails(&spawn("dave", &mut chat.clone().with("--voters", 1).json()), 6, "without --voters");
+    let joining = chat.clone().leader(format!("127.0.0.1:{}", trio.ports[0]));
+    fails(&spawn("dave", &mut joining.json()), 4, "another history");
+    assert!(!has_line(&trio, 0, "elsewhere"));
+    spawn("dave", &mut chat.json()).line("its line", |line| line.contains("elsewhere"));
+
+    carol.close_stdin();
+    carol.exit_code();
+    fails(&trio.start(2, &["--voters", "5"]), 6, "--voters 3, which is fixed");
+}
+
+#[test]
+fn a_takeover_needs_a_majority_of_disks() {
+    let trio = Trio::new();
+    let [alice, bob, carol] = trio.found(&[]);
+    drop((bob, carol));
+    eventually("the quorum is lost", || trio.json(0, "status")["missing"].as_array().is_some_and(|all| all.len() == 2));
+    let takeover = b"{\"do\":\"takeover\",\"lost\":[\"bob\",\"carol\"]}\n";
+    alice.write(takeover);
+    assert_eq!(event(&alice, "error")["code"], "too_few_disks");
+    let spare = Launch::new("dave", &trio.group).leader(format!("127.0.0.1:{}", trio.ports[0]));
+    let dave = spawn("dave", &mut spare.with("--data-dir", trio.path("dave").display()).json());
+    event(&dave, "ready");
+    eventually("alice has a quorum again", || {
+        alice.write(takeover);
+        trio.json(0, "status")["quorum"] == true
+    });
+    trio.ask(0, &["say", "after"]);
+    eventually("the group confirms", || has_line(&trio, 0, "after"));
+    assert_eq!(trio.json(0, "status")["voters"], 3);
+}

@@ -1,0 +1,112 @@
+//! `folkmoot run`: what its command gets, and what follows from its end.
+
+use std::fs;
+use std::path::Path;
+
+use mesh_tests::places::eventually;
+use mesh_tests::{Launch, Process, program};
+use rustix::process::{Pid, Signal, kill_process};
+
+use crate::trio::{Trio, event, fails, spawn};
+
+/// Starts a group of one whose job is a shell script.
+fn alone(trio: &Trio, options: &str, script: &str) -> Process {
+    let mut command = program::clean("sh");
+    command.current_dir(&trio.home).args(["-c", r#"umask 027; exec "$@""#, "sh"]).arg(program::node());
+    command.args("run --on-leader --name solo --port 0 --voters 1 --data-dir solo".split(' '));
+    spawn("solo", command.args(options.split_whitespace()).args(["--", "sh", "-c", script]).arg(program::node()))
+}
+
+/// Waits for a line `pids A B ...` of a job.
+pub(crate) fn pids(member: &Process) -> Vec<Pid> {
+    let line = member.line("its process ids", |line| line.starts_with("pids "));
+    line.split(' ').skip(1).map(|id| Pid::from_raw(id.parse().unwrap()).unwrap()).collect()
+}
+
+fn is_gone(id: &Pid) -> bool {
+    !Path::new(&format!("/proc/{}/exe", id.as_raw_nonzero())).exists()
+}
+
+#[test]
+fn a_job_gets_its_variables_and_the_callers_umask_and_gives_its_exit_code() {
+    let trio = Trio::new();
+    let script =
+        r#"cat; echo "${#FOLKMOOT_FENCE} $FOLKMOOT_NAME $FOLKMOOT_GROUP $(umask)"; "$0" leader --check && exit 42"#;
+    let member = alone(&trio, "", script);
+    assert_eq!((member.exit_code(), member.stdout()), (42, vec!["96 solo default 0027".to_owned()]));
+    assert_eq!(alone(&trio, "", "kill -USR1 $$").exit_code(), 128 + Signal::USR1.as_raw());
+    let retried = alone(&trio, "--restart on-failure", "echo run; test -e failed || { touch failed; exit 1; }");
+    assert_eq!((retried.exit_code(), retried.stdout().len()), (0, 2));
+}
+
+#[test]
+fn nothing_of_a_job_outlives_its_member_or_its_supervisor() {
+    let script = r#"trap '' TERM; setsid sleep 600 & echo "pids $PPID $$ $!"; wait"#;
+    for (target, signal, code) in
+        [("member", Signal::TERM, 137), ("member", Signal::KILL, 137), ("supervisor", Signal::KILL, 1)]
+    {
+        let trio = Trio::new();
+        let member = alone(&trio, "--stop-after 0.2", script);
+        let ids = pids(&member);
+        assert!(if target == "member" { member.signal(signal) } else { kill_process(ids[0], signal).is_ok() });
+        assert_eq!(member.exit_code(), code, "{signal:?} to the {target}");
+        eventually("all have ended", || ids.iter().all(is_gone));
+    }
+}
+
+#[test]
+fn a_signal_ends_a_member_that_waits_and_a_job_that_keeps_failing_moves_on() {
+    let trio = Trio::new();
+    let early = trio.start_job(0, &[], &["true"]);
+    early.complaint("that it waits", |line| line.contains("waiting for"));
+    early.signal(Signal::TERM);
+    assert_eq!(early.exit_code(), 0);
+
+    let script = r#"echo "runs at $FOLKMOOT_NAME"; test "$FOLKMOOT_NAME" != alice && exec sleep 600"#;
+    let [alice, bob, carol] = [0, 1, 2].map(|at| trio.start_job(at, &["--restart", "always"], &["sh", "-c", script]));
+    alice.complaint("that it steps down", |line| line.contains("steps down"));
+    trio.until_leads(1);
+    bob.line("its job", |line| line == "runs at bob");
+    assert_eq!(alice.stdout().len(), 3);
+    carol.signal(Signal::INT);
+    assert_eq!(carol.exit_code(), 0);
+}
+
+#[test]
+fn one_of_many_callers_runs_a_key_and_the_others_say_who() {
+    let trio = Trio::new();
+    let _members = trio.found(&[]);
+    let once = |at, key, script| spawn(key, trio.shell(at, &["run", "--once", key]).args(["--", "sh", "-c", script]));
+    let callers = [0, 1, 2, 0, 1, 2].map(|at| once(at, "backup", "echo ran >>journal; exit 3"));
+    assert_eq!(callers.iter().map(Process::exit_code).sum::<i32>(), 3);
+    assert_eq!(fs::read_to_string(trio.path("journal")).unwrap(), "ran\n");
+    fails(&once(2, "backup", "exit 1"), 0, "it ended with 3");
+
+    let doomed = once(1, "report", r#"echo "pids $$"; exec sleep 600"#);
+    let ids = pids(&doomed);
+    fails(&once(2, "report", "exit 1"), 0, "is still running it");
+    doomed.signal(Signal::KILL);
+    kill_process(ids[0], Signal::KILL).unwrap();
+    eventually("the run is reported as lost", || {
+        let late = once(0, "report", "exit 1");
+        late.exit_code() == 0 && late.stderr()[0].contains("bob began it") && late.stderr()[0].contains("vanished")
+    });
+
+    fails(
+        &spawn("missing", trio.shell(0, &["run", "--once", "later"]).args(["--", "no-such-program"])),
+        127,
+        "cannot run",
+    );
+    assert_eq!(once(0, "later", "exit 5").exit_code(), 5);
+}
+
+#[test]
+fn running_once_needs_fixed_voters() {
+    let trio = Trio::new();
+    let alice = spawn(
+        "alice",
+        &mut Launch::new("alice", &trio.group).with("--control", trio.path("alice.sock").display()).json(),
+    );
+    event(&alice, "ready");
+    fails(&spawn("once", trio.shell(0, &["run", "--once", "key"]).args(["--", "true"])), 1, "--voters");
+}

@@ -1,0 +1,119 @@
+//! The library's side of services: guards, and handlers that must not cost the lead.
+
+use std::io::{self, Read, Write};
+use std::sync::{Mutex, mpsc};
+use std::time::{Duration, Instant};
+
+use futures::future::{join, join3};
+use futures::{FutureExt as _, StreamExt as _};
+use mesh_tests::PATIENCE;
+use node::runtime::{block_on, timeout};
+use node::{Builder, Bytes, Config, Entry, Node, StateMachine, SubmitError, Unavailable};
+
+use crate::trio::{NAMES, Trio};
+
+fn builder(trio: &Trio, at: usize) -> Builder {
+    let mut config = Config::new(NAMES[at].parse().unwrap());
+    (config.port, config.priority, config.data_dir) = (trio.ports[at], 3 - at as u16, Some(trio.path(NAMES[at])));
+    config.leaders = trio.ports.iter().map(|port| format!("127.0.0.1:{port}").parse().unwrap()).collect();
+    config.group.clone_from(&trio.group);
+    Node::builder(config).voters(3)
+}
+
+async fn soon<T>(future: impl Future<Output = T>) -> T {
+    timeout(PATIENCE, future).await.expect("in time")
+}
+
+/// Starts three members, and waits until the first is the one that all follow.
+async fn found(trio: &Trio, stop_after: Duration) -> [Node; 3] {
+    let start = |at| builder(trio, at).stop_after(stop_after).start().map(|started| started.unwrap().0);
+    let nodes: [Node; 3] = soon(join3(start(0), start(1), start(2))).await.into();
+    drop(soon(nodes[0].leading()).await.unwrap());
+    nodes
+}
+
+#[test]
+fn a_handover_waits_for_the_guard() {
+    let trio = Trio::new();
+    block_on(async {
+        let [alice, bob, _carol] = found(&trio, Duration::from_secs(30)).await;
+        let guard = alice.leading().await.unwrap();
+        let fence = guard.fence();
+        assert!(guard.is_valid() && guard.valid_until() > Instant::now());
+        let stopping = async {
+            guard.lost().await;
+            assert!(!guard.is_valid() && guard.valid_until() <= Instant::now());
+            assert!(timeout(Duration::from_millis(1500), bob.leading()).await.is_none(), "the guard still exists");
+            drop(guard);
+            bob.leading().await.unwrap()
+        };
+        let (leader, next) = soon(join(alice.step_down(None), stopping)).await;
+        assert!(leader.unwrap().name == *bob.name() && next.fence() > fence);
+    });
+}
+
+#[test]
+fn a_handler_that_blocks_keeps_its_lease_and_other_requests_are_served_elsewhere() {
+    let trio = Trio::new();
+    block_on(async {
+        let [alice, bob, _carol] = found(&trio, Duration::ZERO).await;
+        let ((release, released), (enter, entered)) = (mpsc::channel::<()>(), futures::channel::mpsc::unbounded());
+        let released = Mutex::new(released);
+        let blocking = move |_| {
+            enter.unbounded_send(()).unwrap();
+            let _ = released.lock().unwrap().recv_timeout(PATIENCE);
+            async { Ok(Bytes::from("done")) }
+        };
+        alice.handle_requests("slow", blocking).await.unwrap();
+        let (mut requests, guard) = (alice.requests("echo").await.unwrap(), alice.leading().await.unwrap());
+        let meanwhile = async {
+            entered.into_future().await;
+            assert!(timeout(Duration::from_millis(2500), guard.lost()).await.is_none(), "the lease was lost");
+            let echo = requests.next().map(|request| request.unwrap().respond(Ok("echo".into())));
+            assert_eq!(join(bob.request("echo", Bytes::new()), echo).await.0.unwrap(), "echo");
+            drop(release);
+        };
+        assert_eq!(soon(join(bob.request("slow", Bytes::new()), meanwhile)).await.0.unwrap(), "done");
+    });
+}
+
+struct Count(u64);
+
+impl StateMachine for Count {
+    type Output = u64;
+
+    fn apply(&mut self, _: &Entry) -> u64 {
+        self.0 += 1;
+        self.0
+    }
+
+    fn save(&self, to: &mut dyn Write) -> io::Result<()> {
+        write!(to, "{}", self.0)
+    }
+
+    fn load(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        io::read_to_string(from)?.parse().map(|count| self.0 = count).map_err(io::Error::other)
+    }
+}
+
+#[test]
+fn without_a_quorum_writes_are_not_applied_and_only_local_reads_answer() {
+    let trio = Trio::new();
+    block_on(async {
+        let start = |at| builder(&trio, at).start_with(Count(0)).map(Result::unwrap);
+        let ((alice, mut events, count), (bob, _, at_bob), (carol, ..)) =
+            soon(join3(start(0), start(1), start(2))).await;
+        assert_eq!(count.submit(1, Bytes::new()).await, Ok(1));
+        assert_eq!(at_bob.read(|count| count.0).await, Ok(1));
+        let too_long = count.submit(1, vec![0; 1 << 20].into()).await;
+        assert_eq!(too_long, Err(SubmitError::NotApplied(Unavailable::TooLong(1 << 20))));
+        bob.leave().await;
+        carol.leave().await;
+        while alice.status().await.unwrap().quorum {
+            soon(events.next()).await;
+        }
+        let refused = join(count.submit(1, Bytes::new()), count.read(|count| count.0)).await;
+        assert_eq!(refused, (Err(SubmitError::NotApplied(Unavailable::NoQuorum)), Err(Unavailable::NoQuorum)));
+        assert_eq!(count.read_local(|count| count.0).await.unwrap().0, 1);
+    });
+}

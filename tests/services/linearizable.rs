@@ -1,0 +1,213 @@
+//! `examples/kv` under random faults, judged by the Wing-Gong-Lowe linearizability checker of `todc-utils`.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, BufRead as _, BufReader, Write as _};
+use std::net::TcpStream;
+use std::os::fd::AsFd as _;
+use std::process::Command;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use mesh_tests::{Seed, program};
+use rand::rngs::SmallRng;
+use rand::{RngExt as _, SeedableRng as _};
+use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+use todc_utils::{Action, History, Specification, WGLChecker};
+
+use crate::faults::{self, Fault, Fleet, Service, Site, Start};
+
+/// The time after which a client gives up on a request, whose outcome is then unknown.
+const CLIENT_TIMEOUT: Duration = Duration::from_millis(700);
+
+/// The pause between a client's requests. It leaves the members enough of a small machine to keep their deadlines.
+const THINKING: Duration = Duration::from_millis(10);
+
+/// The number of requests after which the clients go on to the next key, which keeps the checker's search short.
+const PER_KEY: u64 = 200;
+
+/// A request about one key, with its answer if that is known.
+#[derive(Clone, Debug)]
+struct Exchange {
+    words: Vec<String>,
+    answer: Option<String>,
+}
+
+struct Register;
+
+impl Specification for Register {
+    type State = String;
+    type Operation = Exchange;
+
+    fn init() -> String {
+        "-".into()
+    }
+
+    fn apply(Exchange { words, answer }: &Exchange, value: &String) -> (bool, String) {
+        let (expected, next) = match &words[2..] {
+            [] => (format!("value {value}"), value),
+            [old, _] if old != value => ("mismatch".into(), value),
+            [.., new] => ("ok".into(), new),
+        };
+        (answer.as_ref().is_none_or(|answer| *answer == expected), next.clone())
+    }
+}
+
+struct Store<'a> {
+    site: &'a Site,
+    began: Instant,
+    requests: AtomicU64,
+    /// Each request, with the times of its call and of its return.
+    history: Mutex<Vec<(Duration, Duration, Exchange)>>,
+    is_over: AtomicBool,
+}
+
+impl Store<'_> {
+    /// Sends one request to a host's member, from that host.
+    fn ask(&self, host: &str, line: &str) -> io::Result<String> {
+        let connect = || {
+            move_into_link_name_space(
+                File::open(self.site.network.file(host))?.as_fd(),
+                Some(LinkNameSpaceType::Network),
+            )?;
+            TcpStream::connect("127.0.0.1:7000")
+        };
+        let Ok(mut stream) = thread::scope(|scope| scope.spawn(connect).join().unwrap()) else {
+            return Ok("error: not applied".into());
+        };
+        stream.set_read_timeout(Some(CLIENT_TIMEOUT))?;
+        stream.write_all(format!("{line}\n").as_bytes())?;
+        BufReader::new(stream).lines().next().unwrap_or(Err(io::ErrorKind::UnexpectedEof.into()))
+    }
+
+    /// Sends a request, and records it unless it is known to have had no effect.
+    fn record(&self, host: &str, line: &str) -> Option<String> {
+        let (called, told) = (self.began.elapsed(), self.ask(host, line).unwrap_or("error".into()));
+        let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
+        let answer = (!told.starts_with("error")).then(|| told.clone());
+        if answer.is_some() || words.len() > 2 && !told.starts_with("error: not applied") {
+            // A write without an answer may take effect at any later time.
+            let returned = if answer.is_some() { self.began.elapsed() } else { Duration::MAX };
+            self.history.lock().unwrap().push((called, returned, Exchange { words, answer: answer.clone() }));
+        }
+        answer
+    }
+
+    fn be_client(&self, host: &str, read: &str, mut dice: SmallRng) {
+        let mut seen = "-".to_owned();
+        while !self.is_over.load(Ordering::Relaxed) {
+            let number = self.requests.fetch_add(1, Ordering::Relaxed);
+            // Now and then an old key shows whether anything was lost.
+            let key = if dice.random_bool(0.05) { dice.random_range(0..=number / PER_KEY) } else { number / PER_KEY };
+            let line = match dice.random_range(0..5) {
+                0 => format!("set k{key} {number}"),
+                1 => format!("cas k{key} {seen} {number}"),
+                _ => format!("{read} k{key}"),
+            };
+            seen = self
+                .record(host, &line)
+                .and_then(|answer| Some(answer.strip_prefix("value ")?.to_owned()))
+                .unwrap_or(seen);
+            thread::sleep(THINKING);
+        }
+    }
+
+    /// Returns the first key whose history is not linearizable.
+    fn objection(&self) -> Option<String> {
+        let (mut by_key, mut answers) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, usize>::new());
+        for (called, returned, exchange) in self.history.lock().unwrap().drain(..) {
+            let kind = exchange.answer.as_deref().map_or("unknown", |answer| answer.split(' ').next().unwrap());
+            *answers.entry(kind.to_owned()).or_default() += 1;
+            let actions = by_key.entry(exchange.words[1].clone()).or_default();
+            let client = actions.len() / 2;
+            actions.extend([
+                (called, client, Action::Call(exchange.clone())),
+                (returned, client, Action::Response(exchange)),
+            ]);
+        }
+        println!("answers: {answers:?}");
+        assert!(["ok", "mismatch", "value"].iter().all(|kind| answers.contains_key(*kind)));
+        by_key.into_iter().find_map(|(key, mut actions)| {
+            actions.sort_by_key(|(time, ..)| *time);
+            let history =
+                History::from_actions(actions.into_iter().map(|(_, client, action)| (client, action)).collect());
+            (!WGLChecker::<Register>::is_linearizable(history)).then_some(key)
+        })
+    }
+}
+
+impl Service for Store<'_> {
+    fn complete(&self, command: &mut Command, &Start { host, priority, timeout_ms }: &Start, _: &mut SmallRng) {
+        // The shell keeps the member's lines about its leader for `leader`.
+        command.args(["sh", "-c", r#"exec "$0" "$@" >"$1.out""#]).arg(program::example("kv"));
+        command.args([host, host, &self.site.address(host), "127.0.0.1:7000"]);
+        command.args(self.site.hosts.iter().map(|host| self.site.address(host)));
+        command.env("KV_SECRET_FILE", "secret").env("KV_KEEP_MIB", "1");
+        command.env("KV_PRIORITY", priority.to_string()).env("KV_TIMEOUT_MS", timeout_ms.to_string());
+    }
+
+    fn leader(&self, spared: Option<&str>) -> Option<&'static str> {
+        let says_so = |host: &&str| {
+            let told = std::fs::read_to_string(self.site.path(&format!("{host}.out"))).unwrap_or_default();
+            told.ends_with(&format!("{host} leads\n"))
+                && self.ask(host, "set probe 1").is_ok_and(|answer| answer == "ok")
+        };
+        self.site.hosts.iter().copied().filter(|host| spared != Some(host)).find(says_so)
+    }
+
+    fn misses_nobody(&self, host: &str) -> bool {
+        ["set probe 1", "missing"].map(|line| self.ask(host, line).unwrap_or_default()) == ["ok", "0"]
+    }
+}
+
+/// Runs a client at each member while `story` is told, and returns the first key that is not linearizable.
+fn objection(site: &Site, read: &str, story: impl FnOnce(&mut Fleet<'_, Store<'_>>)) -> Option<String> {
+    struct End<'a>(&'a AtomicBool);
+    impl Drop for End<'_> {
+        fn drop(&mut self) {
+            self.0.store(true, Ordering::Relaxed);
+        }
+    }
+    let seed = Seed::from_env("SERVICE_SEED");
+    println!("SERVICE_SEED={}", seed.number());
+    let (requests, history, is_over) = Default::default();
+    let (store, mut dice) = (&Store { site, began: Instant::now(), requests, history, is_over }, seed.generator());
+    let mut fleet = Fleet::start(site, store, SmallRng::from_rng(&mut dice));
+    thread::scope(|scope| {
+        let _end = End(&store.is_over);
+        for (host, dice) in site.hosts.iter().map(|host| (host, SmallRng::from_rng(&mut dice))) {
+            scope.spawn(move || store.be_client(host, read, dice));
+        }
+        story(&mut fleet);
+    });
+    for key in 0..=store.requests.load(Ordering::Relaxed) / PER_KEY {
+        site.hosts.iter().for_each(|host| drop(store.record(host, &format!("get k{key}"))));
+    }
+    store.objection()
+}
+
+fn suffer(fleet: &mut Fleet<'_, Store<'_>>) {
+    (0..faults::count(4)).for_each(|_| fleet.suffer());
+}
+
+#[test]
+fn three_members_are_linearizable() {
+    let Some(site) = Site::of(3) else { return };
+    assert_eq!(objection(&site, "get", suffer), None);
+}
+
+#[test]
+fn five_members_are_linearizable() {
+    let Some(site) = Site::of(5) else { return };
+    assert_eq!(objection(&site, "get", suffer), None);
+}
+
+#[test]
+fn the_checker_objects_to_local_reads() {
+    let Some(site) = Site::of(3) else { return };
+    let partitions =
+        |fleet: &mut Fleet<'_, Store<'_>>| (0..4).for_each(|_| fleet.inflict(Fault::Drop, fleet.leader(None), true));
+    assert!(objection(&site, "peek", partitions).is_some());
+}

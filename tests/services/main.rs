@@ -1,0 +1,11 @@
+//! Groups with fixed voters, as real processes: their founding, jobs, and replicated state.
+
+mod faults;
+mod fencing;
+mod founding;
+mod jobs;
+mod library;
+mod linearizable;
+mod one_at_a_time;
+mod state;
+mod trio;

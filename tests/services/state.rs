@@ -1,0 +1,99 @@
+//! Replicated state beyond what the log keeps, with `examples/kv` on loopback.
+
+use std::fs;
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::thread;
+
+use mesh_tests::places::eventually;
+use mesh_tests::{Process, program};
+use rustix::process::Signal;
+
+use crate::trio::{NAMES, Trio, spawn};
+
+const KEYS: usize = 200;
+const VALUE_BYTES: usize = 2_000;
+const ROUNDS: usize = 25;
+
+fn start(trio: &Trio, at: usize) -> Process {
+    let [own, a, b, c] = [at, 0, 1, 2].map(|at| format!("127.0.0.1:{}", trio.ports[at]));
+    let mut command = program::clean(program::example("kv"));
+    spawn(
+        NAMES[at],
+        command.current_dir(&trio.home).env("KV_KEEP_MIB", "1").args([
+            NAMES[at],
+            NAMES[at],
+            &own,
+            "127.0.0.1:0",
+            &a,
+            &b,
+            &c,
+        ]),
+    )
+}
+
+fn ask(member: &Process, lines: impl Iterator<Item = String>) -> Vec<String> {
+    let serving = member.line("its address", |line| line.starts_with("serving on "));
+    let (stream, lines) = (TcpStream::connect(&serving["serving on ".len()..]).unwrap(), lines.collect::<Vec<_>>());
+    thread::scope(|scope| {
+        scope.spawn(|| (&stream).write_all((lines.join("\n") + "\n").as_bytes()));
+        BufReader::new(&stream).lines().take(lines.len()).map(Result::unwrap).collect()
+    })
+}
+
+fn value(round: usize, key: usize) -> String {
+    format!("{round}/{key}/").repeat(VALUE_BYTES)[..VALUE_BYTES].into()
+}
+
+fn has_last_round(member: &Process) -> bool {
+    let answers = ask(member, (0..KEYS).map(|key| format!("get {key}")).chain(["get first".into()]));
+    answers
+        .into_iter()
+        .eq((0..KEYS).map(|key| value(ROUNDS, key)).chain(["kept".into()]).map(|value| format!("value {value}")))
+}
+
+fn snapshot(data_dir: &Path) -> PathBuf {
+    fs::read_dir(data_dir.join("state"))
+        .unwrap()
+        .map(|file| file.unwrap().path())
+        .find(|path| path.extension().is_some_and(|end| end == "snapshot"))
+        .unwrap()
+}
+
+fn end(member: &Process) {
+    member.signal(Signal::KILL);
+    member.exit_code();
+}
+
+#[test]
+fn the_state_outlives_the_log_and_a_damaged_snapshot_is_not_believed() {
+    let trio = Trio::new();
+    let mut members = [0, 1, 2].map(|at| start(&trio, at));
+    assert_eq!(ask(&members[0], ["set first kept".into()].into_iter()), ["ok"]);
+    for round in 1..=ROUNDS {
+        let answers = ask(&members[round % 3], (0..KEYS).map(|key| format!("set {key} {}", value(round, key))));
+        assert!(answers.iter().all(|answer| answer == "ok"), "{answers:?}");
+    }
+    let backup = |at: usize| {
+        let file = trio.path("backup");
+        let _ = fs::remove_file(&file);
+        node::backup::write(&trio.path(NAMES[at]), &file, |_, _| ())
+            .map_or(u64::MAX, |_| fs::metadata(&file).unwrap().len())
+    };
+    eventually("the logs are cut", || (0..3).all(|at| backup(at) < (ROUNDS * KEYS * VALUE_BYTES / 4) as u64));
+
+    end(&members[2]);
+    fs::remove_dir_all(trio.path("carol")).unwrap();
+    members[2] = start(&trio, 2);
+    eventually("a newcomer has the state", || has_last_round(&members[2]));
+
+    members.iter().for_each(end);
+    let (damaged, mut bytes) = (snapshot(&trio.path("alice")), fs::read(snapshot(&trio.path("alice"))).unwrap());
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 1;
+    fs::write(&damaged, &bytes).unwrap();
+    members = [0, 1, 2].map(|at| start(&trio, at));
+    eventually("all have the state again", || members.iter().all(has_last_round));
+    assert_eq!(fs::read(damaged.with_extension("damaged")).unwrap(), bytes);
+}
