@@ -132,9 +132,10 @@ pub(crate) mod tests {
 
     use super::*;
     use crate::lease::Outstanding;
+    use crate::service::Charter;
 
     /// One envelope of each tag, with its bytes.
-    pub(crate) fn golden() -> [(Envelope, String); 8] {
+    pub(crate) fn golden() -> [(Envelope, String); 14] {
         let (uuid, id) = (Uuid::from_bytes([7; 16]), "07".repeat(16));
         let mut state = DiskState::default();
         state.has_history = true;
@@ -149,7 +150,16 @@ pub(crate) mod tests {
         let condition = Condition { has_slow_disk: true, timeout: second, lossy: vec![peer], ..Condition::default() };
         let message = history::MessageId { session: Session::new(uuid), number: 2 };
         let line = PrivateLine { id: message, from: peer, to: peer, sent_at: Default::default(), text: "b".into() };
+        let charter = Charter { founders: vec![peer], is_sealed: true };
+        let mut tags = Tags::default();
+        tags.insert("a=b".parse().unwrap()).unwrap();
         [
+            (Envelope::Stance(Stance::Blank(1.try_into().unwrap()), true), format!("02000800000002{one}01")),
+            (Envelope::Stance(Stance::Bound(charter), false), format!("02000800000003{one}{id}0100")),
+            (Envelope::Tags(tags), format!("020009{one}{one}61{one}62")),
+            (Envelope::Appointment, "02000a".into()),
+            (Envelope::Barrier(1), format!("02000b{one}")),
+            (Envelope::BarrierAt(1, 2), format!("02000c{one}{two}")),
             (Envelope::Private("a".parse().unwrap(), line), format!("020007{one}61{id}{two}{id}{id}{zero}{one}62")),
             (Envelope::Hello(Hello { version: "1".into(), features: RECOVERY }), format!("020000{one}31{one}")),
             (Envelope::Disk(disk), format!("0200010100000001{id}")),

@@ -124,4 +124,21 @@ pub use transport::{Traffic, runtime};
 pub mod fuzz {
     pub use crate::gateway::fuzz::gateway;
     pub use crate::input::fuzz as input;
+
+    /// Reads any bytes as a snapshot of state, and as a tag.
+    ///
+    /// # Panics
+    ///
+    /// An accepted tag could break the line that shows it.
+    pub fn services(bytes: &[u8]) {
+        store::state::fuzz(bytes);
+        let mut tags = crate::Tags::default();
+        let _ = String::from_utf8_lossy(bytes).parse().and_then(|tag| tags.insert(tag));
+        assert!(!tags.to_string().contains(char::is_control));
+    }
+
+    #[test]
+    fn the_corpus_of_services_finds_no_fault() {
+        testkit::replay("services", services);
+    }
 }

@@ -197,6 +197,19 @@ fn check(file: &mut (impl Read + io::Seek), size: u64) -> io::Result<(Position, 
     position().filter(|_| hasher.finalize() == stored).ok_or_else(damaged)
 }
 
+/// Checks any bytes as a snapshot, for a fuzzer. They get a right checksum, or nothing behind that would be tried.
+///
+/// # Panics
+///
+/// The application's bytes would begin beyond the end.
+#[doc(hidden)]
+pub fn fuzz(bytes: &[u8]) {
+    let file = [bytes, blake3::hash(bytes).as_bytes()].concat();
+    assert!(
+        check(&mut io::Cursor::new(&file), file.len() as u64).ok().is_none_or(|(_, start)| start <= bytes.len() as u64)
+    );
+}
+
 impl Write for Draft {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.file.write(bytes)

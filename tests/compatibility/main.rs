@@ -6,6 +6,7 @@ mod json;
 mod recording;
 mod rolling;
 mod routes;
+mod services;
 
 use std::path::PathBuf;
 use std::{env, fs};

@@ -13,6 +13,9 @@ use crate::{Outcome, program};
 pub fn usages(program: &Path) -> BTreeSet<String> {
     let mut usages = BTreeSet::new();
     let mut commands = ["", "join", "invite", "secret", "help"].map(String::from).to_vec();
+    // Version 0.1.0 has no such command.
+    commands
+        .extend((Outcome::of("run", program::clean(program).args(["run", "--help"])).code == 0).then(|| "run".into()));
     while let Some(command) = commands.pop() {
         // `help` is what lists the commands for a running member.
         let (command, flag) = if command == "help" { ("", "help") } else { (&*command, "--help") };

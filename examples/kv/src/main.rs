@@ -65,7 +65,7 @@ async fn answer(node: &Node, store: &Replicated<Store>, line: String) -> Result<
         ["peek", key] => store.read_local(look_up(key.into())).await?.0,
         ["set", _, _] | ["cas", _, _, _] => store.submit(KIND, line.clone().into()).await?.into(),
         ["missing"] => node.status().await?.missing.len().to_string(),
-        _ => Err("write `set KEY VALUE`, `cas KEY OLD NEW`, `get KEY` or `peek KEY`")?,
+        _ => Err("write `set KEY VALUE`, `cas KEY OLD NEW`, `get KEY`, `peek KEY` or `missing`")?,
     })
 }
 
@@ -113,7 +113,11 @@ async fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     println!("serving on {}", listener.local_addr()?);
     loop {
         tokio::select! {
-            accepted = listener.accept() => drop(tokio::spawn(serve(accepted?.0, node.clone(), store.clone()))),
+            accepted = listener.accept() => match accepted {
+                Ok((client, _)) => drop(tokio::spawn(serve(client, node.clone(), store.clone()))),
+                // Descriptors may be free again in a moment.
+                Err(_) => node::runtime::sleep(Duration::from_millis(100)).await,
+            },
             event = events.next() => match event {
                 Some(node::Event::Leader(Some(leader))) => println!("{} leads", leader.name),
                 Some(_) => {}

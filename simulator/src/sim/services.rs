@@ -143,7 +143,14 @@ impl World {
                     .nth((decided - disk.log.base - 1) as usize)
                     .is_some_and(|entry| entry == last)
         };
-        self.must(place, Services::check_floor(fixed, log.config().map_or(0, |(_, config)| config.voters.len()), disks.filter(has).count()));
+        self.must(
+            place,
+            Services::check_floor(
+                fixed,
+                log.config().map_or(0, |(_, config)| config.voters.len()),
+                disks.filter(has).count(),
+            ),
+        );
     }
 
     fn do_duty(&mut self, place: Place) -> bool {

@@ -30,7 +30,9 @@ fn is_whole(world: &World, places: &[Place]) -> bool {
         let Some((mind, (applied, _))) = world.mind(*place).zip(world.application(*place)) else { return false };
         let (log, longest) = (mind.history().log(), places.iter().filter_map(|place| world.application(*place)).max());
         let votes = |other: &Place| world.mind(*other).is_some_and(|other| log.voters().contains(&other.me().id));
-        mind.has_quorum() && places.iter().all(votes) && longest.is_some_and(|(index, _)| index == applied)
+        // While a replacement is undecided, the lost voter still counts.
+        let is_settled = log.voters().len() == places.len() && places.iter().all(votes);
+        mind.has_quorum() && is_settled && longest.is_some_and(|(index, _)| index == applied)
     };
     places.iter().all(has_all) && leader(world, places).is_some()
 }

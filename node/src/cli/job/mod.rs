@@ -26,10 +26,10 @@ use transport::runtime::sleep;
 use self::family::Family;
 use self::orders::{Line, Order, Report};
 use self::restarts::{Next, RESTART_PAUSE, Restarts};
-use crate::cli::executable;
 use crate::cli::exit::Failure;
 use crate::cli::options::{CommandLine, Job};
 use crate::cli::signals::Signals;
+use crate::cli::{diagnostics, executable};
 use crate::{Leading, Node};
 
 /// A job, and the connection to its supervisor.
@@ -145,7 +145,7 @@ async fn attend(job: &Job, guard: Leading, line: &mut Line<Report>, signals: &mu
                 Order::Stop
             }
             is_valid = renewed => if is_valid == Some(true) { Order::Extend(guard.deadline()) } else {
-                warn!("this member no longer holds the lease, so the command is stopped");
+                diagnostics::tell("the lease has ended, so the command is stopped");
                 Order::Stop
             },
         };

@@ -35,7 +35,7 @@ OTHER COMMANDS:
     folkmoot secret new PATH                    make a secret for a group
     folkmoot invite --once                      invite one person
     folkmoot join --name carol --data-dir PATH  join by pasting an invitation
-    folkmoot run --help                         run a command on one machine only
+    folkmoot run --help                         run a command on one machine
 
 On the console, your text goes to everyone; @help lists the commands, @exit
 leaves.

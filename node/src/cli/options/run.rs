@@ -25,17 +25,18 @@ USAGE:
 OPTIONS:
     --on-leader       Start a member, and run CMD while it holds the lease. CMD
                       gets FOLKMOOT_FENCE, FOLKMOOT_NAME, FOLKMOOT_GROUP and
-                      FOLKMOOT_CONTROL. `folkmoot --help` lists a member's options
-    --restart WHEN    What follows the end of CMD: never (leave the group),
+                      FOLKMOOT_CONTROL. `folkmoot --help` has the other options
+    --restart <WHEN>  What follows the end of CMD: never (leave the group),
                       on-failure or always [default: never]
-    --stop-after S    The time from SIGTERM to SIGKILL [default: 2]
-    --once KEY        Ask the member on this machine, and run CMD unless somebody
-                      in the group has had this key. --control, --member and
-                      --group choose the member
+    --stop-after <S>  The time from SIGTERM to SIGKILL [default: 2]
+    --once <KEY>      Ask the member on this machine, and run CMD unless
+                      somebody in the group has had this key. Choose the member
+                      with --control, --member or --group
 
 EXIT CODES:
     That of CMD, or 128 + n if signal n ended it
     0    stopped while waiting for the lead, or another member had the key
+    1-7  as for a member, or for `folkmoot status` with --once
     126  CMD cannot be run
     127  CMD was not found";
 

@@ -22,7 +22,7 @@ pub(super) struct ServiceOptions {
     keep: Option<Keep>,
 
     /// The time that the leader's work gets to stop after its lease has ended, in seconds. It needs --voters [default:
-    /// 2 with `run --on-leader`, otherwise 0]
+    /// 2 for `folkmoot run`, otherwise 0]
     #[structopt(long, value_name = "S", parse(try_from_str = seconds))]
     stop_after: Option<Duration>,
 
