@@ -142,7 +142,9 @@ def moves(site: Site, start: Callable[[str], None], stop: signal.Signals) -> flo
         time.sleep(3)
         before = until(begun)
         name, job, sent = before[-1][2], int(before[-1][3]), time.time()
-        site.processes[name].send_signal(stop)
+        # etcdctl passes no signal on to its job.
+        is_etcd = "etcd-a" in site.processes
+        os.kill(job if is_etcd and stop == signal.SIGTERM else site.processes[name].pid, stop)
         began = float(until(lambda: begun()[len(before) :])[0][1])  # noqa: B023
         ends = [float(line.split()[1]) for line in site.lines("journal") if line.startswith("end")]
         times.append(began - (ends[-1] if stop == signal.SIGTERM and ends and ends[-1] > sent else sent))

@@ -61,7 +61,7 @@ impl Leading {
     }
 
     /// Returns the end of the lease as an [uptime](clock::uptime), for another process. It errs on the early side.
-    #[cfg(all(feature = "cli", unix))]
+    #[cfg(feature = "cli")]
     pub(crate) fn deadline(&self) -> Duration {
         clock::uptime() + self.remaining()
     }

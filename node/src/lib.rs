@@ -63,6 +63,7 @@ mod leading;
 mod listing;
 mod machine;
 mod node;
+mod platform;
 mod ports;
 mod private_file;
 mod query;

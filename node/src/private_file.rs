@@ -3,17 +3,16 @@
 //! The checks concern the open file and not its path. So nobody can exchange the file between the check and the read.
 
 use std::ffi::OsString;
-use std::fs::{self, File, Metadata, OpenOptions};
+use std::fs::{self, File, Metadata};
 use std::io::{self, Read as _, Write as _};
-use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{OFlags, fcntl_setfl};
-use rustix::process::geteuid;
 use secure::Zeroizing;
+use store::platform::{private_file, sync_directory};
 use thiserror::Error;
 
 use crate::input;
+use crate::platform::files;
 
 /// The permissions that a private file must not have: writing by its group, reading and writing by others. Services
 /// often get their secrets through a group, so the group may read.
@@ -91,9 +90,7 @@ impl PrivateFile {
     }
 
     fn open_unless(forbidden: u32, path: &Path) -> Result<Self, PrivateFileError> {
-        // Otherwise a pipe without a writer would stop the program here.
-        let flags = i32::try_from(OFlags::NONBLOCK.bits()).unwrap_or_default();
-        let opened = OpenOptions::new().read(true).custom_flags(flags).open(path);
+        let opened = files::open_at_once(path);
         let (file, found) = opened.and_then(|file| file.metadata().map(|found| (file, found))).map_err(system(path))?;
         if found.is_dir() {
             return Err(PrivateFileError::Directory(path.to_owned()));
@@ -118,7 +115,7 @@ impl PrivateFile {
     pub fn read(self, most: usize) -> Result<Zeroizing<String>, PrivateFileError> {
         let Self { path, file, is_regular } = self;
         if !is_regular {
-            fcntl_setfl(&file, OFlags::empty()).map_err(|error| system(&path)(error.into()))?;
+            files::make_blocking(&file).map_err(system(&path))?;
         }
         // A buffer that grew would leave copies behind.
         let mut bytes = Zeroizing::new(Vec::with_capacity(most + 1));
@@ -136,10 +133,10 @@ fn system(path: &Path) -> impl FnOnce(io::Error) -> PrivateFileError {
 
 fn check(forbidden: u32, path: &Path, found: &Metadata) -> Result<(), PrivateFileError> {
     // Root can change every file anyway.
-    if ![0, geteuid().as_raw()].contains(&found.uid()) {
-        return Err(PrivateFileError::Owner { path: path.to_owned(), owner: found.uid() });
+    if let Some(owner) = files::other_owner(found).filter(|owner| *owner != 0) {
+        return Err(PrivateFileError::Owner { path: path.to_owned(), owner });
     }
-    if found.mode() & forbidden != 0 {
+    if files::mode(found) & forbidden != 0 {
         return Err(PrivateFileError::Open(path.to_owned()));
     }
     Ok(())
@@ -150,10 +147,10 @@ fn check(forbidden: u32, path: &Path, found: &Metadata) -> Result<(), PrivateFil
 pub(crate) fn reclaim(path: &Path) {
     if let Ok(found) = fs::symlink_metadata(path)
         && found.is_file()
-        && found.uid() == geteuid().as_raw()
-        && found.mode() & FORBIDDEN_MODE == 0o020
+        && files::other_owner(&found).is_none()
+        && files::mode(&found) & FORBIDDEN_MODE == 0o020
     {
-        let _ = fs::set_permissions(path, fs::Permissions::from_mode(found.mode() & !FORBIDDEN_MODE));
+        let _ = files::set_mode(path, files::mode(&found) & !FORBIDDEN_MODE);
     }
 }
 
@@ -164,7 +161,7 @@ pub(crate) fn reclaim(path: &Path) {
 /// There is a file already, or the disk takes none.
 pub(crate) fn create(path: &Path, text: &str) -> Result<(), PrivateFileError> {
     // The empty file takes the place, and the whole one replaces it.
-    let taken = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
+    let taken = private_file().write(true).create_new(true).open(path);
     taken.map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => PrivateFileError::Exists(path.to_owned()),
         _ => system(path)(error),
@@ -195,19 +192,18 @@ fn write_beside(path: &Path, beside: &Path, text: &str) -> io::Result<()> {
     let before = fs::metadata(path)?;
     // A program that died may have left one behind. Nobody else's file may take the secrets.
     let _ = fs::remove_file(beside);
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(beside)?;
-    fchown(&file, Some(before.uid()), Some(before.gid()))?;
-    file.set_permissions(before.permissions())?;
+    let mut file = private_file().write(true).create_new(true).open(beside)?;
+    files::copy_access(&before, &file)?;
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
     fs::rename(beside, path)?;
     let folder = path.parent().unwrap_or(Path::new("/"));
-    File::open(folder)?.sync_all()
+    sync_directory(folder)
 }
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::PermissionsExt as _;
+    use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 
     use super::*;
 

@@ -3,9 +3,8 @@
 //! A backup has no identity and no promises, because a voter must never go back in time. Opened as the `history.db` of
 //! a new directory, it becomes a new member.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use rusqlite::types::Value;
@@ -59,7 +58,7 @@ pub fn write(directory: &Path, path: &Path, progress: impl FnMut(u64, u64)) -> R
     // SQLite would take a relative name that begins with `file:` for a URI.
     let mut partial = std::path::absolute(path).map_err(unwritable)?.into_os_string();
     partial.push(format!(".{}.partial", std::process::id()));
-    let file = File::options().write(true).create_new(true).mode(0o600).open(&partial).map_err(unwritable)?;
+    let file = crate::platform::private_file().write(true).create_new(true).open(&partial).map_err(unwritable)?;
     let publish = || {
         file.sync_all()?;
         // Unlike a rename, a link never replaces a file. Some file systems have no links.
@@ -68,7 +67,7 @@ pub fn write(directory: &Path, path: &Path, progress: impl FnMut(u64, u64)) -> R
             Err(error) if path.symlink_metadata().is_ok() => return Err(error),
             Err(_) => fs::rename(&partial, path)?,
         }
-        File::open(std::path::absolute(path)?.with_file_name("."))?.sync_all()
+        crate::platform::sync_directory(&std::path::absolute(path)?.with_file_name("."))
     };
     // The state comes first, so that the entries reach at least as far.
     let state = States::of(directory).latest().map_err(|error| BackupError::Copy(directory.into(), error.to_string()));

@@ -262,6 +262,7 @@ mod tests {
             (vec![promise], true),
         ] {
             assert_eq!(database.commit(&batches), Ok(waits));
+            assert!(database.connection.pragma_query_value(None, "fullfsync", |row| row.get::<_, bool>(0)).unwrap());
             let level: i64 = database.connection.pragma_query_value(None, "synchronous", |row| row.get(0)).unwrap();
             assert_eq!(level, if waits { 2 } else { 1 }, "2 is FULL, 1 is NORMAL");
             commits += u64::from(waits);

@@ -1,8 +1,6 @@
 //! Identities of files. They show whether a path still leads to the same file, or to another one of the same name.
 
-use std::fs;
 use std::io;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 /// The identity of a file, independent of its name. No other file has it while this one is open.
@@ -19,7 +17,6 @@ impl FileId {
     ///
     /// The path leads to no file, or this process may not follow it.
     pub fn at(path: &Path) -> io::Result<Self> {
-        let found = fs::metadata(path)?;
-        Ok(Self { device: found.dev(), inode: found.ino() })
+        crate::platform::file_numbers(path).map(|(device, inode)| Self { device, inode })
     }
 }

@@ -1,6 +1,6 @@
 //! The files of a data directory.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::PathBuf;
 
@@ -35,7 +35,7 @@ impl Files {
     pub(super) fn forget_mark(&self) -> io::Result<()> {
         match fs::remove_file(self.mark()) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            _ => File::open(&self.directory)?.sync_all(),
+            _ => crate::platform::sync_directory(&self.directory),
         }
     }
 

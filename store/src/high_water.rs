@@ -11,7 +11,6 @@
 use std::fs::{File, OpenOptions};
 use std::hash::Hasher as _;
 use std::io;
-use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use fnv::FnvHasher;
@@ -63,7 +62,7 @@ impl HighWaterFile {
 
     /// Replaces the content of the file.
     pub(super) fn write(&self, mark: HighWater) -> io::Result<()> {
-        self.0.write_all_at(mark.line().as_bytes(), 0)
+        crate::platform::write_at_start(&self.0, mark.line().as_bytes())
     }
 }
 

@@ -1,12 +1,13 @@
 //! The file of the identity key. Its content is enough to act as this peer, so only the owner may read it.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, Read as _, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use overlay::PeerId;
 use secure::{Identity, Zeroizing};
+
+use crate::platform;
 
 /// The most bytes of the file that are read: more than an identity takes.
 const MAX_BYTES: usize = 256;
@@ -20,11 +21,11 @@ pub(super) fn create(path: &Path) -> io::Result<Identity> {
     {
         return Err(error);
     }
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&new)?;
+    let mut file = platform::private_file().write(true).create_new(true).open(&new)?;
     file.write_all(identity.to_text().as_bytes()).and_then(|()| file.write_all(b"\n"))?;
     file.sync_all()?;
     fs::rename(&new, path)?;
-    path.parent().map_or(Ok(()), |directory| File::open(directory)?.sync_all())?;
+    path.parent().map_or(Ok(()), platform::sync_directory)?;
     Ok(identity)
 }
 

@@ -48,6 +48,8 @@ mod log_bounds;
 mod messages;
 mod names;
 mod open;
+#[doc(hidden)]
+pub mod platform;
 mod quarantine;
 mod queue;
 mod reader;

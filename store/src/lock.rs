@@ -1,18 +1,18 @@
 //! The lock of a directory, which only one process at a time can hold. It is a lock on a file there, and the system
 //! releases it when the process ends.
 
-use std::fs::{File, OpenOptions, TryLockError};
+use std::fs::{File, TryLockError};
 use std::io::{self, Read as _, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 use std::process;
 
 use thiserror::Error;
 
+use crate::platform;
+
 /// Logs a warning if other users of this machine can read the directory.
 pub fn warn_if_open(directory: &Path) {
-    use std::os::unix::fs::PermissionsExt as _;
-    let is_open = std::fs::metadata(directory).is_ok_and(|found| found.permissions().mode() & 0o077 != 0);
+    let is_open = std::fs::metadata(directory).is_ok_and(|found| platform::is_open_to_others(&found));
     if is_open {
         let path = directory.display();
         tracing::warn!("others on this machine may look into {path}: if they must not, chmod 700 {path}");
@@ -46,9 +46,7 @@ impl DirectoryLock {
     /// Another process holds the lock, or the file cannot be created or locked.
     pub fn take(path: &Path) -> Result<Self, LockError> {
         // The path might be a link to another user's file, which must not be overwritten.
-        let no_link = i32::try_from(rustix::fs::OFlags::NOFOLLOW.bits()).unwrap_or_default();
-        let opened =
-            OpenOptions::new().read(true).write(true).create(true).truncate(false).custom_flags(no_link).open(path);
+        let opened = platform::unlinked_file().read(true).write(true).create(true).truncate(false).open(path);
         let mut file = opened.map_err(LockError::Io)?;
         match file.try_lock() {
             Ok(()) => {}

@@ -26,6 +26,7 @@ use super::quarantine;
 use super::schema;
 use super::{backup, charter, identity, names};
 use crate::lock::{DirectoryLock, LockError};
+use crate::platform::{create_private_directory, sync_directory};
 
 /// The state that the store kept.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -103,7 +104,6 @@ fn take_lock(files: &Files) -> Result<DirectoryLock, Unusable> {
 }
 
 fn make_directory(path: &Path) -> Result<(), Unusable> {
-    use std::os::unix::fs::DirBuilderExt as _;
     match fs::metadata(path) {
         Ok(metadata) if metadata.is_dir() => {
             crate::lock::warn_if_open(path);
@@ -116,15 +116,11 @@ fn make_directory(path: &Path) -> Result<(), Unusable> {
     }
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     // Only members may read the messages of the group, so other users get no access.
-    match fs::DirBuilder::new().mode(0o700).create(path) {
+    match create_private_directory(path) {
         Ok(()) => Ok(sync_directory(parent)?),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Err(Unusable::NoParent(parent.to_owned())),
         Err(error) => Err(error.into()),
     }
-}
-
-fn sync_directory(path: &Path) -> io::Result<()> {
-    fs::File::open(path)?.sync_all()
 }
 
 /// The reasons why the content of a directory cannot be used.

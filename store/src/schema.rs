@@ -55,6 +55,8 @@ fn connect_with(path: &Path, flags: OpenFlags) -> Result<Connection> {
     // The file may come from elsewhere. SQLite must run no code from its schema, and must check the sizes in its pages.
     connection.pragma_update(None, "trusted_schema", false)?;
     connection.pragma_update(None, "cell_size_check", true)?;
+    // On macOS a plain fsync leaves the data in the drive's cache. This covers checkpoints too, and other systems ignore it.
+    connection.pragma_update(None, "fullfsync", true)?;
     Ok(connection)
 }
 

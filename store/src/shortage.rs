@@ -9,9 +9,9 @@ use std::io;
 use std::sync::Mutex;
 use std::thread;
 
-use rustix::io::Errno;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use thiserror::Error;
+
+use crate::platform;
 
 /// The most threads that a member starts: with a data directory, a gateway and logs, and with host names to look up.
 const THREADS: usize = 13;
@@ -46,10 +46,7 @@ impl Shortage {
     ///
     /// The system gives too few threads or files for a member.
     pub fn check() -> Result<(), Self> {
-        let limit = getrlimit(Resource::Nofile);
-        let raised = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
-        let most = if raised.is_ok() { limit.maximum } else { limit.current };
-        if let Some(most) = most.filter(|most| *most < FILES) {
+        if let Some(most) = platform::raise_file_limit().filter(|most| *most < FILES) {
             return Err(Self::FilesOfMember(most));
         }
         // The limit of threads includes those of all programs of this user, so only an attempt shows the truth.
@@ -64,16 +61,12 @@ impl Shortage {
 
     /// Returns the shortage that caused an error of opening a file or a connection, or of starting a thread.
     pub fn behind(error: &io::Error) -> Option<Self> {
-        match Errno::from_io_error(error)? {
-            Errno::MFILE | Errno::NFILE => Some(Self::Files),
-            Errno::AGAIN => Some(Self::Threads),
-            _ => None,
-        }
+        platform::lacks_files(error).then_some(Self::Files).or(platform::lacks_threads(error).then_some(Self::Threads))
     }
 
     /// Returns the shortage that currently prevents opening a database, if there is one.
     pub fn of_database_files() -> Option<Self> {
-        let opened: io::Result<Vec<File>> = (0..DATABASE_FILES).map(|_| File::open("/dev/null")).collect();
+        let opened: io::Result<Vec<File>> = (0..DATABASE_FILES).map(|_| File::open(platform::NULL_DEVICE)).collect();
         Self::behind(&opened.err()?)
     }
 }

@@ -10,6 +10,8 @@ use std::path::{Path, PathBuf};
 use group::service::Position;
 use tracing::error;
 
+use crate::platform::sync_directory;
+
 const MARK: &[u8] = b"folkmoot state 1\n";
 const HASH_BYTES: u64 = blake3::OUT_LEN as u64;
 const BUFFER_BYTES: usize = 256 * 1024;
@@ -91,7 +93,7 @@ impl States {
     pub fn draft(&self) -> io::Result<Draft> {
         if !self.0.is_dir() {
             fs::create_dir(&self.0)?;
-            File::open(self.0.join(".."))?.sync_all()?;
+            sync_directory(&self.0.join(".."))?;
         }
         let path = self.0.join(format!("{}.draft", uuid::Uuid::new_v4()));
         Ok(Draft { file: File::options().read(true).write(true).create_new(true).open(&path)?, path })
@@ -124,7 +126,7 @@ impl States {
         let hash = u64::from_be_bytes(*state.position.hash().bytes().first_chunk().expect("a hash has 32 bytes"));
         let path = self.0.join(format!("{:020}-{hash:016x}.snapshot", state.position.index()));
         fs::rename(&draft.path, &path)?;
-        File::open(&self.0)?.sync_all()?;
+        sync_directory(&self.0)?;
         self.paths("snapshot")?.iter().filter(|other| **other != path).try_for_each(fs::remove_file)?;
         Ok(state)
     }

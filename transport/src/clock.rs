@@ -3,11 +3,13 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use crate::platform;
+
 /// The time for which this machine slept so far, in microseconds.
 static SLEPT: AtomicU64 = AtomicU64::new(0);
 
 /// Returns the current time, which includes the time for which the machine slept. [`Instant::now`] leaves that out on
-/// Linux. Compare the result only with other times of this clock.
+/// Linux and macOS. Compare the result only with other times of this clock.
 pub fn now() -> Instant {
     Instant::now() + slept()
 }
@@ -15,26 +17,12 @@ pub fn now() -> Instant {
 /// Returns the time for which the machine slept since its start. It never gets less.
 pub fn slept() -> Duration {
     // Two clocks are read one after the other, so their difference varies.
-    let read = read_slept();
+    let read = u64::try_from(platform::slept().as_micros()).unwrap_or(u64::MAX);
     Duration::from_micros(SLEPT.fetch_max(read, Ordering::Relaxed).max(read))
 }
 
 /// Returns the time since the machine's start, including its sleep. Other processes can read the same clock, so a
 /// deadline on it stays true however long its message takes.
 pub fn uptime() -> Duration {
-    use rustix::time::{ClockId, clock_gettime};
-    Duration::try_from(clock_gettime(ClockId::Boottime)).unwrap_or_default()
-}
-
-#[cfg(target_os = "linux")]
-fn read_slept() -> u64 {
-    use rustix::time::{ClockId, clock_gettime};
-    let read = |clock| Duration::try_from(clock_gettime(clock)).unwrap_or_default();
-    let (awake_or_not, awake) = (read(ClockId::Boottime), read(ClockId::Monotonic));
-    u64::try_from(awake_or_not.saturating_sub(awake).as_micros()).unwrap_or(u64::MAX)
-}
-
-#[cfg(not(target_os = "linux"))]
-fn read_slept() -> u64 {
-    0
+    platform::uptime()
 }

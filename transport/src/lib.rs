@@ -62,6 +62,7 @@ mod lock;
 mod mesh;
 mod meter;
 mod pen;
+mod platform;
 mod queue;
 mod reader;
 mod relay;

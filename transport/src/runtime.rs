@@ -12,11 +12,17 @@ use std::time::{Duration, Instant};
 use async_global_executor::GlobalExecutorConfig;
 use async_std::net::ToSocketAddrs;
 pub(crate) use async_std::net::{TcpListener, TcpStream};
+// Windows has no such sockets. These stand-ins are never created, and let the code that would use them compile.
+#[cfg(windows)]
+pub use async_std::net::{TcpListener as UnixListener, TcpStream as UnixStream};
+#[cfg(unix)]
 pub use async_std::os::unix::net::{UnixListener, UnixStream};
 use futures::channel::oneshot;
 use overlay::Address;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use tracing::debug;
+
+use crate::platform;
 
 /// The most unsent bytes of a connection that the kernel holds. By default it takes megabytes, which an urgent frame
 /// can no longer overtake. On a slow line a long message would then starve the pings.
@@ -103,11 +109,9 @@ pub(crate) fn prepare(stream: &TcpStream) {
 }
 
 /// Sets how many unsent bytes the kernel holds, on systems that have such a limit.
-#[cfg_attr(not(any(target_os = "android", target_os = "linux")), expect(unused_variables))]
 pub(crate) fn limit_unsent(stream: &TcpStream, is_fast: bool) {
     let bytes = if is_fast { UNSENT_BYTES } else { THIN_UNSENT_BYTES };
-    #[cfg(any(target_os = "android", target_os = "linux"))]
-    if let Err(error) = SockRef::from(stream).set_tcp_notsent_lowat(bytes) {
+    if let Err(error) = platform::limit_unsent(SockRef::from(stream), bytes) {
         debug!(%error, "a connection keeps its default buffer");
     }
 }
@@ -115,7 +119,7 @@ pub(crate) fn limit_unsent(stream: &TcpStream, is_fast: bool) {
 /// Returns a listening socket. It can take a port right after the process that had it has ended.
 pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
-    socket.set_reuse_address(true)?;
+    platform::allow_quick_restart(SockRef::from(&socket))?;
     socket.bind(&address.into())?;
     socket.listen(BACKLOG)?;
     socket.set_nonblocking(true)?;

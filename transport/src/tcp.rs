@@ -21,7 +21,6 @@ const KEEPALIVE: (Duration, Duration, u32) = (Duration::from_secs(60), Duration:
 
 /// The longest time that sent bytes may stay unacknowledged. Keep-alive does not help there: it sends no probes while
 /// bytes are under way. Systems without this option retry for as long as they like.
-#[cfg(any(target_os = "android", target_os = "linux"))]
 const UNACKNOWLEDGED: Duration = Duration::from_secs(90);
 
 /// A listener that accepts connections on one port.
@@ -69,9 +68,7 @@ fn doubt_silence(socket: SockRef<'_>) -> io::Result<()> {
     let (time, interval, retries) = KEEPALIVE;
     let keepalive = TcpKeepalive::new().with_time(time).with_interval(interval).with_retries(retries);
     socket.set_tcp_keepalive(&keepalive)?;
-    #[cfg(any(target_os = "android", target_os = "linux"))]
-    socket.set_tcp_user_timeout(Some(UNACKNOWLEDGED))?;
-    Ok(())
+    crate::platform::limit_unacknowledged(socket, UNACKNOWLEDGED)
 }
 
 /// A connection. Clones share it, and it closes when the last one is dropped.

@@ -258,9 +258,7 @@ pub(crate) enum AskError {
     #[error("no such member runs here: start one, or give the --control that it has")]
     Nobody,
     /// A system without a directory for sockets.
-    #[error(
-        "members have no usual socket here, since XDG_RUNTIME_DIR names no directory: start one with --control PATH, and give the same here"
-    )]
+    #[error("{}", crate::platform::socket::NO_DIRECTORY)]
     NoDirectory,
     /// Several members, with their names and groups.
     #[error("several members run here: {0}: choose one with --member and --group")]
@@ -281,6 +279,7 @@ impl AskError {
     pub(crate) fn at(path: PathBuf, source: io::Error) -> Self {
         match source.kind() {
             io::ErrorKind::PermissionDenied => Self::OfOtherUser { path, source },
+            io::ErrorKind::Unsupported => Self::NoDirectory,
             _ => Self::Unserved { path, source },
         }
     }

@@ -11,7 +11,6 @@ mod console;
 mod control;
 mod diagnostics;
 mod discovery;
-mod executable;
 mod exit;
 mod headless;
 mod job;
@@ -35,6 +34,7 @@ mod stdin;
 mod stdout;
 mod tasks;
 mod timer;
+mod watchdog;
 mod web;
 
 use std::process::ExitCode;
@@ -43,10 +43,9 @@ use std::time::Duration;
 use exit::Failure;
 use job::Supervised;
 use options::{Mode, Options, Parsed};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit, umask};
 use signals::Signals;
 
-use crate::Shortage;
+use crate::{Shortage, platform};
 
 /// The time for writing the last lines to stderr, which perhaps nobody reads.
 const LAST_LINES: Duration = Duration::from_millis(200);
@@ -64,40 +63,29 @@ pub fn main() -> ExitCode {
 
 /// Runs the program, and returns its exit code.
 fn run() -> Result<u8, Failure> {
-    if program::name() == job::supervisor::NAME {
-        return job::supervisor::run()
-            .map(|()| 0)
-            .map_err(|source| Failure::System { what: "supervise a job", source });
+    if let Some(ended) = platform::job::supervise() {
+        return ended.map(|()| 0).map_err(|source| Failure::System { what: "supervise a job", source });
     }
     // A person's command keeps the person's umask, limits and signals, so it starts before this process changes its own.
     match options::parse(std::env::args_os(), std::env::vars_os())? {
         Parsed::Once(once) => shell::once::run(once),
         Parsed::Job(options, job) => Supervised::prepare(job).and_then(|job| run_member(*options, Some(job))),
         Parsed::Run(options) => run_member(*options, None),
-        Parsed::Told(text) => harden().and_then(|()| stdout::print(&text).map(|()| 0).map_err(Failure::Output)),
-        Parsed::Ask(asking) => harden().and_then(|()| shell::ask(asking)),
-        Parsed::Secret(command) => harden().and_then(|()| shell::secret::run(command)).map(|()| 0),
-        Parsed::Invite(options) => harden().and_then(|()| shell::invite::run(options)).map(|()| 0),
+        Parsed::Told(text) => prepare().and_then(|()| stdout::print(&text).map(|()| 0).map_err(Failure::Output)),
+        Parsed::Ask(asking) => prepare().and_then(|()| shell::ask(asking)),
+        Parsed::Secret(command) => prepare().and_then(|()| shell::secret::run(command)).map(|()| 0),
+        Parsed::Invite(options) => prepare().and_then(|()| shell::invite::run(options)).map(|()| 0),
     }
 }
 
-/// Sets the umask, the limits and the signal mask of this process. It must run before the first thread starts.
-fn harden() -> Result<(), Failure> {
-    // The conversation is for the members' eyes only, whatever directory keeps it.
-    umask(rustix::fs::Mode::from_raw_mode(0o077));
-    // A core file would have the group's secret. A limit can always be lowered. It does not hold for dumps that the
-    // system passes to a program.
-    let _ = setrlimit(Resource::Core, Rlimit { current: Some(0), maximum: Some(0) });
-    // The usual soft limit of 1,024 descriptors is too low for a full page and gateway.
-    let maximum = getrlimit(Resource::Nofile).maximum;
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
-    signals::survive_file_size_limit().map_err(|source| Failure::System { what: "block signals", source })
+fn prepare() -> Result<(), Failure> {
+    platform::process::prepare().map_err(|source| Failure::System { what: "block signals", source })
 }
 
 fn run_member(mut options: Options, job: Option<Supervised>) -> Result<u8, Failure> {
-    harden()?;
+    prepare()?;
     if options.mode == Mode::Console && console::terminal::is_present() {
-        signals::prepare_for_editor().map_err(|source| Failure::System { what: "block signals", source })?;
+        platform::terminal::prepare_for_editor().map_err(|source| Failure::System { what: "block signals", source })?;
     }
     diagnostics::start(options.verbosity, options.wants_colours());
     options.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));

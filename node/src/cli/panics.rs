@@ -3,11 +3,8 @@
 use std::process;
 use std::time::Duration;
 
-use rustix::stdio::stdin;
-use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
-
-use crate::cli::console::terminal::end_bracketed_paste;
 use crate::cli::{program, stderr};
+use crate::platform::terminal::Settings;
 
 /// The time for writing the last line, which perhaps nobody reads.
 const LAST_LINE: Duration = Duration::from_millis(200);
@@ -18,11 +15,9 @@ const FAULT: i32 = 1;
 /// Makes a panic on any thread, in any task, end the process with a line that names its place.
 pub(crate) fn end_the_process() {
     // A line editor may have changed the terminal by the time of the panic.
-    let terminal = tcgetattr(stdin()).ok();
+    let terminal = Settings::save();
     std::panic::set_hook(Box::new(move |panic| {
-        if let Some(before) = &terminal {
-            restore(before);
-        }
+        terminal.iter().for_each(Settings::restore);
         // The panic has one line for its place, and one for its message.
         let fault = panic.to_string().replace('\n', " ");
         stderr::write(&format!(
@@ -32,16 +27,6 @@ pub(crate) fn end_the_process() {
         stderr::finish(LAST_LINE);
         process::exit(FAULT);
     }));
-}
-
-/// Restores the terminal, which had these settings at the start.
-fn restore(before: &Termios) {
-    let reads_lines = |settings: &Termios| settings.local_modes.contains(LocalModes::ICANON);
-    let is_edited = reads_lines(before) && tcgetattr(stdin()).is_ok_and(|now| !reads_lines(&now));
-    let _ = tcsetattr(stdin(), OptionalActions::Now, before);
-    if is_edited {
-        end_bracketed_paste();
-    }
 }
 
 #[cfg(test)]

@@ -1,6 +1,5 @@
 //! The places of control sockets.
 
-use std::env;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -47,8 +46,7 @@ impl FromStr for Place {
 
 /// Returns the directory with the sockets at their usual places, if the system has one for such files.
 pub(crate) fn directory() -> Option<PathBuf> {
-    let runtime = env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from)?;
-    runtime.is_dir().then(|| runtime.join("folkmoot"))
+    Some(crate::platform::socket::directory()?.join("folkmoot"))
 }
 
 /// Returns the usual path for a member of a group.

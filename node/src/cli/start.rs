@@ -17,8 +17,10 @@ use crate::cli::exit::Failure;
 use crate::cli::place::{self, Place};
 use crate::cli::session::Member;
 use crate::cli::settings::{Admission, ServiceSettings, USUAL_PORT, Wanted};
-use crate::cli::signals::hangups;
+use crate::cli::watchdog;
 use crate::cli::web::Page;
+use crate::platform::process::{hangups, report_ready};
+use crate::text::escape;
 use crate::{BuildError, Builder, Config, Events, Node, StartError, runtime};
 
 /// Starts a member with the secrets that it was given, and with its control socket and its page.
@@ -82,6 +84,8 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     let control = Control::start(socket, &place, &node);
     let discovery = search.map(|search| search.announce(&node, config));
     let socket = control.as_ref().map(|control| control.path().to_owned());
+    report_ready(&escape(&format!("a member of the group {} at {}", node.group(), node.address())));
+    runtime::spawn(watchdog::feed(Some(node.clone())));
     Ok(Member { node, events, socket, services: Box::new((discovery, control)) })
 }
 
@@ -107,11 +111,13 @@ where
     let latest = why.clone();
     let builder = builder.on_obstacle(move |obstacle| {
         *latest.lock().unwrap_or_else(PoisonError::into_inner) = obstacle.to_string();
+        // The other founders may take days, which is no failure of this start.
+        report_ready(&escape(&obstacle.to_string()));
         let _ = tell.try_send(());
     });
     let explaining = async {
         if told.recv().await.is_ok() {
-            explain(why).await;
+            join(explain(why), watchdog::feed(None)).await;
         }
         pending().await
     };

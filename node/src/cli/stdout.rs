@@ -2,7 +2,6 @@
 //! nothing.
 
 use std::future::Future;
-use std::os::fd::AsFd;
 use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
@@ -11,10 +10,9 @@ use std::{fmt, io, thread};
 use futures::FutureExt as _;
 use futures::future::{Fuse, poll_fn, select};
 use futures::task::AtomicWaker;
-use rustix::event::{PollFd, PollFlags, poll};
-use rustix::io::Errno;
 
 use crate::cli::queue::Queue;
+use crate::platform::terminal;
 
 /// The most bytes that may wait for the reader. A reader that is merely slow never leaves so many, and a small machine
 /// has room for them.
@@ -72,10 +70,10 @@ impl Output {
     ///
     /// The system could not start a thread.
     pub(crate) fn stdout() -> io::Result<Self> {
-        let output = Self::start("stdout", |lines| write_all(rustix::stdio::stdout(), lines))?;
+        let output = Self::start("stdout", terminal::write)?;
         let watched = output.clone();
         thread::Builder::new().name("stdout-watch".into()).spawn(move || {
-            if wait_until_closed(rustix::stdio::stdout()) {
+            if terminal::wait_until_output_closes() {
                 watched.0.fail(OutputError::Closed);
             }
         })?;
@@ -155,34 +153,6 @@ impl Shared {
     }
 }
 
-/// Writes everything, even to a file that somebody made non-blocking.
-pub(crate) fn write_all(file: impl AsFd, mut bytes: &[u8]) -> io::Result<()> {
-    while !bytes.is_empty() {
-        match rustix::io::write(&file, bytes) {
-            Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
-            Ok(written) => bytes = &bytes[written..],
-            Err(Errno::INTR) => {}
-            Err(Errno::AGAIN) => {
-                poll(&mut [PollFd::new(&file, PollFlags::OUT)], None)?;
-            }
-            Err(error) => return Err(error.into()),
-        }
-    }
-    Ok(())
-}
-
-/// Waits until somebody closes the other end of a pipe or socket. Returns false if the system cannot report that.
-fn wait_until_closed(file: impl AsFd) -> bool {
-    loop {
-        let mut watched = [PollFd::new(&file, PollFlags::empty())];
-        match poll(&mut watched, None) {
-            Ok(_) if watched[0].revents().intersects(PollFlags::ERR | PollFlags::HUP) => return true,
-            Ok(_) | Err(Errno::INTR) if !watched[0].revents().contains(PollFlags::NVAL) => {}
-            _ => return false,
-        }
-    }
-}
-
 /// Prints a text at once.
 ///
 /// # Errors
@@ -198,7 +168,7 @@ pub(crate) fn print(text: &str) -> Result<(), OutputError> {
 ///
 /// The text cannot be written.
 pub(crate) fn print_on(text: &str) -> Result<bool, OutputError> {
-    match write_all(rustix::stdio::stdout(), format!("{text}\n").as_bytes()) {
+    match terminal::write(format!("{text}\n").as_bytes()) {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(false),
         Err(error) => Err(OutputError::Failed(error.to_string())),
@@ -210,8 +180,7 @@ const USUAL_COLUMNS: u16 = 80;
 
 /// Returns the current width of the terminal, in columns.
 pub(crate) fn columns() -> usize {
-    let known = rustix::termios::tcgetwinsize(io::stdout()).ok().map(|size| size.ws_col).filter(|columns| *columns > 0);
-    known.unwrap_or(USUAL_COLUMNS).into()
+    terminal::columns().filter(|columns| *columns > 0).unwrap_or(USUAL_COLUMNS).into()
 }
 
 #[cfg(test)]
@@ -246,12 +215,5 @@ mod tests {
             assert_eq!(block_on(output.trouble()) == OutputError::Closed, closed);
             block_on(output.written());
         }
-    }
-
-    #[test]
-    fn a_closed_pipe_is_noticed_without_a_write() {
-        let (reader, writer) = io::pipe().unwrap();
-        drop(reader);
-        assert!(wait_until_closed(&writer));
     }
 }

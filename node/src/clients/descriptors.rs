@@ -1,6 +1,6 @@
 //! The shares of the process's file descriptors that clients may take. The rest stays free for members and the disk.
 
-use rustix::process::{Resource, getrlimit};
+use crate::platform;
 
 /// Returns the most connections to the page.
 #[cfg(feature = "cli")]
@@ -14,5 +14,5 @@ pub(crate) fn for_strangers() -> usize {
 }
 
 fn limit() -> usize {
-    getrlimit(Resource::Nofile).current.and_then(|limit| limit.try_into().ok()).unwrap_or(usize::MAX)
+    platform::files::limit().and_then(|limit| limit.try_into().ok()).unwrap_or(usize::MAX)
 }

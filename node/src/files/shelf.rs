@@ -4,9 +4,8 @@
 //! nothing that a peer sends becomes a path.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -112,7 +111,7 @@ impl Shelf {
             Incoming { shelf: self, name, is_copy: copy.is_some(), reserved, part: None, chunks: Vec::new() };
         if let Some((directory, path)) = self.directory.as_ref().zip(self.path(name, ".part")) {
             // Not recursively: a data directory that was deleted must not come back as an empty one.
-            let _ = DirBuilder::new().mode(0o700).create(directory);
+            let _ = store::platform::create_private_directory(directory);
             self.remove_abandoned(directory);
             incoming.part = Some(open_private(&path).map_err(|error| FileError::Path(path, error))?);
         }
@@ -230,7 +229,7 @@ impl Incoming<'_> {
         hashes.write_all(&encoded).and_then(|()| hashes.set_len(encoded.len() as u64))?;
         hashes.sync_all().and_then(|()| part.sync_all())?;
         fs::rename(path(self.name, ".part")?, path(id, "")?)?;
-        File::open(path(id, "")?.with_file_name("."))?.sync_all()
+        store::platform::sync_directory(&path(id, "")?.with_file_name("."))
     }
 
     fn failed(&self, error: io::Error) -> FileError {
@@ -251,8 +250,7 @@ impl Drop for Incoming<'_> {
 
 /// Returns false if so many more bytes would leave the history too little room. True if the disk does not say.
 fn fits_on_disk(directory: &Path, bytes: u64) -> bool {
-    let free = rustix::fs::statvfs(directory).map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize));
-    free.map_or(true, |free| free >= bytes.saturating_add(DISK_RESERVE))
+    crate::platform::files::free_space(directory).is_none_or(|free| free >= bytes.saturating_add(DISK_RESERVE))
 }
 
 fn charge(size: u64) -> u64 {
@@ -260,7 +258,7 @@ fn charge(size: u64) -> u64 {
 }
 
 pub(super) fn open_private(path: &Path) -> io::Result<File> {
-    File::options().read(true).write(true).create(true).truncate(false).mode(0o600).open(path)
+    store::platform::private_file().read(true).write(true).create(true).truncate(false).open(path)
 }
 
 /// Reads the next chunk, which is shorter only at the end.

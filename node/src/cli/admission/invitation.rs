@@ -42,7 +42,7 @@ impl InvitationAt {
 }
 
 async fn from_stdin(signals: &mut Signals) -> Result<Option<Invitation>, Failure> {
-    let _hidden = pasted::Hidden::start();
+    let _hidden = crate::platform::terminal::Hidden::start();
     pasted::ask("paste the invitation, which stays hidden, and press Enter:");
     // A broken line may go on.
     let is_part = |error: &InviteError| *error == InviteError::Text(TextError::Damaged);

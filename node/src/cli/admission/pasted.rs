@@ -2,14 +2,11 @@
 
 use std::io::{self, IsTerminal as _};
 
-use rustix::event::{PollFd, PollFlags, poll};
-use rustix::io::Errno;
-use rustix::stdio::stdin;
-use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 use secure::Zeroizing;
 
 use crate::cli::diagnostics;
 use crate::input::{self, Utf16};
+use crate::platform::terminal;
 
 /// The longest text in bytes: an invitation with four long addresses, broken into short lines.
 const MAX_BYTES: usize = 4096;
@@ -48,42 +45,13 @@ pub(crate) fn read<T, E>(
 /// Reads one line byte by byte, since whatever follows belongs to others. Returns false at the end of the input, and if
 /// there is no more room.
 fn read_line(text: &mut Vec<u8>) -> io::Result<bool> {
-    let mut byte = [0];
     while text.len() < MAX_BYTES {
-        match rustix::io::read(stdin(), &mut byte) {
-            Ok(0) => return Ok(false),
-            Ok(_) => text.push(byte[0]),
-            Err(Errno::INTR) => {}
-            Err(Errno::AGAIN) => _ = poll(&mut [PollFd::new(&stdin(), PollFlags::IN)], None)?,
-            Err(error) => return Err(error.into()),
-        }
+        let Some(byte) = terminal::read_byte()? else { return Ok(false) };
+        text.push(byte);
         let end: &[u8] = if Utf16::detect(text) == Some(Utf16::Little) { b"\n\0" } else { b"\n" };
         if text.ends_with(end) {
             return Ok(true);
         }
     }
     Ok(false)
-}
-
-/// A terminal that does not show typed text, until this value is dropped.
-pub(super) struct Hidden(Termios);
-
-impl Hidden {
-    /// Hides what a person types. Returns `None` without a terminal.
-    pub(crate) fn start() -> Option<Self> {
-        let before = tcgetattr(stdin()).ok()?;
-        let mut settings = before.clone();
-        settings.local_modes.remove(LocalModes::ECHO);
-        // The cursor still moves to the next line at the end.
-        settings.local_modes.insert(LocalModes::ECHONL);
-        tcsetattr(stdin(), OptionalActions::Now, &settings).ok()?;
-        Some(Self(before))
-    }
-}
-
-impl Drop for Hidden {
-    /// Restores the terminal. The rest of a paste is lost: a shell would take it for commands, and remember them.
-    fn drop(&mut self) {
-        let _ = tcsetattr(stdin(), OptionalActions::Flush, &self.0);
-    }
 }

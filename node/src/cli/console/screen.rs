@@ -5,11 +5,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rustix::stdio::stdout;
-
 use super::draft::Draft;
 use super::prompt::{Gate, Turn};
-use crate::cli::stdout::{columns, write_all};
+use crate::cli::stdout::columns;
+use crate::platform::terminal::write;
 
 /// How long the printer leaves the editor to finish drawing. The editor announces a change before it draws it, and does
 /// not say when it is done.
@@ -47,12 +46,12 @@ impl Screen {
     pub(super) fn print(&self, lines: &[u8]) -> io::Result<()> {
         let turn = self.gate.wait();
         if *turn == Turn::Printer {
-            return write_all(stdout(), lines);
+            return write(lines);
         }
         // The lock keeps the editor from starting on another change.
         let (draft, drawn_by) = &*self.lock();
         thread::sleep(drawn_by.saturating_duration_since(Instant::now()));
-        write_all(stdout(), draft.below(&String::from_utf8_lossy(lines), columns()).as_bytes())
+        write(draft.below(&String::from_utf8_lossy(lines), columns()).as_bytes())
     }
 
     fn lock(&self) -> MutexGuard<'_, (Draft, Instant)> {

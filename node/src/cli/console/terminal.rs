@@ -9,9 +9,6 @@ use std::thread;
 
 use futures::channel::mpsc;
 use futures::{SinkExt as _, StreamExt as _};
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::stdio::{stdin, stdout};
-use rustix::termios::{OptionalActions, QueueSelector, Termios, tcflush, tcgetattr, tcsetattr};
 use rustyline::completion::Completer;
 use rustyline::error::ReadlineError;
 use rustyline::highlight::{CmdKind, Highlighter};
@@ -26,18 +23,12 @@ use super::complete;
 use super::draft::Draft;
 use super::present::Present;
 use super::screen::Screen;
-use crate::cli::signals;
 use crate::cli::stdin::{Input, MAX_LINES_WAITING};
-use crate::cli::stdout::{Output, write_all};
-
-/// The sequence that ends bracketed paste, which the editor turns on.
-const BRACKETED_PASTE_OFF: &[u8] = b"\x1b[?2004l\n";
+use crate::cli::stdout::Output;
+use crate::platform::terminal::{Settings, discard_rest_of_paste, receive_resizes};
 
 /// How long the editor waits for the rest of an escape sequence.
 const ESCAPE_TIMEOUT_MS: u16 = 250;
-
-/// The silence after which a paste counts as over.
-const PASTE_PAUSE: Timespec = Timespec { tv_sec: 0, tv_nsec: 500_000_000 };
 
 /// A person's terminal.
 pub(super) struct Terminal {
@@ -49,7 +40,7 @@ pub(super) struct Terminal {
     prompts: Option<std_mpsc::Sender<(String, String)>>,
     began_command: Arc<AtomicBool>,
     /// The terminal's settings from before the editor changed them.
-    before: Option<Termios>,
+    before: Option<Settings>,
 }
 
 impl Terminal {
@@ -94,7 +85,7 @@ impl Terminal {
         let (lines, typed) = mpsc::channel(MAX_LINES_WAITING);
         thread::Builder::new().name("editor".into()).spawn(move || edit(editor, &asked, lines))?;
         let output = Output::start("terminal", move |lines| screen.print(lines))?;
-        let before = tcgetattr(stdin()).ok();
+        let before = Settings::save();
         Ok(Some((Self { present, moves_cursor, prompts: Some(prompts), began_command, before }, typed, output)))
     }
 
@@ -130,13 +121,8 @@ impl Terminal {
 impl Drop for Terminal {
     /// Restores the terminal's settings if the editor still waits for a line.
     fn drop(&mut self) {
-        let Some(before) = &self.before else { return };
         // The gate would tell as well, but a printer that is stuck on the terminal holds it.
-        if tcgetattr(stdin()).is_ok_and(|now| now.local_modes != before.local_modes) {
-            // The terminal may be gone, which is no reason to fail.
-            let _ = tcsetattr(stdin(), OptionalActions::Now, before);
-            end_bracketed_paste();
-        }
+        self.before.iter().for_each(Settings::restore);
     }
 }
 
@@ -145,20 +131,13 @@ pub(crate) fn is_present() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal()
 }
 
-/// Ends bracketed paste. A terminal that takes nothing must not keep this process alive.
-pub(crate) fn end_bracketed_paste() {
-    if poll(&mut [PollFd::new(&stdout(), PollFlags::OUT)], Some(&Timespec::default())) == Ok(1) {
-        let _ = write_all(stdout(), BRACKETED_PASTE_OFF);
-    }
-}
-
 /// Edits one line for each prompt, until the person or the program ends that.
 fn edit(
     mut editor: Editor<Watch, DefaultHistory>,
     prompts: &std_mpsc::Receiver<(String, String)>,
     mut lines: mpsc::Sender<Input>,
 ) {
-    signals::receive_resizes();
+    receive_resizes();
     // The text typed before a byte that is not UTF-8. The next prompt begins with it.
     let mut kept = String::new();
     while let Ok((prompt, draft)) = prompts.recv() {
@@ -189,16 +168,6 @@ fn edit(
             }
         };
         if transport::runtime::block_on(lines.send(input)).is_err() {
-            return;
-        }
-    }
-}
-
-/// Drops input until it pauses. After an error within a paste, the editor would take the remaining lines for typed ones.
-fn discard_rest_of_paste() {
-    loop {
-        let goes_on = poll(&mut [PollFd::new(&stdin(), PollFlags::IN)], Some(&PASTE_PAUSE)) != Ok(0);
-        if tcflush(stdin(), QueueSelector::IFlush).is_err() || !goes_on {
             return;
         }
     }

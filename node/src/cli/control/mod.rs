@@ -6,7 +6,6 @@
 mod client;
 mod held;
 mod server;
-mod socket;
 
 use std::convert::Infallible;
 use std::io;
@@ -19,9 +18,9 @@ use std::time::Duration;
 use async_channel::Sender;
 use transport::runtime::block_on;
 
-pub(crate) use self::socket::Socket;
 use crate::cli::exit::Failure;
 use crate::cli::place::{self, Place};
+use crate::platform::socket::Socket;
 use crate::{Config, Name, Node};
 
 /// The time for the last lines to clients, once the member has left.

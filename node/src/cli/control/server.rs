@@ -11,9 +11,9 @@ use futures::{AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased}
 use transport::runtime::{UnixListener, UnixStream, sleep_until};
 
 use super::client::Client;
-use super::socket::Socket;
 use crate::Node;
 use crate::cli::command::json::{Wishes, error};
+use crate::platform::socket::Socket;
 
 /// The most clients at once. They are programs of one user, who has few.
 const MAX_CLIENTS: usize = 32;

@@ -1,35 +1,29 @@
 //! `folkmoot run --on-leader`: a command that runs while this member holds the lease.
 //!
-//! The member passes the deadlines of its lease to a [`supervisor`] process, and keeps its guard until that reports
+//! The member passes the deadlines of its lease to a supervisor process, and keeps its guard until that reports
 //! that nothing of the command is left.
 
-mod family;
-mod orders;
 mod restarts;
-pub(crate) mod supervisor;
 
 use std::ffi::OsString;
-use std::os::fd::OwnedFd;
-use std::os::unix::net::UnixStream;
-use std::os::unix::process::CommandExt as _;
+use std::io;
 use std::path::Path;
 use std::pin::pin;
-use std::process::Command;
 use std::time::Instant;
-use std::{env, io};
 
 use futures::future::OptionFuture;
 use futures::{FutureExt as _, StreamExt as _, select_biased};
 use tracing::{info, warn};
 use transport::runtime::sleep;
 
-use self::family::Family;
-use self::orders::{Line, Order, Report};
 use self::restarts::{Next, RESTART_PAUSE, Restarts};
+use crate::cli::diagnostics;
 use crate::cli::exit::Failure;
 use crate::cli::options::{CommandLine, Job};
 use crate::cli::signals::Signals;
-use crate::cli::{diagnostics, executable};
+use crate::platform;
+use crate::platform::orders::{Line, Order, Report};
+use crate::platform::socket::UnixStream;
 use crate::{Leading, Node};
 
 /// A job, and the connection to its supervisor.
@@ -55,16 +49,10 @@ impl Supervised {
     ///
     /// The command cannot be run, which had better show now than at a failover.
     pub(crate) fn prepare(job: Job) -> Result<Self, Failure> {
-        executable::check(&job.command.program)?;
-        Family::adopt_orphans();
-        let spawn = || {
-            let (ours, theirs) = UnixStream::pair()?;
-            let mut command = Command::new(env::current_exe()?);
-            command.arg0(supervisor::NAME).stdin(OwnedFd::from(theirs)).process_group(0);
-            // The service manager listens to the member alone.
-            command.env_remove("NOTIFY_SOCKET").env_remove("WATCHDOG_USEC").spawn().map(|_| ours)
-        };
-        Ok(Self { job, stream: spawn().map_err(|source| Failure::System { what: "start a supervisor", source })? })
+        let program = &job.command.program;
+        platform::job::find(program).map_err(|source| Failure::Command { program: program.clone(), source })?;
+        let stream = platform::job::start_supervisor();
+        Ok(Self { job, stream: stream.map_err(|source| Failure::System { what: "start a supervisor", source })? })
     }
 
     /// Runs the job whenever the member leads. Returns the exit code when the member should leave, or has left.
@@ -121,14 +109,14 @@ fn start(job: &Job, guard: &Leading, node: &Node, socket: Option<&Path>) -> Orde
 
 /// Keeps the supervisor informed until nothing of the command is left, and only then drops the guard.
 async fn attend(job: &Job, guard: Leading, line: &mut Line<Report>, signals: &mut Signals) -> Result<End, Failure> {
-    let (mut family, mut is_signalled, mut is_stopping) = (None, false, false);
+    let (mut head, mut is_signalled, mut is_stopping) = (None, false, false);
     loop {
         let mut renewed = pin!(OptionFuture::from((!is_stopping).then(|| guard.nap().fuse())));
         let order = select_biased! {
             report = line.heard.next() => match report {
                 Some(Report::Started(id)) => {
                     info!(id, fence = %guard.fence(), "the command runs");
-                    family = Family::of(id);
+                    head = Some(id);
                     continue;
                 }
                 Some(Report::Ended { code, .. }) if is_signalled => return Ok(End::Signalled(code)),
@@ -152,8 +140,8 @@ async fn attend(job: &Job, guard: Leading, line: &mut Line<Report>, signals: &mu
         line.send(&order).await;
         is_stopping |= matches!(order, Order::Stop);
     }
-    if let Some(family) = &mut family {
-        supervisor::stop(family, transport::clock::uptime() + job.stop_after).await;
+    if let Some(head) = head {
+        platform::job::stop_orphans(head, transport::clock::uptime() + job.stop_after).await;
     }
     Err(Failure::Supervisor)
 }

@@ -2,8 +2,6 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
-use std::os::unix::fs::PermissionsExt as _;
-use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -11,6 +9,7 @@ use tracing::warn;
 
 use crate::Timestamp;
 use crate::file_id::FileId;
+use crate::platform::files::{replace_link, set_mode};
 
 /// The length of the day in a [`Timestamp`].
 const DAY: usize = "2026-11-21".len();
@@ -47,7 +46,7 @@ impl DailyFile {
         let file_name = of_today(name);
         let path = directory.join(&file_name);
         let file = File::options().append(true).create(true).open(&path)?;
-        mode.map_or(Ok(()), |mode| file.set_permissions(fs::Permissions::from_mode(mode)))?;
+        mode.map_or(Ok(()), |mode| set_mode(&path, mode))?;
         let id = FileId::at(&path)?;
         Ok(Self { directory: directory.to_owned(), name, mode, file, file_name, id, may_be_torn: true })
     }
@@ -94,8 +93,7 @@ impl DailyFile {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
         }
-        symlink(&self.file_name, &new)?;
-        fs::rename(&new, &link)
+        replace_link(&link, &self.file_name, &new)
     }
 
     fn path(&self) -> PathBuf {
@@ -108,9 +106,7 @@ pub(super) fn create_directory(directory: &Path, mode: Option<u32>) -> io::Resul
     let missing: Vec<_> = directory.ancestors().take_while(|path| *path != Path::new("") && !path.exists()).collect();
     fs::create_dir_all(directory)?;
     let Some(readers) = mode.map(|mode| mode & 0o044) else { return Ok(()) };
-    missing
-        .iter()
-        .try_for_each(|path| fs::set_permissions(path, fs::Permissions::from_mode(0o700 | readers | readers >> 2)))
+    missing.iter().try_for_each(|path| set_mode(path, 0o700 | readers | readers >> 2))
 }
 
 /// Returns the name of this day's file.

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::io::{self, BufRead as _, BufReader, Write as _};
-use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
 
@@ -11,6 +10,7 @@ use serde_json::{Value, json};
 use crate::Name;
 use crate::cli::exit::AskError;
 use crate::cli::place::{self, Place, Target};
+use crate::platform::socket::{self, UnixStream};
 
 /// The longest wait for an answer. The member itself waits up to 5 s for other members.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(7);
@@ -74,7 +74,7 @@ impl Target {
 
 impl Member {
     fn connect(path: &Path) -> io::Result<Self> {
-        let stream = UnixStream::connect(path)?;
+        let stream = socket::connect(path)?;
         stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
         Ok(Self(BufReader::new(stream)))
     }

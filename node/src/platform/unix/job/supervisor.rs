@@ -2,6 +2,7 @@
 
 use std::io;
 use std::os::fd::AsFd as _;
+use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -13,10 +14,7 @@ use transport::clock::uptime;
 use transport::runtime::{block_on, sleep};
 
 use super::family::Family;
-use super::orders::{Line, Order, Report};
-
-/// The name by which the program knows that it is the supervisor. `pkill folkmoot` does not match it.
-pub(crate) const NAME: &str = "job-supervisor";
+use crate::platform::orders::{Line, Order, Report};
 
 /// The longest time between two looks at the clock, whose timers stand still while the machine sleeps.
 const MAX_NAP: Duration = Duration::from_millis(250);
@@ -25,11 +23,11 @@ const MAX_NAP: Duration = Duration::from_millis(250);
 const STOPPING_NAP: Duration = Duration::from_millis(10);
 
 /// Follows the orders on stdin until the member is gone.
-pub(crate) fn run() -> io::Result<()> {
+pub(super) fn run() -> io::Result<()> {
     #[cfg(target_os = "linux")]
-    let _ = rustix::thread::set_name(c"job-supervisor");
+    let _ = rustix::thread::set_name(super::SUPERVISOR);
     Family::adopt_orphans();
-    let stream = io::stdin().as_fd().try_clone_to_owned()?.into();
+    let stream = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     block_on(async {
         // The member decides what these mean. Unlike ignored signals, caught ones do not pass to the command.
         use async_signal::Signal::{Child, Hup, Int, Quit, Term};

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use transport::runtime::UnixStream;
 
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Order {
+pub(crate) enum Order {
     /// Starts the command, unless the deadline has passed.
     Start {
         program: OsString,
@@ -26,7 +26,7 @@ pub(super) enum Order {
 
 /// Each start is answered by `Failed`, or by `Ended` after perhaps `Started`.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Report {
+pub(crate) enum Report {
     /// The command runs with this process id.
     Started(u32),
     /// The command could not be started, with this error number.
@@ -36,15 +36,15 @@ pub(super) enum Report {
 }
 
 /// One end of the connection.
-pub(super) struct Line<T> {
+pub(crate) struct Line<T> {
     stream: UnixStream,
     /// What the other end says, until it is gone.
-    pub(super) heard: Fuse<LocalBoxStream<'static, T>>,
+    pub(crate) heard: Fuse<LocalBoxStream<'static, T>>,
 }
 
 impl<T: DeserializeOwned + 'static> Line<T> {
-    pub(super) fn new(stream: std::os::unix::net::UnixStream) -> Self {
-        let stream = UnixStream::from(stream);
+    pub(crate) fn new(stream: impl Into<UnixStream>) -> Self {
+        let stream: UnixStream = stream.into();
         let parse = |(): &mut (), line: std::io::Result<String>| {
             std::future::ready(line.ok().and_then(|line| serde_json::from_str(&line).ok()))
         };
@@ -52,7 +52,7 @@ impl<T: DeserializeOwned + 'static> Line<T> {
     }
 
     /// Sends a line. If the other end is gone, [`heard`](Self::heard) ends and says so.
-    pub(super) async fn send(&self, message: &impl Serialize) {
+    pub(crate) async fn send(&self, message: &impl Serialize) {
         let line = serde_json::to_string(message).expect("it is made of texts and numbers") + "\n";
         (&self.stream).write_all(line.as_bytes()).map(drop).await;
     }

@@ -3,10 +3,29 @@
 use std::fs::{self, DirBuilder, Metadata, Permissions};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt as _, FileTypeExt as _, MetadataExt as _, PermissionsExt as _};
-use std::os::unix::net::{UnixListener, UnixStream};
+use std::os::unix::net::UnixListener;
+pub(crate) use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 
 use transport::runtime;
+
+/// Why there is no [`directory`], and the remedy.
+pub(crate) const NO_DIRECTORY: &str = "members have no usual socket here, since XDG_RUNTIME_DIR names no directory: start \
+    one with --control PATH, and give the same here";
+
+/// Returns this user's private directory for sockets, if the system has one. On macOS the temporary one is that.
+pub(crate) fn directory() -> Option<PathBuf> {
+    let temporary = || cfg!(target_os = "macos").then(std::env::temp_dir).filter(|path| is_private(path));
+    std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from).or_else(temporary).filter(|path| path.is_dir())
+}
+
+fn is_private(directory: &Path) -> bool {
+    fs::metadata(directory).is_ok_and(|found| found.mode() & 0o077 == 0)
+}
+
+pub(crate) fn connect(path: &Path) -> io::Result<UnixStream> {
+    UnixStream::connect(path)
+}
 
 /// A listening socket of which only this user can make use. Its file goes when this is dropped.
 #[derive(Debug)]
@@ -23,7 +42,7 @@ impl Socket {
     /// # Errors
     ///
     /// Another process serves a socket there, another file has the path, or the system refuses it.
-    pub(super) fn bind(path: &Path) -> io::Result<Self> {
+    pub(crate) fn bind(path: &Path) -> io::Result<Self> {
         if let Some(directory) = path.parent().filter(|directory| !directory.as_os_str().is_empty()) {
             DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
         }
@@ -36,12 +55,12 @@ impl Socket {
         Ok(Self { listener, path: path.to_owned(), file })
     }
 
-    pub(super) fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 
     /// Binds the path again if its file was deleted, as happens to a runtime directory at logout. Returns the new handle.
-    pub(super) fn restore(&mut self) -> io::Result<Option<runtime::UnixListener>> {
+    pub(crate) fn restore(&mut self) -> io::Result<Option<runtime::UnixListener>> {
         if fs::exists(&self.path)? {
             return Ok(None);
         }
@@ -50,7 +69,7 @@ impl Socket {
     }
 
     /// Returns a handle to accept clients with.
-    pub(super) fn listener(&self) -> io::Result<runtime::UnixListener> {
+    pub(crate) fn listener(&self) -> io::Result<runtime::UnixListener> {
         Ok(self.listener.try_clone()?.into())
     }
 }

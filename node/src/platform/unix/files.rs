@@ -1,0 +1,55 @@
+//! The owners and permissions of files, and the room for more.
+
+use std::fs::{self, File, Metadata, OpenOptions, Permissions};
+use std::io;
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown};
+use std::path::Path;
+
+use rustix::fs::{OFlags, fcntl_setfl, statvfs};
+use rustix::process::{Resource, geteuid, getrlimit};
+
+/// Opens a file for reading. A pipe without a writer does not stop the caller here.
+pub(crate) fn open_at_once(path: &Path) -> io::Result<File> {
+    OpenOptions::new().read(true).custom_flags(OFlags::NONBLOCK.bits().cast_signed()).open(path)
+}
+
+/// Makes reads of a pipe from [`open_at_once`] wait for its writer.
+pub(crate) fn make_blocking(file: &File) -> io::Result<()> {
+    Ok(fcntl_setfl(file, OFlags::empty())?)
+}
+
+/// Returns the owner of a file, unless that is this user.
+pub(crate) fn other_owner(found: &Metadata) -> Option<u32> {
+    Some(found.uid()).filter(|owner| *owner != geteuid().as_raw())
+}
+
+pub(crate) fn mode(found: &Metadata) -> u32 {
+    found.mode()
+}
+
+pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
+    fs::set_permissions(path, Permissions::from_mode(mode))
+}
+
+/// Gives a file the owner and the permissions of another.
+pub(crate) fn copy_access(from: &Metadata, to: &File) -> io::Result<()> {
+    fchown(to, Some(from.uid()), Some(from.gid()))?;
+    to.set_permissions(from.permissions())
+}
+
+/// Points a symbolic link to a target in one step, by way of the unused path `new`.
+#[cfg(feature = "cli")]
+pub(crate) fn replace_link(link: &Path, target: &str, new: &Path) -> io::Result<()> {
+    std::os::unix::fs::symlink(target, new)?;
+    fs::rename(new, link)
+}
+
+/// Returns the bytes that this user may still write to a directory's disk, if the system says.
+pub(crate) fn free_space(directory: &Path) -> Option<u64> {
+    statvfs(directory).ok().map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize))
+}
+
+/// Returns the most files and connections that this process may open, unless there is no limit.
+pub(crate) fn limit() -> Option<u64> {
+    getrlimit(Resource::Nofile).current
+}

@@ -1,0 +1,92 @@
+//! This process: its limits, the signals that it gets, and what it tells systemd.
+
+use std::process::Command;
+use std::time::Duration;
+use std::{io, thread};
+
+use async_signal::Signal;
+use futures::StreamExt as _;
+use futures::stream::{BoxStream, Fuse, Stream, select};
+use nix::sys::signal::{SIGINT, SIGXFSZ, SigSet};
+use rustix::process::{Resource, Rlimit, setrlimit, umask};
+use sd_notify::NotifyState;
+
+/// Sets the umask, the limits and the signal mask. It must run before the first thread starts.
+pub(crate) fn prepare() -> io::Result<()> {
+    // The conversation is for the members' eyes only, whatever directory keeps it.
+    umask(rustix::fs::Mode::from_raw_mode(0o077));
+    // A core file would have the group's secret. A limit can always be lowered. It does not hold for dumps that the
+    // system passes to a program.
+    let _ = setrlimit(Resource::Core, Rlimit { current: Some(0), maximum: Some(0) });
+    // The usual soft limit of 1,024 descriptors is too low for a full page and gateway.
+    store::platform::raise_file_limit();
+    // A write beyond `ulimit -f` then fails like one to a full disk.
+    Ok(SigSet::from(SIGXFSZ).thread_block()?)
+}
+
+/// Tells a service manager that the start is over, and what the member is doing. Without one, nobody hears it.
+pub(crate) fn report_ready(status: &str) {
+    let _ = sd_notify::notify(&[NotifyState::Ready, NotifyState::Status(status)]);
+}
+
+/// Returns the time after which a service manager ends a member that has not [reported](report_alive), if it does.
+pub(crate) fn watchdog() -> Option<Duration> {
+    sd_notify::watchdog_enabled()
+}
+
+pub(crate) fn report_alive() {
+    let _ = sd_notify::notify(&[NotifyState::Watchdog]);
+}
+
+/// Catches SIGINT, SIGTERM and SIGQUIT from now on, and SIGHUP if it is heeded and not ignored.
+pub(crate) fn requests_to_end(heeds_hangup: bool) -> io::Result<impl Stream<Item = ()> + Send> {
+    let hangup = Some(Signal::Hup).filter(|_| heeds_hangup && !ignores_hangup());
+    let caught = async_signal::Signals::new([Signal::Int, Signal::Term, Signal::Quit].into_iter().chain(hangup))?;
+    let each = caught.filter_map(|signal| async move { signal.ok().map(|_| ()) });
+    Ok(select(each, blocked_interrupts()?))
+}
+
+/// Returns a stream of SIGINT if it is blocked and so reaches no handler. Otherwise the stream is empty.
+fn blocked_interrupts() -> io::Result<async_channel::Receiver<()>> {
+    let (sender, interrupts) = async_channel::bounded(1);
+    if SigSet::thread_get_mask()?.contains(SIGINT) {
+        let forward = move || while SigSet::from(SIGINT).wait().is_ok() && sender.send_blocking(()).is_ok() {};
+        thread::Builder::new().name("interrupts".into()).spawn(forward)?;
+    }
+    Ok(interrupts)
+}
+
+/// Returns a stream of SIGHUP, which does not end the process from now on.
+///
+/// # Errors
+///
+/// The operating system refused.
+pub(crate) fn hangups() -> io::Result<Fuse<BoxStream<'static, ()>>> {
+    Ok(async_signal::Signals::new([Signal::Hup])?.map(drop).boxed().fuse())
+}
+
+/// Returns true if this process should outlive its terminal, as under `nohup`.
+fn ignores_hangup() -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    // Without /proc only unsafe code can ask the system, but a child inherits an ignored signal.
+    let child_survives =
+        || Command::new("/bin/sh").args(["-c", "kill -HUP $$"]).status().is_ok_and(|end| end.success());
+    ignored(&status).map_or_else(child_survives, |mask| mask & 1 != 0)
+}
+
+/// Returns the signals that a process ignores, the first in the lowest bit.
+fn ignored(status: &str) -> Option<u64> {
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"))?;
+    u64::from_str_radix(mask.trim(), 16).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn which_signals_are_ignored_is_read_from_the_status_of_a_process() {
+        assert_eq!(ignored("Name:\tnode\nSigIgn:\t0000000000001001\nSigCgt:\t0\n"), Some(0x1001));
+        assert_eq!(ignored("Name:\tnode\n"), None);
+    }
+}

@@ -1,0 +1,43 @@
+//! Files. Each inherits the access control list of its directory, which is neither checked nor changed.
+
+use std::fs::{File, Metadata};
+use std::io;
+use std::path::Path;
+
+pub(crate) fn open_at_once(path: &Path) -> io::Result<File> {
+    File::open(path)
+}
+
+pub(crate) fn make_blocking(_: &File) -> io::Result<()> {
+    Ok(())
+}
+
+pub(crate) fn other_owner(_: &Metadata) -> Option<u32> {
+    None
+}
+
+pub(crate) fn mode(_: &Metadata) -> u32 {
+    0o600
+}
+
+pub(crate) fn set_mode(_: &Path, _: u32) -> io::Result<()> {
+    Err(io::Error::new(io::ErrorKind::Unsupported, "Windows has no file modes: leave out --log-mode"))
+}
+
+pub(crate) fn copy_access(_: &Metadata, _: &File) -> io::Result<()> {
+    Ok(())
+}
+
+/// Symbolic links need a privilege, so there are none.
+#[cfg(feature = "cli")]
+pub(crate) fn replace_link(_: &Path, _: &str, _: &Path) -> io::Result<()> {
+    Ok(())
+}
+
+pub(crate) fn free_space(_: &Path) -> Option<u64> {
+    None
+}
+
+pub(crate) fn limit() -> Option<u64> {
+    None
+}

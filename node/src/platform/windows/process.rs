@@ -1,0 +1,35 @@
+//! This process, and the one signal that it can get.
+
+use std::io;
+use std::time::Duration;
+
+use async_signal::{Signal, Signals};
+use futures::StreamExt as _;
+use futures::stream::{self, BoxStream, Fuse, Stream};
+use winapi_util::console::Console;
+
+/// Makes a console understand the escape sequences for colours and the cursor.
+pub(crate) fn prepare() -> io::Result<()> {
+    for mut console in [Console::stdout(), Console::stderr()].into_iter().flatten() {
+        let _ = console.set_virtual_terminal_processing(true);
+    }
+    Ok(())
+}
+
+/// No service manager listens.
+pub(crate) fn report_ready(_: &str) {}
+
+pub(crate) fn watchdog() -> Option<Duration> {
+    None
+}
+
+pub(crate) fn report_alive() {}
+
+/// Catches Ctrl-C from now on.
+pub(crate) fn requests_to_end(_heeds_hangup: bool) -> io::Result<impl Stream<Item = ()> + Send> {
+    Ok(Signals::new([Signal::Int])?.map(drop))
+}
+
+pub(crate) fn hangups() -> io::Result<Fuse<BoxStream<'static, ()>>> {
+    Ok(stream::pending().boxed().fuse())
+}

@@ -1,0 +1,42 @@
+//! The refusal of the control socket.
+
+use std::io;
+/// A stand-in that is never created.
+pub(crate) use std::net::TcpStream as UnixStream;
+use std::path::{Path, PathBuf};
+
+use transport::runtime::UnixListener;
+
+/// Why there is no [`directory`], and the remedy.
+pub(crate) const NO_DIRECTORY: &str =
+    "Windows has no control socket: use the member's console, --json or --web instead";
+
+pub(crate) fn directory() -> Option<PathBuf> {
+    None
+}
+
+pub(crate) fn connect(_: &Path) -> io::Result<UnixStream> {
+    Err(io::Error::new(io::ErrorKind::Unsupported, NO_DIRECTORY))
+}
+
+/// There is no such socket.
+#[derive(Debug)]
+pub(crate) enum Socket {}
+
+impl Socket {
+    pub(crate) fn bind(_: &Path) -> io::Result<Self> {
+        Err(io::Error::new(io::ErrorKind::Unsupported, "Windows has none"))
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        match *self {}
+    }
+
+    pub(crate) fn restore(&mut self) -> io::Result<Option<UnixListener>> {
+        match *self {}
+    }
+
+    pub(crate) fn listener(&self) -> io::Result<UnixListener> {
+        match *self {}
+    }
+}

@@ -1,0 +1,76 @@
+//! Linux and macOS.
+
+use std::fs::{self, DirBuilder, File, Metadata, OpenOptions};
+use std::io;
+use std::os::unix::fs::{DirBuilderExt as _, FileExt as _, MetadataExt as _, OpenOptionsExt as _};
+use std::path::Path;
+
+use rustix::fs::OFlags;
+use rustix::io::Errno;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+/// A file that can always be opened.
+pub(crate) const NULL_DEVICE: &str = "/dev/null";
+
+/// The limit of open files to ask for where the system names no maximum. macOS refuses more.
+const OPEN_MAX: u64 = 10_240;
+
+/// Returns the options for a file that only its owner may use.
+pub fn private_file() -> OpenOptions {
+    let mut options = OpenOptions::new();
+    options.mode(0o600);
+    options
+}
+
+/// Creates a directory that only its owner may use.
+///
+/// # Errors
+///
+/// It exists, or its parent does not or may not be written.
+pub fn create_private_directory(path: &Path) -> io::Result<()> {
+    DirBuilder::new().mode(0o700).create(path)
+}
+
+/// Makes the names in a directory survive a loss of power. On macOS this flushes the drive's cache too.
+///
+/// # Errors
+///
+/// The directory cannot be opened, or the disk fails.
+pub fn sync_directory(path: &Path) -> io::Result<()> {
+    File::open(path)?.sync_all()
+}
+
+/// Raises the limit of open files as far as possible, and returns it unless there is none.
+pub fn raise_file_limit() -> Option<u64> {
+    let limit = getrlimit(Resource::Nofile);
+    let wanted = limit.maximum.or(limit.current.map(|current| current.max(OPEN_MAX)));
+    if setrlimit(Resource::Nofile, Rlimit { current: wanted, ..limit }).is_ok() { wanted } else { limit.current }
+}
+
+/// Returns the options for a path that must not be a symbolic link.
+pub(crate) fn unlinked_file() -> OpenOptions {
+    let mut options = OpenOptions::new();
+    options.custom_flags(OFlags::NOFOLLOW.bits().cast_signed());
+    options
+}
+
+pub(crate) fn is_open_to_others(found: &Metadata) -> bool {
+    found.mode() & 0o077 != 0
+}
+
+/// Returns the numbers of a file's device, and of the file there.
+pub(crate) fn file_numbers(path: &Path) -> io::Result<(u64, u64)> {
+    fs::metadata(path).map(|found| (found.dev(), found.ino()))
+}
+
+pub(crate) fn write_at_start(file: &File, bytes: &[u8]) -> io::Result<()> {
+    file.write_all_at(bytes, 0)
+}
+
+pub(crate) fn lacks_files(error: &io::Error) -> bool {
+    matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE))
+}
+
+pub(crate) fn lacks_threads(error: &io::Error) -> bool {
+    Errno::from_io_error(error) == Some(Errno::AGAIN)
+}

@@ -1,0 +1,76 @@
+//! Windows, where a new file inherits its permissions from its directory.
+
+use std::fs::{self, File, Metadata, OpenOptions};
+use std::io::{self, Seek as _, Write as _};
+use std::os::windows::fs::OpenOptionsExt as _;
+use std::path::Path;
+
+use winapi_util::{Handle, file};
+
+/// A file that can always be opened.
+pub(crate) const NULL_DEVICE: &str = "NUL";
+
+const FILE_FLAG_BACKUP_SEMANTICS: u32 = 0x0200_0000;
+const FILE_FLAG_OPEN_REPARSE_POINT: u32 = 0x0020_0000;
+const ERROR_TOO_MANY_OPEN_FILES: i32 = 4;
+const WSAEMFILE: i32 = 10_024;
+
+/// Returns the options for a file that is as private as its directory.
+pub fn private_file() -> OpenOptions {
+    OpenOptions::new()
+}
+
+/// Creates a directory that is as private as its parent.
+///
+/// # Errors
+///
+/// It exists, or its parent does not or may not be written.
+pub fn create_private_directory(path: &Path) -> io::Result<()> {
+    fs::create_dir(path)
+}
+
+/// Makes the names in a directory survive a loss of power, on file systems that can flush one.
+///
+/// # Errors
+///
+/// There is no such directory.
+pub fn sync_directory(path: &Path) -> io::Result<()> {
+    let opened = OpenOptions::new().write(true).custom_flags(FILE_FLAG_BACKUP_SEMANTICS).open(path);
+    opened.and_then(|directory| directory.sync_all()).or_else(|_| fs::metadata(path).map(drop))
+}
+
+/// Returns the limit of open files: there is none.
+pub fn raise_file_limit() -> Option<u64> {
+    None
+}
+
+/// Returns the options for a path whose symbolic link must not be followed.
+pub(crate) fn unlinked_file() -> OpenOptions {
+    let mut options = OpenOptions::new();
+    options.custom_flags(FILE_FLAG_OPEN_REPARSE_POINT);
+    options
+}
+
+/// Access control lists are not inspected.
+pub(crate) fn is_open_to_others(_: &Metadata) -> bool {
+    false
+}
+
+/// Returns the numbers of a file's volume, and of the file there.
+pub(crate) fn file_numbers(path: &Path) -> io::Result<(u64, u64)> {
+    file::information(Handle::from_path_any(path)?).map(|found| (found.volume_serial_number(), found.file_index()))
+}
+
+pub(crate) fn write_at_start(mut file: &File, bytes: &[u8]) -> io::Result<()> {
+    file.rewind()?;
+    file.write_all(bytes)
+}
+
+pub(crate) fn lacks_files(error: &io::Error) -> bool {
+    matches!(error.raw_os_error(), Some(ERROR_TOO_MANY_OPEN_FILES | WSAEMFILE))
+}
+
+/// Only memory limits the number of threads.
+pub(crate) fn lacks_threads(_: &io::Error) -> bool {
+    false
+}
