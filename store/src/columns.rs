@@ -19,6 +19,7 @@ use uuid::Uuid;
 use super::log_bounds::LogBounds;
 use super::row::{Row, decode_said};
 use super::snapshot;
+use super::unsigned::Unsigned;
 
 /// The columns of an entry, in the order in which [`entry`] reads them.
 pub(super) const ENTRY: &str = "idx, kind, session, number, sent_at, from_id, from_name, text, entry, checksum";
@@ -155,7 +156,7 @@ pub(super) fn write_entries(connection: &Connection, after: u64, entries: &Entri
         let row = Row::new(index, &entry).map_err(unstorable)?;
         let line = row.line.as_ref();
         statement.execute(params![
-            row.index.number(),
+            Unsigned(row.index.number()),
             row.kind,
             line.map(|line| *line.id.session.uuid().as_bytes()),
             line.map(|line| line.id.number.cast_signed()),

@@ -11,6 +11,7 @@ use super::batch::Batch;
 use super::columns::{self, Log};
 use super::displaced::Ledger;
 use super::retention::{self, Expired};
+use super::unsigned;
 use super::{charter, names, records, schema};
 
 /// The most peers in the address book. The one that has been absent longest goes first.
@@ -116,7 +117,7 @@ impl Database {
     pub(super) fn checkpoint(&self) -> Result<u64> {
         let held = |row: &rusqlite::Row<'_>| Ok(row.get::<_, i64>(1)?.abs_diff(row.get(2)?));
         let pages = self.connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], held)?;
-        Ok(pages * self.connection.pragma_query_value(None, "page_size", |row| row.get::<_, u64>(0))?)
+        Ok(pages * self.connection.pragma_query_value(None, "page_size", unsigned::first)?)
     }
 
     /// Copies all committed pages, and empties the write-ahead log. Returns false if a reader still uses the log.

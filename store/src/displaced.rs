@@ -15,6 +15,7 @@ use uuid::Uuid;
 use super::batch::ROW_OVERHEAD;
 use super::columns::{self, ENTRY, Unread};
 use super::row::Row;
+use super::unsigned;
 
 /// What has become of the displaced entries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
@@ -93,7 +94,7 @@ impl Ledger {
         let counts = &mut self.counts;
         each_line(connection, before, self.watched.min(decided), |row, say| {
             let deleted = whole.execute(params![say.lamport.cast_signed(), key(say.id).0])?;
-            match text.query_row(key(say.id), |former| former.get::<_, u64>(0)).optional()? {
+            match text.query_row(key(say.id), unsigned::first).optional()? {
                 Some(was) => {
                     counts.stranded = counts.stranded.saturating_sub(1);
                     counts.moved += u64::from(was != row.index.number());
@@ -106,7 +107,7 @@ impl Ledger {
     }
 
     fn recount(&mut self, connection: &Connection, watched: u64) -> Result<()> {
-        let count = |sql| connection.query_row(sql, [], |row| row.get(0));
+        let count = |sql| connection.query_row(sql, [], unsigned::first);
         self.counts.stranded = count("SELECT count(*) FROM former")?;
         self.counts.withheld = count("SELECT count(*) FROM displaced WHERE kind NOT IN ('line', 'annotation')")?;
         let mut sessions = connection.prepare(
@@ -114,7 +115,8 @@ impl Ledger {
              (SELECT session, number FROM former UNION ALL SELECT session, number FROM displaced WHERE kind != 'line')
              GROUP BY session",
         )?;
-        let sessions = sessions.query_map([], |row| Ok((session(row.get(0)?), row.get(1)?..row.get(2)?)))?;
+        let sessions = sessions
+            .query_map([], |row| Ok((session(row.get(0)?), unsigned::column(row, 1)?..unsigned::column(row, 2)?)))?;
         (self.sessions, self.watched) = (sessions.collect::<Result<_>>()?, watched);
         Ok(())
     }

@@ -63,6 +63,7 @@ mod snapshot;
 pub mod state;
 mod stranded;
 mod syncs;
+mod unsigned;
 mod upkeep;
 mod worker;
 mod writer;

@@ -9,6 +9,7 @@ use history::Entry;
 use rusqlite::{Connection, OptionalExtension as _};
 
 use super::columns::{self, ENTRY, Log};
+use super::unsigned::{self, Unsigned};
 
 /// How much of the history a member keeps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -39,18 +40,19 @@ pub(super) fn review(connection: &mut Connection, keep: Keep) -> columns::Result
     let connection = connection.transaction()?;
     let used = "SELECT (page_count - freelist_count) * page_size
                 FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
-    let (used, bounds) = (connection.query_row(used, [], |row| row.get(0))?, columns::log(&connection)?.bounds);
+    let (used, bounds) = (connection.query_row(used, [], unsigned::first)?, columns::log(&connection)?.bounds);
     let has_expired = match keep {
         Keep::Bytes(most) => used > most,
         Keep::Age(age) => connection
             .prepare_cached("SELECT 1 FROM snapshot WHERE idx > ? AND taken_at < unixepoch() - ?")?
-            .exists([bounds.base, age.as_secs()])?,
+            .exists([bounds.base, age.as_secs()].map(Unsigned))?,
     };
     let first = "SELECT idx FROM snapshot WHERE idx > ? ORDER BY idx";
-    let first = connection.query_row(first, [bounds.base], |row| row.get(0)).optional()?;
+    let first = connection.query_row(first, [Unsigned(bounds.base)], unsigned::first).optional()?;
     let Some(index) = first.filter(|_| has_expired) else { return Ok((used, None)) };
-    let has_entries =
-        connection.prepare_cached("SELECT 1 FROM entries WHERE idx <= ? AND kind = 'entry'")?.exists([index])?;
+    let has_entries = connection
+        .prepare_cached("SELECT 1 FROM entries WHERE idx <= ? AND kind = 'entry'")?
+        .exists([Unsigned(index)])?;
     let mut files = files(&connection, "idx <= ?", index)?;
     if !files.is_empty() {
         files = &files - &self::files(&connection, "idx > ?", index)?;
@@ -61,9 +63,11 @@ pub(super) fn review(connection: &mut Connection, keep: Keep) -> columns::Result
 /// Deletes an expired part, unless the log has been cut or replaced since.
 pub(super) fn delete(connection: &Connection, expired: &Expired, log: &mut Log) -> rusqlite::Result<()> {
     let index = expired.index;
-    if expired.cuts == log.bounds.cuts && connection.prepare("SELECT 1 FROM snapshot WHERE idx = ?")?.exists([index])? {
-        connection.execute("DELETE FROM entries WHERE idx <= ?", [index])?;
-        connection.execute("DELETE FROM snapshot WHERE idx < ?", [index])?;
+    if expired.cuts == log.bounds.cuts
+        && connection.prepare("SELECT 1 FROM snapshot WHERE idx = ?")?.exists([Unsigned(index)])?
+    {
+        connection.execute("DELETE FROM entries WHERE idx <= ?", [Unsigned(index)])?;
+        connection.execute("DELETE FROM snapshot WHERE idx < ?", [Unsigned(index)])?;
         let bounds = &mut log.bounds;
         (bounds.base, bounds.folded, bounds.decided) = (index, bounds.folded.max(index), bounds.decided.max(index));
     }
@@ -73,7 +77,7 @@ pub(super) fn delete(connection: &Connection, expired: &Expired, log: &mut Log) 
 fn files(connection: &Connection, side: &str, index: u64) -> columns::Result<BTreeSet<FileId>> {
     let sql = format!("SELECT {ENTRY} FROM entries WHERE session IS NULL AND kind = 'line' AND {side}");
     let mut statement = connection.prepare_cached(&sql)?;
-    let (mut rows, mut files) = (statement.query([index])?, BTreeSet::new());
+    let (mut rows, mut files) = (statement.query([Unsigned(index)])?, BTreeSet::new());
     while let Some(row) = rows.next()? {
         if let Ok(Entry::Line(say)) = columns::entry(row)?.decode().as_deref() {
             let annotation =

@@ -9,6 +9,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use crate::unsigned::Unsigned;
 use rusqlite::{Connection, OpenFlags, Result, TransactionBehavior};
 
 /// The mark of this program in the header of its databases: `mesh`.
@@ -65,7 +66,7 @@ fn connect_with(path: &Path, flags: OpenFlags) -> Result<Connection> {
 pub(super) fn use_write_ahead_log(connection: &Connection) -> Result<bool> {
     let mode: String = connection.pragma_update_and_check(None, "journal_mode", "wal", |row| row.get(0))?;
     set_synchronous(connection, true)?;
-    connection.pragma_update(None, "journal_size_limit", WAL_BYTES)?;
+    connection.pragma_update(None, "journal_size_limit", Unsigned(WAL_BYTES))?;
     Ok(mode == "wal")
 }
 
@@ -95,7 +96,7 @@ pub(super) fn migrate<T, E: From<rusqlite::Error>>(
     for step in steps.iter().skip(from) {
         transaction.execute_batch(step)?;
     }
-    transaction.pragma_update(None, "user_version", steps.len().max(from))?;
+    transaction.pragma_update(None, "user_version", Unsigned(steps.len().max(from) as u64))?;
     transaction.pragma_update(None, "application_id", APPLICATION_ID)?;
     let filled = fill(&transaction)?;
     transaction.commit()?;

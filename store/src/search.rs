@@ -26,6 +26,7 @@ use super::footing::Footing;
 use super::log_bounds::LogBounds;
 use super::reader::{Answer, MAX_ROWS};
 use super::schema;
+use super::unsigned::{self, Unsigned};
 
 /// The version of the index. A change of the indexed data raises it, and the store then rebuilds older indexes.
 const VERSION: i64 = 2;
@@ -228,7 +229,7 @@ fn update_chunk(
     let unread = |error: rusqlite::Error| Failure::History(error.into());
     let sql = "SELECT idx, text FROM entries WHERE idx > ? AND idx <= ? AND session IS NOT NULL ORDER BY idx LIMIT ?";
     let mut statement = history.prepare_cached(sql).map_err(unread)?;
-    let mut rows = statement.query(params![places.start, places.end, CHUNK]).map_err(unread)?;
+    let mut rows = statement.query([places.start, places.end, CHUNK as u64].map(Unsigned)).map_err(unread)?;
     let transaction = index.transaction().map_err(Failure::Index)?;
     let (mut upto, mut taken) = (places.end, 0);
     while let Some(row) = rows.next().map_err(unread)? {
@@ -236,7 +237,7 @@ fn update_chunk(
         let text: String = row.get(1).map_err(unread)?;
         let mut add =
             transaction.prepare_cached("INSERT INTO words (rowid, said) VALUES (?, ?)").map_err(Failure::Index)?;
-        add.execute(params![place, tokens(&text)]).map_err(Failure::Index)?;
+        add.execute(params![Unsigned(place), tokens(&text)]).map_err(Failure::Index)?;
         taken += 1;
         if taken == CHUNK {
             upto = place;
@@ -256,18 +257,18 @@ fn forget(index: &mut Connection, history: &Connection, peer: PeerId, through: u
     transaction
         .execute_batch("CREATE TABLE IF NOT EXISTS forgotten (cuts INTEGER PRIMARY KEY, upto INTEGER) STRICT")?;
     let before = "SELECT coalesce(max(upto), 0) FROM forgotten WHERE cuts = ?";
-    let before: u64 = transaction.query_row(before, [cuts], |row| row.get(0))?;
+    let before = transaction.query_row(before, [Unsigned(cuts)], unsigned::first)?;
     let mut lines =
         history.prepare("SELECT idx, text FROM entries WHERE idx > ? AND idx <= ? AND session IS NOT NULL")?;
-    for line in
-        lines.query_map([before, through.min(upto)], |row| Ok((row.get::<_, u64>(0)?, row.get::<_, String>(1)?)))?
-    {
+    for line in lines.query_map([before, through.min(upto)].map(Unsigned), |row| {
+        Ok((row.get::<_, i64>(0)?, row.get::<_, String>(1)?))
+    })? {
         let (place, text) = line?;
         let mut remove =
             transaction.prepare_cached("INSERT INTO words (words, rowid, said) VALUES ('delete', ?, ?)")?;
         remove.execute(params![place, tokens(&text)])?;
     }
-    transaction.execute("INSERT OR REPLACE INTO forgotten VALUES (?, ?)", [cuts, through.max(before)])?;
+    transaction.execute("INSERT OR REPLACE INTO forgotten VALUES (?, ?)", [cuts, through.max(before)].map(Unsigned))?;
     cover(&transaction, peer, cuts, upto.max(through))?;
     Ok(transaction.commit()?)
 }
@@ -281,7 +282,7 @@ fn tokens(text: &str) -> String {
 fn find(index: &Connection, query: &Query) -> rusqlite::Result<Vec<i64>> {
     let sql = "SELECT rowid FROM words WHERE words MATCH ? AND rowid < ? ORDER BY rowid DESC LIMIT ?";
     let mut statement = index.prepare_cached(sql)?;
-    let wanted = params![query.words, query.before, query.limit.min(MAX_ROWS) + 1];
+    let wanted = params![query.words, query.before, Unsigned(query.limit.min(MAX_ROWS) as u64 + 1)];
     let places = statement.query_map(wanted, |row| row.get(0))?;
     places.collect()
 }

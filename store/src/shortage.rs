@@ -73,6 +73,8 @@ impl Shortage {
 
 #[cfg(test)]
 mod tests {
+    use rustix::io::Errno;
+
     use super::*;
 
     #[test]

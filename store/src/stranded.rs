@@ -8,6 +8,7 @@ use uuid::Uuid;
 
 use super::displaced::session;
 use super::reader::{MAX_ANSWER_BYTES, MAX_ROWS};
+use super::unsigned;
 
 pub(super) const COLUMNS: &str = "session, number, sent_at, from_id, from_name, text";
 
@@ -38,7 +39,7 @@ pub(super) fn search(connection: &Connection, text: &str, limit: usize) -> Resul
 
 /// Reads a row of [`COLUMNS`].
 pub(super) fn line(row: &rusqlite::Row<'_>) -> Result<Line> {
-    let id = MessageId { session: session(row.get(0)?), number: row.get(1)? };
+    let id = MessageId { session: session(row.get(0)?), number: unsigned::column(row, 1)? };
     let sent_at = Timestamp::from_millis(row.get::<_, i64>(2)?.cast_unsigned());
     let from_id = PeerId::new(Uuid::from_bytes(row.get(3)?));
     let from = Name::from_stored(&row.get::<_, String>(4)?).unwrap_or_else(|_| Name::of_stranger(from_id));
