@@ -2,6 +2,7 @@
 
 mod arguments;
 mod asking;
+mod completions;
 mod environment;
 mod help;
 mod invite;
@@ -22,6 +23,7 @@ use structopt::clap::{Error, ErrorKind};
 
 use self::arguments::Arguments;
 pub(crate) use self::asking::{Asking, Export, Format, Question};
+use self::completions::Completions;
 use self::help::{HELP_WIDTH, grouped, one_line, without_title};
 pub(crate) use self::invite::InviteOptions;
 pub(crate) use self::run::{CommandLine, Job, Once, Restart};
@@ -191,7 +193,7 @@ pub(crate) fn parse(
     let program = arguments.first().map_or_else(program::name, |path| program::name_in(path));
     let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default().to_owned();
     let help = format!("{program} {word} --help");
-    if ["secret", "invite", "join", "run"].contains(&&*word) {
+    if ["secret", "invite", "join", "run", "completions"].contains(&&*word) {
         arguments.remove(1);
         arguments[0] = format!("{program} {word}").into();
     }
@@ -204,6 +206,7 @@ pub(crate) fn parse(
             let concerning = environment.into_iter().filter(|(name, _)| asks && name != "FOLKMOOT_DATA_DIR");
             parse_command(arguments, concerning, &help, Parsed::Invite)
         }
+        "completions" => parse_command(arguments, [], &help, |wanted: Completions| Parsed::Told(wanted.script())),
         "run" => parse_run(arguments, command, environment.into_iter().collect(), &help),
         "join" => parse_member(&program, arguments, environment, Some(InvitationAt::Stdin)),
         option if option.is_empty() || option.starts_with('-') && !asking::has_command(&arguments) => {

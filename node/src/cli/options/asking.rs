@@ -155,7 +155,7 @@ fn moment(text: &str) -> Result<Timestamp, String> {
 
 impl StructOpt for Asking {
     fn clap<'a, 'b>() -> App<'a, 'b> {
-        Own::augment_clap(Arguments::clap().subcommands(COMMANDS.iter().filter_map(subcommand))).about(ABOUT)
+        with_commands(Arguments::clap()).about(ABOUT)
     }
 
     fn from_clap(matches: &ArgMatches<'_>) -> Self {
@@ -188,6 +188,11 @@ impl StructOpt for Asking {
         };
         Self { target: Target { control: control.unwrap_or_default(), member, group }, json, question }
     }
+}
+
+/// Adds the commands for a running member to a program.
+pub(super) fn with_commands<'a, 'b>(program: App<'a, 'b>) -> App<'a, 'b> {
+    Own::augment_clap(program.subcommands(COMMANDS.iter().filter_map(subcommand)))
 }
 
 /// Pairs each JSON field of a shell command with its placeholder.
