@@ -1,0 +1,155 @@
+"""The installed package, against real members: python -m unittest discover --start-directory clients/python/tests"""
+
+import asyncio
+import os
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+from importlib import metadata
+from pathlib import Path
+from unittest import mock
+
+import folkmoot
+
+NAMES = ["alice", "bob", "carol"]
+
+
+def free_port():
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        return server.getsockname()[1]
+
+
+async def next_event(node, kind, **fields):
+    async for event in node.events():
+        if event["event"] == kind and fields.items() <= event.items():
+            return event
+    raise AssertionError(f"{node.name} ended without {kind} {fields}")
+
+
+class ClientTest(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        self.home = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(mock.patch.object(folkmoot._process.log, "disabled", True))
+        # No test takes this long, so the alarm ends a wait that never would.
+        signal.alarm(60)
+        self.addCleanup(signal.alarm, 0)
+
+    async def start(self, name, **options):
+        return await self.enterAsyncContext(folkmoot.start(name, **{"port": 0, **options}))
+
+    async def found(self, **options):
+        ports = {name: free_port() for name in NAMES}
+        options |= {"voters": 3, "leader": [f"127.0.0.1:{port}" for port in ports.values()]}
+        starts = (
+            self.start(name, port=ports[name], data_dir=self.home / name, priority=3 - rank, **options)
+            for rank, name in enumerate(NAMES)
+        )
+        return await asyncio.gather(*starts)
+
+    def send(self, name, number):
+        os.kill(int((self.home / name / "lock").read_text()), number)
+
+    def test_the_package_carries_its_own_version_of_the_program(self):
+        self.assertTrue(Path(folkmoot.program()).is_relative_to(sys.prefix))
+        version = subprocess.check_output([folkmoot.program(), "--version"], text=True)
+        self.assertEqual(version.split(), ["folkmoot", metadata.version("folkmoot")])
+
+    async def test_the_lead_and_the_chat_survive_a_killed_leader(self):
+        alice, bob, carol = await self.found(tag={"role": "test"})
+        with self.assertRaises(folkmoot.LeaseLost):
+            async with alice.leading() as first:
+                self.send("alice", signal.SIGKILL)
+                await asyncio.Future()
+        async with bob.leading() as second:
+            self.assertGreater(second, first)
+            said = await bob.say("zoë is on call 👋")
+            self.assertEqual((await next_event(carol, "message", id=said))["text"], "zoë is on call 👋")
+            await next_event(carol, "confirmed", id=said)
+            self.assertEqual((await carol.leader())["tags"], {"role": "test"})
+        self.assertEqual([event["event"] async for event in alice.events()].count("bye"), 0)
+        with self.assertRaises(folkmoot.Ended):
+            await alice.say("too late")
+
+    async def test_work_is_cancelled_before_a_stopped_member_has_a_successor(self):
+        alice, bob, _ = await self.found(stop_after=0.5)
+
+        async def succeed():
+            async with bob.leading():
+                pass
+
+        with self.assertRaises(folkmoot.LeaseLost):
+            async with alice.leading():
+                self.send("alice", signal.SIGSTOP)
+                self.addCleanup(self.send, "alice", signal.SIGCONT)
+                await asyncio.shield(successor := asyncio.create_task(succeed()))
+        self.assertFalse(successor.done())
+        await successor
+
+    async def test_a_handover_waits_for_the_body_and_leaves_its_own_errors_alone(self):
+        alice, bob, _ = await self.found(stop_after=30)
+        with self.assertRaises(TimeoutError):
+            async with alice.leading(), asyncio.timeout(0):
+                await asyncio.Future()
+        with self.assertRaises(folkmoot.LeaseLost):
+            async with alice.leading():
+                stepping = asyncio.create_task(alice.ask("step-down"))
+                try:
+                    await asyncio.Future()
+                finally:
+                    await asyncio.wait([stepping], timeout=1)
+                    self.assertFalse((await bob.ask("leader"))["lease"])
+        self.assertEqual((await stepping)["leader"]["name"], "bob")
+
+    async def test_an_attached_client_chats_and_leaves_the_member_running(self):
+        alice = await self.start("alice")
+        bob = await self.start("bob", leader=alice.address)
+        async with folkmoot.attach(alice.control) as attached:
+            self.assertTrue(await bob.msg("alice", "psst"))
+            await next_event(attached, "private", text="psst")
+            said = await asyncio.gather(*(attached.say(f"line {number}") for number in range(50)))
+            self.assertEqual([line["id"] for line in await attached.history(50)], said)
+        self.assertEqual([member["name"] for member in await alice.members()], ["alice", "bob"])
+
+    async def test_a_cancelled_question_does_not_answer_the_next(self):
+        alice = await self.start("alice")
+        with self.assertRaises(TimeoutError):
+            async with asyncio.timeout(0):
+                await alice.ask("calc", expression="1+1")
+        self.assertEqual((await alice.ask("calc", expression="2+2"))["value"], 4)
+
+    async def test_dropped_events_are_reported(self):
+        self.enterContext(mock.patch.object(folkmoot._node, "MAX_WAITING_EVENTS", 3))
+        alice = await self.start("alice")
+        for number in range(50):
+            await alice.say(str(number))
+        self.assertEqual((await anext(alice.events()))["code"], "lagged")
+
+    async def test_failures_say_why(self):
+        alice = await self.start("alice")
+        for text, code in (("", "empty"), ("x" * 100_000, "too_long"), ("x" * 2_000_000, "bad_command")):
+            with self.assertRaises(folkmoot.CommandError) as caught:
+                await alice.say(text)
+            self.assertEqual(caught.exception.code, code)
+        with self.assertRaisesRegex(folkmoot.StartError, "1, 3, 5 or 7") as caught:
+            await self.start("bob", voters=2)
+        self.assertEqual(caught.exception.exit_code, 2)
+        with self.assertRaisesRegex(folkmoot.Ended, "no member answers"):
+            await self.enterAsyncContext(folkmoot.attach(self.home / "nothing"))
+
+    async def test_a_member_ends_with_a_cancelled_start_and_with_its_program(self):
+        ports = [free_port() for _ in NAMES]
+        waiting = {"voters": 3, "port": ports[0], "leader": [f"127.0.0.1:{port}" for port in ports]}
+        with self.assertRaises(TimeoutError):
+            async with asyncio.timeout(1):
+                await self.start("early", data_dir=self.home / "early", **waiting)
+        alice = await self.start("alice", port=ports[0])
+        script = f"""import asyncio, os, folkmoot
+async def main():
+    async with folkmoot.start("bob", port=0, leader="{alice.address}"):
+        os._exit(0)
+asyncio.run(main())"""
+        await (await asyncio.create_subprocess_exec(sys.executable, "-c", script, env={"TMPDIR": self.home})).wait()
+        await next_event(alice, "left", name="bob")
