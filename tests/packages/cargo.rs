@@ -1,0 +1,82 @@
+//! Rust programmers' ways in. They take the last commit, and share the target folder so that most libraries are built.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use mesh_tests::program;
+
+use crate::{run, survives_its_leader};
+
+/// A program that has a database of its own beside a member's.
+const EMBEDDING: &str = r#"
+fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let own: String = rusqlite::Connection::open("own.db")?.query_row("SELECT 'own'", [], |row| row.get(0))?;
+    let mut config = node::Config::new("alice".parse()?);
+    (config.port, config.data_dir) = (0, Some("data".into()));
+    node::runtime::block_on(async {
+        let (node, _events) = node::Node::start(config).await?;
+        node.leading().await?.fence();
+        node.say(&own).await?;
+        println!("{}", node.history(node::HistoryQuery::Last(9)).await?.lines.len());
+        node.leave().await;
+        Ok(())
+    })
+}"#;
+
+fn cargo(directory: &Path) -> Command {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.current_dir(directory).env("CARGO_TARGET_DIR", Path::new(env!("CARGO_TARGET_TMPDIR")).join(".."));
+    let of_the_test = |name: &String| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
+    std::env::vars().map(|(name, _)| name).filter(of_the_test).for_each(|name| _ = cargo.env_remove(name));
+    cargo
+}
+
+fn url() -> String {
+    format!("file://{}", program::root().display())
+}
+
+#[test]
+fn the_readmes_command_installs_from_git() {
+    let (home, readme) = (tempfile::tempdir().unwrap(), fs::read_to_string(program::root().join("README.md")).unwrap());
+    let command = readme.lines().find_map(|line| line.strip_prefix("cargo install --locked --git URL")).unwrap();
+    let rest = command.split_whitespace().take_while(|word| *word != "#");
+    run(cargo(home.path()).args(["install", "--locked", "--git", &url()]).args(rest).args(["--debug", "--root", "."]));
+    assert_eq!(fs::read_dir(home.path().join("bin")).unwrap().count(), 1);
+    survives_its_leader(&home.path().join("bin/folkmoot"));
+}
+
+#[test]
+fn a_program_with_its_own_rusqlite_embeds_the_library_from_git() {
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("main.rs"), EMBEDDING).unwrap();
+    let depend_on = |rusqlite: &str| {
+        let manifest = format!(
+            "package = {{ name = 'embedding', edition = '2024' }}\n\
+             bin = [{{ name = 'embedding', path = 'main.rs' }}]\n\
+             profile.dev.package.'*'.debug = false\n\
+             [dependencies]\n\
+             node = {{ git = '{}', default-features = false }}\n\
+             rusqlite = '{rusqlite}'\n",
+            url()
+        );
+        fs::write(home.path().join("Cargo.toml"), manifest).unwrap();
+        let _ = fs::remove_file(home.path().join("Cargo.lock"));
+    };
+    for version in ["0.38", "0.39", "0.40", "0.41"] {
+        depend_on(version);
+        run(cargo(home.path()).arg("generate-lockfile"));
+    }
+    // All other tests run with the newest.
+    depend_on("0.37");
+    assert_eq!([(); 2].map(|()| run(cargo(home.path()).args(["run", "--quiet"]))), ["1\n", "2\n"]);
+}
+
+#[test]
+fn the_libraries_can_be_packaged() {
+    let libraries = ["chat", "election", "group", "history", "node", "overlay", "secure", "store", "transport"];
+    // Verifying would build most of the workspace again for each of them.
+    run(cargo(program::root())
+        .args(["package", "--allow-dirty", "--no-verify"])
+        .args(libraries.map(|name| format!("--package={name}"))));
+}
