@@ -128,7 +128,7 @@ impl<M: StateMachine> Replicated<M> {
     ///
     /// # Errors
     ///
-    /// The state machine has stopped.
+    /// The state machine has stopped, or waits for a snapshot that replaces deleted entries.
     pub async fn read_local<T: Send + 'static>(
         &self,
         query: impl FnOnce(&M) -> T + Send + 'static,

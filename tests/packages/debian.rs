@@ -28,7 +28,7 @@ fn the_history_survives_an_upgrade_and_a_purge_leaves_nothing_else() {
     let (Some(network), homes) = (Network::of(["alpha"]), tempfile::tempdir().unwrap()) else { return };
     let host = Host::boot("alpha", &network, &["alpha"], homes.path());
     host.run(&format!("dpkg --install {}/*.deb", dist().display()));
-    assert!(host.run("echo hello | folkmoot --name alice --port 0").contains("hello"));
+    assert!(host.run(r"printf 'hello\n@history\n' | folkmoot --name alice").contains("hello"));
     assert_eq!(host.run("systemd-analyze verify folkmoot@oncall.service 2>&1"), "");
     host.run("systemd-analyze security --offline=true --threshold=20 folkmoot@oncall.service");
 

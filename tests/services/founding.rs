@@ -146,10 +146,7 @@ fn a_takeover_needs_a_majority_of_disks() {
     let spare = Launch::new("dave", &trio.group).leader(format!("127.0.0.1:{}", trio.ports[0]));
     let dave = spawn("dave", &mut spare.with("--data-dir", trio.path("dave").display()).json());
     event(&dave, "ready");
-    eventually("alice has a quorum again", || {
-        alice.write(takeover);
-        trio.json(0, "status")["quorum"] == true
-    });
+    eventually("the takeover begins", || trio.ask(0, &["takeover", "bob", "carol"]).code == 0);
     trio.ask(0, &["say", "after"]);
     eventually("the group confirms", || has_line(&trio, 0, "after"));
     assert_eq!(trio.json(0, "status")["voters"], 3);

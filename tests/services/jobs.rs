@@ -76,7 +76,8 @@ fn a_signal_ends_a_member_that_waits_and_a_job_that_keeps_failing_moves_on() {
 fn one_of_many_callers_runs_a_key_and_the_others_say_who() {
     let trio = Trio::new();
     let _members = trio.found(&[]);
-    let once = |at, key, script| spawn(key, trio.shell(at, &["run", "--once", key]).args(["--", "sh", "-c", script]));
+    let once =
+        |at, key, script: &str| spawn(key, trio.shell(at, &["run", "--once", key]).args(["--", "sh", "-c", script]));
     let callers = [0, 1, 2, 0, 1, 2].map(|at| once(at, "backup", "echo ran >>journal; exit 3"));
     assert_eq!(callers.iter().map(Process::exit_code).sum::<i32>(), 3);
     assert_eq!(fs::read_to_string(trio.path("journal")).unwrap(), "ran\n");
@@ -97,7 +98,27 @@ fn one_of_many_callers_runs_a_key_and_the_others_say_who() {
         127,
         "cannot run",
     );
+    for (script, code, why) in [("#!/bin/sh\r\n", 126, "Windows line ends"), ("#!/no/such/shell\n", 127, "cannot run")]
+    {
+        assert_eq!(once(0, why, &format!("printf '{script}' >script; chmod +x script")).exit_code(), 0);
+        fails(&spawn("script", trio.shell(0, &["run", "--once", "later"]).args(["--", "./script"])), code, why);
+    }
     assert_eq!(once(0, "later", "exit 5").exit_code(), 5);
+}
+
+#[test]
+fn members_with_a_job_say_when_they_are_removed_or_an_outsider_leads() {
+    let trio = Trio::new();
+    let [alice, _bob, carol] = [0, 1, 2].map(|at| trio.start_job(at, &[], &["sleep", "600"]));
+    trio.until_leads(0);
+    eventually("carol is removed", || trio.ask(0, &["remove", "carol"]).code == 0);
+    fails(&carol, 7, "removed");
+    let refused = trio.ask(0, &["remove", "bob"]);
+    assert!(refused.code == 1 && refused.stderr[0].contains("would lose its quorum"), "{refused:?}");
+
+    let chat = Launch::new("dave", &trio.group).leader(format!("127.0.0.1:{}", trio.ports[0])).with("--priority", 9);
+    let _dave = spawn("dave", &mut chat.json());
+    alice.complaint("that the job runs nowhere", |line| line.contains("dave leads and is no voter"));
 }
 
 #[test]

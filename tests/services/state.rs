@@ -96,4 +96,12 @@ fn the_state_outlives_the_log_and_a_damaged_snapshot_is_not_believed() {
     members = [0, 1, 2].map(|at| start(&trio, at));
     eventually("all have the state again", || members.iter().all(has_last_round));
     assert_eq!(fs::read(damaged.with_extension("damaged")).unwrap(), bytes);
+
+    members.iter().for_each(end);
+    NAMES.iter().for_each(|name| fs::write(snapshot(&trio.path(name)), b"").unwrap());
+    members = [0, 1, 2].map(|at| start(&trio, at));
+    for why in ["is damaged", "a snapshot must replace them"] {
+        members[0].complaint(why, |line| line.contains(why));
+    }
+    assert!(ask(&members[0], ["peek first".into()].into_iter())[0].starts_with("error"));
 }

@@ -107,8 +107,7 @@ async fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     let builder = Node::builder(config)
         .voters(founders.len())
         .keep(Keep::Bytes(setting("KV_KEEP_MIB")?.unwrap_or(100) << 20))
-        .tag(Tag::new("kv", &listener.local_addr()?.to_string())?)
-        .on_obstacle(|obstacle| eprintln!("{obstacle}"));
+        .tag(Tag::new("kv", &listener.local_addr()?.to_string())?);
     let (node, mut events, store) = builder.start_with(Store::default()).await?;
     println!("serving on {}", listener.local_addr()?);
     loop {
@@ -129,6 +128,8 @@ async fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> std::process::ExitCode {
+    // The library warns of whatever an operator must know, such as a missing founder or a damaged snapshot.
+    tracing_subscriber::fmt().with_max_level(tracing::Level::WARN).with_writer(io::stderr).init();
     let ended = run(&std::env::args().skip(1).collect::<Vec<_>>()).await;
     u8::from(ended.inspect_err(|error| eprintln!("kv: {error}")).is_err()).into()
 }

@@ -118,7 +118,8 @@ pub(crate) enum Command {
 pub(crate) enum Held {
     Lead,
     Once(RunKey),
-    Finish(u8),
+    /// The exit code of a run, or `None` if it never began.
+    Finish(Option<u8>),
 }
 
 /// What a command means for a user who takes part through this member.
@@ -290,7 +291,10 @@ async fn remove(node: &Node, name: String) -> Outcome {
     if let Some((id, unreached)) = node.lobby().remove(&name).await? {
         return Ok(Reply::GuestRemoved { id, notice: LINK_KEPT, unreached, name });
     }
-    let wanted = name.parse().map_err(|_| RemoveError::from(RemoveRefusal::Unknown))?;
+    let wanted: Name = name.parse().map_err(|_| RemoveError::from(RemoveRefusal::Unknown))?;
+    if wanted.key() != node.status().await?.name.key() && node.needs_vote_of(wanted.clone()).await? {
+        return Err(CommandError::NeededVoter(wanted));
+    }
     let id = node.remove(wanted).await?;
     let is_open = node.status().await?.secrets.is_empty();
     Ok(Reply::Removed { id, notice: if is_open { OPEN_GROUP } else { SECRET_KEPT }, name })

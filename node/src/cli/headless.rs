@@ -32,11 +32,16 @@ pub(crate) async fn run_job(
     let wanted = options.wanted()?;
     let Some(member) = session::admit(start, wanted, &mut signals, &output).await? else { return Ok(0) };
     let (node, socket, (end, ended)) = (member.node.clone(), member.socket.clone(), async_channel::bounded(1));
-    let running = job.run(node, socket.as_deref(), &mut signals).inspect(|_| _ = end.try_send(()));
+    let running = job.run(node, socket.as_deref(), &mut signals).inspect(|ended| {
+        // A member that has left already must get to say why.
+        if !matches!(ended, Ok(None)) {
+            let _ = end.try_send(());
+        }
+    });
     let mut face = Silent;
     let session = session::run(member, stream::pending().boxed(), Signals::of(ended), output, &mut face);
     let (code, left) = join(running, session).await;
-    left.and(code)
+    left.and(code).map(Option::unwrap_or_default)
 }
 
 /// An interface that shows nothing and takes no input.

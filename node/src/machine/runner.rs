@@ -17,7 +17,7 @@ use transport::runtime::{self, block_on};
 
 use super::transfer::{self, Offers, Request};
 use super::waiting::{Query, Reply, Waiting};
-use super::{Replicated, StateMachine};
+use super::{Replicated, StateMachine, Unavailable};
 use crate::driver::{Feed, Handle, Supply};
 use crate::exchange::{Asked, Exchange};
 
@@ -95,6 +95,7 @@ impl<M: StateMachine> Restored<M> {
             waiting,
             unsaved,
             may_save_at,
+            is_restoring: false,
             trouble,
             driver,
             exchange,
@@ -115,6 +116,8 @@ struct Runner<M: StateMachine> {
     /// The bytes of the entries since the last snapshot.
     unsaved: u64,
     may_save_at: Instant,
+    /// True while the log has a gap behind the state, and no snapshot has filled it.
+    is_restoring: bool,
     /// The last warning, which is not repeated.
     trouble: Option<String>,
     driver: Handle,
@@ -158,6 +161,8 @@ impl<M: StateMachine> Runner<M> {
     fn handle(&mut self, work: Work<M>) -> Result<(), Stop> {
         match work {
             Work::Expect(id, reply) => self.waiting.expect(id, reply, Instant::now()),
+            // A local read may be stale, but a state that has been lost is no answer.
+            Work::Read(0, query) if self.is_restoring => query.fail(Unavailable::Behind),
             Work::Read(index, query) => {
                 self.waiting.read(index, query, (&self.machine, self.position.index()), Instant::now());
             }
@@ -187,6 +192,9 @@ impl<M: StateMachine> Runner<M> {
     }
 
     fn apply(&mut self, excerpt: &Excerpt) -> Result<(), Ended> {
+        if self.is_restoring {
+            self.report(true)?;
+        }
         let Self { machine, position, waiting, .. } = self;
         position.advance(excerpt, |entry| waiting.handle_applied(entry.id, machine.apply(entry)));
         self.unsaved += excerpt.bytes() as u64;
@@ -204,7 +212,8 @@ impl<M: StateMachine> Runner<M> {
     }
 
     /// Tells the group what the saved state covers, and whether the log goes on from there.
-    fn report(&self, is_complete: bool) -> Result<(), Ended> {
+    fn report(&mut self, is_complete: bool) -> Result<(), Ended> {
+        self.is_restoring = !is_complete;
         let saved = self.offers.index();
         block_on(self.driver.send(move |cx| cx.group.handle_state(saved, is_complete, cx.now)))
     }

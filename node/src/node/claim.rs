@@ -83,11 +83,18 @@ impl Node {
 
 impl Turn {
     /// Records that the work has ended with an exit code. Returns true if the group has confirmed that within 5 s.
-    pub async fn finish(mut self, code: u8) -> bool {
+    pub async fn finish(self, code: u8) -> bool {
+        self.end(Some(RunState::Finished(code))).await
+    }
+
+    /// Frees the key, because the work could not begin. Returns true if the group has confirmed that within 5 s.
+    pub async fn withdraw(self) -> bool {
+        self.end(None).await
+    }
+
+    async fn end(mut self, state: Option<RunState>) -> bool {
         let Some(claim) = self.claim.take() else { return false };
-        let end = move |cx: crate::driver::Context<'_>, reply| {
-            cx.services.end_run((claim, Some(RunState::Finished(code)), Some(reply)))
-        };
+        let end = move |cx: crate::driver::Context<'_>, reply| cx.services.end_run((claim, state, Some(reply)));
         runtime::timeout(CONFIRM_TIMEOUT, self.node.ask(end)).await == Some(Ok(()))
     }
 }

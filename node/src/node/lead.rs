@@ -76,6 +76,27 @@ impl Node {
         self.call(|cx| cx.group.tags().clone()).await
     }
 
+    /// Returns the name of another member that leads without being a voter.
+    #[cfg(feature = "cli")]
+    pub(crate) async fn leading_outsider(&self) -> Result<Option<group::Name>, Ended> {
+        self.call(|cx| {
+            let is_outsider = |leader: &&Leader| !leader.me && !cx.group.history().log().voters().contains(&leader.id);
+            cx.group.leader().filter(is_outsider).map(|leader| leader.name.clone())
+        })
+        .await
+    }
+
+    /// Returns true if the voters are fixed, and those in reach are a majority only with the member of this name.
+    #[cfg(feature = "cli")]
+    pub(crate) async fn needs_vote_of(&self, name: group::Name) -> Result<bool, Ended> {
+        self.call(move |cx| {
+            let (log, members) = (cx.group.history().log(), cx.group.members());
+            let stays = |voter| members.iter().any(|member| member.id == voter && member.name.key() != name.key());
+            log.fixed_voters().is_some() && cx.group.has_quorum() && !log.has_majorities(stays)
+        })
+        .await
+    }
+
     /// Returns how many more members with a data directory must join before a [takeover](Self::takeover) is possible.
     /// With fixed voters it needs a majority of their number; other groups need none.
     ///

@@ -5,8 +5,8 @@ use thiserror::Error;
 use crate::text::{self, TextError};
 use crate::{
     AllowError, CalcError, ClaimError, Ended, FileError, Full, HistoryError, InviteOnceError, KeepError, LeaderError,
-    MsgError, NameRefusal, PostError, ProposeError, RemoveError, RemoveRefusal, SayError, StepDownError, TakeoverError,
-    UserRefusal, VoteError,
+    MsgError, Name, NameRefusal, PostError, ProposeError, RemoveError, RemoveRefusal, SayError, StepDownError,
+    TakeoverError, UserRefusal, VoteError,
 };
 
 /// The reasons why a command failed.
@@ -55,6 +55,10 @@ pub(crate) enum CommandError {
     Takeover(#[from] TakeoverError),
     #[error("a takeover needs a majority of --voters: start {0} more with an empty --data-dir first")]
     TooFewDisks(usize),
+    #[error(
+        "nobody was removed: the group would lose its quorum with {0}, so first let a new member replace the missing voter"
+    )]
+    NeededVoter(Name),
     #[error(transparent)]
     StepDown(#[from] StepDownError),
     #[error(transparent)]
@@ -153,6 +157,7 @@ impl CommandError {
             Self::History(HistoryError::Words(_)) => "no_words",
             Self::History(HistoryError::Disk(_)) => "disk_failed",
             Self::History(HistoryError::Gone(_)) => "gone",
+            Self::NeededVoter(_) => "not_removable",
             Self::TooFewDisks(_) => "too_few_disks",
             Self::StepDown(StepDownError::NotLeader(_)) => "not_leader",
             Self::StepDown(StepDownError::Unknown(_)) => "unknown_member",

@@ -131,7 +131,8 @@ pub(crate) static COMMANDS: &[Definition] = &[
     }),
     define("takeover", "NAMES", "goes on without members that are dead", |given| {
         Ok(Command::Takeover { lost: given.names("lost")? })
-    }),
+    })
+    .in_shell(&["lost"], "Go on without these voters, which must be dead for good; it may lose messages"),
     define("status", "", "this member's links, its leader, what is confirmed, whether there is a quorum", |_| {
         Ok(Command::Status)
     })
@@ -154,8 +155,11 @@ pub(crate) static COMMANDS: &[Definition] = &[
         Ok(Command::Held(Held::Once(parse(&given.text("key")?, "a key")?)))
     }),
     define("finish", "CODE", "records the exit code of the run that this connection has won", |given| {
+        if given.switch("withdraw")? {
+            return Ok(Command::Held(Held::Finish(None)));
+        }
         let code = given.number("code")?.and_then(|code| code.try_into().ok());
-        Ok(Command::Held(Held::Finish(code.ok_or("the field \"code\" is a number from 0 to 255")?)))
+        Ok(Command::Held(Held::Finish(Some(code.ok_or("the field \"code\" is a number from 0 to 255")?))))
     }),
     define("leave", "", "leaves the group and ends the program", |_| Ok(Command::Leave)),
 ];

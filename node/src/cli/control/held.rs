@@ -75,10 +75,14 @@ impl Holdings {
         })
     }
 
-    async fn finish(&self, code: u8, wishes: &Wishes) -> Result<String, CommandError> {
+    async fn finish(&self, code: Option<u8>, wishes: &Wishes) -> Result<String, CommandError> {
         let turn = self.0.borrow_mut().turn.take();
         let turn = turn.ok_or_else(|| CommandError::Invalid("this connection has won no run".into()))?;
-        Ok(answer("reply", wishes, json!({ "confirmed": turn.finish(code).await })))
+        let confirmed = match code {
+            Some(code) => turn.finish(code).await,
+            None => turn.withdraw().await,
+        };
+        Ok(answer("reply", wishes, json!({ "confirmed": confirmed })))
     }
 }
 

@@ -9,7 +9,7 @@ use std::ffi::OsString;
 use std::io;
 use std::path::Path;
 use std::pin::pin;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use futures::future::OptionFuture;
 use futures::{FutureExt as _, StreamExt as _, select_biased};
@@ -24,7 +24,10 @@ use crate::cli::signals::Signals;
 use crate::platform;
 use crate::platform::orders::{Line, Order, Report};
 use crate::platform::socket::UnixStream;
-use crate::{Leading, Node};
+use crate::{Ended, Leading, Node};
+
+/// The time between two looks at the leader while this member waits for the lease.
+const OUTSIDER_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A job, and the connection to its supervisor.
 pub(crate) struct Supervised {
@@ -55,30 +58,36 @@ impl Supervised {
         Ok(Self { job, stream: stream.map_err(|source| Failure::System { what: "start a supervisor", source })? })
     }
 
-    /// Runs the job whenever the member leads. Returns the exit code when the member should leave, or has left.
+    /// Runs the job whenever the member leads. Returns the exit code when the member should leave, or `None` if it has left.
     ///
     /// # Errors
     ///
     /// The command cannot be started, or the supervisor is gone.
-    pub(crate) async fn run(self, node: Node, socket: Option<&Path>, signals: &mut Signals) -> Result<u8, Failure> {
+    pub(crate) async fn run(
+        self,
+        node: Node,
+        socket: Option<&Path>,
+        signals: &mut Signals,
+    ) -> Result<Option<u8>, Failure> {
         let (job, mut line) = (self.job, Line::<Report>::new(self.stream));
         let mut restarts = Restarts::new(job.restart);
         loop {
             let guard = select_biased! {
-                () = signals.stream().select_next_some() => return Ok(0),
+                () = signals.stream().select_next_some() => return Ok(Some(0)),
                 _ = line.heard.next() => return Err(Failure::Supervisor),
                 guard = node.leading().fuse() => guard,
+                ended = watch_for_outsiders(&node).fuse() => Err(ended),
             };
-            let Ok(guard) = guard else { return Ok(0) };
+            let Ok(guard) = guard else { return Ok(None) };
             let began = Instant::now();
             line.send(&start(&job, &guard, &node, socket)).await;
             let code = match attend(&job, guard, &mut line, signals).await? {
                 End::Own(code) => code,
-                End::Signalled(code) => return Ok(code),
+                End::Signalled(code) => return Ok(Some(code)),
                 End::Deposed => continue,
             };
             match restarts.handle_end(code, began.elapsed()) {
-                Next::Exit => return Ok(code),
+                Next::Exit => return Ok(Some(code)),
                 Next::Restart if code == 0 => {}
                 Next::Restart => warn!("the command ended with {code}, and starts again"),
                 Next::StepDown => {
@@ -87,10 +96,25 @@ impl Supervised {
                 }
             }
             select_biased! {
-                () = signals.stream().select_next_some() => return Ok(0),
+                () = signals.stream().select_next_some() => return Ok(Some(0)),
                 () = sleep(RESTART_PAUSE).fuse() => {}
             }
         }
+    }
+}
+
+/// Warns when a member leads that probably has no job, such as somebody's chat. Returns when this member has left.
+async fn watch_for_outsiders(node: &Node) -> Ended {
+    let mut known = None;
+    loop {
+        sleep(OUTSIDER_INTERVAL).await;
+        let Ok(outsider) = node.leading_outsider().await else { return Ended };
+        if let Some(name) = outsider.as_ref().filter(|_| outsider != known) {
+            warn!(
+                "{name} leads and is no voter: unless it has this job too, the job runs nowhere, so give the members with the job a higher --priority"
+            );
+        }
+        known = outsider;
     }
 }
 

@@ -169,6 +169,7 @@ impl StructOpt for Asking {
                 let value = match kind {
                     "[N]" => json!(count(&text).ok()),
                     "[new]" => json!(true),
+                    "NAMES" => json!(text.split_whitespace().collect::<Vec<_>>()),
                     _ => json!(text),
                 };
                 Some((field, value))
@@ -208,7 +209,10 @@ fn subcommand<'a, 'b>(command: &Definition) -> Option<App<'a, 'b>> {
         "TEXT" => {
             Arg::with_name(field).value_name(kind).required_unless("stdin").conflicts_with("stdin").multiple(true)
         }
-        _ => Arg::with_name(field).value_name(kind.trim_matches(['[', ']'])).required(true).multiple(kind == "WORDS"),
+        _ => Arg::with_name(field)
+            .value_name(kind.trim_matches(['[', ']']))
+            .required(true)
+            .multiple(["WORDS", "NAMES"].contains(&kind)),
     };
     let stdin = "--stdin 'Take the text from stdin, as one message'";
     let options: &[&str] = match command.form.name {

@@ -39,7 +39,9 @@ pub(super) fn run(target: &Target, &Export { format, since, until }: &Export, js
         answer.reply()?;
         let page: Page<'_> = serde_json::from_str(&answer.line).map_err(unreadable)?;
         if let Some(first) = page.first {
-            stderr::write(&format!("this member lacks the history before #{first}: export from one with a --data-dir"));
+            stderr::write(&format!(
+                "this member lacks the history before #{first}: export from one with a --data-dir and no --keep"
+            ));
         }
         next = None;
         for raw in page.entries {

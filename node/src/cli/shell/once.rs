@@ -27,8 +27,8 @@ pub(crate) fn run(Once { key, target, command }: Once) -> Result<u8, Failure> {
         return Ok(0);
     }
     let ended = job::run_to_end(Command::new(&command.program).args(&command.arguments)).map_err(failed);
-    let finish = json!({ "do": "finish", "code": ended.as_ref().map_or_else(Failure::code, |code| *code) });
-    if !member.ask(&finish).is_ok_and(|answer| answer.fields["confirmed"] == true) {
+    let finish = json!({ "do": "finish", "code": ended.as_ref().ok(), "withdraw": ended.is_err() });
+    if !member.ask(&finish).is_ok_and(|answer| answer.fields["confirmed"] == true) && ended.is_ok() {
         stderr::write("the command has ended, but the group has not confirmed that yet; nobody will repeat it");
     }
     ended

@@ -5,7 +5,8 @@ mod supervisor;
 
 use std::env;
 use std::ffi::{CStr, OsStr};
-use std::io::{self, IsTerminal as _};
+use std::fs::File;
+use std::io::{self, BufRead as _, BufReader, IsTerminal as _, Read as _};
 use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::net::UnixStream;
@@ -26,6 +27,9 @@ use self::family::Family;
 /// The name by which the program knows that it is the supervisor. `pkill folkmoot` does not match it.
 const SUPERVISOR: &CStr = c"job-supervisor";
 
+/// The most bytes of a script's first line that the system reads.
+const MAX_FIRST_LINE: u64 = 256;
+
 /// Looks for a program as `execvp` does.
 ///
 /// # Errors
@@ -39,10 +43,21 @@ pub(crate) fn find(program: &OsStr) -> io::Result<()> {
         env::split_paths(&path).map(|directory| directory.join(program)).collect()
     };
     let is_runnable = |path: &Path| path.is_file() && access(path, Access::EXEC_OK).is_ok();
-    if candidates.iter().any(|path| is_runnable(path)) {
-        return Ok(());
+    if let Some(path) = candidates.iter().find(|path| is_runnable(path)) {
+        return check_first_line(path);
     }
     Err(if candidates.iter().any(|path| path.exists()) { Errno::ACCESS } else { Errno::NOENT }.into())
+}
+
+/// Refuses a script that was saved on Windows. The system would only say that there is no such file.
+fn check_first_line(path: &Path) -> io::Result<()> {
+    let mut line = Vec::new();
+    // A program need not be readable.
+    let _ = File::open(path).and_then(|file| BufReader::new(file.take(MAX_FIRST_LINE)).read_until(b'\n', &mut line));
+    if line.starts_with(b"#!") && line.ends_with(b"\r\n") || line.starts_with("\u{feff}#!".as_bytes()) {
+        return Err(io::Error::other("it has Windows line ends or a byte order mark: convert it, as dos2unix does"));
+    }
+    Ok(())
 }
 
 /// Starts this program again as a supervisor, and returns the connection to it.
