@@ -1,5 +1,7 @@
 //! Each way to install the program, tried outside the checkout.
 
+#![cfg(test)]
+
 mod cargo;
 mod debian;
 mod host;

@@ -1,5 +1,7 @@
 //! Groups with fixed voters, as real processes: their founding, jobs, and replicated state.
 
+#![cfg(test)]
+
 mod faults;
 mod fencing;
 mod founding;

@@ -33,6 +33,7 @@
 mod act;
 mod acting;
 mod addresses;
+mod application;
 mod asking;
 mod checks;
 mod clock;

@@ -8,9 +8,9 @@ use group::{Done, Group};
 use history::{Entries, Read};
 use overlay::{Address, DialFailure, DialId, Overlay, PeerId, PeerInfo, Peering};
 
+use super::application::Application;
 use super::disk::Disk;
 use super::link::{LinkId, Payload};
-use super::services::Application;
 
 /// Something that one process is told, sooner or later.
 #[derive(Clone, Debug)]

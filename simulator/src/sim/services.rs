@@ -1,16 +1,17 @@
 //! A group with fixed voters, whose members each run a job on the leader and a state machine.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
-use group::service::{Duty, Next, Position, Service};
+use group::service::{Duty, Next, Service};
 use group::{Group, Now, Settings};
 use history::{Ballot, Index};
-use overlay::{Address, Incarnation, PeerId};
+use overlay::{Incarnation, PeerId};
 
 use super::Place;
 use super::act::{Identity, Start};
+use super::application::{Application, Setup};
 use super::disk::{Disk, Job};
 use super::mutation::Mutation;
 use super::peer::{Input, Peer};
@@ -22,30 +23,6 @@ const STOPPING: Duration = Duration::from_millis(700);
 
 /// The number of entries that a disk keeps.
 const KEEP: u64 = 12;
-
-/// The command line that all members share.
-#[derive(Debug)]
-pub(super) struct Setup {
-    founders: Vec<Place>,
-    /// The member that last ran at each place.
-    last: BTreeMap<Place, (PeerId, Incarnation)>,
-}
-
-/// Replicated state: the position that it has reached, and the fold up to there.
-pub(super) type State = (Position, u64);
-
-/// The application of one process.
-#[derive(Debug, Default)]
-pub(super) struct Application {
-    listed: Option<Vec<(Address, Option<PeerId>)>>,
-    /// The ballot of its guard, the token of its job, and the end of the lease.
-    guard: Option<(Ballot<PeerId>, Ballot<PeerId>, Instant)>,
-    state: State,
-    /// What the group was last told about the saved state.
-    reported: Option<(u64, bool)>,
-    /// The length of the decided log at the last check.
-    checked: u64,
-}
 
 impl World {
     /// Returns places for the founders of a group with this many fixed voters. All that start from now on list them.

@@ -11,6 +11,7 @@ use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use testkit::Queue;
 
+use super::application::Setup;
 use super::clock::Clock;
 use super::disk::Disk;
 use super::hostile::Hostile;
@@ -18,7 +19,6 @@ use super::link::{Link, LinkId, Payload};
 use super::mutation::Mutation;
 use super::peer::{Input, Peer};
 use super::rules::Rule;
-use super::services::Setup;
 use super::trace::Trace;
 use super::{HEARTBEAT, Place};
 use crate::invariants::Invariants;
