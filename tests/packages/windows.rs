@@ -105,7 +105,7 @@ fn a_windows_member_joins_takes_the_lead_and_keeps_its_history() {
         ("--name dave --port 0 --control socket", 5, "Windows has none"),
         ("run --once key -- cmd", 126, "jobs need Linux or macOS"),
         ("run --on-leader --name dave -- cmd", 126, "jobs need Linux or macOS"),
-        ("--name dave --port 0 --data-dir bob", 6, "another process"),
+        ("--name dave --port 0 --data-dir bob", 6, "is in use"),
         (&format!("--name dave --port {}", bob.port()), 5, "cannot listen"),
     ] {
         let refused = wine.run(words);
