@@ -82,6 +82,12 @@ fn the_wheel_is_a_whole_installation() {
         home.path(),
     );
     survives_its_leader(&home.path().join("clean/bin/folkmoot"));
+    shell(
+        &format!("clean/bin/pip install --quiet --no-index --target elsewhere {}/*.whl", dist().display()),
+        home.path(),
+    );
+    let found = shell("cd elsewhere; python3 -c 'import folkmoot; print(folkmoot.program())'", home.path());
+    assert!(found.ends_with("elsewhere/bin/folkmoot\n"));
     let tests = program::root().join("clients/python/tests");
     shell(&format!("clean/bin/python -B -m unittest discover --start-directory {}", tests.display()), home.path());
 }

@@ -7,6 +7,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from importlib import metadata
 from pathlib import Path
@@ -102,6 +103,28 @@ class ClientTest(unittest.IsolatedAsyncioTestCase):
                     await asyncio.wait([stepping], timeout=1)
                     self.assertFalse((await bob.ask("leader"))["lease"])
         self.assertEqual((await stepping)["leader"]["name"], "bob")
+
+    async def test_a_lease_outlasts_a_blocked_loop_and_ends_with_its_node(self):
+        alice, entered = await self.start("alice", voters=1, data_dir=self.home / "alice"), asyncio.Event()
+
+        async def lead(node):
+            async with node.leading():
+                time.sleep(1.5)
+                await asyncio.sleep(0.1)
+                entered.set()
+                await asyncio.Future()
+
+        async with folkmoot.attach(alice.control) as attached:
+            task = asyncio.create_task(lead(attached))
+            await asyncio.wait([task, asyncio.create_task(entered.wait())], return_when=asyncio.FIRST_COMPLETED)
+            self.assertFalse(task.done())
+        await asyncio.wait([task], timeout=0)
+        self.assertIsInstance(task.exception(), folkmoot.LeaseLost)
+
+    async def test_a_deep_temporary_directory_is_avoided(self):
+        (deep := self.home / ("x" * 110)).mkdir()
+        self.enterContext(mock.patch.object(tempfile, "tempdir", str(deep)))
+        await self.start("alice", leader=set())
 
     async def test_an_attached_client_chats_and_leaves_the_member_running(self):
         alice = await self.start("alice")

@@ -3,7 +3,7 @@
 from ._errors import CommandError, Ended, FolkmootError, LeaseLost, StartError
 from ._lines import Event
 from ._node import Node, attach
-from ._process import program, start
+from ._process import Option, program, start
 
 __all__ = [
     "CommandError",
@@ -12,6 +12,7 @@ __all__ = [
     "FolkmootError",
     "LeaseLost",
     "Node",
+    "Option",
     "StartError",
     "attach",
     "program",

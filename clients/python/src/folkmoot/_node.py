@@ -3,10 +3,10 @@
 import asyncio
 import os
 from collections import deque
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator, AsyncIterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 
-from . import _lease
+from ._lease import Leases
 from ._lines import Connection, Event, connect, read
 
 # The most events that wait for `Node.events`. Beyond that the oldest are dropped, and an error event says so.
@@ -22,6 +22,7 @@ class Node:
         self.name: str = status["name"]
         self.address: str = status["address"]
         self._commands = commands
+        self._leases = Leases(control)
         self._waiting: deque[Event] = deque(maxlen=MAX_WAITING_EVENTS)
         self._dropped = 0
         self._news = asyncio.Event()
@@ -53,7 +54,7 @@ class Node:
         leader = await self.ask("leader")
         return leader if leader["id"] else None
 
-    async def events(self) -> AsyncIterator[Event]:
+    async def events(self) -> AsyncGenerator[Event, None]:
         """Yields what has happened since `start` or `attach`, until the member ends. Each event is yielded once."""
         while self._waiting or not self._reading.done():
             if self._dropped:
@@ -71,7 +72,7 @@ class Node:
         When the lease ends, the body is cancelled at its next `await` and `LeaseLost` is raised. A handover waits for
         the body to end, up to the member's `stop_after`. Only in a group with `voters` is there never a second holder.
         """
-        return _lease.hold(self.control)
+        return self._leases.hold()
 
     async def _read(self, reader: asyncio.StreamReader) -> None:
         while event := await read(reader):
@@ -88,8 +89,11 @@ async def serve(control: str, events: asyncio.StreamReader) -> AsyncIterator[Nod
         try:
             yield node
         finally:
-            node._reading.cancel()
-            await asyncio.wait([node._reading])
+            try:
+                await node._leases.close()
+            finally:
+                node._reading.cancel()
+                await asyncio.wait([node._reading])
 
 
 @asynccontextmanager

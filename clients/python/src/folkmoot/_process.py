@@ -6,19 +6,23 @@ import os
 import shutil
 import tempfile
 from asyncio.subprocess import PIPE, Process
-from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Collection, Iterator, Mapping
 from contextlib import asynccontextmanager, suppress
 from importlib import metadata
+from pathlib import Path
 from typing import TypeAlias
 
 from ._errors import StartError
 from ._lines import MAX_LINE_BYTES, read
 from ._node import Node, serve
 
-Option: TypeAlias = str | float | bool | os.PathLike[str] | Sequence[str] | Mapping[str, str] | None
+Option: TypeAlias = str | float | bool | os.PathLike[str] | Collection[str] | Mapping[str, str] | None
 
 # A member leaves within 2 s of the end of its input.
 LEAVING_SECONDS = 5
+
+# The path of a socket has at most 103 bytes, including the names that `start` adds.
+MAX_FOLDER_BYTES = 75
 
 log = logging.getLogger("folkmoot")
 
@@ -29,7 +33,8 @@ def program() -> str:
         for file in metadata.files("folkmoot") or ():
             if file.name == "folkmoot" and os.path.isfile(path := str(file.locate())):
                 return os.path.normpath(path)
-    if found := shutil.which("folkmoot"):
+    # `pip install --target` puts it beside the package, and records another place.
+    if found := shutil.which("folkmoot", path=Path(__file__).parents[1] / "bin") or shutil.which("folkmoot"):
         return found
     raise StartError("the program folkmoot is neither in this package nor on PATH: install the wheel that carries it")
 
@@ -42,10 +47,10 @@ def arguments(options: Mapping[str, Option]) -> Iterator[str]:
             yield from [option] if value else []
         elif isinstance(value, Mapping):
             yield from (f"{option}={key}={each}" for key, each in value.items())
-        elif isinstance(value, Sequence) and not isinstance(value, str):
+        elif isinstance(value, Collection) and not isinstance(value, str | bytes):
             yield from (f"{option}={each}" for each in value)
         else:
-            yield f"{option}={os.fspath(value) if isinstance(value, os.PathLike) else value}"
+            yield f"{option}={os.fsdecode(value) if isinstance(value, os.PathLike | bytes) else value}"
 
 
 @asynccontextmanager
@@ -55,10 +60,11 @@ async def start(name: str, **options: Option) -> AsyncIterator[Node]:
     Each keyword is an option of `folkmoot --help`: `data_dir="d"` is `--data-dir d`, True is a switch, and a list or a
     dictionary repeats the option. The member's diagnostics go to the logger `folkmoot`.
     """
-    with tempfile.TemporaryDirectory(prefix="folkmoot-") as folder:
+    is_too_deep = len(os.fsencode(tempfile.gettempdir())) > MAX_FOLDER_BYTES
+    with tempfile.TemporaryDirectory(prefix="folkmoot-", dir="/tmp" if is_too_deep else None) as folder:
         options = {**options, "name": name, "json": True, "control": options.get("control") or f"{folder}/control"}
-        if options["control"] == "none" or options.get("headless"):
-            raise ValueError("this client needs the member's control socket and its input")
+        if options["control"] == "none" or any(map(options.get, ("headless", "help", "version"))):
+            raise ValueError("this client needs a member that runs, reads its input and has a control socket")
         try:
             # In a session of its own, the member outlasts Ctrl-C until this program has stopped its work.
             process = await asyncio.create_subprocess_exec(
@@ -68,6 +74,7 @@ async def start(name: str, **options: Option) -> AsyncIterator[Node]:
                 stdout=PIPE,
                 stderr=PIPE,
                 limit=MAX_LINE_BYTES,
+                env=os.environ | {"FOLKMOOT_HEADLESS": ""},
                 start_new_session=True,
             )
         except OSError as error:

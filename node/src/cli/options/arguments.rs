@@ -36,7 +36,7 @@ OTHER COMMANDS:
     folkmoot invite --once                      invite one person
     folkmoot join --name carol --data-dir PATH  join by pasting an invitation
     folkmoot run --help                         run a command on one machine
-    folkmoot completions bash                   print a script for tab completion
+    folkmoot completions bash                   print a completion script
 
 On the console, your text goes to everyone; @help lists the commands, @exit
 leaves.
