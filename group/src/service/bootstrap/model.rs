@@ -51,8 +51,10 @@ fn member(address: usize, generation: usize) -> Member {
     }
 }
 
-/// Returns all that a member may believe of another address: the id there, and a report that came from there.
-fn beliefs(machine: &Machine) -> Vec<(Option<PeerId>, Option<(PeerId, &Stance)>)> {
+/// What a member believes of another address: the id there, and a report that came from there.
+type Belief<'a> = (Option<PeerId>, Option<(PeerId, &'a Stance)>);
+
+fn beliefs(machine: &Machine) -> Vec<Belief<'_>> {
     let reports =
         || machine.iter().flat_map(|member| member.told.iter().map(|stance| Some((member.id, stance)))).chain([None]);
     let ids = machine.iter().map(|member| Some(member.id)).chain([None]);
