@@ -19,7 +19,7 @@ use thiserror::Error;
 pub use self::charter::{Charter, VoterCount, VoterCountError};
 pub use self::obstacle::Obstacle;
 pub use self::once::{Run, RunKey, RunKeyError, RunState};
-pub use self::position::{Excerpt, Next, Position};
+pub use self::position::{Excerpt, Next, Position, Progress};
 pub use self::tags::{Tag, TagError, Tags};
 use crate::error::Ended;
 use crate::name::Name;

@@ -1,8 +1,12 @@
 //! The place in the log that replicated state has reached, and how it goes on from there.
 
-use history::{Entries, Entry, Index, Lineage, Log, Regime, RunningHash};
+use std::io::{self, Read, Write};
+
+use history::{Applied, Entries, Entry, Index, Lineage, Log, Regime, RunningHash, Session, SessionRow};
 use overlay::PeerId;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use crate::body::own_entry;
 use crate::event;
@@ -13,6 +17,13 @@ pub struct Position {
     index: u64,
     hash: RunningHash,
     regime: Option<Regime<PeerId>>,
+}
+
+/// A [`Position`] with the exactly-once table up to there. The log may hold an entry twice, and only that table tells.
+#[derive(Clone, Debug, Default)]
+pub struct Progress {
+    position: Position,
+    applied: Applied,
 }
 
 /// What follows a [`Position`].
@@ -80,20 +91,106 @@ impl Position {
         let may_follow = log.decided() < self.index && theirs.number < mine.number;
         mine != theirs && !may_follow || log.hash_at(self.index).is_some_and(|hash| hash != self.hash)
     }
+}
 
-    /// Moves past an excerpt, and passes the application's entries in it to `apply`.
+impl Progress {
+    /// Reads what [`write`](Self::write) wrote at a position, and not a byte more.
+    ///
+    /// # Errors
+    ///
+    /// The reader fails or ends early.
+    pub fn read(position: Position, from: &mut dyn Read) -> io::Result<Self> {
+        let (floor, count) = take::<(u64, u64), 16>(from)?;
+        let rows = (0..count).map(|_| {
+            let (session, next, last, lamport) = take::<([u8; 16], _, _, _), 40>(from)?;
+            Ok(SessionRow { session: Session::new(Uuid::from_bytes(session)), next, last, lamport })
+        });
+        Ok(Self { position, applied: Applied::from_rows(floor, rows.collect::<io::Result<Vec<_>>>()?) })
+    }
+
+    /// Writes all but the position. A snapshot of the state needs it, to go on as every other member does.
+    ///
+    /// # Errors
+    ///
+    /// The writer fails.
+    pub fn write(&self, to: &mut dyn Write) -> io::Result<()> {
+        put(&(self.applied.floor(), self.applied.len() as u64), to)?;
+        self.applied
+            .rows()
+            .try_for_each(|row| put(&(row.session.uuid().as_bytes(), row.next, row.last, row.lamport), to))
+    }
+
+    /// Returns the position.
+    pub fn position(&self) -> Position {
+        self.position
+    }
+
+    /// Moves past an excerpt, and passes the application's entries in it to `apply`, each once and in its author's order.
     ///
     /// # Panics
     ///
-    /// If the excerpt does not follow this position.
+    /// If the excerpt does not follow the position.
     pub fn advance(&mut self, excerpt: &Excerpt, mut apply: impl FnMut(&event::Entry)) {
-        assert_eq!(excerpt.after, self.index, "replicated state must apply every entry once");
-        for (index, entry) in (self.index + 1..).filter_map(Index::new).zip(excerpt.entries.iter()) {
-            (self.index, self.hash) = (index.number(), self.hash.then(&entry));
-            if let Entry::Line(say) = &*entry {
+        let Self { position, applied } = self;
+        assert_eq!(excerpt.after, position.index, "replicated state must apply every entry once");
+        let void = applied.fold_all(&excerpt.entries, excerpt.after);
+        for (index, entry) in (position.index + 1..).filter_map(Index::new).zip(excerpt.entries.iter()) {
+            (position.index, position.hash) = (index.number(), position.hash.then(&entry));
+            if let Entry::Line(say) = &*entry
+                && !void.contains(&index.number())
+            {
                 own_entry(index, say).iter().for_each(&mut apply);
             }
         }
-        self.regime = excerpt.lineage.at(self.index);
+        position.regime = excerpt.lineage.at(position.index);
+    }
+}
+
+fn put(value: &impl Serialize, to: &mut dyn Write) -> io::Result<()> {
+    to.write_all(&overlay::encode(value).map_err(io::Error::other)?)
+}
+
+fn take<T: DeserializeOwned, const BYTES: usize>(from: &mut dyn Read) -> io::Result<T> {
+    let mut bytes = [0; BYTES];
+    from.read_exact(&mut bytes)?;
+    overlay::decode(&bytes).map_err(io::Error::other)
+}
+
+#[cfg(test)]
+mod tests {
+    use history::{Author, MessageId, Say};
+
+    use super::*;
+
+    /// Returns the numbers of the entries that are applied when the log goes on with these.
+    fn applied(progress: &mut Progress, numbers: &[u64]) -> Vec<u64> {
+        let (author, mut seen) = (Author::new(Uuid::from_u128(1), 1), Vec::new());
+        let line = |&number: &u64| {
+            let (id, body) = (MessageId { session: author.session(), number }, b"\0\0\0\x01\0\x01\0\0\0\0\0\0\0\x01x");
+            let say = Say {
+                id,
+                lamport: number + 1,
+                after: None,
+                heads: Vec::new(),
+                body: body[..].into(),
+                author: Some(author),
+            };
+            std::sync::Arc::new(Entry::Line(say))
+        };
+        let (after, entries) = (progress.position.index, numbers.iter().map(line).collect());
+        let excerpt = Excerpt { after, limit: u64::MAX, entries, lineage: Lineage::default() };
+        progress.advance(&excerpt, |entry| seen.push(entry.id.number));
+        seen
+    }
+
+    #[test]
+    fn an_entry_that_the_log_has_twice_or_too_early_is_applied_once_even_after_a_snapshot() {
+        let (mut progress, mut saved) = (Progress::default(), Vec::new());
+        assert_eq!(applied(&mut progress, &[2, 0, 1, 1, 2]), [0, 1, 2]);
+        progress.write(&mut saved).unwrap();
+        saved.extend(b"state");
+        let mut from = &saved[..];
+        let mut restored = Progress::read(progress.position, &mut from).unwrap();
+        assert_eq!((applied(&mut restored, &[2, 3]), from), (vec![3], &b"state"[..]));
     }
 }

@@ -8,7 +8,7 @@ use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
 
-use crate::log::{Entry, Peer, Piece};
+use crate::log::{Entries, Entry, Peer, Piece};
 use crate::{Author, Batch, MessageId, Say, Session};
 
 /// The most sessions in the table: about 8 MiB. Above it the table forgets the session that was silent for the longest.
@@ -124,6 +124,11 @@ impl Applied {
         let verdict = self.verdict(say);
         self.apply_lines(&say.clone().into(), index);
         verdict
+    }
+
+    /// Folds the entries after the place `after` into the table. Returns the places of the lines that it does not apply.
+    pub fn fold_all<P: Peer>(&mut self, entries: &Entries<P>, after: u64) -> BTreeSet<u64> {
+        entries.placed(after).flat_map(|(place, piece)| place..place + self.fold(piece, place)).collect()
     }
 
     /// Folds the entries from `index` on into the table. Returns the number of the first ones that the table does not

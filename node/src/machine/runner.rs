@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use chat::TAG_STATE_REQUEST;
 use group::Ended;
-use group::service::{Excerpt, Position};
+use group::service::{Excerpt, Progress};
 use history::MessageId;
 use store::state::{StateFile, States};
 use tracing::{error, info, warn};
@@ -52,6 +52,7 @@ pub(crate) struct Restored<M> {
     machine: M,
     /// The state before the first entry, to which a takeover may lead back.
     initial: Vec<u8>,
+    progress: Progress,
     states: States,
     latest: Option<StateFile>,
 }
@@ -62,8 +63,8 @@ impl<M: StateMachine> Restored<M> {
         let (states, mut initial) = (States::of(data_dir), Vec::new());
         machine.save(&mut initial)?;
         let mut latest = states.recover()?;
-        latest.iter_mut().try_for_each(|state| machine.load(&mut state.content()?))?;
-        Ok(Self { machine, initial, states, latest })
+        let progress = latest.as_mut().map(|state| load(&mut machine, state)).transpose()?.unwrap_or_default();
+        Ok(Self { machine, initial, progress, states, latest })
     }
 
     pub(crate) fn index(&self) -> u64 {
@@ -72,7 +73,7 @@ impl<M: StateMachine> Restored<M> {
 
     /// Starts the thread. Returns the application's end of it, and the driver's.
     pub(crate) fn start(self, driver: Handle, exchange: Arc<Exchange>) -> io::Result<(Replicated<M>, Feed)> {
-        let Self { machine, initial, states, latest } = self;
+        let Self { machine, initial, progress, states, latest } = self;
         let (inbox, work) = mpsc::channel();
         let (requests, forward, sink) = (exchange.requests(TAG_STATE_REQUEST), inbox.clone(), inbox.clone());
         runtime::spawn(async move {
@@ -80,15 +81,15 @@ impl<M: StateMachine> Restored<M> {
                 && forward.send(Work::Asked(asked)).is_ok()
             {}
         });
-        let (position, mut offers) = (latest.as_ref().map(StateFile::position).unwrap_or_default(), Offers::default());
+        let mut offers = Offers::default();
         offers.replace(latest);
         let mut feed = Feed::new(move |supply| drop(sink.send(Work::Supply(supply))));
-        feed.want(position);
+        feed.want(progress.position());
         let replicated = Replicated { driver: driver.clone(), inbox: inbox.clone() };
         let (waiting, unsaved, may_save_at, trouble) = (Waiting::new(), 0, Instant::now(), None);
         let runner = Runner {
             machine,
-            position,
+            progress,
             initial,
             states,
             offers,
@@ -106,9 +107,16 @@ impl<M: StateMachine> Restored<M> {
     }
 }
 
+/// Replaces a machine's state with that of a snapshot, and returns how far that reaches.
+fn load(machine: &mut impl StateMachine, state: &mut StateFile) -> io::Result<Progress> {
+    let (position, mut from) = (state.position(), state.content()?);
+    let progress = Progress::read(position, &mut from)?;
+    machine.load(&mut from).map(|()| progress)
+}
+
 struct Runner<M: StateMachine> {
     machine: M,
-    position: Position,
+    progress: Progress,
     initial: Vec<u8>,
     states: States,
     offers: Offers,
@@ -150,7 +158,7 @@ impl<M: StateMachine> Runner<M> {
                 break stop;
             }
             let now = Instant::now();
-            self.waiting.review((&self.machine, self.position.index()), now);
+            self.waiting.review((&self.machine, self.progress.position().index()), now);
             self.offers.review(now);
         };
         if let Stop::Failed(error) = stop {
@@ -164,7 +172,7 @@ impl<M: StateMachine> Runner<M> {
             // A local read may be stale, but a state that has been lost is no answer.
             Work::Read(0, query) if self.is_restoring => query.fail(Unavailable::Behind),
             Work::Read(index, query) => {
-                self.waiting.read(index, query, (&self.machine, self.position.index()), Instant::now());
+                self.waiting.read(index, query, (&self.machine, self.progress.position().index()), Instant::now());
             }
             Work::Supply(Supply::Entries(excerpt)) => self.apply(&excerpt)?,
             Work::Supply(Supply::Stored(excerpt, read, needed)) => {
@@ -181,7 +189,7 @@ impl<M: StateMachine> Runner<M> {
             Work::Asked(asked) => self.answer(&asked)?,
             Work::Fetched(Ok(state)) => self.load(state)?,
             Work::Fetched(Err(error)) => {
-                let index = self.position.index();
+                let index = self.progress.position().index();
                 self.warn(format!(
                     "the log lacks the entries after #{index}, and a snapshot must replace them: {error}"
                 ));
@@ -195,19 +203,19 @@ impl<M: StateMachine> Runner<M> {
         if self.is_restoring {
             self.report(true)?;
         }
-        let Self { machine, position, waiting, .. } = self;
-        position.advance(excerpt, |entry| waiting.handle_applied(entry.id, machine.apply(entry)));
+        let Self { machine, progress, waiting, .. } = self;
+        progress.advance(excerpt, |entry| waiting.handle_applied(entry.id, machine.apply(entry)));
         self.unsaved += excerpt.bytes() as u64;
         self.ask_for_more()?;
         let size = self.offers.latest.as_ref().map_or(0, StateFile::size);
         if self.unsaved >= SNAPSHOT_BYTES.max(2 * size) && self.may_save_at <= Instant::now() {
-            self.save_to_reach(self.position.index())?;
+            self.save_to_reach(self.progress.position().index())?;
         }
         Ok(())
     }
 
     fn ask_for_more(&self) -> Result<(), Ended> {
-        let position = self.position;
+        let position = self.progress.position();
         block_on(self.driver.send(move |cx| cx.services.feed.iter_mut().for_each(|feed| feed.want(position))))
     }
 
@@ -220,15 +228,17 @@ impl<M: StateMachine> Runner<M> {
 
     /// Saves the state if the last snapshot does not reach an index, and the state does.
     fn save_to_reach(&mut self, index: u64) -> Result<(), Ended> {
-        if index <= self.offers.index() || self.position.index() < index {
+        if index <= self.offers.index() || self.progress.position().index() < index {
             return Ok(());
         }
         let began = Instant::now();
-        let draft = self.states.write(self.position, |to| self.machine.save(to));
+        let draft = self
+            .states
+            .write(self.progress.position(), |to| self.progress.write(to).and_then(|()| self.machine.save(to)));
         // State that is ahead of the disk's log could turn out to be of a history that a takeover leaves.
         let sync = || block_on(self.driver.with_storage(|storage| storage.upkeep(|store| store.sync())))?.ok_or(Ended);
         let written = Instant::now();
-        while draft.is_ok() && sync()? < self.position.index() {
+        while draft.is_ok() && sync()? < self.progress.position().index() {
             if written.elapsed() > SAVE_TIMEOUT {
                 return Ok(());
             }
@@ -273,9 +283,9 @@ impl<M: StateMachine> Runner<M> {
     }
 
     fn load(&mut self, mut state: StateFile) -> Result<(), Stop> {
-        state.content().and_then(|mut from| self.machine.load(&mut from)).map_err(Stop::Failed)?;
+        let progress = load(&mut self.machine, &mut state).map_err(Stop::Failed)?;
         info!(index = state.position().index(), bytes = state.size(), "took the state of another member");
-        (self.position, self.unsaved, self.trouble) = (state.position(), 0, None);
+        (self.progress, self.unsaved, self.trouble) = (progress, 0, None);
         self.offers.replace(Some(state));
         self.report(true)?;
         Ok(self.ask_for_more()?)
@@ -285,7 +295,7 @@ impl<M: StateMachine> Runner<M> {
     fn rebuild(&mut self) -> Result<(), Stop> {
         warn!("the state followed a history that has given way to another, and is built again");
         self.states.set_aside().and_then(|()| self.machine.load(&mut &self.initial[..])).map_err(Stop::Failed)?;
-        (self.position, self.unsaved, self.offers) = Default::default();
+        (self.progress, self.unsaved, self.offers) = Default::default();
         self.report(true)?;
         Ok(self.ask_for_more()?)
     }

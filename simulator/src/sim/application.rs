@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use group::service::Position;
+use group::service::Progress;
 use history::Ballot;
 use overlay::{Address, Incarnation, PeerId};
 
@@ -18,7 +18,7 @@ pub(super) struct Setup {
 }
 
 /// Replicated state: the position that it has reached, and the fold up to there.
-pub(super) type State = (Position, u64);
+pub(super) type State = (Progress, u64);
 
 /// The application of one process.
 #[derive(Debug, Default)]

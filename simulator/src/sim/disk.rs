@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::time::Instant;
 
 use election::Epoch;
-use group::service::{Charter, Position};
+use group::service::{Charter, Progress};
 use group::{Name, Recovered, Register, Restored};
 use history::{
     Batch, DisplacedRead, Durable, Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op, Read,
@@ -47,7 +47,7 @@ pub(super) struct Disk {
     pub(super) names: Vec<(PeerId, Name)>,
     pub(super) charter: Option<Charter>,
     /// The application's latest snapshot: its position, and the fold up to there.
-    pub(super) saved: (Position, u64),
+    pub(super) saved: (Progress, u64),
     pool: BTreeMap<MessageId, Say>,
     /// The decided lines that were cut from the log and are not back in it.
     pub(super) displaced: BTreeMap<(u64, Session), Say>,

@@ -62,7 +62,7 @@ impl World {
 
     /// Returns the index that a process's state has reached, and true if it runs the job.
     pub fn application(&self, place: Place) -> Option<(u64, bool)> {
-        self.peer(place).map(|peer| (peer.application.state.0.index(), peer.application.guard.is_some()))
+        self.peer(place).map(|peer| (peer.application.state.0.position().index(), peer.application.guard.is_some()))
     }
 
     /// Creates the mind of a process that starts, and its application.
@@ -74,7 +74,7 @@ impl World {
         now: Now,
     ) -> (Group, Application) {
         let application =
-            Application { state: disk.map(|disk| disk.saved).unwrap_or_default(), ..Application::default() };
+            Application { state: disk.map(|disk| disk.saved.clone()).unwrap_or_default(), ..Application::default() };
         let is_free = settings.seeds.is_empty() || self.is_mutated(&Mutation::ForgottenCharter);
         let stopping = if self.is_mutated(&Mutation::NoStopping) { Duration::ZERO } else { STOPPING };
         let Some(setup) = &mut self.setup else { return (Group::new(settings, now), application) };
@@ -185,12 +185,12 @@ impl World {
     /// Feeds the state machine from memory, from the disk, or else with the state that a member in reach has saved.
     fn apply(&mut self, place: Place) -> bool {
         let Some(Peer { group, application, disk: Some(disk), overlay, .. }) = self.peer(place) else { return false };
-        let (mut state, log) = (application.state, group.history().log());
-        let excerpt = match state.0.next(log) {
+        let (mut state, log) = (application.state.clone(), group.history().log());
+        let excerpt = match state.0.position().next(log) {
             None => return self.report(place, true),
             Some(Next::Entries(excerpt)) => Some(excerpt),
             Some(Next::Stored(_)) if !disk.jobs.is_empty() => return false,
-            Some(Next::Stored(excerpt)) => excerpt.fill(disk.read_after(state.0.index())),
+            Some(Next::Stored(excerpt)) => excerpt.fill(disk.read_after(state.0.position().index())),
             Some(_) => self.fail(&format!("{place}: the state has diverged without a takeover")),
         };
         if let Some(excerpt) = excerpt {
@@ -198,21 +198,25 @@ impl World {
         } else {
             let others =
                 self.peers.iter().flatten().filter(|other| !other.paused && overlay.is_reachable(other.info.id));
-            let offer =
-                others.map(|other| other.application.state).find(|(at, _)| log.first_in_memory() - 1 <= at.index());
+            let offer = others
+                .map(|other| other.application.state.clone())
+                .find(|(at, _)| log.first_in_memory() - 1 <= at.position().index());
             let Some(offer) = offer else { return self.report(place, false) };
             state = if self.is_mutated(&Mutation::SkippedGap) { (offer.0, state.1) } else { offer };
             self.invariants.services.transfers += 1;
-            self.peer_mut(place).and_then(|peer| peer.disk.as_mut()).into_iter().for_each(|disk| disk.saved = state);
+            self.peer_mut(place)
+                .and_then(|peer| peer.disk.as_mut())
+                .into_iter()
+                .for_each(|disk| disk.saved = state.clone());
         }
-        self.must(place, self.invariants.services.check_state(state.0.index(), state.1));
+        self.must(place, self.invariants.services.check_state(state.0.position().index(), state.1));
         self.peer_mut(place).map(|peer| peer.application.state = state).is_some()
     }
 
     fn report(&mut self, place: Place, is_complete: bool) -> bool {
         let (now, is_silent) = (self.group_now(place), self.is_mutated(&Mutation::UnsavedState));
         let Some(Peer { group, application, disk: Some(disk), .. }) = self.peer_mut(place) else { return false };
-        let news = (if is_silent { u64::MAX } else { disk.saved.0.index() }, is_complete);
+        let news = (if is_silent { u64::MAX } else { disk.saved.0.position().index() }, is_complete);
         (application.reported.replace(news) != Some(news)).then(|| group.handle_state(news.0, news.1, now)).is_some()
     }
 
@@ -230,11 +234,12 @@ impl World {
             disk.log.entries = disk.log.entries.iter().skip((index - disk.log.base) as usize).collect();
             (disk.log.base, disk.log.start, disk.log.decided) =
                 (index, disk.log.snapshot.clone(), disk.log.decided.max(index));
-            let is_covered = self.invariants.services.note_trim(index, disk.saved.0.index());
+            let is_covered = self.invariants.services.note_trim(index, disk.saved.0.position().index());
             self.must(place, is_covered);
             return true;
         }
-        let may_save = disk.saved.0.index() < index && (index..=disk.log.len()).contains(&application.state.0.index());
-        may_save.then(|| disk.saved = application.state).is_some()
+        let may_save = disk.saved.0.position().index() < index
+            && (index..=disk.log.len()).contains(&application.state.0.position().index());
+        may_save.then(|| disk.saved = application.state.clone()).is_some()
     }
 }
