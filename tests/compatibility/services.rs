@@ -16,7 +16,7 @@ fn the_release_is_kept_out_of_a_group_with_fixed_voters() {
 
     mesh.peer("alice").kill();
     let downgraded = founder.clone().using(&released).run();
-    assert!(downgraded.code == 6 && downgraded.stderr[0].contains("newer"), "{downgraded:?}");
+    assert!(downgraded.code == 6 && downgraded.stderr.concat().contains("newer"), "{downgraded:?}");
     let alice = mesh.start(founder);
     assert_eq!(history(alice)[0]["text"], "kept");
 }
