@@ -75,8 +75,7 @@ fn a_program_with_its_own_rusqlite_embeds_the_library_from_git() {
 #[test]
 fn the_libraries_can_be_packaged() {
     let libraries = ["chat", "election", "group", "history", "node", "overlay", "secure", "store", "transport"];
-    // Verifying would build most of the workspace again for each of them.
     run(cargo(program::root())
-        .args(["package", "--allow-dirty", "--no-verify"])
+        .args(["package", "--allow-dirty"])
         .args(libraries.map(|name| format!("--package={name}"))));
 }
