@@ -1,5 +1,6 @@
 //! `examples/kv` under random faults, judged by the Wing-Gong-Lowe linearizability checker of `todc-utils`.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Write as _};
@@ -28,11 +29,28 @@ const THINKING: Duration = Duration::from_millis(10);
 /// The number of requests after which the clients go on to the next key, which keeps the checker's search short.
 const PER_KEY: u64 = 200;
 
+/// The longest search for one key. The problem is NP-complete, and a test must fail rather than hang.
+const MAX_STEPS: u32 = 1_000_000;
+
+thread_local!(static STEPS_LEFT: Cell<u32> = const { Cell::new(0) });
+
 /// A request about one key, with its answer if that is known.
 #[derive(Clone, Debug)]
 struct Exchange {
     words: Vec<String>,
     answer: Option<String>,
+    called: Duration,
+    returned: Duration,
+}
+
+impl Exchange {
+    /// Returns the value that the answer shows the key to have had.
+    fn found(&self) -> Option<&str> {
+        match (&self.words[2..], self.answer.as_deref()?) {
+            ([old, _], "ok") => Some(old),
+            (_, answer) => answer.split(' ').nth(1),
+        }
+    }
 }
 
 struct Register;
@@ -45,22 +63,49 @@ impl Specification for Register {
         "-".into()
     }
 
-    fn apply(Exchange { words, answer }: &Exchange, value: &String) -> (bool, String) {
+    fn apply(Exchange { words, answer, .. }: &Exchange, value: &String) -> (bool, String) {
+        let left = STEPS_LEFT.get().checked_sub(1).expect("the checker's search is too long");
+        STEPS_LEFT.set(left);
         let (expected, next) = match &words[2..] {
             [] => (format!("value {value}"), value),
-            [old, _] if old != value => ("mismatch".into(), value),
+            [old, _] if old != value => (format!("mismatch {value}"), value),
             [.., new] => ("ok".into(), new),
         };
-        (answer.as_ref().is_none_or(|answer| *answer == expected), next.clone())
+        (answer.as_ref() == Some(&expected), next.clone())
     }
+}
+
+/// Checks the exchanges about one key, in which no two writes have the same value.
+///
+/// A write without an answer may take effect at any later time, or never, and each such write would double the search.
+/// But if a client found its value, it succeeded before that client's answer. If none did, it may as well never have
+/// happened.
+fn is_linearizable(exchanges: &[Exchange]) -> bool {
+    let settled = exchanges.iter().filter_map(|exchange| {
+        if exchange.answer.is_some() {
+            return Some(exchange.clone());
+        }
+        let written = exchange.words[2..].last()?;
+        let found =
+            exchanges.iter().filter(|other| other.found() == Some(written)).map(|other| other.returned).min()?;
+        Some(Exchange { answer: Some("ok".into()), returned: found.max(exchange.called), ..exchange.clone() })
+    });
+    let mut actions = Vec::new();
+    for (client, exchange) in settled.enumerate() {
+        actions.push((exchange.called, client, Action::Call(exchange.clone())));
+        actions.push((exchange.returned, client, Action::Response(exchange)));
+    }
+    actions.sort_by_key(|(time, ..)| *time);
+    let actions: Vec<_> = actions.into_iter().map(|(_, client, action)| (client, action)).collect();
+    STEPS_LEFT.set(MAX_STEPS);
+    actions.is_empty() || WGLChecker::<Register>::is_linearizable(History::from_actions(actions))
 }
 
 struct Store<'a> {
     site: &'a Site,
     began: Instant,
     requests: AtomicU64,
-    /// Each request, with the times of its call and of its return.
-    history: Mutex<Vec<(Duration, Duration, Exchange)>>,
+    history: Mutex<Vec<Exchange>>,
     is_over: AtomicBool,
 }
 
@@ -87,10 +132,9 @@ impl Store<'_> {
         let (called, told) = (self.began.elapsed(), self.ask(host, line).unwrap_or("error".into()));
         let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
         let answer = (!told.starts_with("error")).then(|| told.clone());
-        if answer.is_some() || words.len() > 2 && !told.starts_with("error: not applied") {
-            // A write without an answer may take effect at any later time.
-            let returned = if answer.is_some() { self.began.elapsed() } else { Duration::MAX };
-            self.history.lock().unwrap().push((called, returned, Exchange { words, answer: answer.clone() }));
+        if !told.starts_with("error: not applied") {
+            let returned = self.began.elapsed();
+            self.history.lock().unwrap().push(Exchange { words, answer: answer.clone(), called, returned });
         }
         answer
     }
@@ -117,24 +161,14 @@ impl Store<'_> {
     /// Returns the first key whose history is not linearizable.
     fn objection(&self) -> Option<String> {
         let (mut by_key, mut answers) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, usize>::new());
-        for (called, returned, exchange) in self.history.lock().unwrap().drain(..) {
+        for exchange in self.history.lock().unwrap().drain(..) {
             let kind = exchange.answer.as_deref().map_or("unknown", |answer| answer.split(' ').next().unwrap());
             *answers.entry(kind.to_owned()).or_default() += 1;
-            let actions = by_key.entry(exchange.words[1].clone()).or_default();
-            let client = actions.len() / 2;
-            actions.extend([
-                (called, client, Action::Call(exchange.clone())),
-                (returned, client, Action::Response(exchange)),
-            ]);
+            by_key.entry(exchange.words[1].clone()).or_default().push(exchange);
         }
         println!("answers: {answers:?}");
         assert!(["ok", "mismatch", "value"].iter().all(|kind| answers.contains_key(*kind)));
-        by_key.into_iter().find_map(|(key, mut actions)| {
-            actions.sort_by_key(|(time, ..)| *time);
-            let history =
-                History::from_actions(actions.into_iter().map(|(_, client, action)| (client, action)).collect());
-            (!WGLChecker::<Register>::is_linearizable(history)).then_some(key)
-        })
+        by_key.into_iter().find_map(|(key, exchanges)| (!is_linearizable(&exchanges)).then_some(key))
     }
 }
 
@@ -210,4 +244,30 @@ fn the_checker_objects_to_local_reads() {
     let partitions =
         |fleet: &mut Fleet<'_, Store<'_>>| (0..4).for_each(|_| fleet.inflict(Fault::Drop, fleet.leader(None), true));
     assert!(objection(&site, "peek", partitions).is_some());
+}
+
+/// Returns exchanges that follow one another, each a request and its answer.
+fn in_turn(script: impl IntoIterator<Item = (String, Option<&'static str>)>) -> Vec<Exchange> {
+    let exchange = |(turn, (request, answer)): (u64, (String, Option<&str>))| Exchange {
+        words: request.split(' ').map(str::to_owned).collect(),
+        answer: answer.map(str::to_owned),
+        called: Duration::from_secs(2 * turn),
+        returned: Duration::from_secs(2 * turn + 1),
+    };
+    (0..).zip(script).map(exchange).collect()
+}
+
+#[test]
+fn many_writes_without_an_answer_are_judged_rightly_and_in_time() {
+    let judge = |answers: [&'static str; 2]| {
+        let unanswered = (1..=100).map(|value| (format!("set k {value}"), None));
+        let reads = answers.map(|answer| ("get k".into(), Some(answer)));
+        is_linearizable(&in_turn(unanswered.chain(reads).chain([("set k 101".into(), None)])))
+    };
+    assert!(judge(["value -", "value -"]));
+    assert!(judge(["value -", "value 50"]));
+    assert!(judge(["value 60", "value 50"]));
+    assert!(!judge(["value 50", "value -"]));
+    assert!(!judge(["value -", "value 101"]));
+    assert!(!judge(["value -", "value 102"]));
 }

@@ -2,7 +2,7 @@
 //!
 //! A client sends lines, and gets one line for each, in order: `set KEY VALUE`, `cas KEY OLD NEW`, `get KEY`, or
 //! `peek KEY` for a read that may be stale. `-` stands for no value. Lines that are sent together run concurrently.
-//! `missing` counts the voters that are away.
+//! A `cas` that finds another value answers with that value. `missing` counts the voters that are away.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -33,17 +33,17 @@ impl Store {
 }
 
 impl StateMachine for Store {
-    type Output = &'static str;
+    type Output = String;
 
-    fn apply(&mut self, entry: &Entry) -> &'static str {
+    fn apply(&mut self, entry: &Entry) -> String {
         match String::from_utf8_lossy(&entry.bytes).split_whitespace().collect::<Vec<_>>()[..] {
-            _ if entry.kind != KIND => return "error: not an entry of this program",
-            ["cas", key, old, _] if self.get(key) != old => return "mismatch",
+            _ if entry.kind != KIND => return "error: not an entry of this program".into(),
+            ["cas", key, old, _] if self.get(key) != old => return format!("mismatch {}", self.get(key)),
             ["set", key, "-"] | ["cas", key, _, "-"] => self.0.remove(key),
             ["set", key, value] | ["cas", key, _, value] => self.0.insert(key.into(), value.into()),
-            _ => return "error: not a write",
+            _ => return "error: not a write".into(),
         };
-        "ok"
+        "ok".into()
     }
 
     fn save(&self, to: &mut dyn Write) -> io::Result<()> {
@@ -63,7 +63,7 @@ async fn answer(node: &Node, store: &Replicated<Store>, line: String) -> Result<
     Ok(match line.split_whitespace().collect::<Vec<_>>()[..] {
         ["get", key] => store.read(look_up(key.into())).await?,
         ["peek", key] => store.read_local(look_up(key.into())).await?.0,
-        ["set", _, _] | ["cas", _, _, _] => store.submit(KIND, line.clone().into()).await?.into(),
+        ["set", _, _] | ["cas", _, _, _] => store.submit(KIND, line.clone().into()).await?,
         ["missing"] => node.status().await?.missing.len().to_string(),
         _ => Err("write `set KEY VALUE`, `cas KEY OLD NEW`, `get KEY`, `peek KEY` or `missing`")?,
     })
