@@ -28,10 +28,23 @@ pub(super) struct Preparing<P> {
 pub(super) struct Established<P> {
     /// True if that is the log of this peer.
     pub(super) mine: bool,
+    /// True if that log is known to differ from the decided entries, and is longer than they are.
+    pub(super) is_aside: bool,
     pub(super) start: u64,
     pub(super) entries: Entries<P>,
     /// The ballot under which that log was accepted, and its length.
     pub(super) prior: (Option<Ballot<P>>, u64),
+}
+
+/// How a promised log relates to the entries that the future leader knows to be decided.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Fit {
+    /// Whatever it adds to them can be checked when it is adopted.
+    Comparable,
+    /// Other entries were decided in its places.
+    Aside,
+    /// It begins before the entries in memory. Only its own peer can compare the two, by catching up.
+    Unknown,
 }
 
 impl<P: Peer> Preparing<P> {
@@ -60,6 +73,35 @@ impl<P: Peer> Preparing<P> {
     /// greater ballot.
     pub(super) fn is_superseded(&self, me: P, decided: u64) -> bool {
         self.promises.get(&me).is_some_and(|own| own.decided < decided)
+    }
+
+    /// Returns true if a promiser jumped to a snapshot, and so forgot the ballot under which it last accepted. The
+    /// greatest log among the promises may then be older than the decided entries.
+    pub(super) fn lacks_a_ballot(&self) -> bool {
+        self.promises.values().any(|promised| promised.accepted.is_none() && promised.len > 0)
+    }
+
+    /// Returns a promiser whose log is the greatest, but begins too early to be compared with the decided entries.
+    pub(super) fn incomparable(&self, me: P, replica: &Replica<P>) -> Option<P> {
+        let mut candidates = self.candidates(me).into_iter();
+        candidates.find(|(_, greatest)| self.fit(greatest, me, replica) == Fit::Unknown).map(|(peer, _)| peer)
+    }
+
+    /// Tells how a promised log relates to the entries decided here.
+    fn fit(&self, promised: &Promise<P>, me: P, replica: &Replica<P>) -> Fit {
+        let acceptor = replica.acceptor();
+        if promised.len <= replica.decided() || !replica.is_of(promised.regime) {
+            return Fit::Comparable;
+        }
+        if promised.continues(replica) && !acceptor.is_aligned() && !acceptor.tail().is_empty() {
+            return Fit::Aside;
+        }
+        if !promised.is_ahead(replica) || promised.from >= replica.chain().base() {
+            return Fit::Comparable;
+        }
+        // A promiser leaves out the entries that both peers knew to be decided, unless it has set its log aside.
+        let is_aside = promised.from < promised.decided && !self.is_superseded(me, replica.decided());
+        if is_aside { Fit::Aside } else { Fit::Unknown }
     }
 
     /// Takes the promise of this peer, which is now on disk.
@@ -161,22 +203,29 @@ impl<P: Peer> Preparing<P> {
             return None;
         }
         let mut candidates = self.candidates(peers.me()).into_iter();
-        candidates.find_map(|(peer, greatest)| self.established_log(peer == peers.me(), greatest, replica))
+        candidates.find_map(|(peer, greatest)| self.established_log(peers.me(), peer, greatest, replica))
     }
 
-    /// Returns the greatest log of a history, if enough peers have promised for this peer to lead it. `is_own` is true
-    /// for the log of this peer.
-    fn established_log(&self, is_own: bool, greatest: &Promise<P>, replica: &Replica<P>) -> Option<Established<P>> {
-        let mine = is_own || !greatest.is_ahead(replica);
+    /// Returns the greatest log of a history, if enough peers have promised for this peer to lead it. `peer` promised it.
+    fn established_log(&self, me: P, peer: P, greatest: &Promise<P>, replica: &Replica<P>) -> Option<Established<P>> {
+        let (mine, fit) = (peer == me || !greatest.is_ahead(replica), self.fit(greatest, me, replica));
         let is_usable = match mine {
             true => !is_left_behind(replica),
-            false => greatest.is_whole() && greatest.leads_on(replica),
+            false if greatest.continues(replica) && is_left_behind(replica) => false,
+            false => fit != Fit::Unknown && greatest.is_whole() && greatest.leads_on(replica),
+        };
+        let is_aside = match mine {
+            true => !replica.acceptor().is_aligned() && replica.len() > replica.decided(),
+            false => fit == Fit::Aside,
         };
         if !is_usable {
             return None;
         }
-        let start = if mine { replica.len() } else { greatest.from };
-        let entries = if mine { Entries::default() } else { greatest.entries.clone() };
+        let (start, entries) = match mine {
+            true => (replica.len(), Entries::default()),
+            false if is_aside => (replica.decided(), Entries::default()),
+            false => (greatest.from, greatest.entries.clone()),
+        };
         if !self.takes_over() {
             let counted = self.counted(greatest.regime, greatest.accepted);
             let live = replica.live_in(start, &entries);
@@ -185,7 +234,7 @@ impl<P: Peer> Preparing<P> {
                 return None;
             }
         }
-        Some(Established { mine, start, entries, prior: (greatest.accepted, greatest.len) })
+        Some(Established { mine, is_aside, start, entries, prior: (greatest.accepted, greatest.len) })
     }
 
     /// Returns the greatest log of each history among the promises, each with its peer. The log of the latest takeover
@@ -243,6 +292,11 @@ impl<P: Peer> Promise<P> {
     fn is_ahead(&self, own: &Replica<P>) -> bool {
         let is_elsewhere = self.accepted.is_some() && self.regime != own.accepted_regime();
         !self.withheld && (is_elsewhere || (self.accepted, self.len) > (own.acceptor().accepted(), own.len()))
+    }
+
+    /// Returns true if this log was accepted under the same ballot as the own log, so that one continues the other.
+    fn continues(&self, own: &Replica<P>) -> bool {
+        self.accepted.is_some() && (self.accepted, self.regime) == (own.acceptor().accepted(), own.accepted_regime())
     }
 
     /// Returns true if this log has all entries decided in the own log. It is of this history, or of a takeover that

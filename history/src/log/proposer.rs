@@ -147,6 +147,13 @@ impl<P: Peer> Proposer<'_, P> {
                 None
             }
             Role::Preparing(preparing) if is_due(preparing.next_beat()) => {
+                if let Some(peer) = preparing.incomparable(self.peers.me(), self.replica) {
+                    // The status makes that peer catch up, and its next promise shows the result.
+                    let takes_over = preparing.takes_over();
+                    self.peers.report(peer, self.replica, self.effects);
+                    self.prepare(takes_over);
+                    return None;
+                }
                 preparing.ask(self.replica, self.peers, self.clock, self.effects);
                 self.establish()
             }
@@ -230,9 +237,11 @@ impl<P: Peer> Proposer<'_, P> {
         let (me, ballot, takes_over) = (self.peers.me(), preparing.ballot(), preparing.takes_over());
         let (decided, is_aligned) = (self.replica.decided(), self.replica.acceptor().is_aligned());
         let is_superseded = preparing.is_superseded(me, decided);
-        let Established { mine, start, entries, prior } = log;
+        let Established { mine, is_aside, start, entries, prior } = log;
         let (start, entries, prior) = match mine {
             true if is_aligned => (start, entries, prior),
+            // A log that begins before the entries in memory is only established if it has nothing to add to them.
+            false if start < self.replica.chain().base() => (decided, Entries::default(), (None, 0)),
             false if is_aligned && start + entries.len() >= decided => (start, entries, prior),
             // The log accepted here differs from the decided one. Others may have accepted the same under one ballot, so
             // that ballot says nothing about the log to go on with.
@@ -240,13 +249,14 @@ impl<P: Peer> Proposer<'_, P> {
             // More entries were decided meanwhile than were promised.
             _ => (decided, Entries::default(), (None, 0)),
         };
-        let is_aside = mine && !is_aligned && self.replica.len() > decided;
         let is_whole = !is_aside && self.replica.adopt(ballot, start, entries, self.effects);
         // The promised logs may lack the last entry decided here, if that is a configuration. The voters before it
         // decided it without any of the new voters: perhaps the tie-breaker of two did so alone. The new voters have
         // decided nothing yet. That would take a quorum of them, and the greatest log would then have this
-        // configuration too.
-        let may_cut = takes_over || !is_superseded && self.replica.chain().config_index() == decided;
+        // configuration too. They may also lack entries that a promiser has only in a snapshot. Nothing after those was
+        // decided either, or a promiser would have it under a greater ballot, or know it to be decided.
+        let is_explained = self.replica.chain().config_index() == decided || preparing.lacks_a_ballot();
+        let may_cut = takes_over || !is_superseded && is_explained;
         if !(is_whole || may_cut && self.replica.adopt(ballot, decided, Entries::default(), self.effects)) {
             return self.give_up(ballot, is_superseded);
         }

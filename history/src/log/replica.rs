@@ -246,7 +246,7 @@ impl<P: Peer> Replica<P> {
     }
 
     /// Replaces the log after `start` with `entries`, all under `ballot`, in one transaction. Returns false, and
-    /// changes nothing, if that would cut decided entries.
+    /// changes nothing, if that would cut decided entries, or if `start` is too early to compare them.
     pub(super) fn adopt(
         &mut self,
         ballot: Ballot<P>,
@@ -261,10 +261,8 @@ impl<P: Peer> Replica<P> {
         }
         if start < decided {
             let known = decided - start;
-            // The two logs agreed on the start, so the entries that are no longer in memory were the same.
-            let forgotten = self.chain.base().saturating_sub(start);
-            let (mine, theirs) = (self.chain.after(start), entries.range(forgotten..known));
-            if entries.len() < known || Entries::from_iter(mine) != theirs.collect() {
+            let (mine, theirs) = (self.chain.after(start), entries.range(0..known));
+            if start < self.chain.base() || entries.len() < known || Entries::from_iter(mine) != theirs.collect() {
                 return false;
             }
             entries = entries.split_off(known);

@@ -25,8 +25,7 @@ fn is_lesson(message: &LogMessage<u8>) -> bool {
     matches!(message, LogMessage::Learn(_) | LogMessage::Snapshot(_))
 }
 
-/// Lets 3 lead itself and 4, which start from these disks. Afterwards both have decided the same, `decided` entries or
-/// more.
+/// Lets 3 lead itself and 4, which start from these disks. Afterwards both have decided the same `decided` entries.
 fn assert_agreed(settings: LogConfig, disks: [Durable<u8>; 2], decided: u64) {
     let (now, [three, four]) = (start(), disks);
     let mut logs = [(3, three), (4, four)].map(|(id, durable)| Log::restore(id, settings, durable, now));
@@ -41,7 +40,7 @@ fn assert_agreed(settings: LogConfig, disks: [Durable<u8>; 2], decided: u64) {
         converse_but(is_lesson, &mut logs, now);
     }
     let states = logs.each_ref().map(|log| (log.decided(), log.hash(), log.accepted_len()));
-    assert!(states[0].0 >= decided && states[0] == states[1], "{states:?}");
+    assert!(states[0].0 == decided && states[0] == states[1], "{states:?}");
 }
 
 /// 3 and 4 accepted a line from 3. Before they could decide it, the other voters left. That decision has the line's
@@ -58,6 +57,21 @@ fn a_leader_that_learnt_another_entry_than_it_accepted_sends_it_to_whoever_accep
         let entries = vec![all.clone(), config(&[3, 4], 3)].into();
         let learnt = Durable { decided: 2, entries, fork: Some(1), aside, ..common() };
         let behind = Durable { decided: 1, entries: [vec![all.clone()], said(lines)].concat().into(), ..common() };
+        assert_agreed(LogConfig::default(), [learnt, behind], 2);
+    }
+}
+
+/// The same, but 3 needs the promise of 4, whose log continues the one that 3 has set aside.
+#[test]
+fn a_longer_log_of_the_ballot_that_the_leader_has_set_aside_is_not_continued() {
+    let accepted = Some(Ballot { regime: REGIME, round: 1, peer: 3 });
+    let common = || Durable { promised: accepted, accepted, ..Durable::default() };
+    let all = config(&[0, 1, 2, 3, 4], 0);
+    let said = |lines: u64| (0..lines).map(|number| Arc::new(Entry::Line(line(7, number)))).collect::<Vec<_>>();
+    for lines in 1..=3 {
+        let entries = vec![all.clone(), config(&[3, 4], 4)].into();
+        let learnt = Durable { decided: 2, entries, fork: Some(1), aside: said(lines).into(), ..common() };
+        let behind = Durable { decided: 1, entries: [vec![all.clone()], said(5)].concat().into(), ..common() };
         assert_agreed(LogConfig::default(), [learnt, behind], 2);
     }
 }

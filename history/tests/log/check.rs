@@ -185,6 +185,9 @@ impl Check {
             if applies && expected != say.id.number {
                 wrong = Some(format!("I6: {id} applies {} where {expected} is next", say.id));
             }
+            if !applies && expected < say.id.number {
+                wrong = Some(format!("I6: {id} decides {} before {expected}", say.id));
+            }
             next = applies.then_some((say.id.session, known));
             if applies {
                 told.next.insert(say.id.session, say.id.number + 1);

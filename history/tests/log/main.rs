@@ -12,6 +12,7 @@ mod sim;
 mod statements;
 mod stores;
 mod succession;
+mod superseded;
 
 use bytes::Bytes;
 use history::{Ballot, Entries, LogMessage, MessageId, Regime, RunningHash, Say, Session, SyncPiece};

@@ -190,7 +190,7 @@ fn a_decision_out_of_order_is_noticed() {
     let mut check = Check::default();
     for at in [1, 3] {
         let index = Index::new(at).expect("not 0");
-        let entry = Arc::new(Entry::Line(line(1, at)));
+        let entry = Arc::new(Entry::Line(line(at, 0)));
         check.event(0, &log, &LogEvent::Decided { index, piece: entry.into(), applies: false });
     }
     assert!(check.broken.is_some_and(|what| what.starts_with("I2")));
