@@ -14,7 +14,7 @@ use history::MessageId;
 use thiserror::Error;
 
 pub(crate) use self::runner::Restored;
-use self::runner::Work;
+use self::runner::{Expected, Work};
 use self::waiting::Query;
 use crate::driver::{Handle, QUORUM_TIMEOUT, Submission};
 
@@ -49,6 +49,7 @@ pub trait StateMachine: Send + 'static {
 pub struct Replicated<M: StateMachine> {
     driver: Handle,
     inbox: mpsc::Sender<Work<M>>,
+    expected: mpsc::Sender<Expected<M>>,
 }
 
 /// The reasons why a write has no output.
@@ -83,7 +84,7 @@ pub enum Unavailable {
 
 impl<M: StateMachine> Clone for Replicated<M> {
     fn clone(&self) -> Self {
-        Self { driver: self.driver.clone(), inbox: self.inbox.clone() }
+        Self { driver: self.driver.clone(), inbox: self.inbox.clone(), expected: self.expected.clone() }
     }
 }
 
@@ -99,7 +100,7 @@ impl<M: StateMachine> Replicated<M> {
             return Err(SubmitError::NotApplied(Unavailable::TooLong(bytes.len())));
         }
         let (reply, output) = oneshot::channel();
-        let write = Box::new(Unsent { kind, bytes, reply: Some(reply), inbox: self.inbox.clone() });
+        let write = Box::new(Unsent::<M> { kind, bytes, reply: Some(reply), expected: self.expected.clone() });
         // If the member has left, dropping the write answers.
         let _ = self.driver.send(|cx| cx.services.feed.as_mut().map_or((), |feed| feed.submit(write, cx.now))).await;
         output.await.unwrap_or(Err(SubmitError::Unknown(Unavailable::Stopped)))
@@ -150,7 +151,7 @@ struct Unsent<M: StateMachine> {
     kind: u16,
     bytes: Bytes,
     reply: Option<waiting::Reply<M>>,
-    inbox: mpsc::Sender<Work<M>>,
+    expected: mpsc::Sender<Expected<M>>,
 }
 
 impl<M: StateMachine> Submission for Unsent<M> {
@@ -160,7 +161,7 @@ impl<M: StateMachine> Submission for Unsent<M> {
 
     fn finish(mut self: Box<Self>, id: Option<MessageId>) {
         match (self.reply.take(), id) {
-            (Some(reply), Some(id)) => drop(self.inbox.send(Work::Expect(id, reply))),
+            (Some(reply), Some(id)) => drop(self.expected.send((id, reply))),
             (Some(reply), None) => drop(reply.send(Err(SubmitError::NotApplied(Unavailable::NoQuorum)))),
             (None, _) => {}
         }

@@ -36,10 +36,12 @@ const SNAPSHOT_BYTES: u64 = 128 << 20;
 /// Saving for the sake of `--keep` leaves the machine this many times as long for applying.
 const SAVING_PAUSE: u32 = 2;
 
+/// An entry of this member that is on its way, and the caller that waits for its output. These have a channel of their
+/// own, so that they do not wake the thread.
+pub(super) type Expected<M> = (MessageId, Reply<M>);
+
 pub(super) enum Work<M: StateMachine> {
     Supply(Supply),
-    /// An entry of this member is on its way, and its caller waits for the output.
-    Expect(MessageId, Reply<M>),
     /// A read that may run once the state has reached this index.
     Read(u64, Query<M>),
     Asked(Asked),
@@ -74,7 +76,7 @@ impl<M: StateMachine> Restored<M> {
     /// Starts the thread. Returns the application's end of it, and the driver's.
     pub(crate) fn start(self, driver: Handle, exchange: Arc<Exchange>) -> io::Result<(Replicated<M>, Feed)> {
         let Self { machine, initial, progress, states, latest } = self;
-        let (inbox, work) = mpsc::channel();
+        let ((inbox, work), (expected, callers)) = (mpsc::channel(), mpsc::channel());
         let (requests, forward, sink) = (exchange.requests(TAG_STATE_REQUEST), inbox.clone(), inbox.clone());
         runtime::spawn(async move {
             while let Ok(asked) = requests.recv().await
@@ -85,7 +87,7 @@ impl<M: StateMachine> Restored<M> {
         offers.replace(latest);
         let mut feed = Feed::new(move |supply| drop(sink.send(Work::Supply(supply))));
         feed.want(progress.position());
-        let replicated = Replicated { driver: driver.clone(), inbox: inbox.clone() };
+        let replicated = Replicated { driver: driver.clone(), inbox: inbox.clone(), expected };
         let (waiting, unsaved, may_save_at, trouble) = (Waiting::new(), 0, Instant::now(), None);
         let runner = Runner {
             machine,
@@ -102,7 +104,7 @@ impl<M: StateMachine> Restored<M> {
             exchange,
             inbox,
         };
-        thread::Builder::new().name("state".into()).spawn(move || runner.run(&work))?;
+        thread::Builder::new().name("state".into()).spawn(move || runner.run(&work, &callers))?;
         Ok((replicated, feed))
     }
 }
@@ -147,9 +149,11 @@ impl From<Ended> for Stop {
 }
 
 impl<M: StateMachine> Runner<M> {
-    fn run(mut self, work: &mpsc::Receiver<Work<M>>) {
+    fn run(mut self, work: &mpsc::Receiver<Work<M>>, callers: &mpsc::Receiver<Expected<M>>) {
         let stop = loop {
-            let done = match work.recv_timeout(TICK) {
+            let (next, now) = (work.recv_timeout(TICK), Instant::now());
+            callers.try_iter().for_each(|(id, reply)| self.waiting.expect(id, reply, now));
+            let done = match next {
                 Ok(work) => self.handle(work),
                 Err(RecvTimeoutError::Timeout) => Ok(()),
                 Err(RecvTimeoutError::Disconnected) => Err(Stop::Ended),
@@ -168,7 +172,6 @@ impl<M: StateMachine> Runner<M> {
 
     fn handle(&mut self, work: Work<M>) -> Result<(), Stop> {
         match work {
-            Work::Expect(id, reply) => self.waiting.expect(id, reply, Instant::now()),
             // A local read may be stale, but a state that has been lost is no answer.
             Work::Read(0, query) if self.is_restoring => query.fail(Unavailable::Behind),
             Work::Read(index, query) => {
