@@ -312,6 +312,7 @@ impl<P: Peer> Log<P> {
             }
             LogMessage::Nack { promised } => self.replica.see(Some(promised)),
             LogMessage::Stale { chain, decided } => {
+                self.lead.preparing_mut().into_iter().for_each(|preparing| preparing.note_withdrawn(peer));
                 let is_behind = self.replica.decided() < decided && self.replica.is_of(Some(chain));
                 self.fetch(self.lead.preparing().filter(|_| is_behind).map(|_| (peer, chain)));
             }

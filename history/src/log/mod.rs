@@ -73,6 +73,7 @@ mod output;
 mod pacing;
 mod peers;
 mod piece;
+mod promised;
 mod promises;
 mod proposer;
 mod quorum;

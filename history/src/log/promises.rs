@@ -9,6 +9,7 @@ use super::entries::Entries;
 use super::entry::Peer;
 use super::message::{LogMessage, Prepare, Promise};
 use super::peers::Peers;
+use super::promised::Fit;
 use super::quorum::Weight;
 use super::replica::Replica;
 use crate::{Ballot, Regime};
@@ -21,6 +22,8 @@ pub(super) struct Preparing<P> {
     promises: BTreeMap<P, Promise<P>>,
     /// The time until which a takeover waits for members that do not answer. `None` without a takeover.
     takeover: Option<Instant>,
+    /// True if the rest of a promise will never come.
+    is_withdrawn: bool,
     next_beat: Instant,
 }
 
@@ -36,21 +39,10 @@ pub(super) struct Established<P> {
     pub(super) prior: (Option<Ballot<P>>, u64),
 }
 
-/// How a promised log relates to the entries that the future leader knows to be decided.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fit {
-    /// Whatever it adds to them can be checked when it is adopted.
-    Comparable,
-    /// Other entries were decided in its places.
-    Aside,
-    /// It begins before the entries in memory. Only its own peer can compare the two, by catching up.
-    Unknown,
-}
-
 impl<P: Peer> Preparing<P> {
     /// Begins to gather promises for `ballot`. A takeover gives up on silent members at `takeover`.
     pub(super) fn new(ballot: Ballot<P>, takeover: Option<Instant>, next_beat: Instant) -> Self {
-        Self { ballot, promises: BTreeMap::new(), takeover, next_beat }
+        Self { ballot, promises: BTreeMap::new(), takeover, is_withdrawn: false, next_beat }
     }
 
     pub(super) fn ballot(&self) -> Ballot<P> {
@@ -83,25 +75,14 @@ impl<P: Peer> Preparing<P> {
 
     /// Returns a promiser whose log is the greatest, but begins too early to be compared with the decided entries.
     pub(super) fn incomparable(&self, me: P, replica: &Replica<P>) -> Option<P> {
-        let mut candidates = self.candidates(me).into_iter();
-        candidates.find(|(_, greatest)| self.fit(greatest, me, replica) == Fit::Unknown).map(|(peer, _)| peer)
+        let (mut candidates, is_current) =
+            (self.candidates(me).into_iter(), !self.is_superseded(me, replica.decided()));
+        candidates.find(|(_, greatest)| greatest.fit(replica, is_current) == Fit::Unknown).map(|(peer, _)| peer)
     }
 
-    /// Tells how a promised log relates to the entries decided here.
-    fn fit(&self, promised: &Promise<P>, me: P, replica: &Replica<P>) -> Fit {
-        let acceptor = replica.acceptor();
-        if promised.len <= replica.decided() || !replica.is_of(promised.regime) {
-            return Fit::Comparable;
-        }
-        if promised.continues(replica) && !acceptor.is_aligned() && !acceptor.tail().is_empty() {
-            return Fit::Aside;
-        }
-        if !promised.is_ahead(replica) || promised.from >= replica.chain().base() {
-            return Fit::Comparable;
-        }
-        // A promiser leaves out the entries that both peers knew to be decided, unless it has set its log aside.
-        let is_aside = promised.from < promised.decided && !self.is_superseded(me, replica.decided());
-        if is_aside { Fit::Aside } else { Fit::Unknown }
+    /// Notes that a peer no longer has the log that it promised. That matters if a part of the promise is missing.
+    pub(super) fn note_withdrawn(&mut self, peer: P) {
+        self.is_withdrawn |= self.promises.get(&peer).is_some_and(|promised| !promised.is_whole());
     }
 
     /// Takes the promise of this peer, which is now on disk.
@@ -120,11 +101,9 @@ impl<P: Peer> Preparing<P> {
             return false;
         }
         match known {
-            Some(known) => {
-                if theirs.from == known.reaches() && theirs.accepted == known.accepted {
-                    known.entries.extend(theirs.entries);
-                }
-            }
+            Some(known) if theirs.accepted != known.accepted => self.note_withdrawn(from),
+            Some(known) if theirs.from == known.reaches() => known.entries.extend(theirs.entries),
+            Some(_) => {}
             None => _ = self.promises.insert(from, theirs),
         }
         true
@@ -185,12 +164,12 @@ impl<P: Peer> Preparing<P> {
         reachable.find_map(|(peer, promised)| Some((*peer, promised.knows_more(replica)?)))
     }
 
-    /// Returns true if this peer can no longer get what it needs from a promiser, because that is out of reach: the rest
-    /// of its promise, or the entries that it knows to be decided.
+    /// Returns true if this peer can no longer get what it needs from a promiser, because that is out of reach or has
+    /// moved on: the rest of its promise, or the entries that it knows to be decided.
     pub(super) fn is_broken_off(&self, replica: &Replica<P>, peers: &Peers<P>) -> bool {
         let is_lost = |peer: P| peer != peers.me() && !peers.members().is_reachable(peer);
         let mut lost = self.promises.iter().filter(|(peer, _)| is_lost(**peer));
-        lost.any(|(_, promised)| !promised.is_whole() || promised.knows_more(replica).is_some())
+        self.is_withdrawn || lost.any(|(_, promised)| !promised.is_whole() || promised.knows_more(replica).is_some())
     }
 
     /// Returns the log to go on with, if its promises are a quorum of each configuration that is live in it. The log of
@@ -208,10 +187,11 @@ impl<P: Peer> Preparing<P> {
 
     /// Returns the greatest log of a history, if enough peers have promised for this peer to lead it. `peer` promised it.
     fn established_log(&self, me: P, peer: P, greatest: &Promise<P>, replica: &Replica<P>) -> Option<Established<P>> {
-        let (mine, fit) = (peer == me || !greatest.is_ahead(replica), self.fit(greatest, me, replica));
+        let mine = peer == me || !greatest.is_ahead(replica);
+        let fit = greatest.fit(replica, !self.is_superseded(me, replica.decided()));
         let is_usable = match mine {
             true => !is_left_behind(replica),
-            false if greatest.continues(replica) && is_left_behind(replica) => false,
+            false if greatest.regime == replica.accepted_regime() && is_left_behind(replica) => false,
             false => fit != Fit::Unknown && greatest.is_whole() && greatest.leads_on(replica),
         };
         let is_aside = match mine {
@@ -224,6 +204,9 @@ impl<P: Peer> Preparing<P> {
         let (start, entries) = match mine {
             true => (replica.len(), Entries::default()),
             false if is_aside => (replica.decided(), Entries::default()),
+            false if fit == Fit::Continues => {
+                (replica.decided(), greatest.entries.range(replica.decided() - greatest.from..u64::MAX).collect())
+            }
             false => (greatest.from, greatest.entries.clone()),
         };
         if !self.takes_over() {
@@ -268,49 +251,6 @@ impl<P: Peer> Preparing<P> {
             false => promised.left.is_none() || promised.left < accepted,
         };
         self.promises.iter().filter(|(_, promised)| counts(promised)).map(|(peer, _)| *peer).collect()
-    }
-}
-
-impl<P: Peer> Promise<P> {
-    /// Returns the place up to which the promised entries are here.
-    fn reaches(&self) -> u64 {
-        self.from + self.entries.len()
-    }
-
-    /// Returns true if all promised entries are here.
-    fn is_whole(&self) -> bool {
-        self.reaches() >= self.len
-    }
-
-    /// Returns the history of this log, if its peer knows entries of it to be decided which the own log lacks.
-    fn knows_more(&self, own: &Replica<P>) -> Option<Regime<P>> {
-        let chain = self.chain.filter(|chain| !self.withheld && own.is_of(Some(*chain)))?;
-        (self.decided > own.decided()).then_some(chain)
-    }
-
-    /// Returns true if this log has entries that the own log lacks. A log of another history always counts as ahead.
-    fn is_ahead(&self, own: &Replica<P>) -> bool {
-        let is_elsewhere = self.accepted.is_some() && self.regime != own.accepted_regime();
-        !self.withheld && (is_elsewhere || (self.accepted, self.len) > (own.acceptor().accepted(), own.len()))
-    }
-
-    /// Returns true if this log was accepted under the same ballot as the own log, so that one continues the other.
-    fn continues(&self, own: &Replica<P>) -> bool {
-        self.accepted.is_some() && (self.accepted, self.regime) == (own.acceptor().accepted(), own.accepted_regime())
-    }
-
-    /// Returns true if this log has all entries decided in the own log. It is of this history, or of a takeover that
-    /// forked after those entries.
-    fn leads_on(&self, own: &Replica<P>) -> bool {
-        if self.accepted.is_none() || own.is_of(self.regime) {
-            return true;
-        }
-        let fork = self.entries.configs(self.from).rev().find_map(|(_, config)| config.fork);
-        let (Some(fork), Some(hash)) = (fork, own.chain().hash_at(self.from)) else {
-            return false;
-        };
-        let there = self.entries.hash_after(hash, 0..fork.index.saturating_sub(self.from));
-        own.decided() <= fork.index && there == fork.hash
     }
 }
 

@@ -94,6 +94,10 @@ impl<P: Peer> Lead<P> {
         if let Role::Preparing(preparing) = &self.role { Some(preparing) } else { None }
     }
 
+    pub(super) fn preparing_mut(&mut self) -> Option<&mut Preparing<P>> {
+        if let Role::Preparing(preparing) = &mut self.role { Some(preparing) } else { None }
+    }
+
     /// Returns the exactly-once table after all proposed entries, if this peer has led.
     pub(super) fn proposed(&self) -> Option<&Applied> {
         self.proposed.as_ref()

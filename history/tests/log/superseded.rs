@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use history::{
-    Applied, Ballot, Config, Durable, Entries, Entry, Index, Lineage, Log, LogConfig, LogMessage, Regime, RunningHash,
-    Snapshot,
+    Applied, Ballot, Config, Durable, Entries, Entry, Fork, Index, Log, LogConfig, LogMessage, Regime, RunningHash,
+    Say, Snapshot,
 };
 
 use crate::lost::converse_but;
@@ -46,46 +46,59 @@ fn aside(len: u64) -> Durable<u8> {
     Durable { decided: DECIDED, entries, fork: Some(1), aside, ..behind(STALE, len) }
 }
 
-/// Returns the disk of a voter that has jumped to a snapshot of the decided log.
-fn jumped() -> Durable<u8> {
-    let (decided, mut applied) = (log_of(CHOSEN, DECIDED), Applied::default());
-    applied.fold_all(&Entries::from(decided.clone()), 0);
-    let snapshot = Snapshot {
-        index: DECIDED,
-        hash: hash_of(&decided),
-        lineage: Lineage::known_from(1, REGIME),
-        config: voters(),
-        config_index: 1,
-        applied,
-        state: Bytes::new(),
-    };
-    let promised = Some(Ballot { regime: REGIME, round: 2, peer: 5 });
-    Durable { promised, decided: DECIDED, base: DECIDED, start: Some(snapshot.into()), ..Durable::default() }
+/// Returns the disk of a voter that has jumped to a snapshot of a decided log.
+fn jumped_to(decided: &[Arc<Entry<u8>>]) -> Durable<u8> {
+    let (index, entries, mut applied) = (decided.len() as u64, Entries::from(decided.to_vec()), Applied::default());
+    applied.fold_all(&entries, 0);
+    let whole = Durable { decided: index, entries, ..Durable::default() };
+    let log = Log::restore(0, LogConfig::default(), whole, start());
+    let (config_index, config) = log.config().map(|(at, config)| (at, config.clone())).unwrap();
+    let (hash, lineage, state) = (log.hash(), log.lineage().clone(), Bytes::new());
+    let promised = lineage.regime().map(|regime| Ballot { regime, round: 2, peer: 5 });
+    let snapshot = Snapshot { index, hash, lineage, config, config_index, applied, state };
+    Durable { promised, decided: index, base: index, start: Some(snapshot.into()), ..Durable::default() }
 }
 
-/// Lets 3 lead itself and 4, and asserts that both decide `len` entries of the chosen log and no other line. At first, decided
-/// entries are lost on the way, so the promise arrives before its sender has caught up.
-fn assert_both_decide(len: u64, [three, four]: [Durable<u8>; 2]) {
-    let (now, settings) = (start(), LogConfig::default());
-    let mut logs = [(3, three), (4, four)].map(|(id, durable)| Log::restore(id, settings, durable, now));
+fn jumped() -> Durable<u8> {
+    jumped_to(&log_of(CHOSEN, DECIDED))
+}
+
+/// Loses decided entries during the first heartbeats, so the promises arrive before their senders have caught up.
+fn early_lessons(beat: u32, sent: &LogMessage<u8>) -> bool {
+    beat < 3 && matches!(sent, LogMessage::Learn(_) | LogMessage::Snapshot(_))
+}
+
+/// Lets 3 lead the voters that start from these disks, which are 3 and the next ones.
+fn led_by_3(disks: Vec<Durable<u8>>, is_lost: impl Fn(u32, &LogMessage<u8>) -> bool) -> Vec<Log<u8>> {
+    let (now, settings, alive) = (start(), LogConfig::default(), (3..).take(disks.len()).collect::<Vec<u8>>());
+    let mut logs: Vec<_> = (3..).zip(disks).map(|(id, durable)| Log::restore(id, settings, durable, now)).collect();
     for log in &mut logs {
-        log.handle_members(&[3, 4, 5], now);
-        [3, 4].into_iter().for_each(|peer| log.handle_reachable(peer, now));
+        log.handle_members(&[3, 4, 5, 6, 7], now);
+        alive.iter().for_each(|peer| log.handle_reachable(*peer, now));
         log.handle_leader(Some(3), now);
     }
     for beat in 0..40 {
         let now = now + beat * settings.heartbeat;
         logs.iter_mut().for_each(|log| log.handle_timeout(now));
-        let is_lost = |sent: &_| beat < 3 && matches!(sent, LogMessage::Learn(_) | LogMessage::Snapshot(_));
-        converse_but(is_lost, &mut logs, now);
+        converse_but(|sent| is_lost(beat, sent), &mut logs, now);
     }
     assert!(logs[0].established().is_some(), "nobody leads");
+    logs
+}
+
+/// Asserts that all have decided a log, and no other line.
+fn assert_decided(logs: &[Log<u8>], chosen: &[Arc<Entry<u8>>]) {
+    let len = chosen.len() as u64;
     for log in logs {
-        assert_eq!(log.hash_at(len), Some(hash_of(&log_of(CHOSEN, len))), "at {}", log.me());
-        // The leader may go on to remove the absent voter.
+        assert_eq!(log.hash_at(len), Some(hash_of(chosen)), "at {}", log.me());
+        // The leader may go on to remove the absent voters.
         let mut later = (len + 1..=log.accepted_len()).filter_map(|at| log.accepted_entry(Index::new(at)?));
         assert_eq!(later.find(|entry| !matches!(**entry, Entry::Config(_))), None, "at {}", log.me());
     }
+}
+
+fn assert_both_decide(len: u64, disks: [Durable<u8>; 2]) {
+    assert_decided(&led_by_3(disks.into(), early_lessons), &log_of(CHOSEN, len));
 }
 
 #[test]
@@ -108,4 +121,43 @@ fn a_log_that_its_voter_has_set_aside_is_not_continued() {
 #[test]
 fn a_leader_that_has_set_its_own_log_aside_leads_without_it() {
     assert_both_decide(DECIDED, [aside(DECIDED + 4), jumped()]);
+}
+
+/// 4 accepted a takeover and entries after it, but has heard of no decision. It may even have learnt more of the history
+/// that the takeover left.
+#[test]
+fn entries_that_may_be_chosen_are_kept_though_their_voter_still_follows_the_history_before() {
+    let (regime, mut chosen) = (REGIME.taken_over(5), log_of(CHOSEN, DECIDED + 4));
+    let fork = Some(Fork { regime, index: 1, hash: hash_of(&chosen[..1]) });
+    chosen.insert(1, Entry::Config(Config { fork, ..voters() }).into());
+    let accepted = Some(Ballot { regime, round: 1, peer: 5 });
+    let common = || Durable { promised: accepted, accepted, left: accepted, ..Durable::default() };
+    let behind = Durable { decided: 1, entries: chosen.clone().into(), ..common() };
+    let (entries, aside) = (log_of(STALE, 4).into(), chosen[1..].to_vec().into());
+    let elsewhere = Durable { decided: 4, entries, fork: Some(1), aside, ..common() };
+    let led = |four| led_by_3(vec![jumped_to(&chosen[..DECIDED as usize]), four], early_lessons);
+    assert_decided(&led(behind), &chosen);
+    let logs = led(elsewhere);
+    let kept = (DECIDED + 1..=chosen.len() as u64).filter_map(|at| logs[0].accepted_entry(Index::new(at)?));
+    assert_eq!(kept.collect::<Vec<_>>(), chosen[DECIDED as usize..]);
+}
+
+#[test]
+fn a_voter_that_jumps_amid_its_promise_keeps_nobody_from_leading() {
+    let long = |number| Arc::new(Entry::Line(Say { body: vec![b'x'; 60_000].into(), ..line(CHOSEN, number) }));
+    let chosen: Vec<_> = log_of(CHOSEN, 1).into_iter().chain((0..DECIDED).map(long)).collect();
+    let four = Durable { entries: chosen.clone().into(), ..behind(CHOSEN, 1) };
+    let is_lost = |beat, sent: &_| beat < 3 && matches!(sent, LogMessage::More { .. });
+    assert_decided(&led_by_3(vec![jumped_to(&chosen), four], is_lost), &chosen);
+}
+
+#[test]
+fn the_voters_of_a_stale_log_need_not_promise() {
+    let config = |voters: &[u8]| Arc::new(Entry::Config(Config { voters: voters.into(), tie_breaker: 6, fork: None }));
+    let [mut chosen, mut stale] = [CHOSEN, STALE].map(|session| log_of(session, DECIDED));
+    [&mut chosen, &mut stale].into_iter().for_each(|log| log.insert(1, config(&[3, 4, 5, 6, 7])));
+    stale.push(config(&[4, 5, 6, 7]));
+    let three = Durable { decided: chosen.len() as u64, entries: chosen.clone().into(), ..Durable::default() };
+    let four = Durable { decided: 2, entries: stale.into(), ..behind(STALE, 1) };
+    assert_decided(&led_by_3(vec![three, four, jumped_to(&chosen)], early_lessons), &chosen);
 }
