@@ -61,7 +61,8 @@ fn the_tarball_has_a_working_program_with_its_manual_and_completions() {
     shell(&format!("tar -xf {}/*.tar.gz --strip-components 1", dist().display()), home.path());
     assert_eq!(shell("ls bin", home.path()), "folkmoot\n");
     let manual = fs::read_to_string(home.path().join("share/man/man1/folkmoot.1")).unwrap();
-    assert!(manual.contains(r"\-\-voters") && manual.contains("EXIT CODES"), "{manual}");
+    let parts = [".SH OPTIONS", r"\-\-voters", r#".SH "EXIT CODES""#];
+    assert!(parts.iter().all(|part| manual.contains(part)), "{manual}");
     let complete = |words: &str| {
         let ask =
             format!("COMP_WORDS=({words}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1)); _folkmoot; echo ${{COMPREPLY[*]}}");
