@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use structopt::StructOpt;
 
-use super::values::{keep, seconds, voters};
+use super::values::{keep, stopping_time, voters};
 use crate::cli::settings::ServiceSettings;
 use crate::{Keep, Tag};
 
@@ -23,7 +23,7 @@ pub(super) struct ServiceOptions {
 
     /// The time that the leader's work gets to stop after its lease has ended, in seconds. It needs --voters [default:
     /// 2 for `folkmoot run`, otherwise 0]
-    #[structopt(long, value_name = "S", parse(try_from_str = seconds))]
+    #[structopt(long, value_name = "S", parse(try_from_str = stopping_time))]
     stop_after: Option<Duration>,
 
     /// Something that `members` and `leader` show about this member, such as http=10.0.0.5:80; may be repeated

@@ -4,6 +4,7 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use group::service::MAX_STOPPING;
 use overlay::AddressError;
 
 use crate::cli::clock::duration;
@@ -123,15 +124,31 @@ pub(super) fn lifetime(text: &str) -> Result<u64, String> {
 }
 
 pub(super) fn seconds(text: &str) -> Result<Duration, String> {
+    seconds_up_to(MAX_SECONDS, text)
+}
+
+pub(super) fn stopping_time(text: &str) -> Result<Duration, String> {
+    seconds_up_to(MAX_STOPPING.as_secs_f64(), text)
+}
+
+fn seconds_up_to(most: f64, text: &str) -> Result<Duration, String> {
     let bare = text.parse().ok().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
-    bare.or_else(|| duration(text)).filter(|time| time.as_secs_f64() <= MAX_SECONDS).ok_or_else(|| {
-        format!("`{text}` is not a time in seconds: it is a number from 0 to {MAX_SECONDS}, or has a unit, as in 2m")
+    bare.or_else(|| duration(text)).filter(|time| time.as_secs_f64() <= most).ok_or_else(|| {
+        format!("`{text}` is not a time in seconds: it is a number from 0 to {most}, or has a unit, as in 1m")
     })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_wrong_stopping_time_is_told_its_own_range() {
+        assert_eq!(stopping_time("1m"), Ok(MAX_STOPPING));
+        for text in ["nan", "-1", "61"] {
+            assert!(stopping_time(text).unwrap_err().contains("from 0 to 60,"));
+        }
+    }
 
     #[test]
     fn a_time_may_have_units_and_a_bare_number_keeps_its_meaning() {
