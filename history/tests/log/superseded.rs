@@ -52,7 +52,7 @@ fn jumped_to(decided: &[Arc<Entry<u8>>]) -> Durable<u8> {
     applied.fold_all(&entries, 0);
     let whole = Durable { decided: index, entries, ..Durable::default() };
     let log = Log::restore(0, LogConfig::default(), whole, start());
-    let (config_index, config) = log.config().map(|(at, config)| (at, config.clone())).unwrap();
+    let (config_index, config) = log.config().map(|(at, config)| (at, config.clone())).expect("a log has voters");
     let (hash, lineage, state) = (log.hash(), log.lineage().clone(), Bytes::new());
     let promised = lineage.regime().map(|regime| Ballot { regime, round: 2, peer: 5 });
     let snapshot = Snapshot { index, hash, lineage, config, config_index, applied, state };
