@@ -79,6 +79,8 @@ fn the_libraries_can_be_packaged() {
     let target = tempfile::tempdir().unwrap();
     std::os::unix::fs::symlink(program::node().parent().unwrap(), target.path().join("debug")).unwrap();
     let mut package = cargo(program::root());
+    // Packages lack the workspace's profile. Without debug information, they can reuse most libraries that it has built.
+    package.env("CARGO_PROFILE_DEV_DEBUG", "false");
     package.args(["package", "--allow-dirty", "--target-dir"]).arg(target.path());
     run(package.args(libraries.map(|name| format!("--package={name}"))));
 }
