@@ -370,11 +370,11 @@ impl Engine {
     /// Tells the log whether the disk has all that the application's state needs.
     fn review_state(&mut self) {
         if let Some((saved, is_complete)) = self.state {
-            let log = self.cx.timeline.history_mut().log_mut();
+            let log = self.cx.timeline.history().log();
             if self.leap.0 != log.leaps() {
                 self.leap = (log.leaps(), log.first_in_memory() - 1);
             }
-            log.handle_restoring(saved < self.leap.1 || !is_complete, self.cx.now.instant);
+            self.cx.timeline.history_mut().handle_restoring(saved < self.leap.1 || !is_complete, self.cx.now.instant);
         }
     }
 
