@@ -8,7 +8,6 @@ mod lost;
 mod mutations;
 mod promises;
 mod regimes;
-mod restoring;
 mod sim;
 mod statements;
 mod stores;
