@@ -402,6 +402,16 @@ impl<P: Peer> History<P> {
         &mut self.log
     }
 
+    /// Notes whether the application lacks its state: see [`Log::handle_restoring`]. A leader's own vote counts again
+    /// afterwards, which may decide entries.
+    pub fn handle_restoring(&mut self, is_restoring: bool, now: Instant) {
+        let before = self.log.decided();
+        self.log.handle_restoring(is_restoring, now);
+        if before < self.log.decided() {
+            self.pump(now);
+        }
+    }
+
     /// Passes the lines said here to the log.
     fn pump_said(&mut self) {
         if let Some(now) = self.said {

@@ -65,6 +65,8 @@ pub(super) struct Engine {
     stopping: Duration,
     /// The index that the saved state of the application covers, and true if the disk has all entries after it.
     pub(super) state: Option<(u64, bool)>,
+    /// The number of jumps that the log has made in this run, and the index of the last.
+    leap: (u64, u64),
 }
 
 impl Engine {
@@ -97,6 +99,7 @@ impl Engine {
             timeout,
             stopping,
             state: None,
+            leap: (0, 0),
         };
         engine.cx.timeline.history_mut().log_mut().hold_back(true, now.instant);
         engine.adopt_charter();
@@ -367,8 +370,11 @@ impl Engine {
     /// Tells the log whether the disk has all that the application's state needs.
     fn review_state(&mut self) {
         if let Some((saved, is_complete)) = self.state {
-            let has_gap = self.cx.timeline.missed_through().is_some_and(|missed| saved < missed.number());
-            self.cx.timeline.history_mut().log_mut().handle_restoring(has_gap || !is_complete, self.cx.now.instant);
+            let log = self.cx.timeline.history().log();
+            if self.leap.0 != log.leaps() {
+                self.leap = (log.leaps(), log.first_in_memory() - 1);
+            }
+            self.cx.timeline.history_mut().handle_restoring(saved < self.leap.1 || !is_complete, self.cx.now.instant);
         }
     }
 

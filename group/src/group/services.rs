@@ -149,7 +149,7 @@ impl Group {
     }
 
     /// Notes the index up to which the application has saved its state, and whether the disk has all later entries. Until
-    /// it has, this member takes no other voter's place.
+    /// it has, this member confirms nothing and takes no other voter's place.
     pub fn handle_state(&mut self, saved: u64, is_complete: bool, now: Now) {
         self.engine.state = Some((saved, is_complete));
         self.at(now).settle();

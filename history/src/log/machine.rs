@@ -75,11 +75,15 @@ impl<P: Peer> Log<P> {
     }
 
     /// Notes whether the application still lacks the state that replaces entries missing from this peer's disk.
-    /// Meanwhile the peer takes no other voter's place.
+    /// Meanwhile the peer acknowledges nothing and takes no other voter's place, so a majority always has the state.
     pub fn handle_restoring(&mut self, is_restoring: bool, now: Instant) {
         let is_whole = self.config.has_store && !is_restoring;
         if self.peers.is_whole != is_whole {
             self.effects.review(Review::Voters);
+            // A follower repeats its acknowledgement at each heartbeat, but a leader does not.
+            if let Some(leading) = self.lead.leading() {
+                self.effects.acknowledge_when_written(self.peers.me(), leading.ballot(), self.replica.len());
+            }
             self.step(now, |log| log.peers.is_whole = is_whole);
         }
     }
@@ -355,6 +359,7 @@ impl<P: Peer> Log<P> {
             AfterSync::Send(to, message) => self.effects.send(to, *message),
             // Another log has replaced the accepted one since, perhaps one of another regime.
             AfterSync::Accepted(_, ballot, _) if self.replica.acceptor().accepted() != Some(ballot) => {}
+            AfterSync::Accepted(..) if self.config.has_store && !self.peers.is_whole => {}
             AfterSync::Accepted(to, ballot, len) if to == self.peers.me() => {
                 self.proposer().on_accepted(to, ballot, len);
             }

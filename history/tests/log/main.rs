@@ -8,6 +8,7 @@ mod lost;
 mod mutations;
 mod promises;
 mod regimes;
+mod restoring;
 mod sim;
 mod statements;
 mod stores;

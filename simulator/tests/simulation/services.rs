@@ -121,10 +121,10 @@ fn services_keep_their_promises_whatever_happens() {
     assert!(seeds.len() < 100 || counts.iter().all(|count| *count > 100), "{counts:?}");
 }
 
-/// The log gets five entries once too early and once in their place.
+/// The leader's own vote decides two entries at the moment when it has fetched the state.
 #[test]
-fn entries_that_the_log_has_twice_are_applied_once() {
-    story(|| play(773)).unwrap_or_else(|story| panic!("{story}"));
+fn a_leader_that_gets_its_state_reports_what_its_vote_decides() {
+    story(|| play(2007)).unwrap_or_else(|story| panic!("{story}"));
 }
 
 /// Plays a story to three voters, whose first runs the job. It must pass as it is, and break `rule` with the mutation.
