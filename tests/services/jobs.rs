@@ -54,6 +54,18 @@ fn nothing_of_a_job_outlives_its_member_or_its_supervisor() {
     }
 }
 
+/// The supervisor may die before it has told the member which process it started.
+#[test]
+fn a_job_is_stopped_even_if_its_supervisor_dies_at_its_start() {
+    let trio = Trio::new();
+    for _ in 0..5 {
+        let member =
+            alone(&trio, "--stop-after 0.2", r#"trap '' TERM; kill -KILL $PPID; echo "pids $$"; exec sleep 60"#);
+        fails(&member, 1, "the supervisor of the command has ended");
+        assert!(pids(&member).iter().all(is_gone));
+    }
+}
+
 #[test]
 fn a_signal_ends_a_member_that_waits_and_a_job_that_keeps_failing_moves_on() {
     let trio = Trio::new();

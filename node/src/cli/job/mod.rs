@@ -164,8 +164,6 @@ async fn attend(job: &Job, guard: Leading, line: &mut Line<Report>, signals: &mu
         line.send(&order).await;
         is_stopping |= matches!(order, Order::Stop);
     }
-    if let Some(head) = head {
-        platform::job::stop_orphans(head, transport::clock::uptime() + job.stop_after).await;
-    }
+    platform::job::stop_orphans(head, transport::clock::uptime() + job.stop_after).await;
     Err(Failure::Supervisor)
 }

@@ -23,7 +23,7 @@ pub(crate) fn supervise() -> Option<io::Result<()>> {
     None
 }
 
-pub(crate) async fn stop_orphans(_: u32, _: Duration) {}
+pub(crate) async fn stop_orphans(_: Option<u32>, _: Duration) {}
 
 pub(crate) fn run_to_end(_: &mut Command) -> io::Result<u8> {
     Err(refusal())

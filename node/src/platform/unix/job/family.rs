@@ -7,8 +7,8 @@ use rustix::process::{self, Pid, Signal, WaitOptions, WaitStatus};
 
 /// The processes of a command that descends from this process, which has no other children that matter.
 pub(super) struct Family {
-    /// The command's first process, which leads its process group.
-    head: Pid,
+    /// The command's first process, which leads its process group. Without it, only descendants are found.
+    head: Option<Pid>,
     status: Option<WaitStatus>,
 }
 
@@ -19,15 +19,15 @@ impl Family {
         let _ = process::set_child_subreaper(Some(process::getpid()));
     }
 
-    pub(super) fn of(head: u32) -> Option<Self> {
-        Some(Self { head: Pid::from_raw(head.try_into().ok()?)?, status: None })
+    pub(super) fn of(head: Option<u32>) -> Self {
+        Self { head: head.and_then(|head| Pid::from_raw(head.try_into().ok()?)), status: None }
     }
 
     /// Sends a signal to each process once.
     pub(super) fn signal(&self, signal: Signal) {
         // A process that has ended meanwhile needs none.
-        let _ = process::kill_process_group(self.head, signal);
-        let strays = descendants().into_iter().filter(|process| process.group != self.head);
+        let _ = self.head.map(|head| process::kill_process_group(head, signal));
+        let strays = descendants().into_iter().filter(|process| Some(process.group) != self.head);
         strays.for_each(|stray| _ = process::kill_process(stray.id, signal));
     }
 
@@ -35,10 +35,10 @@ impl Family {
     pub(super) fn reap(&mut self) -> bool {
         loop {
             match process::wait(WaitOptions::NOHANG) {
-                Ok(Some((id, status))) if id == self.head => self.status = Some(status),
+                Ok(Some((id, status))) if Some(id) == self.head => self.status = Some(status),
                 Ok(Some(_)) | Err(Errno::INTR) => {}
                 Ok(None) => return false,
-                Err(_) => return process::test_kill_process_group(self.head).is_err(),
+                Err(_) => return self.head.is_none_or(|head| process::test_kill_process_group(head).is_err()),
             }
         }
     }

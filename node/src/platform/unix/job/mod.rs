@@ -75,11 +75,10 @@ pub(crate) fn supervise() -> Option<io::Result<()>> {
     (env::args_os().next()?.as_bytes() == SUPERVISOR.to_bytes()).then(supervisor::run)
 }
 
-/// Stops the processes of a job whose supervisor is gone. `head` is the first of them, and `kill_at` an uptime.
-pub(crate) async fn stop_orphans(head: u32, kill_at: Duration) {
-    if let Some(mut family) = Family::of(head) {
-        supervisor::stop(&mut family, kill_at).await;
-    }
+/// Stops the processes of a job whose supervisor is gone. `head` is the first of them, if the supervisor lived long
+/// enough to report it, and `kill_at` is an uptime.
+pub(crate) async fn stop_orphans(head: Option<u32>, kill_at: Duration) {
+    supervisor::stop(&mut Family::of(head), kill_at).await;
 }
 
 /// Runs a command in the foreground, and returns its exit code.

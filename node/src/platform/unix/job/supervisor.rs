@@ -40,8 +40,7 @@ pub(super) fn run() -> io::Result<()> {
             let report = match (uptime() < until).then(|| command.spawn()) {
                 Some(Ok(child)) => {
                     line.send(&Report::Started(child.id())).await;
-                    let family = Family::of(child.id()).expect("a child has an id");
-                    watch(family, until, stop_after, &mut line, &mut signals).await
+                    watch(Family::of(Some(child.id())), until, stop_after, &mut line, &mut signals).await
                 }
                 Some(Err(error)) => Report::Failed(error.raw_os_error().unwrap_or_default()),
                 None => Report::Ended { code: 0, is_own: false },
