@@ -51,7 +51,7 @@ pub(crate) trait Service {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Fault {
+enum Fault {
     Kill,
     Pause,
     Drop,
@@ -117,15 +117,14 @@ impl<'a, S: Service> Fleet<'a, S> {
     }
 
     /// Inflicts a fault. One that `lasts` is mended only when another host has taken the lead.
-    pub(crate) fn inflict(&mut self, fault: Fault, victim: &'static str, lasts: bool) {
+    fn inflict(&mut self, fault: Fault, victim: &'static str, lasts: bool) {
         println!("{fault:?} at {victim}, lasting: {lasts}");
         let (network, at) = (&self.site.network, self.site.hosts.iter().position(|host| *host == victim).unwrap());
-        let others: Vec<_> = self.site.hosts.iter().copied().filter(|host| *host != victim).collect();
         match fault {
             Fault::Kill | Fault::Wipe => _ = self.members[at].signal(Signal::KILL),
             Fault::Outrank => _ = self.members[at].signal(Signal::TERM),
             Fault::Pause => _ = self.members[at].stop(),
-            Fault::Drop => network.split(&[victim], &others),
+            Fault::Drop => self.cut_off(victim),
             Fault::Reset => network.filter(victim, &["iif eth0 meta l4proto tcp reject with tcp reset"]),
         }
         if lasts {
@@ -145,6 +144,12 @@ impl<'a, S: Service> Fleet<'a, S> {
             }
         }
         self.until_whole();
+    }
+
+    /// Drops all packets between a host and the others, until the network is mended.
+    pub(crate) fn cut_off(&self, victim: &str) {
+        let others: Vec<_> = self.site.hosts.iter().copied().filter(|host| *host != victim).collect();
+        self.site.network.split(&[victim], &others);
     }
 
     pub(crate) fn leader(&self, spared: Option<&str>) -> &'static str {

@@ -12,13 +12,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use mesh_tests::places::eventually;
 use mesh_tests::{Seed, program};
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use todc_utils::{Action, History, Specification, WGLChecker};
 
-use crate::faults::{self, Fault, Fleet, Service, Site, Start};
+use crate::faults::{self, Fleet, Service, Site, Start};
 
 /// The time after which a client gives up on a request, whose outcome is then unknown.
 const CLIENT_TIMEOUT: Duration = Duration::from_millis(700);
@@ -197,7 +198,7 @@ impl Service for Store<'_> {
 }
 
 /// Runs a client at each member while `story` is told, and returns the first key that is not linearizable.
-fn objection(site: &Site, read: &str, story: impl FnOnce(&mut Fleet<'_, Store<'_>>)) -> Option<String> {
+fn objection(site: &Site, read: &str, story: impl FnOnce(&mut Fleet<'_, Store<'_>>, &Store<'_>)) -> Option<String> {
     struct End<'a>(&'a AtomicBool);
     impl Drop for End<'_> {
         fn drop(&mut self) {
@@ -214,7 +215,7 @@ fn objection(site: &Site, read: &str, story: impl FnOnce(&mut Fleet<'_, Store<'_
         for (host, dice) in site.hosts.iter().map(|host| (host, SmallRng::from_rng(&mut dice))) {
             scope.spawn(move || store.be_client(host, read, dice));
         }
-        story(&mut fleet);
+        story(&mut fleet, store);
     });
     for key in 0..=store.requests.load(Ordering::Relaxed) / PER_KEY {
         site.hosts.iter().for_each(|host| drop(store.record(host, &format!("get k{key}"))));
@@ -222,8 +223,9 @@ fn objection(site: &Site, read: &str, story: impl FnOnce(&mut Fleet<'_, Store<'_
     store.objection()
 }
 
-fn suffer(fleet: &mut Fleet<'_, Store<'_>>) {
+fn suffer(fleet: &mut Fleet<'_, Store<'_>>, store: &Store<'_>) {
     (0..faults::count(4)).for_each(|_| fleet.suffer());
+    read_at_a_deposed_leader(fleet, store, "get");
 }
 
 #[test]
@@ -238,12 +240,21 @@ fn five_members_are_linearizable() {
     assert_eq!(objection(&site, "get", suffer), None);
 }
 
+/// Cuts the leader off, and reads a key there after its successor has changed it.
+fn read_at_a_deposed_leader(fleet: &Fleet<'_, Store<'_>>, store: &Store<'_>, read: &str) {
+    let write = |host, line| eventually(line, || store.record(host, line).is_some());
+    let deposed = fleet.leader(None);
+    write(deposed, "set cut 1");
+    fleet.cut_off(deposed);
+    write(fleet.leader(Some(deposed)), "set cut 2");
+    store.record(deposed, &format!("{read} cut"));
+    store.site.network.mend();
+}
+
 #[test]
 fn the_checker_objects_to_local_reads() {
     let Some(site) = Site::of(3) else { return };
-    let partitions =
-        |fleet: &mut Fleet<'_, Store<'_>>| (0..4).for_each(|_| fleet.inflict(Fault::Drop, fleet.leader(None), true));
-    assert!(objection(&site, "peek", partitions).is_some());
+    assert!(objection(&site, "peek", |fleet, store| read_at_a_deposed_leader(fleet, store, "peek")).is_some());
 }
 
 /// Returns exchanges that follow one another, each a request and its answer.
