@@ -249,27 +249,25 @@ impl<P: Peer> Acceptor<P> {
         }
     }
 
-    /// Goes on after a snapshot, whose entries are all decided. `hash` is the running hash where the tail begins.
-    pub(super) fn jump(&mut self, snapshot: &Snapshot<P>, hash: RunningHash, effects: &mut Effects<P>) {
+    /// Returns true if the accepted log has all entries of a snapshot. `hash` is the running hash where the tail begins.
+    pub(super) fn leads_to(&self, snapshot: &Snapshot<P>, hash: RunningHash) -> bool {
+        self.aligned
+            && (self.fork..=self.len()).contains(&snapshot.index)
+            && self.tail.hash_after(hash, 0..snapshot.index - self.fork) == snapshot.hash
+    }
+
+    /// Goes on after a snapshot to which the accepted log does not [lead](Self::leads_to).
+    pub(super) fn jump(&mut self, snapshot: &Snapshot<P>, effects: &mut Effects<P>) {
         self.staged = None;
-        let restart = Op::Restart(Box::new(snapshot.clone()));
-        let until = snapshot.index.saturating_sub(self.fork);
         if self.len() <= snapshot.index {
-            // All entries that this acceptor accepted are decided. Its promise stays.
+            // The places of all entries that this acceptor accepted are decided. Its promise stays.
             self.accept_nothing(snapshot.index, effects);
-            effects.disk.write(restart);
-        } else if self.aligned && self.tail.hash_after(hash, 0..until) == snapshot.hash {
-            effects.disk.write(restart);
-            while self.pop(snapshot.index).is_some() {}
-            effects.disk.write(Op::Append { after: snapshot.index, entries: self.tail.clone() });
-        } else {
+        } else if self.aligned {
             // This acceptor may have helped to decide entries that it does not know to be decided. Only a leader's sync
             // may remove them.
-            if self.aligned {
-                self.set_aside(self.fork, effects);
-            }
-            effects.disk.write(restart);
+            self.set_aside(self.fork, effects);
         }
+        effects.disk.write(Op::Restart(Box::new(snapshot.clone())));
     }
 
     /// Drops all accepted entries that are not decided, so that the accepted log ends at `decided`.

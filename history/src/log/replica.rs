@@ -432,15 +432,20 @@ impl<P: Peer> Replica<P> {
         self.chain = snapshot.map_or_else(Chain::new, Chain::from_snapshot);
     }
 
-    /// Jumps to a later snapshot of this history. `shown` is the ballot of the elected leader.
+    /// Goes on from a later snapshot of this history. `shown` is the ballot of the elected leader.
+    ///
+    /// If the accepted log leads through the snapshot, its entries are decided and stay on disk: this peer may be one of
+    /// the majority that has them. Otherwise the log jumps.
     pub(super) fn install(&mut self, snapshot: Snapshot<P>, shown: Option<Ballot<P>>, effects: &mut Effects<P>) {
         if self.accepted_regime() != self.chain.regime() && self.chain.regime().is_some() {
             self.acceptor.leave_history(self.chain.decided(), shown, effects);
         }
+        if self.acceptor.leads_to(&snapshot, self.chain.hash()) {
+            return self.decide_to(snapshot.index, effects);
+        }
         self.leaps += 1;
-        let hash = self.chain.hash();
         self.chain = Chain::from_snapshot(&snapshot);
-        self.acceptor.jump(&snapshot, hash, effects);
+        self.acceptor.jump(&snapshot, effects);
         self.skip_to(snapshot, effects);
     }
 

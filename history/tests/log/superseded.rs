@@ -113,6 +113,18 @@ fn entries_that_may_be_chosen_are_kept_though_their_log_begins_before_the_leader
     assert_both_decide(DECIDED + 4, [jumped(), behind(CHOSEN, DECIDED + 4)]);
 }
 
+/// The voter may be one of the majority that has these entries, and a jump would delete them from its disk.
+#[test]
+fn a_voter_that_has_accepted_all_entries_of_a_snapshot_does_not_jump() {
+    for (len, leaps) in [(DECIDED - 1, 1), (DECIDED, 0), (DECIDED + 4, 0)] {
+        let logs = led_by_3(vec![jumped(), behind(CHOSEN, len)], |beat, sent| {
+            beat < 3 && matches!(sent, LogMessage::Prepare(_))
+        });
+        assert_decided(&logs, &log_of(CHOSEN, len.max(DECIDED)));
+        assert_eq!(logs[1].leaps(), leaps, "with {len} entries");
+    }
+}
+
 #[test]
 fn a_log_that_its_voter_has_set_aside_is_not_continued() {
     assert_both_decide(DECIDED, [jumped(), aside(DECIDED + 4)]);
