@@ -15,7 +15,7 @@ use crate::{line, start, sync};
 const OTHER: u8 = 1;
 
 /// All is written at once. What its pool says to the other.
-fn turn(history: &mut History<u8>, now: Instant) -> Vec<Message> {
+pub(crate) fn turn(history: &mut History<u8>, now: Instant) -> Vec<Message> {
     while let Some(write) = history.poll_write() {
         history.handle_written(write.ticket, now);
     }

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use history::{Config, Durable, Entry, Log, LogConfig};
+use bytes::Bytes;
+use history::{Config, Durable, Entry, History, HistoryEvent, Limits, Log, LogConfig};
 
-use crate::lost::converse;
+use crate::lost::{converse, turn};
 use crate::{line, start};
 
 /// Were its vote to count, the third voter could fall behind and jump too, and only one disk would have the state.
@@ -34,4 +35,24 @@ fn its_vote_counts_only_once_it_has_the_state() {
             logs[restoring].handle_restoring(false, now);
         }
     }
+}
+
+#[test]
+fn a_leader_that_gets_its_state_reports_at_once_what_its_vote_decides() {
+    let (now, settings) = (start(), LogConfig { has_store: true, ..LogConfig::default() });
+    let mut leader = History::found(0, line(7, 0).id.session, Limits::default(), settings, 0, now);
+    leader.handle_members(&[0], now);
+    leader.handle_leader(Some(0), now);
+    turn(&mut leader, now);
+    let decisions = |leader: &mut History<u8>| {
+        std::iter::from_fn(|| leader.poll_event()).filter(|event| matches!(event, HistoryEvent::Decided { .. })).count()
+    };
+    decisions(&mut leader);
+
+    leader.handle_restoring(true, now);
+    leader.say(None, Bytes::new(), now).unwrap();
+    turn(&mut leader, now);
+    assert_eq!(decisions(&mut leader), 0);
+    leader.handle_restoring(false, now);
+    assert_eq!(decisions(&mut leader), 1);
 }

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::sync::Arc;
 use std::time::Instant;
 
-use history::{Ballot, MessageId, Regime};
+use history::{Ballot, Entry, MessageId, Regime};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -17,6 +18,8 @@ pub struct Services {
     job: Option<(Ballot<PeerId>, Instant)>,
     /// The confirmed entries of the application, by index.
     entries: BTreeMap<u64, MessageId>,
+    /// The last entry that any member has confirmed, and its index.
+    latest: Option<(u64, Arc<Entry<PeerId>>)>,
     /// The number of jobs that have begun.
     pub jobs: u64,
     /// The number of times that a member took another's state.
@@ -45,14 +48,26 @@ impl Services {
         Ok(())
     }
 
-    /// S2: the number of `voters` stays `fixed`, and a confirmed entry is on more than half as many `disks`.
+    /// Notes the last entry that a member has confirmed.
+    pub fn note_confirmed(&mut self, index: u64, entry: Arc<Entry<PeerId>>) {
+        if self.latest.as_ref().is_none_or(|(latest, _)| *latest < index) {
+            self.latest = Some((index, entry));
+        }
+    }
+
+    /// Returns the last entry that any member has confirmed, and its index.
+    pub fn latest(&self) -> Option<&(u64, Arc<Entry<PeerId>>)> {
+        self.latest.as_ref()
+    }
+
+    /// S2: the number of `voters` stays `fixed`, and more than half as many `disks` give the latest state.
     ///
     /// # Errors
     ///
     /// There are too few of either.
     pub fn check_floor(fixed: usize, voters: usize, disks: usize) -> Verdict {
         if voters != fixed || 2 * disks <= fixed {
-            return Err(format!("S2: {voters} of {fixed} voters are left, and the last entry is on {disks} disks"));
+            return Err(format!("S2: {voters} of {fixed} voters are left, and the latest state is on {disks} disks"));
         }
         Ok(())
     }

@@ -29,6 +29,6 @@ pub(super) struct Application {
     pub(super) state: State,
     /// What the group was last told about the saved state.
     pub(super) reported: Option<(u64, bool)>,
-    /// The length of the decided log at the last check.
-    pub(super) checked: u64,
+    /// The time at which the state that it is fetching will have arrived.
+    pub(super) transfer_ends: Option<Instant>,
 }

@@ -78,6 +78,13 @@ impl Disk {
         }
     }
 
+    /// Returns true if the saved state and the kept entries give the state after `entry`, which is at `index`.
+    pub(super) fn gives_state_at(&self, index: u64, entry: &Entry<PeerId>) -> bool {
+        let (saved, base) = (self.saved.0.position().index(), self.log.base);
+        let kept = || self.log.entries.get(index.checked_sub(base + 1)?);
+        index <= saved || base <= saved && kept().is_some_and(|kept| *kept == *entry)
+    }
+
     /// The process is gone, and with it what was under way; what was begun may be done all the same.
     pub(super) fn lose_power(&mut self, first_is_done: bool) {
         let jobs = std::mem::take(&mut self.jobs);

@@ -28,6 +28,11 @@ impl World {
         self.peer(place).is_some_and(|peer| peer.disk.is_some())
     }
 
+    /// Returns true if the disk of a process has done all that it was asked to.
+    pub fn has_idle_disk(&self, place: Place) -> bool {
+        self.peer(place).and_then(|peer| peer.disk.as_ref()).is_some_and(|disk| disk.jobs.is_empty())
+    }
+
     /// The disk of a place does nothing for a while.
     pub fn hang_disk(&mut self, place: Place, time: Duration) {
         let until = self.now() + time;

@@ -1,6 +1,7 @@
 //! A group with fixed voters, whose members each run a job on the leader and a state machine.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -11,7 +12,7 @@ use overlay::{Incarnation, PeerId};
 
 use super::Place;
 use super::act::{Identity, Start};
-use super::application::{Application, Setup};
+use super::application::{Application, Setup, State};
 use super::disk::{Disk, Job};
 use super::mutation::Mutation;
 use super::peer::{Input, Peer};
@@ -20,6 +21,9 @@ use crate::invariants::services::{Services, fold};
 
 /// The longest time that a job takes to stop.
 const STOPPING: Duration = Duration::from_millis(700);
+
+/// The time that a member takes to fetch the state.
+const TRANSFER: Range<Duration> = Duration::ZERO..Duration::from_secs(3);
 
 /// The number of entries that a disk keeps.
 const KEEP: u64 = 12;
@@ -49,6 +53,15 @@ impl World {
     pub fn append(&mut self, place: Place) {
         if self.is_awake(place) && self.mind(place).is_some_and(Group::is_member) {
             self.hand(place, |group, now| _ = group.append(1, Bytes::from_static(b"entry"), now));
+        }
+    }
+
+    /// Makes the saved state unreadable on the disk of a member that is not running.
+    pub fn damage_state(&mut self, place: Place) {
+        let last = self.setup.as_ref().and_then(|setup| setup.last.get(&place));
+        if let Some(disk) = last.and_then(|(id, _)| self.disks.get_mut(id)) {
+            disk.saved = State::default();
+            self.act(format_args!("the saved state of {place} is damaged"));
         }
     }
 
@@ -84,7 +97,9 @@ impl World {
             (service.voters, service.stopping) = (setup.founders.len().try_into().ok(), stopping);
             service.charter = disk.and_then(|disk| disk.charter.clone());
         }
-        (Group::with_service(settings, service, now), application)
+        let (mut group, saved) = (Group::with_service(settings, service, now), application.state.0.position().index());
+        group.handle_state(saved, disk.is_none_or(|disk| disk.log.base <= saved), now);
+        (group, application)
     }
 
     /// Does what the program's driver does after the last output. Returns true if the mind has had an input.
@@ -100,34 +115,22 @@ impl World {
 
     /// Checks S1 and S2 after a step of a process.
     pub(super) fn check_service(&mut self, place: Place) {
-        let (Some(setup), Some(peer)) = (&self.setup, self.peers[place.index()].as_deref_mut()) else { return };
-        let (fixed, decided) = (setup.founders.len(), peer.group.history().log().decided());
-        if std::mem::replace(&mut peer.application.checked, decided) >= decided {
-            return;
-        }
-        let Some(log) = self.peers[place.index()].as_deref().map(|peer| peer.group.history().log()) else { return };
-        let history = log.regime().map_or(Ok(()), |regime| self.invariants.services.note_history(regime));
-        self.must(place, history);
+        let (Some(setup), Some(peer)) = (&self.setup, self.peers[place.index()].as_deref()) else { return };
+        let (fixed, log, services) = (setup.founders.len(), peer.group.history().log(), &mut self.invariants.services);
+        let Some((regime, (_, config))) = log.regime().zip(log.config()) else { return };
         // The first entry follows from the charter alone, and a snapshot has none.
-        let Some(last) = Index::new(decided).filter(|_| decided > 1).and_then(|index| log.get(index)) else { return };
+        if let Some(index) = Index::new(log.decided()).filter(|index| index.number() > 1)
+            && let Some(entry) = log.get(index)
+        {
+            services.note_confirmed(index.number(), entry);
+        }
         let disks = self.disks.values().chain(self.peers.iter().flatten().flat_map(|peer| &peer.disk));
-        let has = |disk: &&Disk| {
-            decided <= disk.log.base
-                || disk
-                    .log
-                    .entries
-                    .iter()
-                    .nth((decided - disk.log.base - 1) as usize)
-                    .is_some_and(|entry| entry == last)
-        };
-        self.must(
-            place,
-            Services::check_floor(
-                fixed,
-                log.config().map_or(0, |(_, config)| config.voters.len()),
-                disks.filter(has).count(),
-            ),
-        );
+        let holders = services
+            .latest()
+            .map_or(fixed, |(index, entry)| disks.filter(|disk| disk.gives_state_at(*index, entry)).count());
+        let holds =
+            services.note_history(regime).and_then(|()| Services::check_floor(fixed, config.voters.len(), holders));
+        self.must(place, holds);
     }
 
     fn do_duty(&mut self, place: Place) -> bool {
@@ -184,8 +187,9 @@ impl World {
 
     /// Feeds the state machine from memory, from the disk, or else with the state that a member in reach has saved.
     fn apply(&mut self, place: Place) -> bool {
-        let Some(Peer { group, application, disk: Some(disk), overlay, .. }) = self.peer(place) else { return false };
+        let Some(Peer { group, application, disk: Some(disk), .. }) = self.peer(place) else { return false };
         let (mut state, log) = (application.state.clone(), group.history().log());
+        let needed = log.first_in_memory() - 1;
         let excerpt = match state.0.position().next(log) {
             None => return self.report(place, true),
             Some(Next::Entries(excerpt)) => Some(excerpt),
@@ -196,12 +200,10 @@ impl World {
         if let Some(excerpt) = excerpt {
             state.0.advance(&excerpt, |entry| state.1 = fold(state.1, entry.index.number(), entry.id));
         } else {
-            let others =
-                self.peers.iter().flatten().filter(|other| !other.paused && overlay.is_reachable(other.info.id));
-            let offer = others
-                .map(|other| other.application.state.clone())
-                .find(|(at, _)| log.first_in_memory() - 1 <= at.position().index());
-            let Some(offer) = offer else { return self.report(place, false) };
+            if !self.has_waited_for_transfer(place) {
+                return self.report(place, false);
+            }
+            let Some(offer) = self.offer(place, needed) else { return self.report(place, false) };
             state = if self.is_mutated(&Mutation::SkippedGap) { (offer.0, state.1) } else { offer };
             self.invariants.services.transfers += 1;
             self.peer_mut(place)
@@ -211,6 +213,21 @@ impl World {
         }
         self.must(place, self.invariants.services.check_state(state.0.position().index(), state.1));
         self.peer_mut(place).map(|peer| peer.application.state = state).is_some()
+    }
+
+    /// Returns the state of a member in reach that has come as far as an index.
+    fn offer(&self, place: Place, index: u64) -> Option<State> {
+        let overlay = &self.peer(place)?.overlay;
+        let others = self.peers.iter().flatten().filter(|other| !other.paused && overlay.is_reachable(other.info.id));
+        others.map(|other| &other.application.state).find(|(at, _)| index <= at.position().index()).cloned()
+    }
+
+    /// Returns true once per transfer of the state, when the time that it takes has passed.
+    fn has_waited_for_transfer(&mut self, place: Place) -> bool {
+        let (now, takes) = (self.now(), self.between(TRANSFER));
+        let Some(Peer { application, .. }) = self.peer_mut(place) else { return false };
+        application.transfer_ends.get_or_insert(now + takes);
+        application.transfer_ends.take_if(|ends| *ends <= now).is_some()
     }
 
     fn report(&mut self, place: Place, is_complete: bool) -> bool {

@@ -24,7 +24,7 @@ fn world(seed: u64, voters: usize) -> (World, Vec<Place>) {
     (world, places)
 }
 
-/// Returns true if all of them vote and have the same state, and one runs the job.
+/// Returns true if all of them vote and have the same state on disk, and one runs the job.
 fn is_whole(world: &World, places: &[Place]) -> bool {
     let has_all = |place: &Place| {
         let Some((mind, (applied, _))) = world.mind(*place).zip(world.application(*place)) else { return false };
@@ -32,7 +32,8 @@ fn is_whole(world: &World, places: &[Place]) -> bool {
         let votes = |other: &Place| world.mind(*other).is_some_and(|other| log.voters().contains(&other.me().id));
         // While a replacement is undecided, the lost voter still counts.
         let is_settled = log.voters().len() == places.len() && places.iter().all(votes);
-        mind.has_quorum() && is_settled && longest.is_some_and(|(index, _)| index == applied)
+        let is_current = longest.is_some_and(|(index, _)| index == applied) && world.has_idle_disk(*place);
+        mind.has_quorum() && is_settled && is_current
     };
     places.iter().all(has_all) && leader(world, places).is_some()
 }
@@ -60,8 +61,8 @@ fn write(world: &mut World, place: Place, entries: usize) {
     }
 }
 
-/// Plays random faults from the very start. A disk is wiped only while the others are whole, since more would need a
-/// takeover. Returns the numbers of jobs, transfers and trims.
+/// Plays random faults from the very start. A disk is wiped or damaged only while the others are whole, since more would
+/// need a takeover. Returns the numbers of jobs, transfers and trims.
 fn play(seed: u64) -> [u64; 3] {
     let mut dice = SmallRng::seed_from_u64(seed);
     let (mut world, places) = world(seed, [3, 3, 5][dice.random_range(0..3)]);
@@ -84,7 +85,9 @@ fn play(seed: u64) -> [u64; 3] {
             10 => {
                 recover(&mut world, &places);
                 world.power_off(victim);
-                world.serve(victim, Identity::Lost, dice.random_range(0..3));
+                world.damage_state(victim);
+                let identity = if dice.random_bool(0.5) { Identity::Lost } else { Identity::Kept };
+                world.serve(victim, identity, dice.random_range(0..3));
             }
             _ => places.iter().for_each(|place| {
                 world.resume(*place);
@@ -119,12 +122,6 @@ fn services_keep_their_promises_whatever_happens() {
     let counts = [0, 1, 2].map(|kind| outcomes.iter().flatten().map(|counts| counts[kind]).sum::<u64>());
     println!("{} seeds: jobs, transfers and trims: {counts:?}", seeds.len());
     assert!(seeds.len() < 100 || counts.iter().all(|count| *count > 100), "{counts:?}");
-}
-
-/// The leader's own vote decides two entries at the moment when it has fetched the state.
-#[test]
-fn a_leader_that_gets_its_state_reports_what_its_vote_decides() {
-    story(|| play(2007)).unwrap_or_else(|story| panic!("{story}"));
 }
 
 /// Plays a story to three voters, whose first runs the job. It must pass as it is, and break `rule` with the mutation.
