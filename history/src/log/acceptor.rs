@@ -256,15 +256,11 @@ impl<P: Peer> Acceptor<P> {
             && self.tail.hash_after(hash, 0..snapshot.index - self.fork) == snapshot.hash
     }
 
-    /// Goes on after a snapshot to which the accepted log does not [lead](Self::leads_to).
+    /// Goes on after a snapshot to which the accepted log does not [lead](Self::leads_to). That log is set aside and
+    /// keeps its ballot, as when other entries are learnt.
     pub(super) fn jump(&mut self, snapshot: &Snapshot<P>, effects: &mut Effects<P>) {
         self.staged = None;
-        if self.len() <= snapshot.index {
-            // The places of all entries that this acceptor accepted are decided. Its promise stays.
-            self.accept_nothing(snapshot.index, effects);
-        } else if self.aligned {
-            // This acceptor may have helped to decide entries that it does not know to be decided. Only a leader's sync
-            // may remove them.
+        if self.aligned {
             self.set_aside(self.fork, effects);
         }
         effects.disk.write(Op::Restart(Box::new(snapshot.clone())));

@@ -258,7 +258,7 @@ impl<P: Peer> Learner<'_, P> {
             self.emit_diverged(from, after);
             return None;
         }
-        if !is_same && !self.goes_on(&lesson) {
+        if !is_same && !self.replica.leads_into(regime) && !self.goes_on(&lesson) {
             return None;
         }
         let (mut entries, shown) = (lesson.entries, self.peers.shown_ballot());
@@ -399,9 +399,10 @@ impl<P: Peer> Learner<'_, P> {
                 let is_newer = self.peers.shown_ballot() > self.replica.acceptor().accepted();
                 index > self.replica.decided() && (self.replica.accepted_regime() == Some(mine) || is_newer)
             }
-            Some(_) => {
-                self.way_to(regime, from).is_some() && self.peers.may_give_way(regime, self.replica, self.clock.now)
+            Some(_) if self.way_to(regime, from).is_some() => {
+                self.peers.may_give_way(regime, self.replica, self.clock.now)
             }
+            Some(_) => self.replica.leads_into(regime) && index > self.replica.decided(),
         }
     }
 }

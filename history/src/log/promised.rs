@@ -21,11 +21,10 @@ pub(super) enum Fit {
 impl<P: Peer> Promise<P> {
     /// Tells how this log relates to the decided entries. `is_current` is false if these have grown since the `Prepare`.
     pub(super) fn fit(&self, own: &Replica<P>, is_current: bool) -> Fit {
-        let acceptor = own.acceptor();
         if self.len <= own.decided() || !own.is_of(self.regime) {
             return Fit::Unchecked;
         }
-        if self.shares_ballot(own) && !acceptor.is_aligned() && !acceptor.tail().is_empty() {
+        if self.shares_ballot(own) && own.has_accepted_others() {
             return Fit::Aside;
         }
         if !self.is_ahead(own) || self.from >= own.decided() {

@@ -67,7 +67,7 @@ impl<P: Peer> Preparing<P> {
         self.promises.get(&me).is_some_and(|own| own.decided < decided)
     }
 
-    /// Returns true if a promiser jumped to a snapshot, and so forgot the ballot under which it last accepted. The
+    /// Returns true if a promiser has only a snapshot of what it accepted, and has forgotten the ballot. The
     /// greatest log among the promises may then be older than the decided entries.
     pub(super) fn lacks_a_ballot(&self) -> bool {
         self.promises.values().any(|promised| promised.accepted.is_none() && promised.len > 0)
@@ -254,9 +254,10 @@ impl<P: Peer> Preparing<P> {
     }
 }
 
-/// Returns true if the accepted log is of a takeover that forked before the last entry decided here. No leader may go
-/// on with such a log, neither this peer nor a peer that it sends the log to.
+/// Returns true if the accepted log is of a takeover that the entries decided here have passed by. No leader may go on
+/// with such a log, neither this peer nor a peer that it sends the log to.
 pub(super) fn is_left_behind<P: Peer>(replica: &Replica<P>) -> bool {
     let mut forks = replica.acceptor().configs().values().filter_map(|config| config.fork);
-    forks.any(|fork| fork.index < replica.decided())
+    forks
+        .any(|fork| fork.index < replica.decided() && replica.chain().lineage().at(fork.index + 1) != Some(fork.regime))
 }

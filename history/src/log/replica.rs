@@ -122,6 +122,17 @@ impl<P: Peer> Replica<P> {
         regime.is_some() && (regime == self.chain.regime() || regime == self.accepted_regime())
     }
 
+    /// Returns true if the accepted log continues all entries decided here, and is of that history.
+    pub(super) fn leads_into(&self, regime: Regime<P>) -> bool {
+        self.acceptor.is_aligned() && self.accepted_regime() == Some(regime)
+    }
+
+    /// Returns true if the accepted log is known to differ from the decided entries. One that a jump has passed whole
+    /// may agree with them.
+    pub(super) fn has_accepted_others(&self) -> bool {
+        !self.acceptor.is_aligned() && !self.acceptor.tail().is_empty() && self.chain.base() < self.len()
+    }
+
     /// Returns the ballot under which this peer accepted its log, if that log is of this history.
     pub(super) fn accepted_here(&self) -> Option<Ballot<P>> {
         self.acceptor.accepted().filter(|_| self.accepted_regime() == self.history())
@@ -437,11 +448,11 @@ impl<P: Peer> Replica<P> {
     /// If the accepted log leads through the snapshot, its entries are decided and stay on disk: this peer may be one of
     /// the majority that has them. Otherwise the log jumps.
     pub(super) fn install(&mut self, snapshot: Snapshot<P>, shown: Option<Ballot<P>>, effects: &mut Effects<P>) {
-        if self.accepted_regime() != self.chain.regime() && self.chain.regime().is_some() {
-            self.acceptor.leave_history(self.chain.decided(), shown, effects);
-        }
         if self.acceptor.leads_to(&snapshot, self.chain.hash()) {
             return self.decide_to(snapshot.index, effects);
+        }
+        if self.accepted_regime() != snapshot.lineage.regime() && self.chain.regime().is_some() {
+            self.acceptor.leave_history(self.chain.decided(), shown, effects);
         }
         self.leaps += 1;
         self.chain = Chain::from_snapshot(&snapshot);

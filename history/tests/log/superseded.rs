@@ -1,13 +1,14 @@
 //! The greatest log among the promises is one that later decisions have superseded.
 //!
-//! That can happen once a voter has jumped to a snapshot, because it forgets the ballot under which it accepted.
+//! That can happen once a voter has forgotten the ballot under which it accepted, as version 0.1.0 does when it jumps
+//! to a snapshot.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use history::{
-    Applied, Ballot, Config, Durable, Entries, Entry, Fork, Index, Log, LogConfig, LogMessage, Regime, RunningHash,
-    Say, Snapshot,
+    Applied, Ballot, Config, Durable, Entries, Entry, Fork, Index, Lesson, Log, LogConfig, LogMessage, Regime,
+    RunningHash, Say, Snapshot,
 };
 
 use crate::lost::converse_but;
@@ -135,18 +136,59 @@ fn a_leader_that_has_set_its_own_log_aside_leads_without_it() {
     assert_both_decide(DECIDED, [aside(DECIDED + 4), jumped()]);
 }
 
+/// Returns the log of a takeover that forks after the first entry, and the disk of a voter that has accepted `len`
+/// entries of it and heard of no decision.
+fn taken_over(len: u64) -> (Vec<Arc<Entry<u8>>>, Durable<u8>) {
+    let (regime, mut chosen) = (REGIME.taken_over(5), log_of(CHOSEN, DECIDED + 4));
+    let fork = Some(Fork { regime, index: 1, hash: hash_of(&chosen[..1]) });
+    chosen.insert(1, Entry::Config(Config { fork, ..voters() }).into());
+    let (accepted, entries) = (Some(Ballot { regime, round: 1, peer: 5 }), chosen[..len as usize].to_vec().into());
+    (chosen, Durable { promised: accepted, accepted, left: accepted, decided: 1, entries, ..Durable::default() })
+}
+
+/// Entries that are read from a disk come without a running hash.
+#[test]
+fn a_voter_that_has_accepted_a_takeover_learns_it_from_a_disk() {
+    let (now, (chosen, behind)) = (start(), taken_over(2));
+    let mut log = Log::restore(4, LogConfig::default(), behind, now);
+    log.handle_reachable(3, now);
+    log.handle_leader(Some(3), now);
+    let (regime, decided, entries) = (REGIME.taken_over(5), chosen.len() as u64, chosen[1..].to_vec().into());
+    log.handle_message(3, LogMessage::Learn(Lesson { regime, from: 1, hash: None, entries, decided }), now);
+    assert_decided(&[log], &chosen);
+}
+
+/// The voter's short log is no reason to take the longer one of the same ballot for stale.
+#[test]
+fn entries_that_may_be_chosen_are_kept_by_a_leader_that_jumps_over_its_own() {
+    let ballot = behind(CHOSEN, 1).accepted;
+    let entries = log_of(CHOSEN, DECIDED + 4).split_off(DECIDED as usize).into();
+    let ahead = Durable { accepted: ballot, entries, ..jumped() };
+    let logs =
+        led_by_3(vec![behind(CHOSEN, 4), ahead], |beat, sent| beat < 3 && matches!(sent, LogMessage::Prepare(_)));
+    assert_decided(&logs, &log_of(CHOSEN, DECIDED + 4));
+}
+
+/// Without its ballot the voter's promise would not count, since it has left another history.
+#[test]
+fn a_voter_that_has_accepted_a_takeover_catches_up_from_a_snapshot_and_still_counts() {
+    for (len, stale) in [(2, 1), (4, 1), (DECIDED, 1), (2, DECIDED + 4)] {
+        let (chosen, mut behind) = taken_over(len);
+        behind.entries = behind.entries.iter().chain(log_of(STALE, stale).split_off(1)).collect();
+        let chosen = &chosen[..DECIDED as usize];
+        for disks in [vec![jumped_to(chosen), behind.clone()], vec![behind, jumped_to(chosen)]] {
+            assert_decided(&led_by_3(disks, |beat, sent| beat < 3 && matches!(sent, LogMessage::Prepare(_))), chosen);
+        }
+    }
+}
+
 /// 4 accepted a takeover and entries after it, but has heard of no decision. It may even have learnt more of the history
 /// that the takeover left.
 #[test]
 fn entries_that_may_be_chosen_are_kept_though_their_voter_still_follows_the_history_before() {
-    let (regime, mut chosen) = (REGIME.taken_over(5), log_of(CHOSEN, DECIDED + 4));
-    let fork = Some(Fork { regime, index: 1, hash: hash_of(&chosen[..1]) });
-    chosen.insert(1, Entry::Config(Config { fork, ..voters() }).into());
-    let accepted = Some(Ballot { regime, round: 1, peer: 5 });
-    let common = || Durable { promised: accepted, accepted, left: accepted, ..Durable::default() };
-    let behind = Durable { decided: 1, entries: chosen.clone().into(), ..common() };
+    let (chosen, behind) = taken_over(DECIDED + 5);
     let (entries, aside) = (log_of(STALE, 4).into(), chosen[1..].to_vec().into());
-    let elsewhere = Durable { decided: 4, entries, fork: Some(1), aside, ..common() };
+    let elsewhere = Durable { decided: 4, entries, fork: Some(1), aside, ..behind.clone() };
     let led = |four| led_by_3(vec![jumped_to(&chosen[..DECIDED as usize]), four], early_lessons);
     assert_decided(&led(behind), &chosen);
     let logs = led(elsewhere);
