@@ -341,7 +341,7 @@ impl Invariants {
                 self.logs.causes.note_unconfirmed(run, *id, *was, history)?;
             }
             Event::Left { id, .. } => self.privates.note_lost(run, *id, now),
-            Event::Entry(entry) => self.services.note_entry(entry.index.number(), entry.id),
+            Event::Entry(entry) => self.services.note_entry(log.lineage(), entry.index.number(), entry.id),
             Event::Alarm(what) => return Err(format!("an alarm: {what}")),
             _ => {}
         }

@@ -5,7 +5,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 use std::time::Instant;
 
-use history::{Ballot, Entry, MessageId, Regime};
+use history::{Ballot, Entry, Lineage, MessageId, Regime};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -16,10 +16,12 @@ pub struct Services {
     foundation: Option<Regime<PeerId>>,
     /// The token of the latest job, and the time until which it may run.
     job: Option<(Ballot<PeerId>, Instant)>,
-    /// The confirmed entries of the application, by index.
-    entries: BTreeMap<u64, MessageId>,
-    /// The last entry that any member has confirmed, and its index.
-    latest: Option<(u64, Arc<Entry<PeerId>>)>,
+    /// The confirmed entries of the application, by index and history.
+    entries: BTreeMap<(u64, Option<Regime<PeerId>>), MessageId>,
+    /// The history and the index of the last entry that any member has confirmed.
+    frontier: Option<(Regime<PeerId>, u64)>,
+    /// That entry, unless its history has lost a majority of the disks.
+    latest: Option<Arc<Entry<PeerId>>>,
     /// The number of jobs that have begun.
     pub jobs: u64,
     /// The number of times that a member took another's state.
@@ -49,15 +51,20 @@ impl Services {
     }
 
     /// Notes the last entry that a member has confirmed.
-    pub fn note_confirmed(&mut self, index: u64, entry: Arc<Entry<PeerId>>) {
-        if self.latest.as_ref().is_none_or(|(latest, _)| *latest < index) {
-            self.latest = Some((index, entry));
+    pub fn note_confirmed(&mut self, regime: Regime<PeerId>, index: u64, entry: Arc<Entry<PeerId>>) {
+        if self.frontier < Some((regime, index)) {
+            (self.frontier, self.latest) = (Some((regime, index)), Some(entry));
         }
     }
 
-    /// Returns the last entry that any member has confirmed, and its index.
-    pub fn latest(&self) -> Option<&(u64, Arc<Entry<PeerId>>)> {
-        self.latest.as_ref()
+    /// Notes that a majority of the disks is lost, so S2 says nothing about entries until a takeover.
+    pub fn note_disaster(&mut self) {
+        (self.frontier, self.latest) = (self.frontier.map(|(regime, _)| (regime, u64::MAX)), None);
+    }
+
+    /// Returns the index of the last entry that any member has confirmed, and that entry.
+    pub fn latest(&self) -> Option<(u64, &Entry<PeerId>)> {
+        self.frontier.map(|(_, index)| index).zip(self.latest.as_deref())
     }
 
     /// S2: the number of `voters` stays `fixed`, and more than half as many `disks` give the latest state.
@@ -92,17 +99,18 @@ impl Services {
     }
 
     /// Notes an entry that some member has reported as confirmed.
-    pub fn note_entry(&mut self, index: u64, id: MessageId) {
-        self.entries.insert(index, id);
+    pub fn note_entry(&mut self, lineage: &Lineage<PeerId>, index: u64, id: MessageId) {
+        self.entries.insert((index, lineage.at(index)), id);
     }
 
-    /// S5: the state at an index is the fold of all entries up to it.
+    /// S5: the state at an index is the fold of all entries of its history up to it.
     ///
     /// # Errors
     ///
     /// It is not.
-    pub fn check_state(&self, index: u64, state: u64) -> Verdict {
-        if self.entries.range(..=index).fold(0, |state, (index, id)| fold(state, *index, *id)) != state {
+    pub fn check_state(&self, lineage: &Lineage<PeerId>, index: u64, state: u64) -> Verdict {
+        let entries = self.entries.range(..(index + 1, None)).filter(|((at, regime), _)| lineage.at(*at) == *regime);
+        if entries.fold(0, |state, ((at, _), id)| fold(state, *at, *id)) != state {
             return Err(format!("S5: the state at #{index} is not the fold of the log"));
         }
         Ok(())

@@ -56,6 +56,12 @@ impl World {
         }
     }
 
+    /// Switches off a majority of the voters. Their disks must never come back.
+    pub fn lose_majority(&mut self, lost: &[Place]) {
+        self.invariants.services.note_disaster();
+        lost.iter().for_each(|place| self.power_off(*place));
+    }
+
     /// Makes the saved state unreadable on the disk of a member that is not running.
     pub fn damage_state(&mut self, place: Place) {
         let last = self.setup.as_ref().and_then(|setup| setup.last.get(&place));
@@ -122,12 +128,12 @@ impl World {
         if let Some(index) = Index::new(log.decided()).filter(|index| index.number() > 1)
             && let Some(entry) = log.get(index)
         {
-            services.note_confirmed(index.number(), entry);
+            services.note_confirmed(regime, index.number(), entry);
         }
         let disks = self.disks.values().chain(self.peers.iter().flatten().flat_map(|peer| &peer.disk));
         let holders = services
             .latest()
-            .map_or(fixed, |(index, entry)| disks.filter(|disk| disk.gives_state_at(*index, entry)).count());
+            .map_or(fixed, |(index, entry)| disks.filter(|disk| disk.gives_state_at(index, entry)).count());
         let holds =
             services.note_history(regime).and_then(|()| Services::check_floor(fixed, config.voters.len(), holders));
         self.must(place, holds);
@@ -189,37 +195,47 @@ impl World {
     fn apply(&mut self, place: Place) -> bool {
         let Some(Peer { group, application, disk: Some(disk), .. }) = self.peer(place) else { return false };
         let (mut state, log) = (application.state.clone(), group.history().log());
-        let needed = log.first_in_memory() - 1;
         let excerpt = match state.0.position().next(log) {
             None => return self.report(place, true),
             Some(Next::Entries(excerpt)) => Some(excerpt),
             Some(Next::Stored(_)) if !disk.jobs.is_empty() => return false,
             Some(Next::Stored(excerpt)) => excerpt.fill(disk.read_after(state.0.position().index())),
-            Some(_) => self.fail(&format!("{place}: the state has diverged without a takeover")),
+            Some(_) => return self.replace_state(place, State::default()),
         };
-        if let Some(excerpt) = excerpt {
-            state.0.advance(&excerpt, |entry| state.1 = fold(state.1, entry.index.number(), entry.id));
-        } else {
-            if !self.has_waited_for_transfer(place) {
-                return self.report(place, false);
-            }
-            let Some(offer) = self.offer(place, needed) else { return self.report(place, false) };
-            state = if self.is_mutated(&Mutation::SkippedGap) { (offer.0, state.1) } else { offer };
-            self.invariants.services.transfers += 1;
-            self.peer_mut(place)
-                .and_then(|peer| peer.disk.as_mut())
-                .into_iter()
-                .for_each(|disk| disk.saved = state.clone());
-        }
-        self.must(place, self.invariants.services.check_state(state.0.position().index(), state.1));
+        let Some(excerpt) = excerpt else { return self.fetch_state(place, log.first_in_memory() - 1) };
+        state.0.advance(&excerpt, |entry| state.1 = fold(state.1, entry.index.number(), entry.id));
+        self.must(place, self.invariants.services.check_state(log.lineage(), state.0.position().index(), state.1));
         self.peer_mut(place).map(|peer| peer.application.state = state).is_some()
     }
 
-    /// Returns the state of a member in reach that has come as far as an index.
-    fn offer(&self, place: Place, index: u64) -> Option<State> {
-        let overlay = &self.peer(place)?.overlay;
-        let others = self.peers.iter().flatten().filter(|other| !other.paused && overlay.is_reachable(other.info.id));
-        others.map(|other| &other.application.state).find(|(at, _)| index <= at.position().index()).cloned()
+    /// Takes the state of a member in reach that has come as far as an index, once the transfer has had its time.
+    fn fetch_state(&mut self, place: Place, index: u64) -> bool {
+        if !self.has_waited_for_transfer(place) {
+            return self.report(place, false);
+        }
+        let Some(peer) = self.peer(place) else { return false };
+        let is_offered = |other: &&Peer| {
+            !other.paused
+                && peer.overlay.is_reachable(other.info.id)
+                && index <= other.application.state.0.position().index()
+        };
+        let Some(other) = self.peers.iter().flatten().map(Box::as_ref).find(is_offered) else {
+            return self.report(place, false);
+        };
+        let mut state = other.application.state.clone();
+        if self.is_mutated(&Mutation::SkippedGap) {
+            state.1 = peer.application.state.1;
+        }
+        self.invariants.services.transfers += 1;
+        self.replace_state(place, state)
+    }
+
+    /// Replaces both the state of a process and the one on its disk.
+    fn replace_state(&mut self, place: Place, state: State) -> bool {
+        let Some(Peer { application, disk: Some(disk), .. }) = self.peer_mut(place) else { return false };
+        (application.state, disk.saved) = (state.clone(), state);
+        self.report(place, true);
+        true
     }
 
     /// Returns true once per transfer of the state, when the time that it takes has passed.
@@ -256,7 +272,7 @@ impl World {
             return true;
         }
         let may_save = disk.saved.0.position().index() < index
-            && (index..=disk.log.len()).contains(&application.state.0.position().index());
+            && (index..=disk.log.decided).contains(&application.state.0.position().index());
         may_save.then(|| disk.saved = application.state.clone()).is_some()
     }
 }

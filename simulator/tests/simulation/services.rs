@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use group::Memory;
 use rand::rngs::SmallRng;
+use rand::seq::SliceRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use simulator::sim::{Identity, Mutation, Place, Rule, Verdict, World};
 
@@ -24,18 +25,28 @@ fn world(seed: u64, voters: usize) -> (World, Vec<Place>) {
     (world, places)
 }
 
+/// Returns true if each of these running members counts all of them among exactly `voters` voters. A lost voter keeps its
+/// seat while its replacement is undecided, and one that learns of a takeover late counts only once it is synced.
+fn are_voters(world: &World, places: &[Place], voters: usize) -> bool {
+    let logs = || places.iter().filter_map(|place| world.mind(*place)).map(|mind| mind.history().log());
+    logs().all(|log| {
+        let seats = log.voters();
+        seats.len() == voters
+            && logs().all(|other| seats.contains(&other.me()))
+            && !log.missing_voters().contains(&log.me())
+    })
+}
+
 /// Returns true if all of them vote and have the same state on disk, and one runs the job.
 fn is_whole(world: &World, places: &[Place]) -> bool {
+    let longest = places.iter().filter_map(|place| world.application(*place)).max();
     let has_all = |place: &Place| {
         let Some((mind, (applied, _))) = world.mind(*place).zip(world.application(*place)) else { return false };
-        let (log, longest) = (mind.history().log(), places.iter().filter_map(|place| world.application(*place)).max());
-        let votes = |other: &Place| world.mind(*other).is_some_and(|other| log.voters().contains(&other.me().id));
-        // While a replacement is undecided, the lost voter still counts.
-        let is_settled = log.voters().len() == places.len() && places.iter().all(votes);
-        let is_current = longest.is_some_and(|(index, _)| index == applied) && world.has_idle_disk(*place);
-        mind.has_quorum() && is_settled && is_current
+        let is_current =
+            longest.is_some_and(|(index, _)| index == applied) && mind.history().log().accepted_len() <= applied;
+        mind.has_quorum() && is_current && world.has_idle_disk(*place)
     };
-    places.iter().all(has_all) && leader(world, places).is_some()
+    places.iter().all(has_all) && are_voters(world, places, places.len()) && leader(world, places).is_some()
 }
 
 fn leader(world: &World, places: &[Place]) -> Option<Place> {
@@ -54,6 +65,23 @@ fn recover(world: &mut World, places: &[Place]) {
     world.fail("the group does not recover");
 }
 
+/// The second half of S2: a random majority goes on without the rest, if all of it has a vote.
+fn go_on_with_a_majority(world: &mut World, places: &[Place], dice: &mut SmallRng) {
+    let mut places = places.to_vec();
+    places.shuffle(dice);
+    let (rest, majority) = places.split_at(places.len() / 2);
+    rest.iter().for_each(|place| world.power_off(*place));
+    world.peace();
+    for _ in 0..RECOVERY.as_secs() {
+        majority.iter().for_each(|place| world.serve(*place, Identity::Kept, 0));
+        let is_done = |world: &World| leader(world, majority).is_some() || !are_voters(world, majority, places.len());
+        if world.run_until(SECOND, STEP, is_done).is_some() {
+            return;
+        }
+    }
+    world.fail("S2: a majority does not go on");
+}
+
 fn write(world: &mut World, place: Place, entries: usize) {
     for _ in 0..entries {
         world.append(place);
@@ -61,45 +89,88 @@ fn write(world: &mut World, place: Place, entries: usize) {
     }
 }
 
-/// Plays random faults from the very start. A disk is wiped or damaged only while the others are whole, since more would
-/// need a takeover. Returns the numbers of jobs, transfers and trims.
+/// Inflicts a random fault, or restarts whoever is down, and then writes. A disk is wiped or damaged only while the
+/// others are whole, since more would need a takeover.
+fn suffer(world: &mut World, places: &[Place], dice: &mut SmallRng) {
+    let any = places[dice.random_range(0..places.len())];
+    let victim = leader(world, places).filter(|_| dice.random_bool(0.5)).unwrap_or(any);
+    let during = Duration::ZERO..STEP * dice.random_range(1..100);
+    match dice.random_range(0..15) {
+        0 => world.crash(victim),
+        1 => world.power_off(victim),
+        2 => world.pause(victim),
+        3 => world.rules(Rule::around(victim, during, &Verdict::Drop)),
+        4 => world.rules(Rule::around(victim, during, &Verdict::Reset)),
+        5 => world.rules(Rule::cut(victim, any, during)),
+        6 => world.step_down(victim),
+        7 => world.leave(victim),
+        8 => world.jump_clock(victim, dice.random_range(-3_600_000..3_600_000)),
+        9 => world.hang_disk(victim, during.end),
+        10 => {
+            recover(world, places);
+            world.power_off(victim);
+            world.damage_state(victim);
+            let identity = if dice.random_bool(0.5) { Identity::Lost } else { Identity::Kept };
+            world.serve(victim, identity, dice.random_range(0..3));
+        }
+        11 => go_on_with_a_majority(world, places, dice),
+        _ => places.iter().for_each(|place| {
+            world.resume(*place);
+            world.serve(*place, Identity::Kept, dice.random_range(0..3));
+        }),
+    }
+    write(world, any, dice.random_range(0..15));
+    world.run(STEP * [0, 1, 10, 60][dice.random_range(0..4)]);
+}
+
+/// Plays random faults from the very start. Returns the numbers of jobs, transfers and trims.
 fn play(seed: u64) -> [u64; 3] {
     let mut dice = SmallRng::seed_from_u64(seed);
     let (mut world, places) = world(seed, [3, 3, 5][dice.random_range(0..3)]);
     places.iter().filter(|_| dice.random_bool(0.8)).for_each(|place| world.serve(*place, Identity::Kept, 0));
-    for _ in 0..dice.random_range(10..40) {
-        let any = places[dice.random_range(0..places.len())];
-        let victim = leader(&world, &places).filter(|_| dice.random_bool(0.5)).unwrap_or(any);
-        let during = Duration::ZERO..STEP * dice.random_range(1..100);
-        match dice.random_range(0..14) {
-            0 => world.crash(victim),
-            1 => world.power_off(victim),
-            2 => world.pause(victim),
-            3 => world.rules(Rule::around(victim, during, &Verdict::Drop)),
-            4 => world.rules(Rule::around(victim, during, &Verdict::Reset)),
-            5 => world.rules(Rule::cut(victim, any, during)),
-            6 => world.step_down(victim),
-            7 => world.leave(victim),
-            8 => world.jump_clock(victim, dice.random_range(-3_600_000..3_600_000)),
-            9 => world.hang_disk(victim, during.end),
-            10 => {
-                recover(&mut world, &places);
-                world.power_off(victim);
-                world.damage_state(victim);
-                let identity = if dice.random_bool(0.5) { Identity::Lost } else { Identity::Kept };
-                world.serve(victim, identity, dice.random_range(0..3));
-            }
-            _ => places.iter().for_each(|place| {
-                world.resume(*place);
-                world.serve(*place, Identity::Kept, dice.random_range(0..3));
-            }),
-        }
-        write(&mut world, any, dice.random_range(0..15));
-        world.run(STEP * [0, 1, 10, 60][dice.random_range(0..4)]);
-    }
+    (0..dice.random_range(10..40)).for_each(|_| suffer(&mut world, &places, &mut dice));
     recover(&mut world, &places);
     let services = &world.invariants().services;
     [services.jobs, services.transfers, services.trims]
+}
+
+/// Asks for a takeover until one is confirmed. A change of leader ends an attempt.
+fn take_over(world: &mut World, places: &[Place]) {
+    let has_forked = |world: &World| {
+        let mut regimes = places.iter().filter_map(|place| world.mind(*place)?.history().log().regime());
+        regimes.any(|regime| regime.number > 0)
+    };
+    for _ in 0..RECOVERY.as_secs() / 3 {
+        _ = places.iter().any(|place| world.takeover(*place));
+        if world.run_until(SECOND * 3, STEP / 50, has_forked).is_some() {
+            return;
+        }
+    }
+    world.fail("no takeover is confirmed");
+}
+
+/// Loses a majority of the disks while the survivors may lag. A person starts empty members and takes over, perhaps
+/// while a survivor is still down. Random faults follow at once.
+fn play_disaster(seed: u64) {
+    let mut dice = SmallRng::seed_from_u64(seed);
+    let (mut world, mut places) = world(seed, [3, 5][dice.random_range(0..2)]);
+    recover(&mut world, &places);
+    places.shuffle(&mut dice);
+    let (survivors, lost) = places.split_at(places.len() / 2);
+    for survivor in survivors {
+        write(&mut world, lost[0], dice.random_range(0..40));
+        if dice.random_bool(0.5) {
+            world.crash(*survivor);
+        }
+    }
+    write(&mut world, lost[0], dice.random_range(0..10));
+    world.lose_majority(lost);
+    world.run(SECOND * 5);
+    world.serve(survivors[0], Identity::Kept, dice.random_range(0..3));
+    lost.iter().for_each(|place| world.serve(*place, Identity::Lost, dice.random_range(0..3)));
+    take_over(&mut world, &places);
+    (0..dice.random_range(0..12)).for_each(|_| suffer(&mut world, &places, &mut dice));
+    recover(&mut world, &places);
 }
 
 /// Returns the story of a failure.
@@ -112,16 +183,26 @@ fn last_line(story: &str) -> &str {
     story.trim_end().lines().last().unwrap_or_default()
 }
 
-#[test]
-fn services_keep_their_promises_whatever_happens() {
-    let seeds = testkit::seeds("SIM", 300, 100);
-    let outcomes = testkit::play(&seeds, |seed| story(|| play(seed)));
+/// Plays all seeds, and fails with the story of the first that fails.
+fn play_all<T: Send>(seeds: &[u64], play: fn(u64) -> T) -> Vec<T> {
+    let outcomes = testkit::play(seeds, |seed| story(|| play(seed)));
     let failures: Vec<_> = outcomes.iter().filter_map(|outcome| outcome.as_ref().err()).collect();
     let all: Vec<_> = failures.iter().map(|story| last_line(story)).collect();
     assert!(failures.is_empty(), "{}\n{} of {} seeds failed:\n{}", failures[0], all.len(), seeds.len(), all.join("\n"));
-    let counts = [0, 1, 2].map(|kind| outcomes.iter().flatten().map(|counts| counts[kind]).sum::<u64>());
-    println!("{} seeds: jobs, transfers and trims: {counts:?}", seeds.len());
-    assert!(seeds.len() < 100 || counts.iter().all(|count| *count > 100), "{counts:?}");
+    outcomes.into_iter().flatten().collect()
+}
+
+#[test]
+fn services_keep_their_promises_whatever_happens() {
+    let outcomes = play_all(&testkit::seeds("SIM", 300, 100), play);
+    let counts = [0, 1, 2].map(|kind| outcomes.iter().map(|counts| counts[kind]).sum::<u64>());
+    println!("{} seeds: jobs, transfers and trims: {counts:?}", outcomes.len());
+    assert!(outcomes.len() < 100 || counts.iter().all(|count| *count > 100), "{counts:?}");
+}
+
+#[test]
+fn services_go_on_after_a_takeover() {
+    play_all(&testkit::seeds("SIM", 300, 100), play_disaster);
 }
 
 /// Plays a story to three voters, whose first runs the job. It must pass as it is, and break `rule` with the mutation.
