@@ -46,6 +46,17 @@ fn value(round: usize, key: usize) -> String {
     format!("{round}/{key}/").repeat(VALUE_BYTES)[..VALUE_BYTES].into()
 }
 
+/// Sets every key. The log keeps less than three rounds, so a member that stalls for a moment may take a snapshot in
+/// place of its own entries. It cannot tell their outcome then, and they are sent again.
+fn write_round(member: &Process, round: usize) {
+    eventually("the round is written", || {
+        let answers = ask(member, (0..KEYS).map(|key| format!("set {key} {}", value(round, key))));
+        let failed: Vec<_> = answers.iter().filter(|answer| *answer != "ok").collect();
+        assert!(failed.iter().all(|answer| answer.ends_with("has not caught up with the group")), "{failed:?}");
+        failed.is_empty()
+    });
+}
+
 fn has_last_round(member: &Process) -> bool {
     let answers = ask(member, (0..KEYS).map(|key| format!("get {key}")).chain(["get first".into()]));
     answers
@@ -53,12 +64,12 @@ fn has_last_round(member: &Process) -> bool {
         .eq((0..KEYS).map(|key| value(ROUNDS, key)).chain(["kept".into()]).map(|value| format!("value {value}")))
 }
 
-fn snapshot(data_dir: &Path) -> PathBuf {
-    fs::read_dir(data_dir.join("state"))
-        .unwrap()
-        .map(|file| file.unwrap().path())
-        .find(|path| path.extension().is_some_and(|end| end == "snapshot"))
-        .unwrap()
+/// Returns the snapshots, the latest last. A member that is killed while it replaces one leaves two.
+fn snapshots(data_dir: &Path) -> Vec<PathBuf> {
+    let files = fs::read_dir(data_dir.join("state")).unwrap().map(|file| file.unwrap().path());
+    let mut snapshots: Vec<_> = files.filter(|path| path.extension().is_some_and(|end| end == "snapshot")).collect();
+    snapshots.sort();
+    snapshots
 }
 
 fn end(member: &Process) {
@@ -72,8 +83,7 @@ fn the_state_outlives_the_log_and_a_damaged_snapshot_is_not_believed() {
     let mut members = [0, 1, 2].map(|at| start(&trio, at));
     assert_eq!(ask(&members[0], ["set first kept".into()].into_iter()), ["ok"]);
     for round in 1..=ROUNDS {
-        let answers = ask(&members[round % 3], (0..KEYS).map(|key| format!("set {key} {}", value(round, key))));
-        assert!(answers.iter().all(|answer| answer == "ok"), "{answers:?}");
+        write_round(&members[round % 3], round);
     }
     let backup = |at: usize| {
         let file = trio.path("backup");
@@ -89,7 +99,8 @@ fn the_state_outlives_the_log_and_a_damaged_snapshot_is_not_believed() {
     eventually("a newcomer has the state", || has_last_round(&members[2]));
 
     members.iter().for_each(end);
-    let (damaged, mut bytes) = (snapshot(&trio.path("alice")), fs::read(snapshot(&trio.path("alice"))).unwrap());
+    let damaged = snapshots(&trio.path("alice")).pop().unwrap();
+    let mut bytes = fs::read(&damaged).unwrap();
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     fs::write(&damaged, &bytes).unwrap();
@@ -98,7 +109,7 @@ fn the_state_outlives_the_log_and_a_damaged_snapshot_is_not_believed() {
     assert_eq!(fs::read(damaged.with_extension("damaged")).unwrap(), bytes);
 
     members.iter().for_each(end);
-    NAMES.iter().for_each(|name| fs::write(snapshot(&trio.path(name)), b"").unwrap());
+    NAMES.iter().flat_map(|name| snapshots(&trio.path(name))).for_each(|path| fs::write(path, b"").unwrap());
     members = [0, 1, 2].map(|at| start(&trio, at));
     for why in ["is damaged", "a snapshot must replace them"] {
         members[0].complaint(why, |line| line.contains(why));
