@@ -129,6 +129,11 @@ impl<P: Peer> Preparing<P> {
         let promised = self.promises.values().flat_map(|promised| promised.entries.configs(promised.from));
         asked.extend(promised.flat_map(|(_, config)| config.voters.iter().copied()));
         asked.retain(|peer| !self.promises.contains_key(peer));
+        // Promisers leave out what this peer says it has, and entries after a log that it has passed cannot be compared.
+        let (accepted, len) = match replica.has_passed_accepted() {
+            true => (None, replica.decided()),
+            false => (replica.acceptor().accepted(), replica.len()),
+        };
         let prepare = LogMessage::Prepare(Prepare {
             ballot: self.ballot,
             person: self.takes_over(),
@@ -136,8 +141,8 @@ impl<P: Peer> Preparing<P> {
             regime: replica.accepted_regime(),
             config_index: replica.chain().config_index(),
             decided: replica.decided(),
-            len: replica.len(),
-            accepted: replica.acceptor().accepted(),
+            len,
+            accepted,
         });
         effects.send_all(asked.into_iter().collect(), prepare);
         for peer in self.promises.keys() {

@@ -127,10 +127,15 @@ impl<P: Peer> Replica<P> {
         self.acceptor.is_aligned() && self.accepted_regime() == Some(regime)
     }
 
-    /// Returns true if the accepted log is known to differ from the decided entries. One that a jump has passed whole
-    /// may agree with them.
+    /// Returns true if the accepted log is set aside, and ends before the entries in memory. It may agree with the
+    /// decided entries or not.
+    pub(super) fn has_passed_accepted(&self) -> bool {
+        !self.acceptor.is_aligned() && self.len() <= self.chain.base()
+    }
+
+    /// Returns true if the accepted log is known to differ from the decided entries.
     pub(super) fn has_accepted_others(&self) -> bool {
-        !self.acceptor.is_aligned() && !self.acceptor.tail().is_empty() && self.chain.base() < self.len()
+        !self.acceptor.is_aligned() && !self.acceptor.tail().is_empty() && !self.has_passed_accepted()
     }
 
     /// Returns the ballot under which this peer accepted its log, if that log is of this history.
@@ -451,7 +456,7 @@ impl<P: Peer> Replica<P> {
         if self.acceptor.leads_to(&snapshot, self.chain.hash()) {
             return self.decide_to(snapshot.index, effects);
         }
-        if self.accepted_regime() != snapshot.lineage.regime() && self.chain.regime().is_some() {
+        if self.accepted_regime().is_some_and(|accepted| Some(accepted) != snapshot.lineage.regime()) {
             self.acceptor.leave_history(self.chain.decided(), shown, effects);
         }
         self.leaps += 1;

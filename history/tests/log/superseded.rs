@@ -189,11 +189,28 @@ fn entries_that_may_be_chosen_are_kept_though_their_voter_still_follows_the_hist
     let (chosen, behind) = taken_over(DECIDED + 5);
     let (entries, aside) = (log_of(STALE, 4).into(), chosen[1..].to_vec().into());
     let elsewhere = Durable { decided: 4, entries, fork: Some(1), aside, ..behind.clone() };
-    let led = |four| led_by_3(vec![jumped_to(&chosen[..DECIDED as usize]), four], early_lessons);
-    assert_decided(&led(behind), &chosen);
-    let logs = led(elsewhere);
-    let kept = (DECIDED + 1..=chosen.len() as u64).filter_map(|at| logs[0].accepted_entry(Index::new(at)?));
-    assert_eq!(kept.collect::<Vec<_>>(), chosen[DECIDED as usize..]);
+    let without_ballot = jumped_to(&chosen[..DECIDED as usize]);
+    let (accepted, left, aside) = (behind.accepted, behind.left, chosen[1..2].to_vec().into());
+    let with_ballot = Durable { accepted, left, fork: Some(1), aside, ..without_ballot.clone() };
+    for three in [without_ballot, with_ballot] {
+        assert_decided(&led_by_3(vec![three.clone(), behind.clone()], early_lessons), &chosen);
+        let logs = led_by_3(vec![three, elsewhere.clone()], early_lessons);
+        let kept = (DECIDED + 1..=chosen.len() as u64).filter_map(|at| logs[0].accepted_entry(Index::new(at)?));
+        assert_eq!(kept.collect::<Vec<_>>(), chosen[DECIDED as usize..]);
+    }
+}
+
+/// Kept aside, that log would hold all later entries in memory, and be this voter's candidate if it led.
+#[test]
+fn a_voter_that_jumps_into_another_history_gives_up_the_log_that_it_had_accepted() {
+    let (chosen, _) = taken_over(1);
+    let unaware = Durable { decided: 0, ..behind(STALE, 4) };
+    let (now, settings) = (start(), LogConfig::default());
+    let mut logs = [(3, jumped_to(&chosen)), (4, unaware)].map(|(id, disk)| Log::restore(id, settings, disk, now));
+    logs[0].handle_reachable(4, now);
+    logs[1].handle_reachable(3, now);
+    converse_but(|_| false, &mut logs, now);
+    assert_eq!((logs[1].decided(), logs[1].accepted_len()), (chosen.len() as u64, 0));
 }
 
 #[test]
