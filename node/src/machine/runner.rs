@@ -194,7 +194,7 @@ impl<M: StateMachine> Runner<M> {
             Work::Fetched(Err(error)) => {
                 let index = self.progress.position().index();
                 self.warn(format!(
-                    "the log lacks the entries after #{index}, and a snapshot must replace them: {error}"
+                    "the log lacks the entries after #{index}, and a snapshot must replace them before this member can vote: {error}"
                 ));
                 self.ask_for_more()?;
             }
