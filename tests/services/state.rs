@@ -42,6 +42,10 @@ fn ask(member: &Process, lines: impl Iterator<Item = String>) -> Vec<String> {
     })
 }
 
+fn tell(member: &Process, line: &str) -> String {
+    ask(member, [line.into()].into_iter()).remove(0)
+}
+
 fn value(round: usize, key: usize) -> String {
     format!("{round}/{key}/").repeat(VALUE_BYTES)[..VALUE_BYTES].into()
 }
@@ -77,11 +81,10 @@ fn end(member: &Process) {
     member.exit_code();
 }
 
-#[test]
-fn the_state_outlives_the_log_and_a_damaged_snapshot_is_not_believed() {
-    let trio = Trio::new();
-    let mut members = [0, 1, 2].map(|at| start(&trio, at));
-    assert_eq!(ask(&members[0], ["set first kept".into()].into_iter()), ["ok"]);
+/// Starts three members, and writes until each has deleted the beginning of its log.
+fn outgrow_the_log(trio: &Trio) -> [Process; 3] {
+    let members = [0, 1, 2].map(|at| start(trio, at));
+    assert_eq!(tell(&members[0], "set first kept"), "ok");
     for round in 1..=ROUNDS {
         write_round(&members[round % 3], round);
     }
@@ -92,7 +95,13 @@ fn the_state_outlives_the_log_and_a_damaged_snapshot_is_not_believed() {
             .map_or(u64::MAX, |_| fs::metadata(&file).unwrap().len())
     };
     eventually("the logs are cut", || (0..3).all(|at| backup(at) < (ROUNDS * KEYS * VALUE_BYTES / 4) as u64));
+    members
+}
 
+#[test]
+fn the_state_outlives_the_log_and_a_damaged_snapshot_is_not_believed() {
+    let trio = Trio::new();
+    let mut members = outgrow_the_log(&trio);
     end(&members[2]);
     fs::remove_dir_all(trio.path("carol")).unwrap();
     members[2] = start(&trio, 2);
@@ -114,5 +123,26 @@ fn the_state_outlives_the_log_and_a_damaged_snapshot_is_not_believed() {
     for why in ["is damaged", "a snapshot must replace them"] {
         members[0].complaint(why, |line| line.contains(why));
     }
-    assert!(ask(&members[0], ["peek first".into()].into_iter())[0].starts_with("error"));
+    assert!(tell(&members[0], "peek first").starts_with("error"));
+}
+
+#[test]
+fn the_last_disk_passes_the_state_on_through_a_takeover() {
+    let trio = Trio::new();
+    let mut members = outgrow_the_log(&trio);
+    assert!(has_last_round(&members[0]));
+    for at in [1, 2] {
+        end(&members[at]);
+        fs::remove_dir_all(trio.path(NAMES[at])).unwrap();
+    }
+    eventually("a disk is lacking", || tell(&members[0], "takeover bob carol").contains("needs 1 more"));
+
+    [1, 2].into_iter().for_each(|at| members[at] = start(&trio, at));
+    eventually("all three vote", || {
+        members.iter().for_each(|member| drop(tell(member, "takeover bob carol")));
+        members.iter().all(|member| tell(member, "missing") == "0") && members.iter().all(has_last_round)
+    });
+    end(&members[0]);
+    eventually("the newcomers go on alone", || tell(&members[1], "set later 1") == "ok");
+    assert!(has_last_round(&members[2]));
 }

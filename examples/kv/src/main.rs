@@ -2,7 +2,8 @@
 //!
 //! A client sends lines, and gets one line for each, in order: `set KEY VALUE`, `cas KEY OLD NEW`, `get KEY`, or
 //! `peek KEY` for a read that may be stale. `-` stands for no value. Lines that are sent together run concurrently.
-//! A `cas` that finds another value answers with that value. `missing` counts the voters that are away.
+//! A `cas` that finds another value answers with that value. `missing` counts the voters that are away, and
+//! `takeover NAME...` goes on without them.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -65,7 +66,11 @@ async fn answer(node: &Node, store: &Replicated<Store>, line: String) -> Result<
         ["peek", key] => store.read_local(look_up(key.into())).await?.0,
         ["set", _, _] | ["cas", _, _, _] => store.submit(KIND, line.clone().into()).await?,
         ["missing"] => node.status().await?.missing.len().to_string(),
-        _ => Err("write `set KEY VALUE`, `cas KEY OLD NEW`, `get KEY`, `peek KEY` or `missing`")?,
+        ["takeover", ref lost @ ..] => match node.disks_lacking().await? {
+            0 => node.takeover(lost.iter().map(|name| name.to_string()).collect()).await.map(|()| "ok".into())?,
+            lacking => Err(format!("a takeover needs {lacking} more members that have the state"))?,
+        },
+        _ => Err("write `set KEY VALUE`, `cas KEY OLD NEW`, `get KEY`, `peek KEY`, `missing` or `takeover NAME...`")?,
     })
 }
 
