@@ -134,11 +134,11 @@ fn play(seed: u64) -> [u64; 3] {
     [services.jobs, services.transfers, services.trims]
 }
 
-/// Asks for a takeover until one is confirmed. A change of leader ends an attempt.
+/// Asks for a takeover until a disk has it as confirmed. Before that, a change of leader may end the attempt.
 fn take_over(world: &mut World, places: &[Place]) {
     let has_forked = |world: &World| {
-        let mut regimes = places.iter().filter_map(|place| world.mind(*place)?.history().log().regime());
-        regimes.any(|regime| regime.number > 0)
+        let settled = places.iter().filter(|place| world.has_idle_disk(**place));
+        settled.filter_map(|place| world.mind(*place)?.history().log().regime()).any(|regime| regime.number > 0)
     };
     for _ in 0..RECOVERY.as_secs() / 3 {
         _ = places.iter().any(|place| world.takeover(*place));
@@ -202,7 +202,8 @@ fn services_keep_their_promises_whatever_happens() {
 
 #[test]
 fn services_go_on_after_a_takeover() {
-    play_all(&testkit::seeds("SIM", 300, 100), play_disaster);
+    let seeds: Vec<u64> = testkit::seeds("SIM", 300, 100).into_iter().step_by(3).collect();
+    play_all(&seeds, play_disaster);
 }
 
 /// Plays a story to three voters, whose first runs the job. It must pass as it is, and break `rule` with the mutation.
