@@ -55,6 +55,11 @@ impl Excerpt {
         (!entries.is_empty()).then_some(Self { entries, ..self })
     }
 
+    /// Returns true if a state at this position belongs to the same history, so that it can fill a gap here.
+    pub fn admits(&self, position: Position) -> bool {
+        position.regime == self.lineage.at(position.index)
+    }
+
     /// Returns roughly how many bytes the entries take.
     pub fn bytes(&self) -> usize {
         self.entries.weight()
@@ -181,6 +186,16 @@ mod tests {
         let excerpt = Excerpt { after, limit: u64::MAX, entries, lineage: Lineage::default() };
         progress.advance(&excerpt, |entry| seen.push(entry.id.number));
         seen
+    }
+
+    #[test]
+    fn a_state_of_the_history_that_a_takeover_left_fills_no_gap() {
+        let founder = PeerId::new(Uuid::from_u128(1));
+        let (old, new) = (Regime::founded(founder), Regime::founded(founder).taken_over(founder));
+        let lineage = Lineage::known_from(1, old).then(&[(10, new)]);
+        let gap = Excerpt { after: 0, limit: 5, entries: Entries::default(), lineage };
+        let admits = |(index, regime)| gap.admits(Position { index, regime: Some(regime), ..Position::default() });
+        assert_eq!([(9, old), (10, old), (10, new)].map(admits), [true, false, true]);
     }
 
     #[test]

@@ -179,9 +179,9 @@ impl<M: StateMachine> Runner<M> {
             }
             Work::Supply(Supply::Entries(excerpt)) => self.apply(&excerpt)?,
             Work::Supply(Supply::Stored(excerpt, read, needed)) => {
-                match block_on(read).map(|read| excerpt.fill(read)) {
+                match block_on(read).map(|read| excerpt.clone().fill(read)) {
                     Ok(Some(excerpt)) => self.apply(&excerpt)?,
-                    Ok(None) => self.fetch(needed)?,
+                    Ok(None) => self.fetch(needed, excerpt)?,
                     Err(error) => self.retry(&format!("cannot read the log: {error}"))?,
                 }
             }
@@ -272,11 +272,12 @@ impl<M: StateMachine> Runner<M> {
     }
 
     /// Looks for a snapshot on another thread, so that callers get their answers meanwhile.
-    fn fetch(&mut self, index: u64) -> Result<(), Ended> {
+    fn fetch(&mut self, index: u64, gap: Excerpt) -> Result<(), Ended> {
         self.report(false)?;
         let (exchange, states, inbox) = (self.exchange.clone(), self.states.clone(), self.inbox.clone());
         let fetching = move || {
-            let fetched = block_on(transfer::fetch(index, &exchange, &states)).and_then(|draft| states.publish(draft));
+            let fetched =
+                block_on(transfer::fetch(index, &gap, &exchange, &states)).and_then(|draft| states.publish(draft));
             let _ = inbox.send(Work::Fetched(fetched.inspect_err(|_| thread::sleep(RETRY))));
         };
         match thread::Builder::new().name("state-fetch".into()).spawn(fetching) {

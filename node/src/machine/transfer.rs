@@ -10,7 +10,7 @@ use chat::TAG_STATE_REQUEST;
 use chat::file::{CHUNK_BYTES, Window};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
-use group::service::Position;
+use group::service::{Excerpt, Position};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 use store::state::{Draft, StateFile, States};
@@ -79,11 +79,11 @@ impl Offers {
     }
 }
 
-/// Fetches a snapshot that reaches an index from whoever offers one first. It waits for the disk.
-pub(super) async fn fetch(index: u64, exchange: &Arc<Exchange>, states: &States) -> io::Result<Draft> {
+/// Fetches a snapshot that reaches an index, from whoever first offers one that can fill the gap. It waits for the disk.
+pub(super) async fn fetch(index: u64, gap: &Excerpt, exchange: &Arc<Exchange>, states: &States) -> io::Result<Draft> {
     let offer = |peer| async move {
         let offer = ask(exchange, peer, &Request::Offer(index), OFFER_TIMEOUT).await?;
-        overlay::decode::<(Position, u64)>(&offer).ok().map(|offer| (peer, offer))
+        overlay::decode::<(Position, u64)>(&offer).ok().filter(|(at, _)| gap.admits(*at)).map(|offer| (peer, offer))
     };
     let offers: FuturesUnordered<_> = exchange.peers().into_iter().map(offer).collect();
     let first = offers.filter_map(std::future::ready).next().await;

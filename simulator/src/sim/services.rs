@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
-use group::service::{Duty, Next, Service};
+use group::service::{Duty, Excerpt, Next, Service};
 use group::{Group, Now, Settings};
 use history::{Ballot, Index};
 use overlay::{Incarnation, PeerId};
@@ -197,27 +197,28 @@ impl World {
         let (mut state, log) = (application.state.clone(), group.history().log());
         let excerpt = match state.0.position().next(log) {
             None => return self.report(place, true),
-            Some(Next::Entries(excerpt)) => Some(excerpt),
+            Some(Next::Entries(excerpt)) => excerpt,
             Some(Next::Stored(_)) if !disk.jobs.is_empty() => return false,
-            Some(Next::Stored(excerpt)) => excerpt.fill(disk.read_after(state.0.position().index())),
+            Some(Next::Stored(gap)) => match gap.clone().fill(disk.read_after(state.0.position().index())) {
+                Some(excerpt) => excerpt,
+                None => return self.fetch_state(place, log.first_in_memory() - 1, &gap),
+            },
             Some(_) => return self.replace_state(place, State::default()),
         };
-        let Some(excerpt) = excerpt else { return self.fetch_state(place, log.first_in_memory() - 1) };
         state.0.advance(&excerpt, |entry| state.1 = fold(state.1, entry.index.number(), entry.id));
         self.must(place, self.invariants.services.check_state(log.lineage(), state.0.position().index(), state.1));
         self.peer_mut(place).map(|peer| peer.application.state = state).is_some()
     }
 
     /// Takes the state of a member in reach that has come as far as an index, once the transfer has had its time.
-    fn fetch_state(&mut self, place: Place, index: u64) -> bool {
+    fn fetch_state(&mut self, place: Place, index: u64, gap: &Excerpt) -> bool {
         if !self.has_waited_for_transfer(place) {
             return self.report(place, false);
         }
         let Some(peer) = self.peer(place) else { return false };
         let is_offered = |other: &&Peer| {
-            !other.paused
-                && peer.overlay.is_reachable(other.info.id)
-                && index <= other.application.state.0.position().index()
+            let at = other.application.state.0.position();
+            !other.paused && peer.overlay.is_reachable(other.info.id) && index <= at.index() && gap.admits(at)
         };
         let Some(other) = self.peers.iter().flatten().map(Box::as_ref).find(is_offered) else {
             return self.report(place, false);
