@@ -55,6 +55,7 @@ mod process;
 mod rules;
 mod scale;
 mod services;
+mod state;
 mod stories;
 mod trace;
 mod troubled;
