@@ -67,8 +67,8 @@ impl<P: Peer> Preparing<P> {
         self.promises.get(&me).is_some_and(|own| own.decided < decided)
     }
 
-    /// Returns true if a promiser has only a snapshot of what it accepted, and has forgotten the ballot. The
-    /// greatest log among the promises may then be older than the decided entries.
+    /// Returns true if a promiser has entries, but has forgotten the ballot under which it last accepted. The greatest
+    /// log among the promises may then be older than the decided entries.
     pub(super) fn lacks_a_ballot(&self) -> bool {
         self.promises.values().any(|promised| promised.accepted.is_none() && promised.len > 0)
     }
@@ -129,7 +129,7 @@ impl<P: Peer> Preparing<P> {
         let promised = self.promises.values().flat_map(|promised| promised.entries.configs(promised.from));
         asked.extend(promised.flat_map(|(_, config)| config.voters.iter().copied()));
         asked.retain(|peer| !self.promises.contains_key(peer));
-        // Promisers leave out what this peer says it has, and entries after a log that it has passed cannot be compared.
+        // A promiser omits the entries that this peer claims to have, so it claims no log that a jump has passed.
         let (accepted, len) = match replica.has_passed_accepted() {
             true => (None, replica.decided()),
             false => (replica.acceptor().accepted(), replica.len()),

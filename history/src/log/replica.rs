@@ -368,7 +368,7 @@ impl<P: Peer> Replica<P> {
             let (after, Some(piece)) = (after + accepted, piece.slice(accepted..u64::MAX)) else {
                 continue;
             };
-            if self.chain.regime().is_some() && piece.begins(after + 1) {
+            if self.accepted_regime().is_some() && piece.begins(after + 1) {
                 // The accepted entries belong to the history that ends here.
                 self.acceptor.leave_history(after, shown, effects);
                 gave_way = true;
@@ -448,7 +448,7 @@ impl<P: Peer> Replica<P> {
         self.chain = snapshot.map_or_else(Chain::new, Chain::from_snapshot);
     }
 
-    /// Goes on from a later snapshot of this history. `shown` is the ballot of the elected leader.
+    /// Goes on from a snapshot that continues the decided entries. `shown` is the ballot of the elected leader.
     ///
     /// If the accepted log leads through the snapshot, its entries are decided and stay on disk: this peer may be one of
     /// the majority that has them. Otherwise the log jumps.
@@ -481,13 +481,15 @@ impl<P: Peer> Replica<P> {
         let covered = self.snapshots.covers().min(old.max(self.snapshots.expired));
         self.snapshots.review(&self.chain, config, effects);
         let has_aside = !self.acceptor.is_aligned() && !self.acceptor.tail().is_empty();
-        if has_aside && !prepares && self.accepted_regime() == self.chain.regime() && self.acceptor.len() <= covered {
-            // Others were decided long ago in the places of all entries that were set aside. No leader may ever sync
-            // this peer, if it has no vote.
+        let is_outdated =
+            has_aside && !prepares && self.accepted_regime() == self.chain.regime() && self.acceptor.len() <= covered;
+        // The places of all entries that were set aside were decided long ago, and no leader may ever sync this peer if
+        // it has no vote. But it keeps them if its promise would not count without their ballot.
+        if is_outdated && self.acceptor.left() < self.acceptor.accepted() {
             self.acceptor.accept_nothing(self.chain.decided(), effects);
         }
         // While the acceptor has undecided entries, the chain must reach back to their fork.
-        let needed = if self.acceptor.tail().is_empty() { u64::MAX } else { self.acceptor.fork() };
+        let needed = if is_outdated || self.acceptor.tail().is_empty() { u64::MAX } else { self.acceptor.fork() };
         self.chain.trim(covered.min(needed));
     }
 

@@ -200,17 +200,36 @@ fn entries_that_may_be_chosen_are_kept_though_their_voter_still_follows_the_hist
     }
 }
 
-/// Kept aside, that log would hold all later entries in memory, and be this voter's candidate if it led.
-#[test]
-fn a_voter_that_jumps_into_another_history_gives_up_the_log_that_it_had_accepted() {
-    let (chosen, _) = taken_over(1);
-    let unaware = Durable { decided: 0, ..behind(STALE, 4) };
-    let (now, settings) = (start(), LogConfig::default());
-    let mut logs = [(3, jumped_to(&chosen)), (4, unaware)].map(|(id, disk)| Log::restore(id, settings, disk, now));
+/// Lets 4 catch up from 3 while nobody leads.
+fn caught_up(three: Durable<u8>, four: Durable<u8>, settings: LogConfig) -> Log<u8> {
+    let now = start();
+    let mut logs = [Log::restore(3, LogConfig::default(), three, now), Log::restore(4, settings, four, now)];
     logs[0].handle_reachable(4, now);
     logs[1].handle_reachable(3, now);
     converse_but(|_| false, &mut logs, now);
-    assert_eq!((logs[1].decided(), logs[1].accepted_len()), (chosen.len() as u64, 0));
+    let [three, four] = logs;
+    assert_eq!(four.hash(), three.hash());
+    four
+}
+
+/// Kept aside, that log would hold all later entries in memory, and be this voter's candidate if it led.
+#[test]
+fn a_voter_that_enters_another_history_gives_up_the_log_that_it_had_accepted() {
+    let founded = vec![Arc::new(Entry::Config(Config { voters: vec![2, 3, 4], tie_breaker: 2, fork: None }))];
+    let founded = Durable { decided: 1, entries: founded.into(), ..Durable::default() };
+    for three in [jumped_to(&taken_over(1).0), founded] {
+        let unaware = Durable { decided: 0, ..behind(STALE, 4) };
+        assert_eq!(caught_up(three, unaware, LogConfig::default()).accepted_len(), 0);
+    }
+}
+
+#[test]
+fn a_voter_of_a_takeover_still_counts_after_a_snapshot_of_its_own() {
+    let (chosen, behind) = taken_over(4);
+    let (decided, entries) = (chosen.len() as u64, chosen[DECIDED as usize..].to_vec().into());
+    let ahead = Durable { decided, entries, ..jumped_to(&chosen[..DECIDED as usize]) };
+    let four = caught_up(ahead, behind, LogConfig { snapshot_entries: 1, keep_entries: 0, ..LogConfig::default() });
+    assert_eq!((four.missing_voters(), four.first_in_memory()), (vec![5], decided + 1));
 }
 
 #[test]
