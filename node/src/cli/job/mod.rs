@@ -133,7 +133,7 @@ fn start(job: &Job, guard: &Leading, node: &Node, socket: Option<&Path>) -> Orde
 
 /// Keeps the supervisor informed until nothing of the command is left, and only then drops the guard.
 async fn attend(job: &Job, guard: Leading, line: &mut Line<Report>, signals: &mut Signals) -> Result<End, Failure> {
-    let (mut head, mut is_signalled, mut is_stopping) = (None, false, false);
+    let (mut head, mut until, mut is_signalled, mut is_stopping) = (None, guard.deadline(), false, false);
     loop {
         let mut renewed = pin!(OptionFuture::from((!is_stopping).then(|| guard.nap().fuse())));
         let order = select_biased! {
@@ -162,8 +162,12 @@ async fn attend(job: &Job, guard: Leading, line: &mut Line<Report>, signals: &mu
             },
         };
         line.send(&order).await;
-        is_stopping |= matches!(order, Order::Stop);
+        match order {
+            Order::Extend(later) => until = later,
+            _ => is_stopping = true,
+        }
     }
-    platform::job::stop_orphans(head, transport::clock::uptime() + job.stop_after).await;
+    // A successor counts the stopping time from the end of the lease, not from the supervisor's death.
+    platform::job::stop_orphans(head, until.min(transport::clock::uptime()) + job.stop_after).await;
     Err(Failure::Supervisor)
 }
