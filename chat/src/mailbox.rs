@@ -135,7 +135,9 @@ impl Mailbox {
     pub(crate) fn poll(&mut self, people: &People, mut next_id: impl FnMut() -> MessageId) -> Vec<Private> {
         let (mut busy, mut due) = (Vec::new(), Vec::new());
         for letter in &mut self.letters {
-            let Some(to) = people.here(&letter.to).filter(|to| !busy.contains(&to.id)) else { continue };
+            // A message is addressed by name, which two people may share for a moment when groups meet.
+            let is_free = |to: &&Known| !busy.contains(&to.id) && !people.has_namesake(to);
+            let Some(to) = people.here(&letter.to).filter(is_free) else { continue };
             busy.push(to.id);
             if letter.attempt == Attempt::Due {
                 letter.attempt = Attempt::UnderWay;

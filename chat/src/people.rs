@@ -109,6 +109,11 @@ impl People {
         self.present.get(&known.id).or_else(|| self.present.values().find(|other| known.is(other)))
     }
 
+    pub(crate) fn has_namesake(&self, known: &Known) -> bool {
+        let key = known.name.key();
+        self.present.values().any(|other| other.id != known.id && other.name.key() == key)
+    }
+
     pub(crate) fn present(&self) -> impl Iterator<Item = &Known> {
         self.present.values()
     }

@@ -30,8 +30,8 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use history::{DisplacedRead, Entries, MessageId, Read, Say};
-use overlay::{Address, DialError, PeerId, PeerInfo, Unreachable};
+use history::{DisplacedRead, Entries, History, MessageId, Read, Say};
+use overlay::{Address, DialError, PeerId, PeerInfo, Refusal, Unreachable};
 
 use self::engine::Engine;
 pub use self::inspect::{Listed, Sizes};
@@ -65,10 +65,26 @@ impl Group {
         Self { engine: Engine::new(settings, None, now) }
     }
 
-    /// Returns the engine at the moment of an input.
+    /// Sets the current time, and returns the engine.
     fn at(&mut self, now: Now) -> &mut Engine {
         self.engine.cx.now = now;
         &mut self.engine
+    }
+
+    /// Applies an input, and propagates its effects to all parts.
+    fn step(&mut self, now: Now, input: impl FnOnce(&mut Engine)) {
+        input(self.at(now));
+        self.engine.settle();
+    }
+
+    fn step_history(&mut self, now: Now, input: impl FnOnce(&mut History<PeerId>)) {
+        self.step(now, |engine| input(engine.cx.timeline.history_mut()));
+    }
+
+    fn ask(&mut self, id: u64, request: Request, now: Now) {
+        let engine = self.at(now);
+        engine.requests.ask(id, request, &mut engine.cx);
+        engine.send_to_leader();
     }
 
     // Inputs of the driver.
@@ -80,41 +96,75 @@ impl Group {
 
     /// Notes that a peer is reachable. `direct` is true if the two have a link of their own.
     pub fn handle_reachable(&mut self, peer: PeerInfo, direct: bool, now: Now) {
-        self.at(now).handle_reachable(peer, direct);
+        self.step(now, |engine| {
+            if engine.gate.bootstrap.accepts(peer.id) {
+                engine.add_peer(peer, direct);
+            } else {
+                engine.gate.block(peer, direct, &mut engine.cx);
+            }
+        });
     }
 
     /// Notes that a reachable peer is reached another way. Messages on a link that ended may be lost.
     pub fn handle_path(&mut self, peer: PeerId, direct: bool, now: Now) {
-        self.at(now).handle_path(peer, direct);
+        let Engine { gate, layers, members, requests, direct: private, membership, cx, .. } = self.at(now);
+        if gate.is_blocked(peer) {
+            return gate.handle_path(peer, direct);
+        }
+        layers.greet(peer, members, cx);
+        members.handle_path(peer, direct, cx);
+        if !direct {
+            // Messages on the link that ended may be lost.
+            requests.handle_lost(peer);
+            private.handle_path(peer, members, cx);
+            membership.send_version(peer, members, cx);
+        }
+        self.engine.settle();
     }
 
     /// Notes that a peer is unreachable, or that more is known of the reason.
     pub fn handle_unreachable(&mut self, peer: PeerId, why: Unreachable, now: Now) {
-        self.at(now).handle_unreachable(peer, why);
+        if !self.at(now).gate.handle_unreachable(peer) {
+            self.engine.remove_peer(peer, why);
+        }
+        self.engine.settle();
     }
 
     /// Notes that another peer refuses this one, because the group has removed it. `by` is the id that it has proved.
     pub fn handle_barred(&mut self, by: Option<PeerId>, now: Now) {
-        self.at(now).handle_barred(by);
+        let Engine { members, membership, cx, .. } = self.at(now);
+        // An absent member soon drops off the roster, but it remains a voter while this side has no quorum.
+        let voters = cx.timeline.history().log().voters();
+        let by = by.filter(|by| members.is_listed(*by) || voters.contains(by) || members.is_refused_by(*by));
+        // A non-member may not know that the group has readmitted this peer.
+        let is_outdated = by.is_none() && members.known_register().has_allowed(members.me().id);
+        if !is_outdated && membership.is_member() && members.is_shut_out(by, now.instant) {
+            membership.end(Output::Expelled, members, cx);
+        }
     }
 
     /// Notes that an address to join through failed.
     pub fn handle_seed_failed(&mut self, address: Address, error: DialError, now: Now) {
-        self.at(now).handle_seed_failed(address, error);
+        // A peer with another history refuses this one, which says nothing about its own group.
+        let is_foreign = error == DialError::Refused(Refusal::NotAllowed) && self.engine.gate.meets_foreigners();
+        let error = if is_foreign { DialError::Connect("it has another history".into()) } else { error };
+        if self.at(now).membership.handle_seed_failed(address, error) {
+            self.engine.settle();
+        }
     }
 
     /// Takes the [patience](overlay::LinkHealth::patience) of the link to each neighbour. Call it before a timeout.
     ///
     /// The group's own timeouts follow the link to the leader, or the median one: a single slow member slows nobody else.
     pub fn handle_patience(&mut self, links: &BTreeMap<PeerId, Duration>, now: Now) {
-        let Engine { members, cx, layers, timeout, .. } = self.at(now);
+        let Engine { members, cx, layers, .. } = self.at(now);
         let mut sorted: Vec<_> = links.values().collect();
         sorted.sort_unstable();
         let to_leader = members.election().leader().and_then(|leader| links.get(&leader));
         if let Some(patience) = sorted.get(sorted.len().saturating_sub(1) / 2).copied().max(to_leader) {
             layers.patience = *patience;
             members.election_mut().handle_patience(*patience, now.instant);
-            cx.timeline.history_mut().log_mut().set_slack(sorted[sorted.len() - 1].saturating_sub(*timeout));
+            cx.timeline.history_mut().log_mut().set_slack(sorted[sorted.len() - 1].saturating_sub(layers.timeout));
         }
     }
 
@@ -126,28 +176,30 @@ impl Group {
 
     /// Notes that all writes up to this ticket would survive a crash.
     pub fn handle_written(&mut self, ticket: u64, now: Now) {
-        self.at(now).handle_history(|history| history.handle_written(ticket, now.instant));
+        self.step_history(now, |history| history.handle_written(ticket, now.instant));
     }
 
     /// Takes the entries that [`Output::Read`] asked for: see [`history::Log::handle_read`].
     pub fn handle_read(&mut self, read: Read<PeerId>, entries: Entries<PeerId>, now: Now) {
-        self.at(now).handle_history(|history| history.log_mut().handle_read(read, entries, now.instant));
+        self.step_history(now, |history| history.log_mut().handle_read(read, entries, now.instant));
     }
 
     /// Notes if the disk keeps up. A leader with a slow disk lets another member lead.
     pub fn handle_disk(&mut self, fit: bool, now: Now) {
-        self.at(now).handle_disk(fit);
+        self.step(now, |engine| engine.members.election_mut().handle_fit(fit, now.instant));
     }
 
     /// Notes that the disk has failed or hangs, or that it works again. Meanwhile this member counts towards no quorum.
     pub fn handle_disk_failure(&mut self, has_failed: bool, now: Now) {
-        self.at(now).handle_history(|history| history.handle_disk_failure(has_failed, now.instant));
+        self.step_history(now, |history| history.handle_disk_failure(has_failed, now.instant));
     }
 
     /// Takes the rest of what the disk kept, before any other input. The driver must then serve
     /// [`poll_displaced`](Self::poll_displaced).
     pub fn recover(&mut self, recovered: Recovered, now: Now) {
-        self.at(now).recover(recovered);
+        self.engine.members.remember_names(recovered.names);
+        self.engine.cx.timeline.note_shown(recovered.displaced);
+        self.step(now, |engine| engine.layers.recovery.start(recovered.former_id, now.instant));
     }
 
     /// Announces that the driver runs [layers](crate::extension), before any input from the network. It must then take
@@ -163,26 +215,26 @@ impl Group {
         self.engine.cx.outbox.pop_extension()
     }
 
-    /// Returns a read of the lines that the disk saved when it cut decided entries. Poll it after the last output, and
-    /// serve it after all writes so far.
+    /// Returns a read of the messages that the disk saved when it truncated committed entries. Poll it after the last
+    /// output, and serve it after all writes so far.
     pub fn poll_displaced(&mut self) -> Option<DisplacedRead> {
         self.engine.layers.recovery.poll_read()
     }
 
     /// Takes the result of such a read: see [`history::Salvage::handle_read`].
     pub fn handle_displaced(&mut self, read: DisplacedRead, page: Option<Vec<Say>>, now: Now) {
-        self.engine.layers.recovery.handle_read(read, page, now.instant);
-        self.at(now).settle();
+        self.step(now, |engine| engine.layers.recovery.handle_read(read, page, now.instant));
     }
 
     /// Takes the outcome of an [`Output::Execute`], and sends it to the peer that asked.
     pub fn handle_done(&mut self, from: PeerId, id: u64, done: Done, now: Now) {
-        self.at(now).handle_done(from, id, done);
+        let response = self.engine.replies.give((from, id), requests::answer(done), now.instant);
+        self.step(now, |engine| engine.respond(from, id, response));
     }
 
-    /// Takes the outcome of an [`Output::Direct`]. `taken` is true if that client's queue has the line.
+    /// Takes the outcome of an [`Output::Direct`]. `taken` is true if that client's queue has the message.
     pub fn handle_handed(&mut self, sender: PeerId, id: MessageId, taken: bool) {
-        self.engine.handle_handed(sender, id, taken);
+        self.engine.direct.handle_handed(sender, id, taken, &self.engine.members, &mut self.engine.cx);
     }
 
     /// Does the work that is due. An early call changes nothing.
@@ -202,19 +254,19 @@ impl Group {
 
     // Commands of the application.
 
-    /// Says a text to everyone in the name of a user: this peer itself, or one of its gateway. The caller has checked
-    /// the text. [`Event::Confirmed`](crate::Event::Confirmed) follows when the line has its place.
+    /// Sends a chat message to everyone for a user: this peer itself, or one of its gateway. The caller has checked
+    /// the text. [`Event::Confirmed`](crate::Event::Confirmed) follows when the message is committed.
     ///
     /// # Errors
     ///
-    /// The user is not in the chat, or the backlog of unconfirmed lines is full.
+    /// The user is not in the chat, or the backlog of unconfirmed messages is full.
     pub fn say(&mut self, user: PeerId, text: String, now: Now) -> Result<MessageId, SayError> {
         let name = self.user_name(user).cloned().ok_or(Ended)?;
         let author = self.engine.cx.timeline.run().speaking_for(user.uuid()).ok_or(Ended)?;
-        Ok(self.at(now).say(author, &Body::Line(Line { name, sent_at: now.wall, text }))?)
+        Ok(self.at(now).cx.timeline.say(author, &Body::Line(Line { name, sent_at: now.wall, text }), now.instant)?)
     }
 
-    /// Says a text as [`say`](Self::say) does, after an annotation of at most [`MAX_ENTRY_BYTES`](crate::MAX_ENTRY_BYTES)
+    /// Like [`say`](Self::say), but first sends an annotation of at most [`MAX_ENTRY_BYTES`](crate::MAX_ENTRY_BYTES)
     /// with a tag and content that only a [layer](crate::extension) understands.
     ///
     /// # Errors
@@ -235,17 +287,17 @@ impl Group {
     }
 
     /// Puts a program's own entry into the history. Every member emits [`Event::Entry`](crate::Event::Entry) when it
-    /// has its place, and shows nothing before.
+    /// is committed, and shows nothing before.
     ///
     /// The entry travels through the pools, with a session and a number. So the group confirms it exactly once, even if
     /// members die, and it needs no retry.
     ///
     /// # Errors
     ///
-    /// The backlog of unconfirmed lines is full.
+    /// The backlog of unconfirmed messages is full.
     pub fn append(&mut self, kind: u16, bytes: Bytes, now: Now) -> Result<MessageId, BacklogFull> {
         let author = self.engine.cx.timeline.run();
-        self.at(now).say(author, &Body::Entry { kind, bytes })
+        self.at(now).cx.timeline.say(author, &Body::Entry { kind, bytes }, now.instant)
     }
 
     /// Sends a text to one member in the name of a user, as [`say`](Self::say) does. The outcome follows as
@@ -256,7 +308,8 @@ impl Group {
     /// The user is not in the chat, or nobody has the name `to`.
     pub fn msg(&mut self, user: PeerId, to: &str, text: String, now: Now) -> Result<MessageId, MsgError> {
         self.user_name(user).ok_or(Ended)?;
-        self.at(now).msg(user, to, text)
+        let Engine { direct, members, cx, .. } = self.at(now);
+        direct.say(user, to, text, members, cx)
     }
 
     /// Returns a new id for [`redeliver`](Self::redeliver).
@@ -279,66 +332,71 @@ impl Group {
     /// Asks the leader for another name for a user of this peer. The answer follows as [`Output::Renamed`] with the
     /// same number, which is unique as for [`calc`](Self::calc).
     pub fn rename(&mut self, id: u64, user: PeerId, name: Name, now: Now) {
-        self.at(now).ask(id, Request::Rename { user, name });
+        self.ask(id, Request::Rename { user, name }, now);
     }
 
     /// Asks the leader to remove the member with this name for good, or who had it last. The answer follows as
     /// [`Output::Removed`] with the same number, which is unique as for [`calc`](Self::calc).
     pub fn remove(&mut self, id: u64, name: Name, now: Now) {
-        self.at(now).ask(id, Request::Remove(name));
+        self.ask(id, Request::Remove(name), now);
     }
 
     /// Asks the leader to let a removed peer back in. The answer follows as [`Output::Allowed`] with the same number.
     pub fn allow(&mut self, id: u64, peer: PeerId, now: Now) {
-        self.at(now).ask(id, Request::Allow(peer));
+        self.ask(id, Request::Allow(peer), now);
     }
 
     /// Asks the leader for its list of members. The answer follows as [`Output::Members`] with the same number.
     pub fn request_members(&mut self, id: u64, now: Now) {
-        self.at(now).ask(id, Request::Members);
+        self.ask(id, Request::Members, now);
     }
 
     /// Asks the leader for the value of an expression. The answer follows as [`Output::Calculated`] with the same
     /// number. No other request of this peer may ever have had that number, in an earlier run either.
     pub fn calc(&mut self, id: u64, expression: String, now: Now) {
-        self.at(now).ask(id, Request::Calc(expression));
+        self.ask(id, Request::Calc(expression), now);
     }
 
     /// Sends a program's own request to the leader; the caller has checked name and bytes. The answer follows as
     /// [`Output::Requested`] with the same number, which is unique as for [`calc`](Self::calc).
     pub fn request(&mut self, id: u64, name: String, bytes: Bytes, now: Now) {
-        self.at(now).ask(id, Request::Named { name, bytes });
+        self.ask(id, Request::Named { name, bytes }, now);
     }
 
     /// Puts a proposal to all members; the caller has checked its text. [`Output::Proposed`] follows with the same
     /// number.
     pub fn propose(&mut self, request: u64, text: String, now: Now) {
-        self.at(now).propose(request, text);
+        let Engine { voting, members, cx, .. } = self.at(now);
+        voting.propose(request, text, members, cx);
+        self.engine.drain();
     }
 
     /// Consents to a proposal, or rejects it. [`Output::Voted`] follows with the same number.
     pub fn vote(&mut self, request: u64, proposal: MessageId, consent: bool, now: Now) {
-        self.at(now).vote(request, proposal, consent);
+        let Engine { voting, members, cx, .. } = self.at(now);
+        voting.vote(request, proposal, consent, members, cx);
+        self.engine.drain();
     }
 
     /// Asks the leader to admit a user of this peer's gateway. [`user_id`](crate::user_id) made its id.
     /// [`Output::User`] follows. After a refusal, the caller may ask for the same id again.
     pub fn admit_user(&mut self, user: PeerId, name: Name, now: Now) {
-        self.at(now).admit_user(user, name);
+        self.step(now, |engine| engine.users.admit(user, name, &mut engine.members, &mut engine.cx));
     }
 
     /// Removes a user of this peer's gateway that is gone, and tells everybody why.
     pub fn drop_user(&mut self, user: PeerId, why: Unreachable, now: Now) {
-        self.at(now).drop_user(user, why);
+        self.step(now, |engine| engine.users.remove(user, why, &mut engine.members, &mut engine.cx));
     }
 
-    /// Goes on without the named voters, which must be exactly the missing ones: a person declares that they are dead.
+    /// Forces a takeover without the named voters, which must be exactly the missing ones and are declared dead.
     ///
     /// # Errors
     ///
     /// There is a quorum, another peer leads, or the names are not exactly those of the missing voters.
     pub fn takeover(&mut self, lost: &[String], now: Now) -> Result<(), TakeoverError> {
-        self.at(now).take_over(lost)
+        let engine = self.at(now);
+        takeover::take_over(lost, &engine.members, &mut engine.cx).map(|()| engine.settle())
     }
 
     /// Leaves the group; a leader hands over first. [`Output::Depart`] follows.

@@ -35,71 +35,49 @@
 //! [`Config::data_dir`] a member writes no file. It starts no thread beside the runtime's, except for a search, a host
 //! name, a gateway, files and request handlers. With a data directory, SQLite has threads of its own. The library prints nothing.
 
-mod access;
-mod allow_file;
-mod cast;
 // Public only so that both binaries can call it. It is not part of the API.
+mod admission;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod cli;
 mod clients;
-mod clock;
-mod config;
 mod deprecated;
-mod diagnosis;
 mod driver;
-mod error;
 mod events;
-mod exchange;
-mod extras;
-mod files;
-mod followed;
 mod gateway;
-mod gateway_token;
-mod handlers;
-mod inbox;
-mod input;
-mod leading;
-mod listing;
-mod machine;
+mod messaging;
 mod node;
+mod notice;
 mod platform;
-mod ports;
-mod private_file;
-mod query;
-mod reports;
-mod retention;
-mod secret_file;
-mod start;
+mod services;
+mod settings;
 mod status;
 mod storage;
-mod tickets;
-mod timer;
-mod update;
-mod user;
+mod time;
+mod transfer;
 
-pub use crate::access::Access;
-pub use crate::allow_file::{AllowFile, AllowFileError};
-pub use crate::config::{Config, ConfigError};
+pub use crate::admission::access::Access;
+pub use crate::admission::allow_file::{AllowFile, AllowFileError};
+pub use crate::admission::gateway_token::{GatewayToken, GatewayTokenError};
+pub use crate::admission::private_file::{PrivateFile, PrivateFileError};
+pub use crate::admission::secret_file::{SecretFile, SecretFileError};
+pub use crate::admission::tickets::InviteOnceError;
 pub use crate::deprecated::*;
-pub use crate::diagnosis::{Finding, FindingKind};
-pub use crate::error::{BuildError, StartError};
+pub use crate::events::update::{Stage, Transfer, Update};
 pub use crate::events::{Events, Updates};
-pub use crate::files::{Download, FileError};
-pub use crate::gateway_token::{GatewayToken, GatewayTokenError};
-pub use crate::handlers::{Fence, Job, Request, Requests};
-pub use crate::inbox::{PrivateLine, PrivateLines};
-pub use crate::leading::Leading;
-pub use crate::machine::{Replicated, StateMachine, SubmitError, Unavailable};
-pub use crate::node::{Archive, Builder, Claim, ClaimError, Lobby, Node, PostError, SentFile, Speaker, Turn};
-pub use crate::private_file::{PrivateFile, PrivateFileError};
-pub use crate::query::{Post, Posts, Query};
-pub use crate::reports::{Details, Disk, Report};
-pub use crate::secret_file::{SecretFile, SecretFileError};
+pub use crate::messaging::inbox::{PrivateLine, PrivateLines};
+pub use crate::messaging::query::{Post, Posts, Query};
+pub use crate::messaging::user::User;
+pub use crate::node::{Archive, Builder, Claim, Lobby, Node, PostError, SentFile, Speaker, Turn};
+pub use crate::services::handlers::{Fence, Job, Request, Requests};
+pub use crate::services::leading::Leading;
+pub use crate::services::machine::{Replicated, StateMachine, SubmitError, Unavailable};
+pub use crate::settings::config::{Config, ConfigError};
+pub use crate::settings::error::{BuildError, StartError};
+pub use crate::status::diagnosis::{Finding, FindingKind};
+pub use crate::status::reports::{Details, Disk, Report};
 pub use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
-pub use crate::tickets::InviteOnceError;
-pub use crate::update::{Stage, Transfer, Update};
-pub use crate::user::User;
+pub use crate::transfer::files::{Download, FileError};
 pub use ::group::service::{
     Obstacle, Run, RunKey, RunKeyError, RunState, StepDownError, Tag, TagError, Tags, VoterCountError,
 };
@@ -115,6 +93,7 @@ pub use chat::{
     Annotation, Bearer, FileId, Full, Guest, Guests, KeepError, Kept, KeptState, MessageKey, Person, Token, mention,
 };
 pub use history::{Index, MessageId};
+pub use member::ClaimError;
 pub use overlay::{Address, PeerId};
 pub use secure::{Secret, SecretId, Secrets};
 pub use store::{Aside, Displaced, Keep, OpenError, Shortage, Syncs, Unusable, backup, file_id, lock};
@@ -123,8 +102,8 @@ pub use transport::{Traffic, runtime};
 /// The targets of a fuzzer.
 #[cfg(any(test, fuzzing))]
 pub mod fuzz {
+    pub use crate::admission::input::fuzz as input;
     pub use crate::gateway::fuzz::gateway;
-    pub use crate::input::fuzz as input;
 
     /// Reads any bytes as a snapshot of state, and as a tag.
     ///

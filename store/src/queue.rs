@@ -42,7 +42,7 @@ pub(super) struct Queue {
     changed: Condvar,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct State {
     waiting: VecDeque<Batch>,
     /// The time and size of every unwritten batch, in the same order.
@@ -74,19 +74,7 @@ struct Outstanding {
 
 impl Queue {
     pub(super) fn new(bounds: LogBounds) -> Self {
-        let state = State {
-            waiting: VecDeque::new(),
-            outstanding: VecDeque::new(),
-            bytes: 0,
-            bounds,
-            last_ticket: 0,
-            syncs: Syncs::default(),
-            names: None,
-            extras: Default::default(),
-            displaced: Default::default(),
-            closed: false,
-            abandoned: false,
-        };
+        let state = State { bounds, ..State::default() };
         Self { state: Mutex::new(state), changed: Condvar::new() }
     }
 

@@ -29,6 +29,7 @@ pub mod fates;
 mod heartbeats;
 pub mod help;
 pub mod http;
+pub mod kv;
 mod launch;
 mod network;
 mod peer;

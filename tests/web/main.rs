@@ -11,6 +11,7 @@ mod measuring;
 mod moving;
 mod probing;
 mod proxying;
+mod revoking;
 mod streaming;
 mod taking_part;
 mod working;

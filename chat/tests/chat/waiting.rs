@@ -41,6 +41,16 @@ fn a_message_waits_for_its_reader_and_not_for_somebody_who_takes_their_name() {
 }
 
 #[test]
+fn a_message_waits_while_two_people_have_its_readers_name() {
+    let mut chat = without_bob();
+    chat.keep(message(1), peer(0), "bob", "psst".into(), day(0)).unwrap();
+    [1, 2].into_iter().for_each(|number| join(&mut chat, number, "bob"));
+    assert_eq!(texts(&mut chat, day(0)), [""; 0]);
+    join(&mut chat, 2, "bob-2");
+    assert_eq!(texts(&mut chat, day(0)), ["psst"]);
+}
+
+#[test]
 fn a_message_expires_after_a_week_and_its_author_is_told() {
     let mut chat = without_bob();
     chat.keep(message(1), peer(0), "bob", "psst".into(), day(0)).unwrap();

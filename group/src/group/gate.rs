@@ -1,4 +1,4 @@
-//! The gate in front of a member: with fixed voters, its other parts see only the peers that have the same charter.
+//! With fixed voters, hides a peer from the other parts until it shows the same initial configuration ([`Charter`]).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
@@ -6,13 +6,16 @@ use std::time::{Duration, Instant};
 use overlay::{Address, PeerId, PeerInfo};
 use tracing::warn;
 
+use super::context::Context;
+use super::membership::Membership;
 use super::outbox::Outbox;
+use super::settings::Settings;
 use crate::envelope::Envelope;
 use crate::message::Message;
 use crate::service::bootstrap::{Bootstrap, Stance};
-use crate::service::{Duty, Obstacle};
+use crate::service::{Charter, Duty, Obstacle, Service};
 
-/// The pause between two questions to a peer that is kept out.
+/// The interval at which a blocked peer is asked for its bootstrap state.
 const ASK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The number of unanswered questions after which a neighbour that sends other messages is taken for version 0.1.0.
@@ -28,16 +31,18 @@ const MAX_REFUSED: usize = 1_024;
 pub(super) struct Gate {
     pub(super) bootstrap: Bootstrap,
     /// The reachable peers that the other parts do not see.
-    outside: BTreeMap<PeerId, Outsider>,
+    blocked: BTreeMap<PeerId, BlockedPeer>,
     /// The peers with another history, each with the end of its refusal.
     foreign: BTreeMap<PeerId, Instant>,
     has_new_foreigner: bool,
     ask_at: Option<Instant>,
     duties: VecDeque<Duty>,
+    /// How long the application's work may go on after its lease, once the voters are fixed.
+    pub(super) stopping: Duration,
 }
 
 #[derive(Clone, Debug)]
-struct Outsider {
+struct BlockedPeer {
     info: PeerInfo,
     is_direct: bool,
     /// The number of questions over its present link.
@@ -45,70 +50,78 @@ struct Outsider {
 }
 
 impl Gate {
-    pub(super) fn new(bootstrap: Bootstrap) -> Self {
-        let (outside, foreign, has_new_foreigner, ask_at, duties) = Default::default();
-        Self { bootstrap, outside, foreign, has_new_foreigner, ask_at, duties }
+    /// Creates the gate. A driver that passes no [`Service`] could not store a charter.
+    pub(super) fn new(settings: &Settings, service: Option<&Service>) -> Self {
+        let is_blank = settings.disk.as_ref().is_none_or(|disk| disk.log.is_empty());
+        let stance = match service {
+            Some(Service { charter: Some(charter), .. }) => Stance::Bound(charter.clone()),
+            Some(Service { voters, .. }) if is_blank => voters.map_or(Stance::Open, Stance::Blank),
+            _ => Stance::Unfixed,
+        };
+        let (blocked, foreign, has_new_foreigner, ask_at, duties) = Default::default();
+        let bootstrap = Bootstrap::new(settings.me.id, stance);
+        let stopping = service.map(|service| service.stopping).unwrap_or_default();
+        Self { bootstrap, blocked, foreign, has_new_foreigner, ask_at, duties, stopping }
     }
 
-    /// Returns true while this member insists on fixed voters and has no sealed charter.
-    pub(super) fn is_shut(&self) -> bool {
-        self.bootstrap.is_strict() && self.bootstrap.stance().sealed().is_none()
+    pub(super) fn charter(&self) -> Option<&Charter> {
+        self.bootstrap.stance().sealed()
     }
 
-    pub(super) fn keeps_out(&self, peer: PeerId) -> bool {
-        self.outside.contains_key(&peer)
+    /// Returns true while this member requires fixed voters and has no sealed initial configuration.
+    pub(super) fn is_closed(&self) -> bool {
+        self.bootstrap.is_strict() && self.charter().is_none()
     }
 
-    /// Keeps a peer out until it has shown the same charter.
-    pub(super) fn hold(&mut self, info: PeerInfo, is_direct: bool, outbox: &mut Outbox, now: Instant) {
-        self.tell(vec![info.id], true, outbox);
-        self.ask_at.get_or_insert(now + ASK_INTERVAL);
-        self.outside.insert(info.id, Outsider { info, is_direct, asked: 0 });
+    pub(super) fn is_blocked(&self, peer: PeerId) -> bool {
+        self.blocked.contains_key(&peer)
+    }
+
+    /// Blocks a peer until it has shown the same initial configuration.
+    pub(super) fn block(&mut self, info: PeerInfo, is_direct: bool, cx: &mut Context) {
+        self.send_state(vec![info.id], true, &mut cx.outbox);
+        self.ask_at.get_or_insert(cx.now.instant + ASK_INTERVAL);
+        self.blocked.insert(info.id, BlockedPeer { info, is_direct, asked: 0 });
     }
 
     pub(super) fn handle_path(&mut self, peer: PeerId, is_direct: bool) {
-        self.outside.entry(peer).and_modify(|outsider| (outsider.is_direct, outsider.asked) = (is_direct, 0));
+        self.blocked.entry(peer).and_modify(|peer| (peer.is_direct, peer.asked) = (is_direct, 0));
     }
 
     /// Returns true if the other parts have never heard of this peer's arrival.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId) -> bool {
         self.bootstrap.handle_unreachable(peer);
-        self.outside.remove(&peer).is_some()
+        self.blocked.remove(&peer).is_some()
     }
 
-    /// Takes the stance of a reachable peer.
-    pub(super) fn handle_stance(
-        &mut self,
-        from: &PeerInfo,
-        stance: Stance,
-        asks: bool,
-        outbox: &mut Outbox,
-        now: Instant,
-    ) {
-        self.tell(asks.then_some(from.id).into_iter().collect(), false, outbox);
+    /// Handles the bootstrap state of a reachable peer.
+    pub(super) fn handle_bootstrap_state(&mut self, from: &PeerInfo, stance: Stance, asks: bool, cx: &mut Context) {
+        self.send_state(asks.then_some(from.id).into_iter().collect(), false, &mut cx.outbox);
         if self.bootstrap.is_foreign(&stance) {
-            self.refuse(from, now);
+            self.refuse(from, cx.now.instant);
         }
         self.bootstrap.handle_report(from.id, stance);
     }
 
-    /// Handles any other message from a peer that is kept out. Only version 0.1.0 talks without ever answering.
-    pub(super) fn handle_other(&mut self, from: PeerId, outbox: &mut Outbox, now: Instant) {
-        let Some(Outsider { info, is_direct: true, asked: MAX_UNANSWERED.. }) = self.outside.get(&from).cloned() else {
+    /// Handles any other message from a blocked peer. Only version 0.1.0 talks without ever answering.
+    pub(super) fn handle_other(&mut self, from: PeerId, cx: &mut Context) {
+        let Some(BlockedPeer { info, is_direct: true, asked: MAX_UNANSWERED.. }) = self.blocked.get(&from).cloned()
+        else {
             return;
         };
         if self.bootstrap.report_of(from).is_none() {
-            self.handle_stance(&info, Stance::Unfixed, false, outbox, now);
+            self.handle_bootstrap_state(&info, Stance::Unfixed, false, cx);
         }
     }
 
     pub(super) fn handle_stored(&mut self, outbox: &mut Outbox) {
         self.bootstrap.handle_stored();
-        self.tell(self.outside.keys().copied().collect(), true, outbox);
+        self.send_state(self.blocked.keys().copied().collect(), true, outbox);
     }
 
-    /// Does what is due, and returns the next peer that may come in, with true if it is a neighbour.
-    pub(super) fn review(&mut self, outbox: &mut Outbox, now: Instant) -> Option<(PeerInfo, bool)> {
+    /// Does the work that is due, and returns the next unblocked peer, with true if it is a neighbour.
+    pub(super) fn poll_unblocked(&mut self, cx: &mut Context) -> Option<(PeerInfo, bool)> {
+        let (outbox, now) = (&mut cx.outbox, cx.now.instant);
         self.duties.extend(self.bootstrap.poll_store().map(Duty::Store));
         let (is_due, known) = (self.ask_at.is_some_and(|at| at <= now), self.foreign.len());
         self.foreign.retain(|_, until| now < *until);
@@ -117,12 +130,28 @@ impl Gate {
             self.duties.push_back(Duty::Refuse(self.foreign.keys().copied().collect()));
         }
         if is_due {
-            self.ask_at = (!self.outside.is_empty()).then_some(now + ASK_INTERVAL);
-            self.outside.values_mut().for_each(|outsider| outsider.asked = outsider.asked.saturating_add(1));
-            self.tell(self.outside.keys().copied().collect(), true, outbox);
+            self.ask_at = (!self.blocked.is_empty()).then_some(now + ASK_INTERVAL);
+            self.blocked.values_mut().for_each(|peer| peer.asked = peer.asked.saturating_add(1));
+            self.send_state(self.blocked.keys().copied().collect(), true, outbox);
         }
-        let accepted = self.outside.keys().copied().find(|peer| self.bootstrap.accepts(*peer))?;
-        self.outside.remove(&accepted).map(|outsider| (outsider.info, outsider.is_direct))
+        let accepted = self.blocked.keys().copied().find(|peer| self.bootstrap.accepts(*peer))?;
+        self.blocked.remove(&accepted).map(|peer| (peer.info, peer.is_direct))
+    }
+
+    /// Returns false while this member may not join a group. A newcomer then waits, or gives up.
+    pub(super) fn allows_join(&self, membership: &mut Membership, cx: &mut Context) -> bool {
+        if !membership.is_joining() {
+            return true;
+        }
+        let is_hopeless = self.obstacle().is_some_and(|(_, is_hopeless)| is_hopeless);
+        let is_held_up = is_hopeless || self.is_closed();
+        // A group that this member could join may still answer, but another history will not turn into its own.
+        if is_hopeless && (!self.is_closed() || membership.is_overdue(cx.now.instant)) {
+            membership.give_up(cx);
+        } else if is_held_up {
+            membership.wait(cx.now.instant);
+        }
+        !is_held_up
     }
 
     pub(super) fn poll_duty(&mut self) -> Option<Duty> {
@@ -133,8 +162,8 @@ impl Gate {
         self.ask_at
     }
 
-    pub(super) fn outsider(&self, peer: PeerId) -> Option<&PeerInfo> {
-        self.outside.get(&peer).map(|outsider| &outsider.info)
+    pub(super) fn blocked_peer(&self, peer: PeerId) -> Option<&PeerInfo> {
+        self.blocked.get(&peer).map(|peer| &peer.info)
     }
 
     pub(super) fn meets_foreigners(&self) -> bool {
@@ -157,7 +186,7 @@ impl Gate {
         }
     }
 
-    fn tell(&self, to: Vec<PeerId>, asks: bool, outbox: &mut Outbox) {
+    fn send_state(&self, to: Vec<PeerId>, asks: bool, outbox: &mut Outbox) {
         outbox.multicast(to, Message::Envelope(Envelope::Stance(self.bootstrap.stance().clone(), asks)));
     }
 }

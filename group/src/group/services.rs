@@ -7,7 +7,7 @@ use overlay::{Address, PeerId};
 
 use super::engine::Engine;
 use super::layers::Cause;
-use super::{Group, Now, Settings};
+use super::{Group, Now, Settings, membership};
 use crate::error::BacklogFull;
 use crate::service::once::Step;
 use crate::service::{Charter, Duty, Obstacle, Run, RunKey, RunState, Service, StepDownError, Tags};
@@ -19,13 +19,12 @@ impl Group {
         Self { engine: Engine::new(settings, Some(service), now) }
     }
 
-    // The founding.
+    // Bootstrap.
 
     /// Takes the addresses to join through, each with the peer to which it has led, which may be this one. A name stands
     /// once for each machine behind it.
     pub fn handle_listed(&mut self, listed: Vec<(Address, Option<PeerId>)>, now: Now) {
-        self.engine.gate.bootstrap.handle_listed(listed);
-        self.at(now).settle();
+        self.step(now, |engine| engine.gate.bootstrap.handle_listed(listed));
     }
 
     /// Returns the next duty. Poll it after the last output.
@@ -35,12 +34,18 @@ impl Group {
 
     /// Notes that the charter of [`Duty::Store`] would survive a crash.
     pub fn handle_stored(&mut self, now: Now) {
-        self.at(now).handle_stored();
+        let engine = self.at(now);
+        engine.gate.handle_stored(&mut engine.cx.outbox);
+        let adopts = engine.apply_fixed_voters();
+        if adopts && engine.membership.begin_anew(engine.cx.timeline.history().log().regime().is_some(), now.instant) {
+            membership::found(&mut engine.members, &engine.cx);
+        }
+        engine.settle();
     }
 
-    /// Returns the sealed charter, if the group has fixed voters.
+    /// Returns the sealed charter (the initial configuration), if the group has fixed voters.
     pub fn charter(&self) -> Option<&Charter> {
-        self.engine.gate.bootstrap.stance().sealed()
+        self.engine.gate.charter()
     }
 
     /// Returns what keeps this peer from becoming a member, if it has to do with fixed voters.
@@ -53,14 +58,12 @@ impl Group {
     /// Notes that the application has guards of the [lease](Self::lease) that this member holds, or that it has dropped
     /// the last one of this ballot. A handover waits for them, until the lease and the stopping time are over.
     pub fn handle_guards(&mut self, ballot: Ballot<PeerId>, has_any: bool, now: Now) {
-        self.engine.layers.leasing.handle_guards(ballot, has_any);
-        self.at(now).settle();
+        self.step(now, |engine| engine.layers.leasing.handle_guards(ballot, has_any));
     }
 
     /// Gives up a lease that the application has seen lapse. The next one has a greater ballot.
     pub fn forfeit_lease(&mut self, now: Now) {
-        self.engine.layers.leasing.forfeit();
-        self.at(now).settle();
+        self.step(now, |engine| engine.layers.leasing.forfeit());
     }
 
     /// Begins to hand the lead over to the member called `heir`, or to the highest-ranked other one.
@@ -82,7 +85,7 @@ impl Group {
                 ranks.max().map(|rank| rank.peer).ok_or(StepDownError::Alone)
             }
         }?;
-        self.at(now).hand_over(Cause::StepDown(to, heir.is_some()));
+        self.step(now, |engine| engine.layers.begin_handover(Cause::StepDown(to, heir.is_some()), now.instant));
         Ok(())
     }
 
@@ -102,7 +105,7 @@ impl Group {
     ///
     /// # Errors
     ///
-    /// The backlog of unconfirmed lines is full.
+    /// The backlog of unconfirmed messages is full.
     pub fn claim(&mut self, key: RunKey, now: Now) -> Result<MessageId, BacklogFull> {
         self.put(&Step::Claim { key, runner: self.name().clone(), at: now.wall }, now)
     }
@@ -111,7 +114,7 @@ impl Group {
     ///
     /// # Errors
     ///
-    /// The backlog of unconfirmed lines is full.
+    /// The backlog of unconfirmed messages is full.
     pub fn end_run(
         &mut self,
         (key, claim): (RunKey, MessageId),
@@ -149,24 +152,23 @@ impl Group {
     }
 
     /// Notes the index up to which the application has saved its state, and whether the disk has all later entries. Until
-    /// it has, this member confirms nothing and takes no other voter's place.
+    /// it has, this member confirms nothing and replaces no other voter.
     pub fn handle_state(&mut self, saved: u64, is_complete: bool, now: Now) {
-        self.engine.state = Some((saved, is_complete));
-        self.at(now).settle();
+        self.step(now, |engine| engine.saved.handle_saved(saved, is_complete));
     }
 
-    /// Takes a snapshot of the log soon, at which [`expire`](Self::expire) can cut it later.
+    /// Takes a snapshot of the log soon, at which [`expire`](Self::expire) can compact it later.
     pub fn request_snapshot(&mut self, now: Now) {
-        self.at(now).handle_history(|history| history.log_mut().request_snapshot(now.instant));
+        self.step_history(now, |history| history.log_mut().request_snapshot(now.instant));
     }
 
     /// Forgets the entries up to the index of a stored snapshot. Returns true if the disk may delete them too, which
     /// needs [saved state](Self::handle_state) that covers them.
     pub fn expire(&mut self, index: u64, now: Now) -> bool {
-        if self.charter().is_none() || self.engine.state.is_some_and(|(saved, _)| saved < index) {
+        if self.charter().is_none() || self.engine.saved.needs(index) {
             return false;
         }
-        self.at(now).handle_history(|history| history.log_mut().expire(index, now.instant));
+        self.step_history(now, |history| history.log_mut().expire(index, now.instant));
         index < self.history().log().first_in_memory()
     }
 }

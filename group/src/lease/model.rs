@@ -18,8 +18,8 @@ use super::{Action, Leasing, Outstanding, Record, Renewal, Wish};
 const LENGTH: Duration = Duration::from_secs(5);
 const STOPPING: Duration = Duration::from_secs(2);
 
-const S3: &str = "no two jobs run at once";
-const S4: &str = "fencing tokens grow";
+const EXCLUSIVE_JOB: &str = "no two jobs run at once";
+const GROWING_TOKENS: &str = "fencing tokens grow";
 const MOVED: &str = "a second job runs";
 const RELEASED: &str = "a release spares the successor the wait for the lease";
 
@@ -300,8 +300,12 @@ impl Model for Leases {
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::<Self>::always(S3, |_, state| state.jobs.iter().filter(|job| state.now < job.2).count() <= 1),
-            Property::<Self>::always(S4, |_, state| state.jobs.is_sorted_by(|earlier, later| earlier.1 < later.1)),
+            Property::<Self>::always(EXCLUSIVE_JOB, |_, state| {
+                state.jobs.iter().filter(|job| state.now < job.2).count() <= 1
+            }),
+            Property::<Self>::always(GROWING_TOKENS, |_, state| {
+                state.jobs.is_sorted_by(|earlier, later| earlier.1 < later.1)
+            }),
             Property::<Self>::sometimes(MOVED, |_, state| state.jobs.len() > 1),
             Property::<Self>::sometimes(RELEASED, |_, state| state.jobs.len() > 1 && state.now < LENGTH),
         ]
@@ -311,7 +315,13 @@ impl Model for Leases {
 const SMALL: Budget = Budget { elections: 2, rounds: 2, upsets: 1 };
 
 fn overlaps(model: Leases) -> bool {
-    model.checker().finish_when(HasDiscoveries::AnyOf([S3].into())).spawn_bfs().join().discovery(S3).is_some()
+    model
+        .checker()
+        .finish_when(HasDiscoveries::AnyOf([EXCLUSIVE_JOB].into()))
+        .spawn_bfs()
+        .join()
+        .discovery(EXCLUSIVE_JOB)
+        .is_some()
 }
 
 #[test]

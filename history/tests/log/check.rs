@@ -102,7 +102,7 @@ impl Check {
         self.taken_back.retain(|(peer, _), _| *peer != id);
     }
 
-    /// I1, I6: what a peer is told is what all of its history were told, in order, each line once.
+    /// Agreement and exactly once: a peer is told what all of its history were told, in order, each line once.
     pub(crate) fn event(&mut self, id: Id, log: &Log<Id>, event: &LogEvent<Id>) {
         match event {
             LogEvent::Decided { index, piece, applies } => {
@@ -114,7 +114,7 @@ impl Check {
                 let told = self.told.entry(id).or_default();
                 if told.last() != index.number() {
                     let last = told.last();
-                    return self.fail(format!("I2: {id} takes {index} back after {last}"));
+                    return self.fail(format!("monotonicity: {id} takes {index} back after {last}"));
                 }
                 self.taken_back.insert((id, index.number()), told.hash);
                 told.undo();
@@ -170,7 +170,7 @@ impl Check {
         }
         let last = told.last();
         if last + 1 != at {
-            return self.fail(format!("I2: {id} decides {at} after {last}"));
+            return self.fail(format!("monotonicity: {id} decides {at} after {last}"));
         }
         let regime = begins(entry, at).or(told.regime());
         let (hash, program) = (told.hash, told.program);
@@ -183,10 +183,10 @@ impl Check {
             let known = told.next.get(&say.id.session).copied();
             let expected = known.unwrap_or(if told.skipped { say.id.number } else { 0 });
             if applies && expected != say.id.number {
-                wrong = Some(format!("I6: {id} applies {} where {expected} is next", say.id));
+                wrong = Some(format!("exactly once: {id} applies {} where {expected} is next", say.id));
             }
             if !applies && expected < say.id.number {
-                wrong = Some(format!("I6: {id} decides {} before {expected}", say.id));
+                wrong = Some(format!("exactly once: {id} decides {} before {expected}", say.id));
             }
             next = applies.then_some((say.id.session, known));
             if applies {
@@ -202,9 +202,9 @@ impl Check {
         wrong.into_iter().for_each(|what| self.fail(what));
         self.seen.lines += u32::from(matches!(**entry, Entry::Line(_)));
         self.seen.configs += u32::from(matches!(**entry, Entry::Config(_)));
-        // N5: what lost its place and stands there again was taken back for nothing.
+        // Minimal rollback: what lost its place and stands there again was taken back for nothing.
         if self.taken_back.remove(&(id, at)) == Some(now) {
-            self.fail(format!("N5: {id} took {at} back, and has the same there again"));
+            self.fail(format!("minimal rollback: {id} took {at} back, and has the same there again"));
         }
         let Some(regime) = regime else { return };
         let greatest = self.greatest;
@@ -212,7 +212,7 @@ impl Check {
         let known = self.decided.entry((regime, at)).or_insert_with(|| Arc::clone(entry));
         if known != entry {
             let known = Arc::clone(known);
-            self.fail(format!("I1: {id} decides {entry:?} at {at}, where {known:?} stands"));
+            self.fail(format!("agreement: {id} decides {entry:?} at {at}, where {known:?} stands"));
         }
     }
 
@@ -221,15 +221,15 @@ impl Check {
         self.told.get(&id).map_or(0, |told| told.program).to_be_bytes()
     }
 
-    /// I5: no promise and no acknowledgement leaves before what it says is on disk; nor does a ballot, which would be
-    /// taken again after a crash.
+    /// Durability: no promise and no acknowledgement leaves before what it says is on disk; nor does a ballot, which
+    /// would be taken again after a crash.
     pub(crate) fn send(&mut self, id: Id, durable: &Durable<Id>, message: &LogMessage<Id>) {
         match message {
             LogMessage::Prepare(Prepare { ballot, .. }) if durable.promised < Some(*ballot) => {
-                self.fail(format!("I5: {id} prepares {ballot:?} that is not on disk"));
+                self.fail(format!("durability: {id} prepares {ballot:?} that is not on disk"));
             }
             LogMessage::Promise(Promise { ballot, .. }) if durable.promised < Some(*ballot) => {
-                self.fail(format!("I5: {id} sends a promise of {ballot:?} that is not on disk"));
+                self.fail(format!("durability: {id} sends a promise of {ballot:?} that is not on disk"));
             }
             LogMessage::Accepted { ballot, len } => {
                 let later = durable.accepted > Some(*ballot);
@@ -239,7 +239,9 @@ impl Check {
                 if !later && !written && !passed {
                     let Durable { accepted, base, fork, .. } = durable;
                     let has = (accepted, base, fork, durable.len(), durable.accepted_len());
-                    self.fail(format!("I5: {id} acknowledges {len} of {ballot:?} that is not on disk: {has:?}"));
+                    self.fail(format!(
+                        "durability: {id} acknowledges {len} of {ballot:?} that is not on disk: {has:?}"
+                    ));
                 }
             }
             LogMessage::Sync(SyncPiece { prior: None, .. }) => self.seen.truncating_syncs += 1,
@@ -247,15 +249,15 @@ impl Check {
         }
     }
 
-    /// I2: what is on disk never goes back.
+    /// Monotonicity: what is on disk never goes back.
     pub(crate) fn written(&mut self, id: Id, durable: &Durable<Id>) {
         let before = self.promised.insert(id, durable.promised).flatten();
         if durable.promised < before {
-            self.fail(format!("I2: {id} promised {before:?} and then {:?}", durable.promised));
+            self.fail(format!("monotonicity: {id} promised {before:?} and then {:?}", durable.promised));
         }
     }
 
-    /// I4 and I11 of leaders, I3 of all pairs.
+    /// Checks leader completeness for each leader, and log matching for all pairs.
     pub(crate) fn group(&mut self, logs: &[(Id, &Log<Id>)]) {
         for (id, log) in logs {
             if let Some(ballot) = log.established()
@@ -275,7 +277,7 @@ impl Check {
                     if let Some((Some(mine), Some(theirs))) = pair
                         && mine != theirs
                     {
-                        self.fail(format!("I3: {one} and {other} differ at {at} under one ballot"));
+                        self.fail(format!("log matching: {one} and {other} differ at {at} under one ballot"));
                     }
                 }
             }
@@ -297,7 +299,7 @@ impl Check {
             (earlier && (gone || mine.is_some_and(|mine| mine != *entry))).then_some(*at)
         });
         if let Some(at) = lost.min() {
-            self.fail(format!("I4: {id} establishes a log without what was decided at {at}"));
+            self.fail(format!("leader completeness: {id} establishes a log without what was decided at {at}"));
         }
     }
 }

@@ -57,7 +57,7 @@ fn nothing_is_found_where_nothing_is_broken() {
 #[test]
 fn an_acknowledgement_before_the_disk_has_it_is_noticed() {
     let broken = found(3, Tamper { no_fsync: true, ..Tamper::default() }, 20);
-    assert!(broken.is_some_and(|what| what.starts_with("I5")));
+    assert!(broken.is_some_and(|what| what.starts_with("durability")));
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn a_decision_out_of_order_is_noticed() {
         let entry = Arc::new(Entry::Line(line(at, 0)));
         check.event(0, &log, &LogEvent::Decided { index, piece: entry.into(), applies: false });
     }
-    assert!(check.broken.is_some_and(|what| what.starts_with("I2")));
+    assert!(check.broken.is_some_and(|what| what.starts_with("monotonicity")));
 }
 
 #[test]

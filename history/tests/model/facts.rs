@@ -90,23 +90,23 @@ impl Facts {
         self.begins = Some(id);
     }
 
-    /// N1: all of one history agree on each place, and a leader is the first to know what is decided, or who comes back
-    /// with what it carries alone. N5: nothing is taken back that stands there again.
+    /// Agreement: all of one history agree on each place, and a leader is the first to know what is decided, or who
+    /// comes back with what it carries alone. Minimal rollback: nothing is taken back that stands there again.
     pub(crate) fn decided(&mut self, id: Id, log: &Log<Id>, before: &Before, index: Index, entry: Arc<Entry<Id>>) {
         let at = index.number();
         let regime = log.lineage().at(at).or(before.regime);
         if let (Some(lost), Some(now)) = (self.taken_back.remove(&(id, at)), log.hash_at(at))
             && lost == (now, log.regime())
         {
-            self.fail("N5: a place was taken back, and has the same again");
+            self.fail("minimal rollback: a place was taken back, and has the same again");
         }
         let Some(regime) = regime else { return };
         let alone = log.accepted().filter(|_| self.begins == Some(id));
         let by = log.established().or(before.established).or(alone);
         match self.decided.get(&(regime, at)) {
-            Some(known) if known.entry != entry => self.fail("N1: two of one history decide differently"),
+            Some(known) if known.entry != entry => self.fail("agreement: two of one history decide differently"),
             Some(_) => {}
-            None if by.is_none() && at > 1 => self.fail("N1: a follower decides by itself"),
+            None if by.is_none() && at > 1 => self.fail("agreement: a follower decides by itself"),
             None => {
                 if matches!(&*entry, Entry::Config(config) if config.fork.is_some()) {
                     self.seen.insert(Seen::TakenOver);
@@ -119,18 +119,18 @@ impl Facts {
         }
     }
 
-    /// N3: a log takes nothing back but for another history.
+    /// Stable confirmation: a log takes nothing back but for another history.
     pub(crate) fn undecided(&mut self, id: Id, log: &Log<Id>, before: &Before, index: Index) {
         let at = index.number();
         self.seen.insert(Seen::TakenBack);
         if log.regime() == before.regime {
-            self.fail("N3: a place is taken back in the history that it stands in");
+            self.fail("stable confirmation: a place is taken back in the history that it stands in");
         }
         let hash = usize::try_from(at - 1).ok().and_then(|at| before.hashes.get(at));
         self.taken_back.extend(hash.map(|hash| ((id, at), (*hash, log.regime()))));
     }
 
-    /// N3: without a takeover and with one foundation nothing is ever taken back.
+    /// Stable confirmation: without a takeover and with one foundation nothing is ever taken back.
     pub(crate) fn settled(&mut self, id: Id, log: &Log<Id>, before: &Before, takeovers: u8) {
         self.begins = None;
         if before.regime.is_some() && log.regime() != before.regime {
@@ -140,12 +140,12 @@ impl Facts {
         let foundations = self.decided.keys().filter(|(regime, _)| regime.number == 0).map(|(regime, _)| regime);
         let is_one = foundations.collect::<BTreeSet<_>>().len() < 2;
         if is_one && takeovers == 0 && self.seen.contains(&Seen::TakenBack) {
-            self.fail("N3: a place is taken back where nothing met and nobody took over");
+            self.fail("stable confirmation: a place is taken back where nothing met and nobody took over");
         }
     }
 
-    /// Each ballot is established once. N2: what was decided in a history under a lesser ballot is in each log that is
-    /// established there, and in each that descends from it.
+    /// Each ballot is established once. Leader completeness: what was decided in a history under a lesser ballot is in
+    /// each log that is established there, and in each that descends from it.
     pub(crate) fn established(&mut self, log: &Log<Id>, before: &Before) {
         let Some(ballot) = log.established().filter(|ballot| before.established != Some(*ballot)) else {
             return;
@@ -160,7 +160,7 @@ impl Facts {
             at_place(*at) == Some(*regime) && decided.by < Some(ballot) && !has
         });
         if lacks {
-            self.fail("N2: a leader lacks what was decided in its history");
+            self.fail("leader completeness: a leader lacks what was decided in its history");
         }
         let mine = regimes.last().map(|(_, regime)| *regime);
         if self.decided.keys().any(|(regime, _)| Some(*regime) > mine && self.seen.contains(&Seen::TakenOver)) {

@@ -490,8 +490,8 @@ impl World {
         let confirms = logs().any(|log| log.established().is_some() && log.accepted_len() == log.decided());
         match self.facts.broken {
             Some(broken) => Some(broken),
-            None if can_go_on && !is_one => Some("N7: after a while of quiet there are two logs"),
-            None if can_go_on && !confirms => Some("N7: after a while of quiet nothing is confirmed"),
+            None if can_go_on && !is_one => Some("convergence: after a while of quiet there are two logs"),
+            None if can_go_on && !confirms => Some("convergence: after a while of quiet nothing is confirmed"),
             None => None,
         }
     }

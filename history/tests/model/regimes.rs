@@ -5,11 +5,16 @@
 //! leader hands over; a person takes over; lines are said; a heartbeat passes, or eleven seconds. Messages on a link
 //! that is held come late, or are lost.
 //!
-//! Looked at after each step: N1, all of one history agree on each place, and each ballot is established once; N2, what
-//! was decided in a history under a lesser ballot is in each log established there and in what descends from it; N3, no
-//! place is taken back but for another history; N5, none is taken back that has the same entry there again; and that
-//! some history still has a quorum among those who hold it. After each walk all comes back, and one log has to remain
-//! (N7).
+//! Checked after each step:
+//!
+//! - Agreement: all of one history agree on each place, and each ballot is established once.
+//! - Leader completeness: what was decided in a history under a lesser ballot is in each log established there and in
+//!   what descends from it.
+//! - Stable confirmation: no place is taken back but for another history.
+//! - Minimal rollback: none is taken back that has the same entry there again.
+//! - Some history still has a quorum among those who hold it.
+//!
+//! After each walk all comes back, and one log has to remain (convergence).
 //!
 //! # Spaces
 //!
@@ -131,7 +136,7 @@ fn is_caught(rule: Rule, (space, way): (&str, usize), finds: &str) {
     let what = walk.broken.unwrap_or_default();
     println!("{rule:?}, {}, seed {seed}: {what}", space.name);
     // Two that give way to each other for ever have no end either, and confirm nothing.
-    assert!(what.starts_with(finds) || finds == "N7" && what == ENDLESS, "{rule:?}: {what}");
+    assert!(what.starts_with(finds) || finds == "convergence" && what == ENDLESS, "{rule:?}: {what}");
     if let Some((seed, walk)) = found(&whole, seed..seed + 1, &mut BTreeMap::new()) {
         panic!("seed {seed}, with all rules: {:?}", walk.broken);
     }
@@ -142,17 +147,17 @@ const DISKLESS: usize = 1;
 
 #[test]
 fn a_history_ranked_by_its_age_is_noticed() {
-    is_caught(Rule::RanksByAge, ("two and one", WITH_DISKS), "N7");
+    is_caught(Rule::RanksByAge, ("two and one", WITH_DISKS), "convergence");
 }
 
 #[test]
 fn a_follower_that_switches_on_a_status_is_noticed() {
-    is_caught(Rule::SwitchesOnStatus, ("two and one", WITH_DISKS), "N7");
+    is_caught(Rule::SwitchesOnStatus, ("two and one", WITH_DISKS), "convergence");
 }
 
 #[test]
 fn a_takeover_without_a_persons_word_is_noticed() {
-    is_caught(Rule::RaisesByItself, ("five", WITH_DISKS), "N3");
+    is_caught(Rule::RaisesByItself, ("five", WITH_DISKS), "stable confirmation");
 }
 
 /// A log knows from its entries of which history it is: a wrong name in a message misleads nobody for good.
@@ -169,17 +174,17 @@ fn a_log_named_by_what_it_accepted_does_no_harm() {
 
 #[test]
 fn a_log_that_forgets_what_it_accepted_in_a_takeover_is_noticed() {
-    is_caught(Rule::ForgetsAccepted, ("four", DISKLESS), "N7");
+    is_caught(Rule::ForgetsAccepted, ("four", DISKLESS), "convergence");
 }
 
 #[test]
 fn a_promise_of_one_that_left_its_history_is_noticed_where_it_counts() {
-    is_caught(Rule::CountsLeft, ("three", WITH_DISKS), "N2");
+    is_caught(Rule::CountsLeft, ("three", WITH_DISKS), "leader completeness");
 }
 
 #[test]
 fn a_promise_that_keeps_its_log_back_is_noticed_where_it_counts() {
-    is_caught(Rule::CountsWithheld, ("three", WITH_DISKS), "N2");
+    is_caught(Rule::CountsWithheld, ("three", WITH_DISKS), "leader completeness");
 }
 
 #[test]
@@ -189,7 +194,7 @@ fn a_leader_that_is_sure_at_once_is_noticed() {
 
 #[test]
 fn a_history_taught_from_its_start_is_noticed() {
-    is_caught(Rule::TeachesFromStart, ("three and two", WITH_DISKS), "N5");
+    is_caught(Rule::TeachesFromStart, ("three and two", WITH_DISKS), "minimal rollback");
 }
 
 fn three_foundations() -> Meeting {

@@ -3,14 +3,14 @@
 use futures::future::join;
 use futures::{FutureExt as _, StreamExt as _, stream};
 
-use crate::cli::exit::{ExitReason, Failure};
 use crate::cli::job::Supervised;
 use crate::cli::options::Options;
+use crate::cli::process::exit::{ExitReason, Failure};
+use crate::cli::process::signals::Signals;
+use crate::cli::session::tasks::Tasks;
 use crate::cli::session::{self, FrontEnd, Start};
-use crate::cli::signals::Signals;
-use crate::cli::stdin::Input;
-use crate::cli::stdout::Output;
-use crate::cli::tasks::Tasks;
+use crate::cli::stdio::stdin::Input;
+use crate::cli::stdio::stdout::Output;
 use crate::{Event, Update};
 
 /// Joins the group, stays, and leaves.

@@ -4,14 +4,15 @@ use futures::{StreamExt as _, stream};
 
 use crate::cli::command::json::{EventLines, Request, Ways, bye, outcome, ready};
 use crate::cli::command::{CommandError, Outcome};
-use crate::cli::exit::{ExitReason, Failure};
-use crate::cli::links::links;
+use crate::cli::display::announcement::Reporter;
+use crate::cli::display::links::links;
 use crate::cli::options::Options;
+use crate::cli::process::exit::{ExitReason, Failure};
+use crate::cli::process::signals::Signals;
+use crate::cli::session::tasks::Tasks;
 use crate::cli::session::{self, FrontEnd, Start};
-use crate::cli::signals::Signals;
-use crate::cli::stdin::{self, Input};
-use crate::cli::stdout::Output;
-use crate::cli::tasks::Tasks;
+use crate::cli::stdio::stdin::{self, Input};
+use crate::cli::stdio::stdout::Output;
 use crate::{Node, Update};
 
 /// Joins the group, speaks JSON, and leaves. With `events_only` it does not read stdin.
@@ -33,7 +34,8 @@ pub(crate) async fn run(
     let control = member.socket.as_ref().map(|path| path.to_string_lossy());
     let ways = Ways { control: control.as_deref(), web: links().map(|links| &*links.owner) };
     output.line(&ready(&member.node, member.node.admitted_with(), ways));
-    let lines = EventLines { epoch: 0, me: Some((member.node.id(), member.node.name().clone())) };
+    let me = Reporter { id: member.node.id(), name: member.node.name().clone() };
+    let lines = EventLines { epoch: 0, me: Some(me) };
     let mut json = Json { node: member.node.clone(), output: output.clone(), lines };
     session::run(member, input, signals, output, &mut json).await
 }

@@ -4,51 +4,35 @@
 //! that it prints comes from an event or from an answer of [`crate::Node`].
 
 mod admission;
-mod announcement;
-mod clock;
 mod command;
 mod console;
 mod control;
-mod diagnostics;
 mod discovery;
-mod exit;
+mod display;
 mod headless;
 mod job;
 mod json;
-mod links;
 mod logs;
 mod options;
-mod panics;
-mod place;
-mod program;
-mod public_url;
-mod qr;
-mod queue;
+mod process;
 mod session;
 mod settings;
 mod shell;
-mod signals;
 mod start;
-mod stderr;
-mod stdin;
-mod stdout;
-mod tasks;
-mod timer;
-mod watchdog;
+mod stdio;
 mod web;
 
 use std::process::ExitCode;
-use std::time::Duration;
 
-use exit::Failure;
 use job::Supervised;
+use logs::diagnostics;
 use options::{Mode, Options, Parsed};
-use signals::Signals;
+use process::exit::Failure;
+use process::panics;
+use process::signals::Signals;
+use stdio::{stderr, stdout};
 
 use crate::{Shortage, platform};
-
-/// The time for writing the last lines to stderr, which perhaps nobody reads.
-const LAST_LINES: Duration = Duration::from_millis(200);
 
 /// Runs the program with the arguments and environment of this process.
 pub fn main() -> ExitCode {
@@ -57,7 +41,7 @@ pub fn main() -> ExitCode {
         Ok(code) => ExitCode::from(code),
         Err(failure) => failure.report(),
     };
-    stderr::finish(LAST_LINES);
+    stderr::finish();
     code
 }
 

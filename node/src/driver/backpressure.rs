@@ -1,4 +1,4 @@
-//! Back-pressure (pure): when the driver reads the mesh, and when it takes lines.
+//! Back-pressure (pure): when the driver reads the mesh, and when it takes messages.
 
 use std::time::{Duration, Instant};
 
@@ -26,20 +26,20 @@ impl Patience {
     }
 }
 
-/// The state of everything that a new line needs.
+/// The state of everything that a new message needs.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Room {
     /// True while the queue of some link is full.
     pub(super) is_congested: bool,
-    /// True if the backlog of unconfirmed lines has room.
+    /// True if the backlog of unconfirmed messages has room.
     pub(super) has_backlog: bool,
     pub(super) has_quorum: bool,
 }
 
 impl Room {
-    /// Returns true if the driver takes lines. Without a quorum it takes them although the backlog is full. The group
+    /// Returns true if the driver takes messages. Without a quorum it takes them although the backlog is full. The group
     /// refuses them then, since nobody knows how long they would wait.
-    pub(super) fn takes_lines(self) -> bool {
+    pub(super) fn takes_messages(self) -> bool {
         !self.is_congested && (self.has_backlog || !self.has_quorum)
     }
 }
@@ -61,9 +61,9 @@ mod tests {
     }
 
     #[test]
-    fn lines_wait_for_links_and_for_a_quorum_that_confirms_others() {
+    fn messages_wait_for_links_and_for_a_quorum_that_confirms_others() {
         let takes =
-            |is_congested, has_backlog, has_quorum| Room { is_congested, has_backlog, has_quorum }.takes_lines();
+            |is_congested, has_backlog, has_quorum| Room { is_congested, has_backlog, has_quorum }.takes_messages();
         assert!(takes(false, true, true) && takes(false, false, false));
         assert!(!takes(true, true, true) && !takes(false, false, true) && !takes(true, false, false));
     }

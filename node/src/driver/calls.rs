@@ -13,15 +13,13 @@ use secure::Secret;
 use store::Shortage;
 use transport::{Mesh, runtime};
 
-use super::commands::UserCommand;
-use super::layers::Layers;
-use super::monitor;
+use super::monitor::{self, Monitor};
 use super::outputs::Outputs;
-use super::services::Services;
-use crate::diagnosis::Finding;
-use crate::handlers::{Fence, Handlers};
-use crate::query::Query;
-use crate::reports::Details;
+use crate::messaging::commands::UserCommand;
+use crate::messaging::query::Query;
+use crate::services::handlers::{Fence, Handlers};
+use crate::status::diagnosis::Finding;
+use crate::status::reports::Details;
 use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 use crate::storage::Storage;
 
@@ -33,81 +31,68 @@ pub(crate) enum Call {
     AsUser(UserCommand),
 }
 
-/// The way to the driver for the member's own tasks. It keeps no member in its group that nobody else holds.
+/// A handle of the driver for the member's own tasks. It keeps no member in its group that nobody else holds.
 #[derive(Clone, Debug)]
 pub(crate) struct Handle(pub(crate) WeakSender<Call>);
 
 impl Handle {
-    /// Runs a closure on the driver, and does not wait for that.
-    pub(crate) async fn send(&self, call: impl FnOnce(Context<'_>) + Send + 'static) -> Result<(), Ended> {
-        self.0.upgrade().ok_or(Ended)?.send(Call::Run(Box::new(call))).await.map_err(|_| Ended)
-    }
-
     /// Runs a closure on the driver, and returns its result.
     pub(crate) async fn call<T: Send + 'static>(
         &self,
         call: impl FnOnce(Context<'_>) -> T + Send + 'static,
     ) -> Result<T, Ended> {
         let (reply, answer) = oneshot::channel();
-        self.send(|cx| drop(reply.send(call(cx)))).await?;
+        let call = Call::Run(Box::new(|cx| drop(reply.send(call(cx)))));
+        self.0.upgrade().ok_or(Ended)?.send(call).await.map_err(|_| Ended)?;
         answer.await.map_err(|_| Ended)
-    }
-
-    /// Begins some work on the member's storage, and waits for it elsewhere.
-    pub(crate) async fn with_storage<W: Future + Send + 'static>(
-        &self,
-        begin: impl FnOnce(&mut Storage) -> W + Send + 'static,
-    ) -> Result<W::Output, Ended> {
-        Ok(self.call(|cx| cx.outputs.storage.as_mut().map(begin)).await?.ok_or(Ended)?.await)
     }
 }
 
 /// The parts of a member that a call works on.
 pub(crate) struct Context<'a> {
-    pub(crate) group: &'a mut Group,
+    pub(crate) member: &'a mut member::Member,
     pub(crate) outputs: &'a mut Outputs,
     pub(crate) handlers: &'a mut Handlers,
-    pub(crate) layers: &'a mut Layers,
-    pub(crate) services: &'a mut Services,
+    pub(crate) monitor: &'a Monitor,
     pub(crate) now: Now,
 }
 
 impl Context<'_> {
     pub(crate) fn status(&self) -> Status {
-        let status = status(self.group, self.outputs.mesh(), self.outputs.storage.as_ref());
+        let status = status(self.member.group(), self.outputs.mesh(), self.outputs.storage.as_ref());
         Status { fence: status.fence.or(self.lease().map(|lease| Fence(lease.ballot))), ..status }
     }
 
     pub(crate) fn lease(&self) -> Option<Lease> {
-        self.group.lease(self.now.instant)
+        self.member.group().lease(self.now.instant)
     }
 
     pub(crate) fn findings(&self) -> Vec<Finding> {
-        monitor::findings(self.group, self.outputs.mesh())
+        monitor::findings(self.member.group(), self.outputs.mesh())
     }
 
     pub(crate) fn details(&self) -> Details {
-        let version = |member: Member| Some((member.name, self.group.version_of(member.id)?.to_owned()));
-        let versions = self.group.members().into_iter().filter_map(version).collect();
-        let fixed_voters = self.group.history().log().fixed_voters();
+        let version = |member: Member| Some((member.name, self.member.group().version_of(member.id)?.to_owned()));
+        let versions = self.member.group().members().into_iter().filter_map(version).collect();
+        let fixed_voters = self.member.group().history().log().fixed_voters();
         Details { versions, disk: self.outputs.storage.as_ref().map(Storage::details), fixed_voters }
     }
 
-    /// Looks up lines, hidden ones included. The caller waits for the disk or the search, and the driver does not.
+    /// Looks up messages, hidden ones included. The caller waits for the disk or the search, and the driver does not.
     pub(crate) fn lines(&self, query: Query) -> BoxFuture<'static, Result<Page, HistoryError>> {
-        // For a while, a newcomer's disk has none of the lines from the leader's welcome.
-        let in_memory = matches!(query, Query::Last(_)) && self.group.is_catching_up();
+        // For a while, a newcomer's disk has none of the messages from the leader's welcome.
+        let in_memory = matches!(query, Query::Last(_)) && self.member.group().is_catching_up();
         match self.outputs.storage.as_ref().filter(|_| !in_memory) {
-            Some(storage) => storage.archive().lines(query, self.group),
-            None => look_up_in_memory(query, self.group),
+            Some(storage) => storage.archive().lines(query, self.member.group()),
+            None => look_up_in_memory(query, self.member.group()),
         }
     }
 
     pub(crate) fn entries(&self, from: Index, most: usize, reply: oneshot::Sender<Result<Vec<Entry>, HistoryError>>) {
         let Some(storage) = &self.outputs.storage else {
-            return drop(reply.send(self.group.entries(from, most).map_err(HistoryError::Gone)));
+            return drop(reply.send(self.member.group().entries(from, most).map_err(HistoryError::Gone)));
         };
-        let (memory, last) = self.group.entries_in_memory(from, most);
+        let (memory, last) = self.member.group().entries_in_memory(from, most);
         answer_later(storage.archive().own_entries(from, most, memory, last), reply);
     }
 }
@@ -117,7 +102,7 @@ fn answer_later<T: Send + 'static>(answer: impl Future<Output = T> + Send + 'sta
     runtime::spawn(async move { drop(reply.send(answer.await)) });
 }
 
-/// Looks up lines in memory. A search looks at every line, so it runs on a thread of its own.
+/// Looks up messages in memory. A search looks at every message, so it runs on a thread of its own.
 fn look_up_in_memory(query: Query, group: &Group) -> BoxFuture<'static, Result<Page, HistoryError>> {
     let (words, last, before) = match query {
         Query::Last(most) => return ready(group.lines(&HistoryQuery::Last(most))).boxed(),

@@ -1,24 +1,22 @@
 //! Every source of input as one stream, each with its bound for one turn of the driver.
 
-use std::future::{pending, poll_fn, ready};
+use std::future::{pending, ready};
 use std::pin::pin;
-use std::sync::Arc;
-use std::task::Poll;
 use std::time::Instant;
 
 use async_channel::Receiver;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
-use futures::task::AtomicWaker;
 use futures::{FutureExt, StreamExt, select_biased};
-use group::Done;
-use history::{Entries, Read};
 use overlay::PeerId;
 
 use super::calls::Call;
-use super::commands::{Submit, UserCommand};
-use crate::inbox::Notice;
-use crate::timer::Timer;
+use crate::messaging::commands::{Submit, UserCommand};
+use crate::messaging::user::UserInputs;
+use crate::notice::Notice;
+use crate::services::machine;
+use crate::storage;
+use crate::time::timer::Timer;
 
 /// The most reads of links in one turn. Each may hold a thousand messages, and no timer runs meanwhile.
 const MAX_READS: usize = 64;
@@ -26,7 +24,7 @@ const MAX_READS: usize = 64;
 /// The most inputs of another kind in one turn: enough for a batch, without a long wait for the rest.
 const MAX_BATCH: usize = 1024;
 
-/// The most commands of users in one turn, and the most of their lines. A thousand users may send some at once, and the
+/// The most commands of users in one turn, and the most of their messages. A thousand users may send some at once, and the
 /// member's timers and messages come first.
 const MAX_USER_BATCH: usize = 16;
 
@@ -38,14 +36,10 @@ pub(super) enum Input {
     Submit(Submit),
     User(UserCommand),
     Notice(Notice),
-    /// The entries that a peer lacks, from the disk.
-    Read(Read<PeerId>, Entries<PeerId>),
-    /// A page of displaced lines, from the disk.
-    Displaced(history::DisplacedRead, Option<Vec<history::Say>>),
+    Job(storage::Done),
+    Machine(machine::Input),
     /// The outcome of a request that this member carried out as the leader.
-    Done(PeerId, u64, Done),
-    /// The charter is on disk.
-    Stored,
+    Served(PeerId, u64, group::Done),
     /// No input, but something may be due or possible that was not before.
     Wake,
     /// The end of the application's handle.
@@ -58,25 +52,34 @@ pub(super) enum Source {
     Storage,
     /// The work that runs beside the driver.
     Work,
+    Machine,
     Calls,
     Mesh,
     Users,
-    UserLines,
-    Lines,
+    UserMessages,
+    Messages,
 }
 
 impl Source {
-    /// All sources, in the order in which the driver takes their input. Lines of users come before those of the member
+    /// All sources, in the order in which the driver takes their input. Messages of users come before those of the member
     /// itself, which may be many.
-    pub(super) const ALL: [Self; 7] =
-        [Self::Storage, Self::Work, Self::Calls, Self::Mesh, Self::Users, Self::UserLines, Self::Lines];
+    pub(super) const ALL: [Self; 8] = [
+        Self::Storage,
+        Self::Work,
+        Self::Machine,
+        Self::Calls,
+        Self::Mesh,
+        Self::Users,
+        Self::UserMessages,
+        Self::Messages,
+    ];
 
     /// Returns the most inputs from this source in one turn.
     pub(super) fn most(self) -> usize {
         match self {
-            Self::Storage | Self::Work | Self::Calls | Self::Lines => MAX_BATCH,
+            Self::Storage | Self::Work | Self::Machine | Self::Calls | Self::Messages => MAX_BATCH,
             Self::Mesh => MAX_READS,
-            Self::Users | Self::UserLines => MAX_USER_BATCH,
+            Self::Users | Self::UserMessages => MAX_USER_BATCH,
         }
     }
 }
@@ -85,17 +88,18 @@ impl Source {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Open {
     pub(super) mesh: bool,
-    pub(super) lines: bool,
+    pub(super) messages: bool,
 }
 
 /// All sources.
-pub(super) struct Inputs {
+pub(crate) struct Inputs {
     storage: Option<Receiver<store::Event>>,
+    machine: Receiver<machine::Input>,
     work: FuturesUnordered<BoxFuture<'static, Input>>,
     links: transport::Events,
     calls: Receiver<Call>,
-    lines: Receiver<Submit>,
-    /// Lines that wait for room in the backlog. They come before those in `lines`.
+    messages: Receiver<Submit>,
+    /// Messages that wait for room in the backlog. They come before those in `messages`.
     rest: Option<Submit>,
     users: UserInputs,
     /// The next command of a user. It waits for the notices from before it.
@@ -106,14 +110,15 @@ pub(super) struct Inputs {
 }
 
 impl Inputs {
-    pub(super) fn new(
+    pub(crate) fn new(
         storage: Option<Receiver<store::Event>>,
+        machine: Receiver<machine::Input>,
         links: transport::Events,
-        (calls, lines): (Receiver<Call>, Receiver<Submit>),
+        (calls, messages): (Receiver<Call>, Receiver<Submit>),
         users: UserInputs,
     ) -> Self {
-        let (work, timer) = (FuturesUnordered::new(), Timer::new());
-        Self { storage, work, links, calls, lines, rest: None, users, command: None, timer, is_abandoned: false }
+        let (work, timer, rest, command) = (FuturesUnordered::new(), Timer::new(), None, None);
+        Self { storage, machine, work, links, calls, messages, rest, users, command, timer, is_abandoned: false }
     }
 
     /// Adds work that runs beside the driver. Its result is an input.
@@ -126,13 +131,14 @@ impl Inputs {
         match source {
             Source::Storage => self.storage.as_ref()?.try_recv().ok().map(Input::Storage),
             Source::Work => self.work.next().now_or_never().flatten(),
+            Source::Machine => self.machine.try_recv().ok().map(Input::Machine),
             Source::Calls => self.calls.try_recv().ok().map(Input::Call),
             Source::Mesh => self.links.ready().map(Input::Mesh),
-            Source::Lines => {
-                let line = self.rest.take().or_else(|| self.lines.try_recv().ok())?;
-                // Calls that came before this line may have come since the driver last looked.
-                let Ok(call) = self.calls.try_recv() else { return Some(Input::Submit(line)) };
-                self.rest = Some(line);
+            Source::Messages => {
+                let message = self.rest.take().or_else(|| self.messages.try_recv().ok())?;
+                // Calls that came before this message may have come since the driver last looked.
+                let Ok(call) = self.calls.try_recv() else { return Some(Input::Submit(message)) };
+                self.rest = Some(message);
                 Some(Input::Call(call))
             }
             Source::Users => {
@@ -141,25 +147,21 @@ impl Inputs {
                 let notice = self.users.notices.try_recv().ok().map(Input::Notice);
                 notice.or_else(|| self.command.take().map(Input::User))
             }
-            Source::UserLines => self.users.lines.try_recv().ok().map(Input::Submit),
+            Source::UserMessages => self.users.lines.try_recv().ok().map(Input::Submit),
         }
     }
 
-    /// Takes lines back that the group had no room for.
+    /// Takes back the messages that the group had no room for, if their caller still waits.
     pub(super) fn put_back(&mut self, rest: Submit) {
-        self.rest = Some(rest);
+        self.rest = Some(rest).filter(Submit::is_awaited);
     }
 
     /// Waits for the first input, for the moment `due`, or for a change of anything else.
     pub(super) async fn next(&mut self, open: Open, due: Option<Instant>, change: impl Future<Output = ()>) -> Input {
-        let (Open { mesh, lines }, is_asked) = (open, !self.is_abandoned);
-        let ended = |_| store::Event::Damaged { what: "its writer has ended".into() };
-        let storage = async {
-            match &self.storage {
-                Some(storage) => storage.recv().await.unwrap_or_else(ended),
-                None => pending().await,
-            }
-        };
+        let (Open { mesh, messages }, is_asked) = (open, !self.is_abandoned);
+        let ended = || store::Event::Damaged { what: "its writer has ended".into() };
+        let storage = when(self.storage.is_some(), async { self.storage.as_ref()?.recv().await.ok() });
+        let mut machine = pin!(when(!self.machine.is_closed(), self.machine.recv()).fuse());
         let is_working = !self.work.is_empty();
         let mut timer = pin!(self.timer.until(due).fuse());
         let mut storage = pin!(storage.fuse());
@@ -167,18 +169,19 @@ impl Inputs {
         let mut call = pin!(when(is_asked, self.calls.recv()).fuse());
         let mut done = pin!(when(is_working, self.work.next()).fuse());
         let has_rest = self.rest.is_some();
-        let mut rest = pin!(when(lines && has_rest, ready(())).fuse());
-        let mut line = pin!(when(is_asked && lines && !has_rest, self.lines.recv()).fuse());
+        let mut rest = pin!(when(messages && has_rest, ready(())).fuse());
+        let mut message = pin!(when(is_asked && messages && !has_rest, self.messages.recv()).fuse());
         let mut change = pin!(change.fuse());
-        let mut users = pin!(self.users.filled(lines).fuse());
+        let mut users = pin!(self.users.filled(messages).fuse());
         let input = select_biased! {
             () = timer => Input::Wake,
-            event = storage => Input::Storage(event),
+            event = storage => Input::Storage(event.unwrap_or_else(ended)),
+            input = machine => input.map_or(Input::Wake, Input::Machine),
             event = event => event.map_or(Input::HandleDropped, Input::Mesh),
             call = call => call.map_or(Input::HandleDropped, Input::Call),
             done = done => done.unwrap_or(Input::Wake),
             () = users => Input::Wake,
-            line = line => line.map_or(Input::HandleDropped, Input::Submit),
+            message = message => message.map_or(Input::HandleDropped, Input::Submit),
             () = change => Input::Wake,
             () = rest => Input::Wake,
         };
@@ -189,9 +192,12 @@ impl Inputs {
     /// Takes no more input of callers, and drops what waits. So a caller that waits for an answer sees that the member
     /// has left.
     pub(super) fn end(&mut self) {
-        self.rest.take().into_iter().for_each(Submit::end);
+        if let Some(rest) = self.rest.take() {
+            rest.finish(Err(group::Ended.into()));
+        }
+        drain(&self.machine);
         drain(&self.calls);
-        drain(&self.lines);
+        drain(&self.messages);
         drain(&self.users.commands);
         drain(&self.users.notices);
         drain(&self.users.lines);
@@ -212,27 +218,4 @@ fn drain<T>(channel: &Receiver<T>) {
 /// Waits for a future if the condition holds, and for ever otherwise.
 async fn when<T>(condition: bool, future: impl Future<Output = T>) -> T {
     if condition { future.await } else { pending().await }
-}
-
-/// The driver's ends of the users' channels.
-#[derive(Debug)]
-pub(crate) struct UserInputs {
-    pub(crate) commands: Receiver<UserCommand>,
-    pub(crate) lines: Receiver<Submit>,
-    pub(crate) notices: Receiver<Notice>,
-    /// The driver's task. One signal for all three costs less than to wait for each.
-    pub(crate) driver: Arc<AtomicWaker>,
-}
-
-impl UserInputs {
-    /// Waits until there is input. Lines do not count unless the driver `takes_lines`.
-    pub(crate) async fn filled(&self, takes_lines: bool) {
-        poll_fn(|cx| {
-            self.driver.register(cx.waker());
-            let has_line = takes_lines && !self.lines.is_empty();
-            let is_filled = has_line || !self.commands.is_empty() || !self.notices.is_empty();
-            if is_filled { Poll::Ready(()) } else { Poll::Pending }
-        })
-        .await;
-    }
 }

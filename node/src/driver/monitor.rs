@@ -1,20 +1,21 @@
-//! The regular look at this member's addresses, links and disk, and the warnings that follow from it.
+//! The regular sample of this member's addresses, links and disk, and the warnings that follow from it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use group::{Condition, Group, Listed, Now};
-use overlay::{Address, DialError, LinkHealth, PeerId};
+use member::Member;
+use overlay::{Address, DialError, LinkHealth, PeerId, Refusal};
 use store::Syncs;
 use tracing::warn;
 use transport::Mesh;
 
-use crate::diagnosis::{Finding, Host, diagnose};
+use crate::status::diagnosis::{Finding, Host, diagnose};
 use crate::storage::Storage;
 
-/// The least time between two looks. They happen when the driver wakes anyway.
-const LOOK_INTERVAL: Duration = Duration::from_millis(900);
+/// The least time between two samples. They happen when the driver wakes anyway.
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(900);
 
 /// The time between two diagnoses. A warning needs two in a row, so that links which are coming up cause none.
 const WARN_INTERVAL: Duration = Duration::from_secs(3);
@@ -26,15 +27,17 @@ const SLOW_WRITE: Duration = Duration::from_millis(100);
 const WRITES: u32 = 4;
 
 #[derive(Debug, Default)]
-pub(super) struct Monitor {
+pub(crate) struct Monitor {
     timeout: Duration,
-    next_look: Option<Instant>,
+    next_sample: Option<Instant>,
     next_diagnosis: Option<Instant>,
     /// The number and the total time of the writes when the disk was last judged, and whether it was slow.
     writes: (u64, Duration, bool),
     /// The current warnings, each with the number of diagnoses that have found it.
     warnings: BTreeMap<String, u8>,
     other_versions: BTreeSet<Address>,
+    /// The seed addresses that lead to this member itself.
+    own_addresses: BTreeSet<Address>,
 }
 
 impl Monitor {
@@ -42,13 +45,14 @@ impl Monitor {
         Self { timeout, ..Self::default() }
     }
 
-    /// Passes what the mesh has measured to the group, and what the group has heard to the mesh. Returns false if it is not
-    /// time for that.
-    pub(super) fn look(&mut self, group: &mut Group, mesh: &Mesh, storage: Option<&Storage>, now: Now) -> bool {
-        if self.next_look > Some(now.instant) {
-            return false;
+    /// Passes what the mesh has measured to the member, and what the member has heard to the mesh, if it is time for that.
+    pub(super) fn sample(&mut self, member: &mut Member, mesh: &Mesh, storage: Option<&Storage>, now: Now) {
+        if self.next_sample > Some(now.instant) {
+            return;
         }
-        self.next_look = Some(now.instant + LOOK_INTERVAL);
+        follow_secrets(member, mesh, now);
+        let group = member.group_mut();
+        self.next_sample = Some(now.instant + SAMPLE_INTERVAL);
         let mut own = condition(group, mesh, self.timeout);
         own.has_slow_disk = storage.is_some_and(|storage| self.is_slow(&storage.syncs()) || !storage.details().fit);
         group.handle_condition(own, now);
@@ -60,14 +64,23 @@ impl Monitor {
             self.next_diagnosis = Some(now.instant + WARN_INTERVAL);
             self.warn(findings(group, mesh).iter().filter(|finding| finding.is_warning_for(group.name())));
         }
-        true
     }
 
-    /// Warns once about each address at which a member of another protocol answers.
-    pub(super) fn handle_dial_failed(&mut self, address: &Address, error: &DialError) {
-        if matches!(error, DialError::Version { .. }) && self.other_versions.insert(address.clone()) {
-            warn!("going on without the member at {address}: {error}");
+    /// Notes the seeds that lead to this member, and warns once about each at which another protocol answers.
+    pub(super) fn handle_seed_failed(&mut self, address: &Address, error: &DialError, is_member: bool) {
+        match error {
+            DialError::Refused(Refusal::Oneself) | DialError::OnlyOneself => {
+                _ = self.own_addresses.insert(address.clone())
+            }
+            DialError::Version { .. } if is_member && self.other_versions.insert(address.clone()) => {
+                warn!("going on without the member at {address}: {error}");
+            }
+            _ => {}
         }
+    }
+
+    pub(crate) fn is_own(&self, address: &Address) -> bool {
+        self.own_addresses.contains(address)
     }
 
     fn is_slow(&mut self, syncs: &Syncs) -> bool {
@@ -88,6 +101,10 @@ impl Monitor {
             self.warnings.insert(text, count);
         }
     }
+}
+
+pub(crate) fn follow_secrets(member: &mut Member, mesh: &Mesh, now: Now) {
+    member.handle_secrets(mesh.secrets().iter().map(|secret| secret.id().0).collect(), now);
 }
 
 fn condition(group: &Group, mesh: &Mesh, timeout: Duration) -> Condition {

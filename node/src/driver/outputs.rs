@@ -1,18 +1,25 @@
-//! The way out: each output of the group goes to the mesh, to the storage, to readers of events or to callers.
+//! The routing of the member's outputs: to the disk, the layers, the mesh, the readers of events or a caller.
 
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use chat::{Chat, KeptState, Notice};
 use futures::future::select;
-use group::{Group, Outgoing, Output};
+use group::service::Duty;
+use group::{Group, Outgoing};
+use member::Output;
 use overlay::{Class, Farewell, PeerId};
 use transport::{Batch, Mesh};
 
+use super::layers::Layers;
 use super::readers::Readers;
 use super::replies::Replies;
 use super::users::LocalUsers;
-use crate::cast::Casts;
+use crate::events::update::Update;
+use crate::messaging::cast::Casts;
+use crate::services::handlers::Fence;
+use crate::status::reports::Report;
 use crate::storage::Storage;
 
 /// The most bytes of bulk messages that go out together. A link takes them all or none, so a longer run would lose
@@ -32,7 +39,7 @@ impl Drop for Abort {
     }
 }
 
-/// The destinations of everything that the group wants done.
+/// The destinations of the member's outputs.
 pub(crate) struct Outputs {
     mesh: Mesh,
     casts: Arc<Casts>,
@@ -41,28 +48,22 @@ pub(crate) struct Outputs {
     /// The bulk messages that go out together, and their receivers.
     bulk: (Vec<PeerId>, Batch),
     pub(crate) storage: Option<Storage>,
+    pub(crate) layers: Layers,
     pub(crate) readers: Readers,
     pub(crate) replies: Replies,
     pub(super) users: LocalUsers,
 }
 
 impl Outputs {
-    pub(super) fn new(
+    pub(crate) fn new(
         (mesh, casts): (Mesh, Arc<Casts>),
         storage: Option<Storage>,
+        layers: Layers,
         readers: Readers,
         replies: Replies,
     ) -> Self {
-        Self {
-            mesh,
-            casts,
-            partners: Vec::new(),
-            bulk: Default::default(),
-            storage,
-            readers,
-            replies,
-            users: LocalUsers::default(),
-        }
+        let (partners, bulk, users) = Default::default();
+        Self { mesh, casts, partners, bulk, storage, layers, readers, replies, users }
     }
 
     pub(crate) fn mesh(&self) -> &Mesh {
@@ -81,17 +82,44 @@ impl Outputs {
         }
     }
 
-    /// Carries out one output of the group.
-    pub(super) fn carry_out(&mut self, output: Output) {
+    /// Carries out an output, or returns it if it is for the driver itself.
+    pub(super) fn carry_out(&mut self, output: Output) -> Option<Output> {
+        let output = match &mut self.storage {
+            Some(storage) => storage.carry_out(output)?,
+            None => output,
+        };
+        match self.layers.carry_out(output)? {
+            Output::Group(output) => return self.carry_out_for_group(output).map(Output::Group),
+            Output::Duty(Duty::Refuse(peers)) => self.mesh.set_foreign(peers),
+            Output::Annotated(message, annotation) => self.readers.push(Update::Annotated(message, annotation)),
+            Output::Moving(event) => self.readers.push(Update::Moving(event)),
+            Output::Lease(ballot, held) => self.readers.push(Update::Lease { fence: Fence(ballot), held }),
+            Output::Notice(Notice::Retracted(id)) => self.readers.push(Update::Retracted(id)),
+            Output::Notice(Notice::Guests) => self.readers.push(Update::Guests),
+            Output::Notice(Notice::Pages) => self.readers.push(Update::Pages),
+            Output::Notice(Notice::Kept(kept)) => {
+                if !self.replies.handle_attempt(&kept) && kept.state != KeptState::Waiting {
+                    self.readers.push(Update::Kept(kept));
+                }
+            }
+            Output::Claimed(id, verdict) => self.answer(id, verdict),
+            Output::RunEnded(id) => self.answer(id, ()),
+            other => return Some(other),
+        }
+        None
+    }
+
+    fn carry_out_for_group(&mut self, output: group::Output) -> Option<group::Output> {
+        use group::Output;
         match output {
             Output::Send(to, message) => self.send(to, &message),
             Output::Dial { peer, address, eager } => self.mesh.add_member(peer, address, eager),
             Output::Bar(peers) => self.mesh.set_barred(peers.into_iter().collect()),
-            Output::Write(_) | Output::Read(_) | Output::Keep(_) | Output::Forget(..) => {
-                // Without a disk, the group asks for none of this.
-                if let Some(storage) = &mut self.storage {
-                    storage.carry_out(output, Instant::now());
+            Output::News(news) => {
+                if let Some(event) = news.event() {
+                    self.replies.handle_event(event);
                 }
+                self.readers.push(news);
             }
             Output::Admitted(members) => self.replies.handle_start(Ok(members)),
             // The caller first hears what happened before the answer.
@@ -109,14 +137,13 @@ impl Outputs {
             Output::Renamed(id, answer) => self.answer(id, answer),
             Output::User(id, outcome) => self.users.handle_admission(id, outcome),
             Output::Direct(direct) => {
-                // The user first hears what happened before the line.
+                // The user first hears what happened before the message.
                 self.readers.flush();
                 self.users.deliver(direct);
             }
-            // The driver itself carries these out.
-            Output::Execute(_) | Output::Refused(_) | Output::NotJoined(_) => {}
-            Output::News(_) | Output::Depart | Output::Expelled => {}
+            other => return Some(other),
         }
+        None
     }
 
     fn answer(&mut self, id: u64, answer: impl std::any::Any) {
@@ -152,14 +179,18 @@ impl Outputs {
         }
     }
 
-    /// Sends the messages so far, delivers the events, and answers the callers that wait for a line, an admission or a
-    /// place in the history.
-    pub(super) fn flush(&mut self, confirmed: u64) {
+    /// Sends the messages so far, delivers the events, and answers the callers whose wait is over.
+    pub(super) fn flush(&mut self, group: &Group, chat: &Chat) {
+        if let Some(index) = group.missed_through() {
+            self.readers.report(Report::Missed(index));
+        }
+        // Any confirmed append that still waits was covered by a snapshot, so its index is unknown.
+        self.replies.handle_covered(|id| group.has_confirmed(id));
         self.send_bulk();
         self.readers.flush();
-        self.replies.flush();
+        self.replies.flush(chat);
         self.users.flush();
-        self.replies.handle_confirmed(confirmed);
+        self.replies.handle_confirmed(group.confirmed());
     }
 
     /// Sends all waiting casts in one write. Returns true if there were any.
@@ -167,20 +198,15 @@ impl Outputs {
         self.casts.send()
     }
 
-    /// Waits until the driver can do what it could not do before: send casts, take lines, or read the mesh.
-    pub(super) async fn change(&self) {
-        let casts = async {
-            if self.mesh.is_congested() {
-                self.mesh.uncongested().await;
-            } else {
-                self.casts.filled().await;
-            }
-        };
-        select(pin!(casts), pin!(self.readers.room())).await;
+    /// Waits until the driver can do what it could not do before: send casts, take messages, or read the mesh.
+    pub(super) async fn change(&mut self) {
+        let Self { mesh, casts, readers, .. } = self;
+        let casts = async { if mesh.is_congested() { mesh.uncongested().await } else { casts.filled().await } };
+        select(pin!(casts), pin!(readers.room())).await;
     }
 
     /// Ends all casts, and says goodbye to the other members, in `limit` at most.
-    pub(super) async fn say_goodbye(&self, limit: Duration) {
+    pub(super) async fn say_goodbye(&mut self, limit: Duration) {
         self.casts.end();
         self.mesh.close(Farewell::Left, limit).await;
     }

@@ -8,9 +8,9 @@ use futures::future::{pending, select_all};
 use group::News;
 
 use super::backpressure::Patience;
+use crate::events::update::Update;
 use crate::events::{EventSender, Events, Item, events};
-use crate::reports::Report;
-use crate::update::Update;
+use crate::status::reports::Report;
 
 /// A reader of events.
 #[derive(Debug)]
@@ -32,6 +32,8 @@ pub(crate) struct Readers {
     /// The latest report of each kind, with which each new stream begins.
     reports: Vec<Report>,
     patience: Duration,
+    /// True if nobody reads private messages on the application's first stream.
+    is_unattended: bool,
 }
 
 impl Reader {
@@ -59,8 +61,8 @@ impl Reader {
 
 impl Readers {
     /// `patience` is the longest time for which the driver waits for a reader that takes no events.
-    pub(super) fn new(readers: Vec<Reader>, patience: Duration) -> Self {
-        Self { readers, news: Vec::new(), reports: Vec::new(), patience }
+    pub(crate) fn new(readers: Vec<Reader>, patience: Duration, is_unattended: bool) -> Self {
+        Self { readers, news: Vec::new(), reports: Vec::new(), patience, is_unattended }
     }
 
     /// Adds a reader of all events from now on.
@@ -85,8 +87,9 @@ impl Readers {
         }
     }
 
-    pub(super) fn has_subscriber(&self) -> bool {
-        self.readers.iter().any(|reader| reader.is_subscriber && !reader.sender.is_abandoned())
+    /// Returns true if somebody would see a private message.
+    pub(super) fn is_attended(&self) -> bool {
+        !self.is_unattended || self.readers.iter().any(|reader| reader.is_subscriber && !reader.sender.is_abandoned())
     }
 
     /// Delivers the events so far, and forgets the readers that are gone.
@@ -146,7 +149,7 @@ mod tests {
     #[test]
     fn each_reader_gets_the_events_that_it_wants_and_one_that_is_gone_costs_nothing() {
         let (reader, mut first) = Reader::of(|news| !matches!(news.event(), Some(Event::Quorum { .. })));
-        let mut readers = Readers::new(vec![reader], Duration::from_millis(200));
+        let mut readers = Readers::new(vec![reader], Duration::from_millis(200), false);
         readers.push(lines(1));
         let mut second = readers.subscribe();
         let quorum = Event::Quorum { held: true, missing: Vec::new() };
@@ -163,7 +166,7 @@ mod tests {
 
     #[test]
     fn a_later_reader_begins_with_the_latest_report_of_each_kind() {
-        let mut readers = Readers::new(Vec::new(), Duration::ZERO);
+        let mut readers = Readers::new(Vec::new(), Duration::ZERO, false);
         let missed = |index| Report::Missed(history::Index::new(index).unwrap());
         [1, 2, 2].into_iter().for_each(|index| readers.report(missed(index)));
         assert_eq!(readers.subscribe().updates().all_ready().collect::<Vec<_>>(), [Update::Report(missed(2))]);
@@ -173,7 +176,7 @@ mod tests {
     fn the_driver_waits_for_the_one_reader_that_is_behind() {
         let (reader, mut slow) = Reader::new();
         let (start, limit) = (Instant::now(), Duration::from_millis(200));
-        let mut readers = Readers::new(vec![reader], limit);
+        let mut readers = Readers::new(vec![reader], limit, false);
         let mut quick = readers.subscribe();
         assert!(!readers.are_behind(start) && readers.room().now_or_never().is_none());
         (0..5_000).for_each(|count| readers.push(lines(count)));

@@ -3,59 +3,56 @@
 use std::any::Any;
 use std::collections::BTreeMap;
 
+use chat::{Chat, Kept, Receipt};
 use futures::channel::oneshot;
 use group::{AppendError, Delivery, Event, Member, SayError};
 use history::{Index, MessageId};
 
-use crate::error::BuildError;
+use crate::messaging::commands::Submit;
+use crate::settings::error::BuildError;
 
 /// The caller that waits until the member has started.
-pub(crate) type Started = oneshot::Sender<Result<Vec<Member>, BuildError>>;
-
-/// The answer about lines to everyone: those that were said, and the error of the next one, if any.
-pub(crate) type Said = (Vec<MessageId>, Result<(), SayError>);
+type Started = oneshot::Sender<Result<Vec<Member>, BuildError>>;
 
 /// All callers that wait.
+#[derive(Default)]
 pub(crate) struct Replies {
     /// The caller that waits for the start. `None` once the driver has answered it.
     started: Option<Started>,
-    /// The answers about lines that are not out yet. All callers of one turn wake up together.
-    said: Vec<(oneshot::Sender<Said>, Said)>,
+    /// The answers about messages that are not out yet. All callers of one turn wake up together.
+    sent: Vec<(Submit, Result<(), SayError>)>,
     /// The `oneshot::Sender` of each open request, whose type is that of the request's answer.
     requests: BTreeMap<u64, Box<dyn Any + Send + Sync>>,
     next_request: u64,
     deliveries: BTreeMap<MessageId, oneshot::Sender<Delivery>>,
     /// The callers that wait until the group confirms their entries.
     entries: BTreeMap<MessageId, oneshot::Sender<Result<Index, AppendError>>>,
-    /// The callers that wait until this member has confirmed the history up to a place.
-    places: BTreeMap<Index, Vec<oneshot::Sender<()>>>,
+    /// The callers that wait until this member has confirmed the history up to an index.
+    indexes: BTreeMap<Index, Vec<oneshot::Sender<()>>>,
+    /// The callers that wait until all reachable members have a change of the chat.
+    spreading: Vec<(Receipt, oneshot::Sender<()>)>,
+    /// The callers that wait for the first attempt to deliver a private message that may wait.
+    attempts: BTreeMap<MessageId, oneshot::Sender<Kept>>,
     /// The callers that wait until the member has left.
     ends: Vec<oneshot::Sender<()>>,
 }
 
 impl Replies {
-    pub(super) fn new(started: Started) -> Self {
-        Self {
-            started: Some(started),
-            said: Vec::new(),
-            requests: BTreeMap::new(),
-            // A leader remembers these numbers, so another run of this peer must not use them again.
-            next_request: rand::random::<u64>() >> 1,
-            deliveries: BTreeMap::new(),
-            entries: BTreeMap::new(),
-            places: BTreeMap::new(),
-            ends: Vec::new(),
-        }
+    pub(crate) fn new(started: Started) -> Self {
+        // A leader remembers the numbers of requests, so another run of this peer must not use them again.
+        Self { started: Some(started), next_request: rand::random::<u64>() >> 1, ..Self::default() }
     }
 
-    /// Notes the answer about lines. [`flush`](Self::flush) passes it on.
-    pub(super) fn note_said(&mut self, caller: oneshot::Sender<Said>, said: Said) {
-        self.said.push((caller, said));
+    /// Notes the answer about messages. [`flush`](Self::flush) passes it on.
+    pub(super) fn note_sent(&mut self, submit: Submit, outcome: Result<(), SayError>) {
+        self.sent.push((submit, outcome));
     }
 
-    /// Answers the callers whose lines were said.
-    pub(super) fn flush(&mut self) {
-        self.said.drain(..).for_each(|(caller, said)| _ = caller.send(said));
+    /// Answers the callers whose messages were sent, or whose change has spread.
+    pub(super) fn flush(&mut self, chat: &Chat) {
+        self.sent.drain(..).for_each(|(submit, outcome)| submit.finish(outcome));
+        let over = self.spreading.extract_if(.., |(receipt, caller)| caller.is_canceled() || chat.has_spread(*receipt));
+        over.for_each(|(_, caller)| _ = caller.send(()));
     }
 
     /// Notes the caller of a new request. Returns the request's number, which its answer will have.
@@ -66,7 +63,7 @@ impl Replies {
         id
     }
 
-    /// Returns the channel for the outcome of a private line.
+    /// Returns the channel for the outcome of a private message.
     pub(super) fn await_delivery(&mut self, id: MessageId) -> oneshot::Receiver<Delivery> {
         let (reply, delivery) = oneshot::channel();
         self.deliveries.insert(id, reply);
@@ -77,8 +74,16 @@ impl Replies {
         self.entries.insert(id, caller);
     }
 
-    pub(crate) fn await_place(&mut self, index: Index, caller: oneshot::Sender<()>) {
-        self.places.entry(index).or_default().push(caller);
+    pub(crate) fn await_index(&mut self, index: Index, caller: oneshot::Sender<()>) {
+        self.indexes.entry(index).or_default().push(caller);
+    }
+
+    pub(crate) fn await_spread(&mut self, receipt: Receipt, caller: oneshot::Sender<()>) {
+        self.spreading.push((receipt, caller));
+    }
+
+    pub(crate) fn await_attempt(&mut self, id: MessageId, caller: oneshot::Sender<Kept>) {
+        self.attempts.insert(id, caller);
     }
 
     pub(crate) fn await_end(&mut self, caller: oneshot::Sender<()>) {
@@ -99,11 +104,16 @@ impl Replies {
         }
     }
 
-    /// Answers the caller whose private line has an outcome.
+    /// Answers the caller whose private message has an outcome.
     pub(super) fn handle_delivered(&mut self, message: MessageId, delivered: bool) {
         if let Some(reply) = self.deliveries.remove(&message) {
             let _ = reply.send(Delivery { message, delivered });
         }
+    }
+
+    /// Answers the caller that waits for this attempt. Returns false if there is none.
+    pub(super) fn handle_attempt(&mut self, kept: &Kept) -> bool {
+        self.attempts.remove(&kept.id).is_some_and(|caller| caller.send(kept.clone()).is_ok())
     }
 
     /// Answers the caller whose entry is confirmed.
@@ -116,16 +126,16 @@ impl Replies {
     }
 
     /// Answers the callers whose entries are confirmed without an event, since a snapshot covers them. The group confirms
-    /// a member's entries in their order, so only the first may need a look.
+    /// a member's entries in their order, so only the first needs checking.
     pub(super) fn handle_covered(&mut self, is_confirmed: impl Fn(MessageId) -> bool) {
         while let Some(first) = self.entries.first_entry().filter(|first| is_confirmed(*first.key())) {
             let _ = first.remove().send(Err(AppendError::Unplaced));
         }
     }
 
-    /// Answers the callers whose place is confirmed.
+    /// Answers the callers whose index is confirmed.
     pub(super) fn handle_confirmed(&mut self, confirmed: u64) {
-        while let Some(first) = self.places.first_entry().filter(|first| first.key().number() <= confirmed) {
+        while let Some(first) = self.indexes.first_entry().filter(|first| first.key().number() <= confirmed) {
             first.remove().into_iter().for_each(|reply| _ = reply.send(()));
         }
     }

@@ -1,4 +1,4 @@
-//! The users of this member: who waits for their admission, and where their private lines go.
+//! The users of this member: who waits for their admission, and where their private messages go.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use futures::channel::oneshot;
 use group::{Direct, Name, UserRefusal};
 use overlay::PeerId;
 
-use crate::inbox::Inbox;
+use crate::messaging::inbox::Inbox;
 
 /// The caller that waits for the admission of a user.
 type Caller = oneshot::Sender<Result<Name, UserRefusal>>;
@@ -47,7 +47,7 @@ impl LocalUsers {
         self.answers.drain(..).for_each(|(caller, outcome)| _ = caller.send(outcome));
     }
 
-    /// Delivers a private line to its user.
+    /// Delivers a private message to its user.
     pub(super) fn deliver(&mut self, direct: Direct) {
         if let Some(user) = self.users.get_mut(&direct.user) {
             user.inbox.push(direct);

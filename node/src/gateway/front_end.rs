@@ -19,12 +19,12 @@ use overlay::PeerId;
 use transport::{ListenError, PlainListener, runtime};
 
 use super::{Gateway, GroupRequest, Input, server};
+use crate::admission::gateway_token::GatewayToken;
 use crate::clients::descriptors;
 use crate::events::Events;
-use crate::gateway_token::GatewayToken;
-use crate::inbox::{PrivateLine, PrivateLines};
-use crate::timer::Timer;
-use crate::user::{User, Users};
+use crate::messaging::inbox::{PrivateLine, PrivateLines};
+use crate::messaging::user::{User, Users};
+use crate::time::timer::Timer;
 
 /// The most inputs from clients that may wait. Then the gateway reads no more.
 const CLIENT_QUEUE: usize = 256;
@@ -249,10 +249,10 @@ mod tests {
 
     use super::*;
     use crate::clients::queue::queue;
-    use crate::driver::UserCommand;
     use crate::events::events;
     use crate::gateway::frame::{self, JOIN};
-    use crate::user::users;
+    use crate::messaging::commands::UserCommand;
+    use crate::messaging::user::users;
 
     /// More than fit into a client's queue.
     const BURST: usize = 20_000;

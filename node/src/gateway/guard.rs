@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use transport::Source;
 
-use crate::gateway_token::GatewayToken;
+use crate::admission::gateway_token::GatewayToken;
 
 /// The wrong tokens from one source in [`WINDOW`]. Then the gateway refuses every token from there.
 const MAX_WRONG: u32 = 10;

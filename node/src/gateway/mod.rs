@@ -35,8 +35,8 @@ pub(crate) use self::front_end::start;
 use self::guard::Guard;
 use self::lists::Lists;
 pub(crate) use self::words::shows;
+use crate::admission::gateway_token::GatewayToken;
 use crate::clients::queue::{Queue, Receipt};
-use crate::gateway_token::GatewayToken;
 
 /// The most clients that one peer serves.
 const MAX_CLIENTS: usize = 1_000;

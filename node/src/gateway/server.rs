@@ -18,7 +18,7 @@ use transport::{PlainListener, PlainStream, next_connection, runtime};
 use super::{Input, MAX_CLIENTS};
 use crate::clients::descriptors;
 use crate::clients::queue::{Drain, Queue, queue};
-use crate::user::Users;
+use crate::messaging::user::Users;
 
 /// The most connections: those of all clients, and some more that get their last frames. One more closes the oldest of
 /// these, so strangers who do not hang up cannot keep users out.

@@ -10,9 +10,9 @@ use history::MessageId;
 
 use super::Node;
 use super::progress::Progress;
-use crate::files::{Download, FileError};
-use crate::query::{Post, Posts, Query};
-use crate::update::Stage;
+use crate::events::update::Stage;
+use crate::messaging::query::{Post, Posts, Query};
+use crate::transfer::files::{Download, FileError};
 
 /// The history of one member, with replies and files: see [`Node::archive`].
 #[derive(Clone, Copy, Debug)]
@@ -93,7 +93,7 @@ impl Archive<'_> {
     }
 
     pub(super) async fn find_any(self, id: MessageId) -> Result<Option<(Post, Option<Hidden>)>, HistoryError> {
-        let mut line = self.0.call(move |cx| cx.group.find(id)).await?;
+        let mut line = self.0.call(move |cx| cx.member.group().find(id)).await?;
         if line.is_none() {
             let stored = self.0.call(move |cx| Some(cx.outputs.storage.as_ref()?.archive().0.find(id))).await?;
             line = OptionFuture::from(stored).await.transpose()?.flatten();
@@ -107,7 +107,7 @@ impl Archive<'_> {
         let stored = self.0.call(|cx| Some(cx.outputs.storage.as_ref()?.archive().0.annotations(ids))).await?;
         let mut stored = OptionFuture::from(stored).await.transpose()?.unwrap_or_default();
         let reveal = move |cx: crate::driver::Context<'_>| {
-            let chat = &cx.layers.chat;
+            let chat = cx.member.chat();
             let post = |line: Line| {
                 let id = line.message.id;
                 let annotation: Annotation =
@@ -122,7 +122,7 @@ impl Archive<'_> {
     }
 
     async fn check(self, file: FileId) -> Result<(), FileError> {
-        let is_withdrawn = self.0.call(move |cx| cx.layers.chat.is_withdrawn(file)).await?;
+        let is_withdrawn = self.0.call(move |cx| cx.member.chat().is_withdrawn(file)).await?;
         if is_withdrawn { Err(FileError::Retracted(file)) } else { Ok(()) }
     }
 }

@@ -9,19 +9,19 @@ use group::service::{Obstacle, Tag};
 use store::Keep;
 use transport::runtime;
 
-use super::{About, Node};
-use crate::config::Config;
-use crate::error::{BuildError, StartError};
+use super::Node;
+use super::start::{StartMachine, start};
 use crate::events::Events;
-use crate::extras::{Extras, Listener};
-use crate::machine::{Replicated, Restored, StateMachine};
-use crate::start::{StartMachine, Started, start};
+use crate::services::machine::{self, Replicated, StateMachine};
+use crate::settings::config::Config;
+use crate::settings::error::{BuildError, StartError};
+use crate::settings::extras::{Extras, Listener};
 
 /// A member that is about to start: see [`Node::builder`].
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Builder {
-    config: Config,
+    pub(crate) config: Config,
     pub(crate) extras: Extras,
 }
 
@@ -105,10 +105,9 @@ impl Builder {
         let start: StartMachine = Box::new(|driver, exchange| {
             let folder = path.join("state");
             let restore = move || {
-                let restored = Restored::open(machine, &path)?;
-                let (saved, (replicated, feed)) = (restored.index(), restored.start(driver, exchange)?);
+                let (replicated, link, snapshot) = machine::start(machine, &path, driver, exchange)?;
                 let _ = started.send(replicated);
-                Ok((feed, saved))
+                Ok((link, snapshot))
             };
             runtime::spawn_blocking(restore)
                 .map(move |done| done.flatten().map_err(|error| BuildError::State(folder, error)))
@@ -119,14 +118,7 @@ impl Builder {
     }
 
     async fn launch(self, machine: Option<StartMachine>) -> Result<(Node, Events), BuildError> {
-        let (name, group) = (self.config.name.clone(), self.config.group.clone());
         // The future is large, and would weigh on the caller's stack.
-        let Started { me, gateway, admitted_with, calls, lines, users, casts, mesh, shared, events } =
-            Box::pin(start(self.config, self.extras, machine)).await?;
-        // The name may differ from the requested one, if two groups met meanwhile.
-        let admitted_as = admitted_with.iter().find(|member| member.id == me.id).map(|member| member.name.clone());
-        let name = admitted_as.unwrap_or(name);
-        let about = Arc::new(About { id: me.id, name, address: me.address, gateway, group, admitted_with });
-        Ok((Node { about, calls, lines, users, casts, mesh, shared }, events))
+        Box::pin(start(self.config, self.extras, machine)).await
     }
 }

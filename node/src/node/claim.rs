@@ -1,19 +1,14 @@
 //! Work that one member does once for the whole group.
 
-use std::time::Duration;
-
 use futures::channel::oneshot;
+use group::Ended;
 use group::service::{Run, RunKey, RunState};
-use group::{BacklogFull, Ended};
-use history::MessageId;
-use thiserror::Error;
+use member::{CONFIRM_TIMEOUT, ClaimError, Verdict};
 use transport::runtime;
 
 use super::Node;
-use crate::inbox::Notice;
-
-/// The longest wait for the confirmation of a claim, or of the end of a run.
-const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
+use crate::driver::Context;
+use crate::notice::Notice;
 
 /// The outcome of [`Node::claim`].
 #[derive(Debug)]
@@ -30,30 +25,9 @@ pub enum Claim {
 #[must_use = "a dropped turn is reported as a lost run"]
 pub struct Turn {
     node: Node,
-    /// The claim, until its end is on its way.
-    claim: Option<(RunKey, MessageId)>,
+    /// The number of the claim's request, until its end is on its way.
+    claim: Option<u64>,
     has_begun: bool,
-}
-
-/// The reasons why nobody was named. The caller must not do the work.
-#[derive(Clone, PartialEq, Eq, Debug, Error)]
-#[non_exhaustive]
-pub enum ClaimError {
-    /// The group has no fixed voters, so two parts of it could each name a runner.
-    #[error("running once needs a group with fixed voters: start every member with --voters N and --data-dir")]
-    NeedsVoters,
-    /// The claim was not confirmed in time.
-    #[error("no quorum confirmed the claim within {} s, so nothing was run", CONFIRM_TIMEOUT.as_secs())]
-    NoQuorum,
-    /// The group remembers as many keys as it can, and all are recent.
-    #[error("the group has had too many keys within the last hour, so nothing was run")]
-    Full,
-    /// Too much waits for confirmation.
-    #[error(transparent)]
-    BacklogFull(#[from] BacklogFull),
-    /// The member has left.
-    #[error(transparent)]
-    Ended(#[from] Ended),
 }
 
 impl Node {
@@ -64,20 +38,19 @@ impl Node {
     ///
     /// See [`ClaimError`].
     pub async fn claim(&self, key: RunKey) -> Result<Claim, ClaimError> {
-        let (node, (reply, confirmed)) = (self.clone(), oneshot::channel());
+        let (node, (reply, verdict)) = (self.clone(), oneshot::channel::<Result<Verdict, ClaimError>>());
         let claimed = self.call(move |cx| {
-            cx.group.charter().ok_or(ClaimError::NeedsVoters)?;
-            let id = cx.group.claim(key, cx.now)?;
-            cx.services.await_confirmation(id, reply);
+            let claim = cx.outputs.replies.add(reply);
+            cx.member.claim(claim, key, cx.now);
             // Dropped before it has begun, the turn withdraws the claim.
-            Ok::<_, ClaimError>(Turn { node, claim: Some((key, id)), has_begun: false })
+            Turn { node, claim: Some(claim), has_begun: false }
         });
-        let mut turn = claimed.await??;
-        runtime::timeout(CONFIRM_TIMEOUT, confirmed).await.ok_or(ClaimError::NoQuorum)?.map_err(|_| Ended)?;
-        let run = self.call(move |cx| cx.group.run(key)).await?;
-        turn.claim = turn.claim.filter(|(_, id)| run.as_ref().is_some_and(|run| run.claim == *id));
-        turn.has_begun = true;
-        if turn.claim.is_some() { Ok(Claim::Won(turn)) } else { run.map(Claim::Taken).ok_or(ClaimError::Full) }
+        let mut turn = claimed.await?;
+        match verdict.await.map_err(|_| Ended)?? {
+            Verdict::Taken(run) => return Ok(Claim::Taken(run)),
+            Verdict::Won => turn.has_begun = true,
+        }
+        Ok(Claim::Won(turn))
     }
 }
 
@@ -94,7 +67,7 @@ impl Turn {
 
     async fn end(mut self, state: Option<RunState>) -> bool {
         let Some(claim) = self.claim.take() else { return false };
-        let end = move |cx: crate::driver::Context<'_>, reply| cx.services.end_run((claim, state, Some(reply)));
+        let end = move |cx: Context<'_>, reply| cx.member.end_run(claim, state, Some(cx.outputs.replies.add(reply)));
         runtime::timeout(CONFIRM_TIMEOUT, self.node.ask(end)).await == Some(Ok(()))
     }
 }
@@ -102,7 +75,10 @@ impl Turn {
 impl Drop for Turn {
     fn drop(&mut self) {
         if let Some(claim) = self.claim {
-            self.node.users.notices.send(Notice::Abandoned { claim, state: self.has_begun.then_some(RunState::Lost) });
+            self.node
+                .users
+                .notices
+                .send(Notice::TurnDropped { claim, state: self.has_begun.then_some(RunState::Lost) });
         }
     }
 }

@@ -7,7 +7,7 @@ use group::{
 use history::MessageId;
 
 use super::Node;
-use crate::handlers::{Handler, Job, Requests};
+use crate::services::handlers::{Handler, Job, Requests};
 
 impl Node {
     /// Asks the leader for the value of an arithmetic expression.
@@ -113,7 +113,7 @@ impl Node {
     ///
     /// This member has left.
     pub async fn proposals(&self) -> Result<Vec<Proposal>, Ended> {
-        self.call(|cx| cx.group.proposals()).await
+        self.call(|cx| cx.member.group().proposals()).await
     }
 }
 

@@ -3,10 +3,10 @@
 use group::{Ended, Name};
 
 use super::Node;
-use crate::diagnosis::Finding;
-use crate::handlers::Fence;
-use crate::reports::Details;
+use crate::services::handlers::Fence;
 use crate::status::Status;
+use crate::status::diagnosis::Finding;
+use crate::status::reports::Details;
 
 impl Node {
     /// Returns the status of this peer.
@@ -53,6 +53,6 @@ impl Node {
     ///
     /// This member has left.
     pub async fn away(&self) -> Result<Vec<Name>, Ended> {
-        self.call(|cx| cx.layers.chat.away()).await
+        self.call(|cx| cx.member.chat().away()).await
     }
 }

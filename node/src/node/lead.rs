@@ -9,7 +9,7 @@ use overlay::PeerId;
 use transport::runtime;
 
 use super::Node;
-use crate::leading::Leading;
+use crate::services::leading::Leading;
 
 /// The pause between two looks at a handover.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
@@ -38,7 +38,11 @@ impl Node {
     ///
     /// This member has left.
     pub async fn leading(&self) -> Result<Leading, Ended> {
-        self.ask(|cx, reply| cx.services.lease.await_guard(reply)).await
+        self.ask(|cx, reply| {
+            cx.outputs.layers.guards.await_next(reply);
+            cx.member.request_guard();
+        })
+        .await
     }
 
     /// Hands the lead over to the member called `heir`, or to the highest-ranked other one, and returns the new leader.
@@ -51,8 +55,8 @@ impl Node {
     /// This member does not lead, there is no such successor, or nobody took over.
     pub async fn step_down(&self, heir: Option<&str>) -> Result<Leader, StepDownError> {
         let heir = heir.map(str::to_owned);
-        self.call(move |cx| cx.group.step_down(heir.as_deref(), cx.now)).await??;
-        while self.call(|cx| cx.group.is_releasing()).await? {
+        self.call(move |cx| cx.member.group_mut().step_down(heir.as_deref(), cx.now)).await??;
+        while self.call(|cx| cx.member.group().is_releasing()).await? {
             runtime::sleep(LOOK_INTERVAL).await;
         }
         let elected = async {
@@ -73,15 +77,16 @@ impl Node {
     ///
     /// This member has left.
     pub async fn tags(&self) -> Result<BTreeMap<PeerId, Tags>, Ended> {
-        self.call(|cx| cx.group.tags().clone()).await
+        self.call(|cx| cx.member.group().tags().clone()).await
     }
 
     /// Returns the name of another member that leads without being a voter.
     #[cfg(feature = "cli")]
     pub(crate) async fn leading_outsider(&self) -> Result<Option<group::Name>, Ended> {
         self.call(|cx| {
-            let is_outsider = |leader: &&Leader| !leader.me && !cx.group.history().log().voters().contains(&leader.id);
-            cx.group.leader().filter(is_outsider).map(|leader| leader.name.clone())
+            let is_outsider =
+                |leader: &&Leader| !leader.me && !cx.member.group().history().log().voters().contains(&leader.id);
+            cx.member.group().leader().filter(is_outsider).map(|leader| leader.name.clone())
         })
         .await
     }
@@ -90,9 +95,9 @@ impl Node {
     #[cfg(feature = "cli")]
     pub(crate) async fn needs_vote_of(&self, name: group::Name) -> Result<bool, Ended> {
         self.call(move |cx| {
-            let (log, members) = (cx.group.history().log(), cx.group.members());
+            let (log, members) = (cx.member.group().history().log(), cx.member.group().members());
             let stays = |voter| members.iter().any(|member| member.id == voter && member.name.key() != name.key());
-            log.fixed_voters().is_some() && cx.group.has_quorum() && !log.has_majorities(stays)
+            log.fixed_voters().is_some() && cx.member.group().has_quorum() && !log.has_majorities(stays)
         })
         .await
     }
@@ -104,6 +109,6 @@ impl Node {
     ///
     /// This member has left.
     pub async fn disks_lacking(&self) -> Result<usize, Ended> {
-        self.call(|cx| cx.group.history().log().disks_lacking()).await
+        self.call(|cx| cx.member.group().history().log().disks_lacking()).await
     }
 }

@@ -7,8 +7,9 @@ use group::{Ended, Name, UserRefusal};
 use overlay::PeerId;
 
 use super::Node;
-use crate::inbox::PrivateLines;
-use crate::user::User;
+use crate::driver::follow_secrets;
+use crate::messaging::inbox::PrivateLines;
+use crate::messaging::user::User;
 
 /// The guests of a group, through one member: see [`Node::lobby`].
 #[derive(Clone, Copy, Debug)]
@@ -28,8 +29,12 @@ impl Lobby<'_> {
     pub async fn link(self) -> Result<Token, Ended> {
         let token = Token(rand::random());
         let found = self.0.call(move |cx| {
-            cx.layers.follow_secrets(cx.outputs.mesh());
-            cx.layers.chat.guests().link().ok_or_else(|| cx.layers.chat.issue_link(token, false, cx.now.instant))
+            follow_secrets(cx.member, cx.outputs.mesh(), cx.now);
+            cx.member
+                .chat()
+                .guests()
+                .link()
+                .ok_or_else(|| cx.member.chat_mut().issue_link(token, false, cx.now.instant))
         });
         match found.await? {
             Ok(known) => Ok(known),
@@ -44,7 +49,7 @@ impl Lobby<'_> {
     /// The member has left.
     pub async fn replace_link(self) -> Result<(Token, Vec<Name>), Ended> {
         let token = Token(rand::random());
-        let receipt = self.0.call(move |cx| cx.layers.chat.issue_link(token, true, cx.now.instant)).await?;
+        let receipt = self.0.call(move |cx| cx.member.chat_mut().issue_link(token, true, cx.now.instant)).await?;
         Ok((token, self.0.settle(receipt).await?))
     }
 
@@ -57,8 +62,8 @@ impl Lobby<'_> {
     pub async fn remove(self, name: &str) -> Result<Option<(PeerId, Vec<Name>)>, Ended> {
         let name = name.to_owned();
         let revoked = self.0.call(move |cx| {
-            let (id, _) = cx.layers.chat.find(&name).filter(|(_, role)| *role == Role::Guest)?;
-            Some((id, cx.layers.chat.revoke(Person::of(id), cx.now.instant)))
+            let (id, _) = cx.member.chat().find(&name).filter(|(_, role)| *role == Role::Guest)?;
+            Some((id, cx.member.chat_mut().revoke(Person::of(id), cx.now.instant)))
         });
         let Some((id, receipt)) = revoked.await? else { return Ok(None) };
         Ok(Some((id, self.0.settle(receipt).await?)))
@@ -70,13 +75,13 @@ impl Lobby<'_> {
 impl Lobby<'_> {
     /// Makes the token that this member's guest URL had under version 0.1.0 work in the whole group.
     pub(crate) async fn adopt_link(self, token: Token) -> Result<(), Ended> {
-        self.0.call(move |cx| cx.layers.chat.adopt_link(token, cx.now.instant)).await
+        self.0.call(move |cx| cx.member.chat_mut().adopt_link(token, cx.now.instant)).await
     }
 
     /// Returns a token for a new guest, who came with the token `link`.
     pub(crate) async fn enrol(self, link: Token, name: Name) -> Result<Result<Token, Full>, Ended> {
         let token = Token(rand::random());
-        match self.0.call(move |cx| cx.layers.chat.enrol(token, link, name, cx.now.instant)).await? {
+        match self.0.call(move |cx| cx.member.chat_mut().enrol(token, link, name, cx.now.instant)).await? {
             Ok(receipt) => self.0.settle(receipt).await.map(|_| Ok(token)),
             Err(full) => Ok(Err(full)),
         }
@@ -84,7 +89,7 @@ impl Lobby<'_> {
 
     /// Records that this member serves a guest under a name, so that any other lets the guest go.
     pub(crate) async fn host(self, person: Person, name: Name) -> Result<(), Ended> {
-        self.0.call(move |cx| _ = cx.layers.chat.host(person, name, cx.now.instant)).await
+        self.0.call(move |cx| _ = cx.member.chat_mut().host(person, name, cx.now.instant)).await
     }
 
     /// Brings a guest into the chat as a user of this member.
@@ -93,17 +98,17 @@ impl Lobby<'_> {
     }
 
     pub(crate) async fn revoke(self, person: Person) -> Result<(), Ended> {
-        let receipt = self.0.call(move |cx| cx.layers.chat.revoke(person, cx.now.instant)).await?;
+        let receipt = self.0.call(move |cx| cx.member.chat_mut().revoke(person, cx.now.instant)).await?;
         self.0.settle(receipt).await.map(drop)
     }
 
     /// Tells the other members where this one serves the page.
     pub(crate) async fn serve_page(self, url: String) -> Result<(), Ended> {
-        self.0.call(|cx| cx.layers.chat.serve_page(url)).await
+        self.0.call(|cx| cx.member.chat_mut().serve_page(url)).await
     }
 
     /// Returns the reachable members that serve a page, each with its URL.
     pub(crate) async fn pages(self) -> Result<Vec<(PeerId, String)>, Ended> {
-        self.0.call(|cx| cx.layers.chat.pages().clone().into_iter().collect()).await
+        self.0.call(|cx| cx.member.chat().pages().clone().into_iter().collect()).await
     }
 }

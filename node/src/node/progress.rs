@@ -7,7 +7,7 @@ use async_channel::WeakSender;
 
 use super::Node;
 use crate::driver::Call;
-use crate::update::{Stage, Transfer, Update};
+use crate::events::update::{Stage, Transfer, Update};
 
 /// The time between two reports. A transfer that takes less has none.
 const REPORT_INTERVAL: Duration = Duration::from_millis(250);

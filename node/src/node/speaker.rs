@@ -14,10 +14,10 @@ use transport::runtime;
 
 use super::Node;
 use super::progress::Progress;
-use crate::driver::Submit;
-use crate::files::FileError;
-use crate::update::Stage;
-use crate::user::User;
+use crate::events::update::Stage;
+use crate::messaging::commands::Submit;
+use crate::messaging::user::User;
+use crate::transfer::files::FileError;
 
 /// The longest wait for a first attempt to reach somebody who is here. It is longer if earlier messages go first.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(5500);
@@ -115,7 +115,7 @@ impl<'a> Speaker<'a> {
         if Person::of(post.line.message.from_id) != Person::of(self.id()) {
             return Err(PostError::NotAuthor(post.line.message.from));
         }
-        let retracted = self.node.call(move |cx| cx.layers.chat.retract(id, &post.annotation, cx.now.instant));
+        let retracted = self.node.call(move |cx| cx.member.chat_mut().retract(id, &post.annotation, cx.now.instant));
         let receipt = retracted.await.map_err(SayError::from)??;
         Ok(self.node.settle(receipt).await.map_err(SayError::from)?)
     }
@@ -129,9 +129,9 @@ impl<'a> Speaker<'a> {
     pub async fn keep(self, to: &str, text: &str) -> Result<Kept, KeepError> {
         let (from, to, text, (caller, mut attempt)) = (self.id(), to.to_owned(), text.to_owned(), oneshot::channel());
         let kept = self.node.call(move |cx| {
-            let kept = cx.layers.chat.keep(cx.group.next_private_id(), from, &to, text, cx.now)?;
-            if cx.layers.chat.is_here(&to) {
-                cx.layers.await_attempt(kept.id, caller);
+            let kept = cx.member.keep(from, &to, text, cx.now)?;
+            if cx.member.chat().is_here(&to) {
+                cx.outputs.replies.await_attempt(kept.id, caller);
             }
             Ok::<_, KeepError>(kept)
         });
@@ -150,7 +150,7 @@ impl<'a> Speaker<'a> {
     /// The member has left.
     pub async fn kept(self) -> Result<Vec<Kept>, Ended> {
         let author = Person::of(self.id());
-        self.node.call(move |cx| cx.layers.chat.kept(author)).await
+        self.node.call(move |cx| cx.member.chat().kept(author)).await
     }
 
     /// Sends a file of exactly `size` bytes to everyone. `source` is read on another thread. Resolves once three members
@@ -177,7 +177,7 @@ impl<'a> Speaker<'a> {
         source: impl Read + Send + 'static,
         reports: bool,
     ) -> Result<(Attachment, usize), FileError> {
-        self.node.call(|cx| cx.layers.chat.may_attach()).await??;
+        self.node.call(|cx| cx.member.chat().may_attach()).await??;
         let (files, name) = (&self.node.shared.files, FileName::from(name.to_owned()));
         let progress = reports.then(|| Progress::new(self.node, name.as_str().into()));
         let report = |stage| {
@@ -194,7 +194,8 @@ impl<'a> Speaker<'a> {
         let (id, mut annotation) = (file.id, self.annotation());
         annotation.file = Some(file.clone());
         let message = self.submit(&file.text(), annotation.clone()).await?;
-        let receipt = self.node.call(move |cx| cx.layers.chat.attach(id, message, &annotation, cx.now.instant)).await?;
+        let receipt =
+            self.node.call(move |cx| cx.member.chat_mut().attach(id, message, &annotation, cx.now.instant)).await?;
         self.node.settle(receipt).await?;
         Ok(message)
     }

@@ -1,5 +1,5 @@
 //! Reads of the stored history. The last entries come from memory, because the disk may lack confirmed ones, or have others
-//! in their places that the group has overruled.
+//! in their indexes that the group has overruled.
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
@@ -9,7 +9,7 @@ use overlay::PeerId;
 use store::Store;
 
 use super::pages;
-use crate::query::Query;
+use crate::messaging::query::Query;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Archive<'a>(pub(crate) &'a Store);
@@ -57,7 +57,7 @@ impl Archive<'_> {
         }
     }
 
-    /// Returns programs' own entries from a place on.
+    /// Returns programs' own entries from an index on.
     pub(crate) fn own_entries(
         self,
         from: Index,

@@ -1,13 +1,13 @@
-//! The union of the lines on disk and the newer ones in memory.
+//! The union of the messages on disk and the newer ones in memory.
 //!
-//! The memory has the last places, from the place `memory` on. The disk may lack confirmed lines there, or have others
+//! The memory has the last indexes, from the index `memory` on. The disk may lack confirmed messages there, or have others
 //! that the group has overruled.
 
 use std::collections::BTreeSet;
 
 use group::{HistoryQuery, Line, Page};
 
-/// Returns a page with the lines on disk before the place `memory`, and the `last` ones from memory.
+/// Returns a page with the messages on disk before the index `memory`, and the `last` ones from memory.
 pub(super) fn page(query: &HistoryQuery, memory: u64, last: Page, found: Page) -> Page {
     let is_older = |line: &Line| line.index.is_some_and(|index| index.number() < memory);
     let is_cut = found.more && found.lines.last().is_some_and(is_older);
@@ -44,7 +44,7 @@ pub(super) fn with_stranded(mut page: Page, stranded: Page, most: usize) -> Page
     page
 }
 
-/// Joins programs' own entries: those `found` on disk up to the place `reached`, and the `last` ones from memory.
+/// Joins programs' own entries: those `found` on disk up to the index `reached`, and the `last` ones from memory.
 pub(super) fn entries(
     most: usize,
     memory: u64,
@@ -90,7 +90,7 @@ mod tests {
         Page { lines: places.iter().copied().map(line).collect(), more }
     }
 
-    /// Returns a page from memory. Its last line waits to be confirmed.
+    /// Returns a page from memory. Its last message waits to be confirmed.
     fn in_memory(places: &[u64], more: bool) -> Page {
         let mut page = on_disk(places, more);
         page.lines.push(Line { index: None, ..line(99) });
@@ -118,7 +118,7 @@ mod tests {
 
     #[test]
     fn what_the_disk_has_where_something_else_is_confirmed_is_not_in_the_page() {
-        // Place 6 has no line: the one on disk lost it.
+        // Index 6 has no message: the one on disk lost it.
         let page = page(&HistoryQuery::Last(10), 5, in_memory(&[5, 7], false), on_disk(&[4, 5, 6], false));
         assert_eq!(places(&page), [Some(4), Some(5), Some(7), None]);
     }

@@ -1,5 +1,5 @@
 //! No promise goes back, on disks across crashes too. No acceptance and no decision goes back within a run, save
-//! where a history is given up for another (I2).
+//! where a history is given up for another.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Two attempts of one history, each under a ballot of its own, never both decide different things at a place (N4).
+//! Two attempts of one history, each under a ballot of its own, never both decide different things at a place.
 
 use std::collections::BTreeMap;
 

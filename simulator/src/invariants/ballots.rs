@@ -1,4 +1,4 @@
-//! A ballot has one leader, and logs that were accepted under the same ballot are prefixes of each other (I3).
+//! A ballot has one leader, and logs that were accepted under the same ballot are prefixes of each other.
 
 use std::collections::BTreeMap;
 

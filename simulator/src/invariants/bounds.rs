@@ -1,4 +1,4 @@
-//! Tables and queues stay within their bounds (I13).
+//! Tables and queues stay within their bounds.
 
 use group::Sizes;
 
@@ -20,7 +20,7 @@ const KNOWN: usize = 4096;
 /// the log.
 const UNDECIDED_BYTES: usize = (4 << 20) + (4 << 20) + (256 << 10);
 
-/// Looks at the sizes of a mind whose outputs were carried out, and at how many peers its overlay knows.
+/// Looks at the sizes of a process whose outputs were carried out, and at how many peers its overlay knows.
 ///
 /// # Errors
 ///

@@ -1,4 +1,4 @@
-//! A line loses its place only where the history of that place is another (N3): for a takeover or a meeting, and never
+//! A line loses its place only where the history of that place is another: for a takeover or a meeting, and never
 //! for a change of leader or of ballot alone.
 
 use std::collections::{BTreeMap, BTreeSet};

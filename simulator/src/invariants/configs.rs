@@ -1,4 +1,4 @@
-//! At most one configuration is undecided, but for one that a takeover puts behind it (I11). That an acknowledgement
+//! At most one configuration is undecided, but for one that a takeover puts behind it. That an acknowledgement
 //! counts for nothing but a voter is for the history's own tests to see.
 //!
 //! A successor may not know that an entry was decided, if the leader that decided it died.

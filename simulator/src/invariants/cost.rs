@@ -1,4 +1,4 @@
-//! An uncontested election takes n - 1 messages, of n that are left (I14).
+//! An uncontested election takes n - 1 messages, of n that are left.
 
 use std::collections::BTreeMap;
 

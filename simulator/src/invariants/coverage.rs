@@ -1,4 +1,4 @@
-//! The seldom things happen in the suite (I15): what never happens is not tested.
+//! The seldom things happen in the suite: what never happens is not tested.
 
 use std::ops::AddAssign;
 
@@ -62,6 +62,18 @@ coverage! {
     private_to_user: "delivered private message to a guest",
     /// A gateway's user did not read what was said to it alone, and is gone.
     unread: "private message that a guest did not take",
+    /// A message arrived after its retraction, or was a repeat.
+    hidden: "hidden message",
+    /// A guest's token was presented to a member, which served the guest.
+    seated: "guest with a token",
+    /// A guest who had been served lost their token.
+    revoked: "revoked guest",
+    /// A guest left, and was expected back through another member.
+    moving: "moving guest",
+    /// A message waited for somebody who was away.
+    waited: "message for somebody who is away",
+    /// A message that might wait was delivered.
+    mail: "delivered waiting message",
     /// A line came again, and was ignored.
     duplicates: "ignored duplicate",
     /// Half of the voters went on without the other half.

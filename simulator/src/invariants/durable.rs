@@ -1,4 +1,4 @@
-//! No ballot, no promise and no acknowledgement leaves before what it says is on disk (I5).
+//! No ballot, no promise and no acknowledgement leaves before what it says is on disk.
 
 use history::{Durable, LogMessage, Prepare, Promise};
 use overlay::PeerId;

@@ -1,4 +1,4 @@
-//! A history is given up only for one that has a quorum (N6): the dead never outrank the living. The one
+//! A history is given up only for one that has a quorum: the dead never outrank the living. The one
 //! exception is a founder whose log has never had a line or a second voter.
 //!
 //! A leader may act on something that it saw a while ago. So a quorum counts for a while after it was last there.

@@ -1,4 +1,4 @@
-//! With no link state under way, reachability is symmetric and transitive (I16).
+//! With no link state under way, reachability is symmetric and transitive.
 
 use std::collections::{BTreeMap, BTreeSet};
 

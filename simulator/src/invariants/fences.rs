@@ -1,4 +1,4 @@
-//! A fence that a leader gives is no less than any that was given before and that a member in reach had seen (N8): a
+//! A fence that a leader gives is no less than any that was given before and that a member in reach had seen: a
 //! database that follows fences would refuse the healthy side otherwise.
 //!
 //! Fences of two sides that cannot reach each other are not compared. Where two sides have just met, they have a moment

@@ -1,4 +1,4 @@
-//! There are no more histories than foundations and takeovers (N7): each is begun by its founder, or by a person's
+//! There are no more histories than foundations and takeovers: each is begun by its founder, or by a person's
 //! word, and by nothing else. That one of them is left in the end is for [`convergence`](super::convergence) to see.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +20,8 @@ impl Histories {
         *self.takeovers.entry(by).or_default() += 1;
     }
 
-    /// Fixed voters have founded a history together, so any of them may be the first to be of it. S1 counts these.
+    /// Fixed voters have founded a history together, so any of them may be the first to be of it.
+    /// [`services`](super::services) counts these.
     pub fn note_charter(&mut self, regime: Regime<PeerId>) {
         self.known.insert(regime);
     }

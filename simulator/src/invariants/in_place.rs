@@ -1,4 +1,4 @@
-//! A line loses its place only where the log changes (N5): it is never told unconfirmed and then confirmed where it
+//! A line loses its place only where the log changes: it is never told unconfirmed and then confirmed where it
 //! was, behind all that was before it.
 //!
 //! A log that begins anew is left out: it has no longer in memory what it has in common with the other.

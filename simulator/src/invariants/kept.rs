@@ -1,5 +1,4 @@
-//! Every decision in a history is in every log that is established later in it, or in one that descends from it
-//! (I4, N2).
+//! Every decision in a history is in every log that is established later in it, or in one that descends from it.
 
 use std::collections::BTreeMap;
 

@@ -2,46 +2,50 @@
 //!
 //! A simulator checks the cheap rules after every step of a process, and the others now and then and at the end.
 //!
-//! I1 to I16 and N1 to N9 are the numbers that comments use. N1 to N9 are about histories that meet, and
-//! about takeovers.
-//!
-//! | | | file |
+//! | name | what holds | file |
 //! | --- | --- | --- |
-//! | I1, N1 | any two members agree on every place that both have decided in one history | [`agreement`] |
-//! | I2 | what is promised, accepted and decided never goes back | [`advance`] |
-//! | I3 | one leader per ballot, and one log | [`ballots`] |
-//! | I4, N2 | what was decided is in every log established later, along descent | [`kept`] |
-//! | N3 | a line loses its place for a takeover or a meeting, never for a change of leader alone | [`causes`] |
-//! | N4 | two attempts of one history never decide different things | [`attempts`] |
-//! | N5 | a line loses its place only where the log changes | [`in_place`] |
-//! | N6 | a history is given up only for one that has a quorum | [`eligible`] |
-//! | N7 | there are no more histories than foundations and takeovers | [`histories`] |
-//! | | after the faults there is one, if any can have a quorum | [`convergence`] |
-//! | N8 | a fence is no less than any that a member in reach had seen | [`fences`] |
-//! | N9 | confirmed chat on a present member's disk ends up in the history | [`salvaged`] |
-//! | I5 | nothing leaves before what it says is on disk | [`durable`] |
-//! | I6 | a line is shown at most once, each author's in the order said | [`owners`] |
-//! | | and is confirmed once, in the same order | [`once`] |
-//! | I8 | a line is shown at every unpaused member that could reach a holder for 3 s without a break | [`spread`] |
-//! | I9 | after the faults: one leader, the highest rank; a full mesh; one roster; one log | [`convergence`] |
-//! | I11 | at most one configuration is undecided | [`configs`] |
-//! | I12 | a proposal's state is the fold of the log; accepted means that the members did not change and all consented | [`proposals`] |
-//! | I13 | tables and queues stay within their bounds | [`bounds`] |
-//! | I14 | an uncontested election takes n - 1 messages | [`cost`] |
-//! | I15 | the seldom things happen in the suite | [`coverage`] |
-//! | I16 | with no link state under way, reachability is symmetric and transitive | [`equivalence`] |
-//! | | the exactly-once table is the fold of the log, with a snapshot or without | [`tables`] |
-//! | | members that could reach each other for 30 s are one group | [`reunion`] |
-//! | | no two members of one history hold the lease at once | `sim/checks.rs` |
-//! | S1 to S6 | with fixed voters: one history, a floor, one job at a time, growing tokens, one state, no gap | [`services`] |
-//! | | epochs never go back | [`epochs`] |
-//! | | one leader per epoch | [`leaders`] |
-//! | | names and ranks are unique among the admitted; a version of the roster is one roster | [`rosters`] |
-//! | | what an owner is told adds up | [`owners`] |
-//! | | what is shown is what was said, by whom it was said and to whom | [`authors`] |
-//! | | a private message is shown once or not, and its sender told the truth | [`privates`] |
-//! | | every request is answered within 5 s | [`requests`] |
-//! | | at rest little is sent, and nobody is busy with its timers | [`rest`] |
+//! | agreement | any two members agree on every place that both have decided in one history | [`agreement`] |
+//! | monotonicity | what is promised, accepted and decided never goes back | [`advance`] |
+//! | log matching | one leader per ballot, and one log | [`ballots`] |
+//! | leader completeness | what was decided is in every log established later, along descent | [`kept`] |
+//! | stable confirmation | a line loses its place for a takeover or a meeting, never for a change of leader alone | [`causes`] |
+//! | takeover agreement | two attempts of one history never decide different things | [`attempts`] |
+//! | minimal rollback | a line loses its place only where the log changes | [`in_place`] |
+//! | live history wins | a history is given up only for one that has a quorum | [`eligible`] |
+//! | bounded histories | there are no more histories than foundations and takeovers | [`histories`] |
+//! | single history | after the faults there is one history, if any can have a quorum | [`convergence`] |
+//! | growing fences | a fence is no less than any that a member in reach had seen | [`fences`] |
+//! | salvage | confirmed chat on a present member's disk ends up in the history | [`salvaged`] |
+//! | durability | nothing leaves before what it says is on disk | [`durable`] |
+//! | ordered display | a line is shown at most once, each author's in the order said | [`owners`] |
+//! | exactly once | a line is confirmed once, each author's in the order said | [`once`] |
+//! | delivery | a line is shown at every unpaused member that could reach a holder for 3 s without a break | [`spread`] |
+//! | convergence | after the faults: one leader, the highest rank; a full mesh; one roster; one log | [`convergence`] |
+//! | single reconfiguration | at most one configuration is undecided | [`configs`] |
+//! | proposal outcome | a proposal's state is the fold of the log; accepted means that the members did not change and all consented | [`proposals`] |
+//! | bounded memory | tables and queues stay within their bounds | [`bounds`] |
+//! | election cost | an uncontested election takes n - 1 messages | [`cost`] |
+//! | coverage | the seldom things happen in the suite | [`coverage`] |
+//! | consistent reachability | with no link state under way, reachability is symmetric and transitive | [`equivalence`] |
+//! | deduplication | the exactly-once table is the fold of the log, with a snapshot or without | [`tables`] |
+//! | reunion | members that could reach each other for 30 s are one group | [`reunion`] |
+//! | exclusive lease | no two members of one history hold the lease at once | `sim/observer/mod.rs` |
+//! | service guarantees | with fixed voters: single foundation, fixed quorum, exclusive job, guarded job, growing tokens, linearizable reads, state equivalence, safe saving, safe trimming | [`services`] |
+//! | growing epochs | epochs never go back | [`epochs`] |
+//! | election safety | one leader per epoch | [`leaders`] |
+//! | unique roster | names and ranks are unique among the admitted; a version of the roster is one roster | [`rosters`] |
+//! | consistent events | what an owner is told adds up | [`owners`] |
+//! | authenticity | what is shown is what was said, by whom it was said and to whom | [`authors`] |
+//! | private delivery | a private message is shown once or not, and its sender told the truth | [`privates`] |
+//! | final retraction | a process that knows of a retraction never shows the message, and all learn of it | [`retractions`] |
+//! | no repeats | a process shows one of the messages with the same key | [`retractions`] |
+//! | final revocation | a process that has refused a token never admits it again | [`revocations`] |
+//! | shared guests | at rest all members admit the same tokens, including all that nobody revoked | [`revocations`] |
+//! | waiting message | it goes to its recipient alone, is never lost with a disk, and waits only while they are away | [`mailbox`] |
+//! | single runner | one claim of a key wins, unless it withdraws | [`claims`] |
+//! | recorded runs | at rest a key is held only by a claim that won, with the real end of its run | [`claims`] |
+//! | timely answers | every request is answered within 5 s | [`requests`] |
+//! | quiescence | at rest little is sent, and nobody is busy with its timers | [`rest`] |
 
 pub mod advance;
 pub mod agreement;
@@ -51,6 +55,7 @@ mod awaited;
 pub mod ballots;
 pub mod bounds;
 pub mod causes;
+pub mod claims;
 pub mod configs;
 pub mod convergence;
 pub mod cost;
@@ -67,13 +72,17 @@ pub mod in_place;
 pub mod kept;
 pub mod leaders;
 pub mod logs;
+pub mod mailbox;
 pub mod once;
+mod outputs;
 pub mod owners;
 pub mod privates;
 pub mod proposals;
 pub mod requests;
 pub mod rest;
+pub mod retractions;
 pub mod reunion;
+pub mod revocations;
 pub mod rosters;
 pub mod salvaged;
 pub mod services;
@@ -83,13 +92,12 @@ pub mod tables;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use group::{AllowError, Direct, Event, Group, Output, Private, Proposal, ProposalState, RemoveError, UserRefusal};
-use history::{Entry, Index, Log, MessageId, Session};
+use group::{Group, Proposal, ProposalState};
+use history::Index;
 use overlay::{Incarnation, Overlay, PeerId};
 
 use self::convergence::Stand;
 pub use self::coverage::Coverage;
-use self::in_place::Place;
 
 /// The outcome for a rule: an error says how it is broken.
 pub type Verdict = Result<(), String>;
@@ -102,7 +110,7 @@ const ANSWERED: Duration = Duration::from_millis(5100);
 pub struct Look<'a> {
     /// The number of the process, of all that ever ran.
     pub run: u32,
-    /// Its mind.
+    /// Its state machine.
     pub group: &'a Group,
     /// Its view of all links.
     pub overlay: &'a Overlay,
@@ -111,7 +119,7 @@ pub struct Look<'a> {
 /// All that must hold of one world.
 #[derive(Debug, Default)]
 pub struct Invariants {
-    /// N9.
+    /// Chat that was cut from a log.
     pub salvaged: salvaged::Salvaged,
     /// Epochs never go back.
     pub epochs: epochs::Epochs,
@@ -145,6 +153,14 @@ pub struct Invariants {
     pub unconfirmed: BTreeMap<u32, u32>,
     /// Fixed voters, jobs and replicated state.
     pub services: services::Services,
+    /// Retractions and repeats.
+    pub retractions: retractions::Retractions,
+    /// Guests' tokens.
+    pub revocations: revocations::Revocations,
+    /// Waiting messages.
+    pub mailbox: mailbox::Mailbox,
+    /// Keys that run once.
+    pub claims: claims::Claims,
     /// Fences.
     pub fences: fences::Fences,
     /// The processes that lead, and are of a history that another is to stand before.
@@ -163,6 +179,13 @@ impl Invariants {
     pub fn started(&mut self, run: u32, id: PeerId, now: Instant) {
         self.owners.started(run, id);
         self.spread.note_started(run, id, now);
+    }
+
+    /// It starts from a disk that has all the writes of an earlier process.
+    pub fn inherit(&mut self, run: u32, earlier: u32) {
+        self.retractions.inherit(run, earlier);
+        self.revocations.inherit(run, earlier);
+        self.mailbox.inherit(run, earlier);
     }
 
     /// It has ended.
@@ -264,117 +287,6 @@ impl Invariants {
         } else if self.outranked.remove(&run) {
             self.coverage.hand_overs += 1;
         }
-    }
-
-    /// A mind wants something of its owner.
-    ///
-    /// # Errors
-    ///
-    /// A report does not fit an earlier one.
-    pub fn hear(&mut self, run: u32, log: &Log<PeerId>, output: &Output, now: Instant) -> Verdict {
-        match output {
-            Output::News(news) => news.clone().try_for_each(|event| self.hear_event(run, log, &event, now)),
-            Output::Admitted(members) => self.owners.admitted(run, members),
-            Output::Delivered(id, delivered) => self.hear_outcome(*id, *delivered, now),
-            Output::Members(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
-            Output::Calculated(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
-            Output::Requested(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
-            Output::Proposed(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
-            Output::Voted(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
-            Output::Renamed(id, answer) => {
-                self.coverage.wishes += u64::from(answer.is_ok());
-                self.requests.note_answer(*id, *answer != Err(UserRefusal::NoLeader))
-            }
-            Output::Removed(id, answer) => {
-                self.coverage.removals += u64::from(answer.is_ok());
-                self.requests.note_answer(*id, !matches!(answer, Err(RemoveError::Leader(_))))
-            }
-            Output::Allowed(id, answer) => {
-                self.coverage.allowed += u64::from(answer.is_ok());
-                self.requests.note_answer(*id, !matches!(answer, Err(AllowError::Leader(_))))
-            }
-            Output::Execute(task) => {
-                let settled = if self.spread.is_lossy() { fences::SETTLED_WITH_LOSS } else { fences::SETTLED };
-                let in_reach = self.spread.reached_since(run, now, settled);
-                self.fences.note_given(task.ballot, &in_reach, now)?;
-                self.proposals.note_begun(run, task)
-            }
-            _ => Ok(()),
-        }
-    }
-
-    fn hear_event(&mut self, run: u32, log: &Log<PeerId>, event: &Event, now: Instant) -> Verdict {
-        if let Event::Private(private) = event {
-            return self.hear_private(run, self.owners.me(run), private);
-        }
-        if let Event::Message(message) = event {
-            self.authors.note_shown(message)?;
-            self.spread.note_shown(message.id, run, now);
-            if message.earlier {
-                self.once.note_earlier(run, message.id);
-            }
-        }
-        if let Event::Skipped { lines } = event {
-            self.spread.note_skipped(run, *lines);
-        }
-        match event {
-            Event::Confirmed { id, index } => {
-                self.coverage.user_lines += u64::from(self.authors.said(*id).is_some_and(|said| said.by_user));
-                let (first, last) = (log.first_in_memory(), index.number());
-                let skips =
-                    |entry: &Entry<PeerId>, of: Session| matches!(entry, Entry::Skip { session, .. } if *session == of);
-                let is_here =
-                    |of| (first..last).filter_map(|at| log.get(Index::new(at)?)).any(|entry| skips(&entry, of));
-                let leaves_out = |of| self.logs.left_out.contains(&of) || is_here(of);
-                self.once.note_confirmed(run, *id, *index, leaves_out)?;
-                let regime = log.lineage().at(index.number()).filter(|_| index.number() <= log.decided());
-                let place = log.hash_at(index.number()).map(|hash| Place { index: *index, hash, regime });
-                self.in_place.note_confirmed(run, *id, place)?;
-                self.logs.causes.note_confirmed(run, *id, regime);
-            }
-            Event::Unconfirmed { id, was } => {
-                *self.unconfirmed.entry(run).or_default() += 1;
-                self.once.note_unconfirmed(run, *id, *was)?;
-                self.in_place.note_unconfirmed(run, *id, now);
-                let begins_anew = self.in_place.begins_anew(run, now);
-                let history = log.lineage().at(was.number()).filter(|_| !begins_anew);
-                self.logs.causes.note_unconfirmed(run, *id, *was, history)?;
-            }
-            Event::Left { id, .. } => self.privates.note_lost(run, *id, now),
-            Event::Entry(entry) => self.services.note_entry(log.lineage(), entry.index.number(), entry.id),
-            Event::Alarm(what) => return Err(format!("an alarm: {what}")),
-            _ => {}
-        }
-        self.coverage.note(event);
-        self.coverage.user_renames += u64::from(self.owners.renames_one_of_two_users(run, event));
-        self.owners.hear(run, event)
-    }
-
-    /// Something was said to a user of a gateway alone, who takes it or does not.
-    ///
-    /// # Errors
-    ///
-    /// It was not said so, or is shown twice.
-    pub fn hear_direct(&mut self, run: u32, direct: &Direct, taken: bool) -> Verdict {
-        if taken {
-            return self.hear_private(run, Some(direct.user), &direct.private);
-        }
-        self.privates.note_untaken(direct.private.id);
-        self.coverage.unread += 1;
-        Ok(())
-    }
-
-    fn hear_private(&mut self, run: u32, shown_to: Option<PeerId>, private: &Private) -> Verdict {
-        shown_to.map_or(Ok(()), |shown_to| self.authors.note_private(shown_to, private))?;
-        self.privates.note_shown(private.id, run)
-    }
-
-    fn hear_outcome(&mut self, id: MessageId, delivered: bool, now: Instant) -> Verdict {
-        if let Some(said) = self.authors.said(id).filter(|_| delivered) {
-            self.coverage.private_by_user += u64::from(said.by_user);
-            self.coverage.private_to_user += u64::from(said.to_user);
-        }
-        self.privates.note_outcome(id, delivered, now)
     }
 
     /// Checks that every question was answered in time.

@@ -1,4 +1,4 @@
-//! Each line is confirmed once, a session's in the order said, and places in order (I6, by the log).
+//! Each line is confirmed once, a session's in the order said, and places in order.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
 //! The reports to an owner add up: nobody joins twice or leaves unseen, a line is shown once and each author's in the
-//! order said (I6). Whoever uses a gateway comes after its host, and is gone before the host is back.
+//! order said. Whoever uses a gateway comes after its host, and is gone before the host is back.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! A proposal's state is the fold of the log; accepted means that the members did not change and all consented (I12).
+//! A proposal's state is the fold of the log; accepted means that the members did not change and all consented.
 
 use std::collections::{BTreeMap, BTreeSet};
 

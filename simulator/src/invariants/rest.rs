@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::Verdict;
 
-/// The most timeouts that a mind may ask for in one second; a busy loop asks for thousands.
+/// The most timeouts that a process may ask for in one second; a busy loop asks for thousands.
 const WAKES: u32 = 250;
 
 /// The most messages that each member of a group at rest sends to each other one in a second.
@@ -19,7 +19,7 @@ pub struct Rest {
 }
 
 impl Rest {
-    /// A mind has done what was due, and wants to be woken at this moment.
+    /// A process has done what was due, and wants to be woken at this moment.
     ///
     /// # Errors
     ///

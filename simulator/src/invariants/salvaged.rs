@@ -1,4 +1,4 @@
-//! Confirmed chat on a present member's disk ends up in the group's history, unless the log had already skipped it (N9).
+//! Confirmed chat on a present member's disk ends up in the group's history, unless the log had already skipped it.
 //!
 //! That takes two checks: no leader skips chat that a disk in its reach holds, and at rest no disk holds chat that the
 //! log could still take.

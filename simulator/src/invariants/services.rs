@@ -1,10 +1,11 @@
-//! What a group with fixed voters promises to services: S1 to S6.
+//! What a group with fixed voters promises to services.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 use std::time::Instant;
 
+use group::Lease;
 use history::{Ballot, Entry, Lineage, MessageId, Regime};
 use overlay::PeerId;
 
@@ -22,6 +23,8 @@ pub struct Services {
     frontier: Option<(Regime<PeerId>, u64)>,
     /// That entry, unless its history has lost a majority of the disks.
     latest: Option<Arc<Entry<PeerId>>>,
+    /// The least index that each open read must get, with its history.
+    reads: BTreeMap<u64, (Regime<PeerId>, u64)>,
     /// The number of jobs that have begun.
     pub jobs: u64,
     /// The number of times that a member took another's state.
@@ -38,14 +41,14 @@ pub fn fold(state: u64, index: u64, id: MessageId) -> u64 {
 }
 
 impl Services {
-    /// S1: the list founds no second history.
+    /// Single foundation: the list founds no second history.
     ///
     /// # Errors
     ///
     /// This foundation is not the first.
     pub fn note_history(&mut self, regime: Regime<PeerId>) -> Verdict {
         if regime.number == 0 && *self.foundation.get_or_insert(regime) != regime {
-            return Err(format!("S1: {regime:?} is a second history"));
+            return Err(format!("single foundation: {regime:?} is a second history"));
         }
         Ok(())
     }
@@ -57,7 +60,7 @@ impl Services {
         }
     }
 
-    /// Notes that a majority of the disks is lost, so S2 says nothing about entries until a takeover.
+    /// Notes that a majority of the disks is lost, so the fixed quorum says nothing about entries until a takeover.
     pub fn note_disaster(&mut self) {
         (self.frontier, self.latest) = (self.frontier.map(|(regime, _)| (regime, u64::MAX)), None);
     }
@@ -67,19 +70,21 @@ impl Services {
         self.frontier.map(|(_, index)| index).zip(self.latest.as_deref())
     }
 
-    /// S2: the number of `voters` stays `fixed`, and more than half as many `disks` give the latest state.
+    /// Fixed quorum: the number of `voters` stays `fixed`, and more than half as many `disks` give the latest state.
     ///
     /// # Errors
     ///
     /// There are too few of either.
     pub fn check_floor(fixed: usize, voters: usize, disks: usize) -> Verdict {
         if voters != fixed || 2 * disks <= fixed {
-            return Err(format!("S2: {voters} of {fixed} voters are left, and the latest state is on {disks} disks"));
+            return Err(format!(
+                "fixed quorum: {voters} of {fixed} voters are left, and the latest state is on {disks} disks"
+            ));
         }
         Ok(())
     }
 
-    /// S3 and S4: a job begins after the last has ended, and has a greater token.
+    /// Exclusive job and growing tokens: a job begins after the last has ended, and has a greater token.
     ///
     /// # Errors
     ///
@@ -87,8 +92,43 @@ impl Services {
     pub fn note_job(&mut self, token: Ballot<PeerId>, until: Instant, now: Instant) -> Verdict {
         self.jobs += 1;
         match self.job.replace((token, until)) {
-            Some((_, ends)) if now < ends => Err(format!("S3: a job begins {:?} before the last ends", ends - now)),
-            Some((earlier, _)) if token <= earlier => Err(format!("S4: the token {token:?} follows {earlier:?}")),
+            Some((_, ends)) if now < ends => {
+                Err(format!("exclusive job: a job begins {:?} before the last ends", ends - now))
+            }
+            Some((earlier, _)) if token <= earlier => {
+                Err(format!("growing tokens: the token {token:?} follows {earlier:?}"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Guarded job: after each step, the job runs exactly while the lease is held, and knows when that ends.
+    ///
+    /// # Errors
+    ///
+    /// It does not.
+    pub fn check_guard(job: Option<(Ballot<PeerId>, Instant)>, lease: Option<Lease>) -> Verdict {
+        if job != lease.map(|lease| (lease.ballot, lease.until)) {
+            return Err(format!("guarded job: the job has {job:?}, and the lease is {lease:?}"));
+        }
+        Ok(())
+    }
+
+    /// Notes that a linearizable read begins.
+    pub fn note_read(&mut self, request: u64) {
+        self.reads.extend(self.frontier.filter(|_| self.latest.is_some()).map(|frontier| (request, frontier)));
+    }
+
+    /// Linearizable reads: a read waits for every entry that was confirmed anywhere when it began.
+    ///
+    /// # Errors
+    ///
+    /// Its index is less, within the same history.
+    pub fn check_read(&mut self, request: u64, history: Option<Regime<PeerId>>, index: u64) -> Verdict {
+        match self.reads.remove(&request) {
+            Some((regime, least)) if Some(regime) == history && index < least => {
+                Err(format!("linearizable reads: a read gets #{index}, and #{least} was confirmed before it began"))
+            }
             _ => Ok(()),
         }
     }
@@ -103,7 +143,7 @@ impl Services {
         self.entries.insert((index, lineage.at(index)), id);
     }
 
-    /// S5: the state at an index is the fold of all entries of its history up to it.
+    /// State equivalence: the state at an index is the fold of all entries of its history up to it.
     ///
     /// # Errors
     ///
@@ -111,12 +151,12 @@ impl Services {
     pub fn check_state(&self, lineage: &Lineage<PeerId>, index: u64, state: u64) -> Verdict {
         let entries = self.entries.range(..(index + 1, None)).filter(|((at, regime), _)| lineage.at(*at) == *regime);
         if entries.fold(0, |state, ((at, _), id)| fold(state, *at, *id)) != state {
-            return Err(format!("S5: the state at #{index} is not the fold of the log"));
+            return Err(format!("state equivalence: the state at #{index} is not the fold of the log"));
         }
         Ok(())
     }
 
-    /// S6: a disk deletes only entries that its saved state covers.
+    /// Safe trimming: a disk deletes only entries that its saved state covers.
     ///
     /// # Errors
     ///
@@ -124,7 +164,9 @@ impl Services {
     pub fn note_trim(&mut self, deleted: u64, saved: u64) -> Verdict {
         self.trims += 1;
         if saved < deleted {
-            return Err(format!("S6: the log is deleted up to #{deleted}, and the state is saved up to #{saved}"));
+            return Err(format!(
+                "safe trimming: the log is deleted up to #{deleted}, and the state is saved up to #{saved}"
+            ));
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! A line is shown at every unpaused member that could reach a holder for 3 s without a break (I8).
+//! A line is shown at every unpaused member that could reach a holder for 3 s without a break.
 //!
 //! Three seconds are enough where somebody offers it over a link: its author to all, and whoever comes in reach to the
 //! other. Where it was lost, because neighbours that should have passed it on disagreed for a moment, its author ended
@@ -218,6 +218,9 @@ impl Spread {
     /// A process was told that it missed lines, which nobody had any longer.
     pub fn note_skipped(&mut self, run: u32, lines: u64) {
         *self.skipped.entry(run).or_default() += lines;
+        // A pool that skips part of a session drops what it had of it, so the process may no longer hold what it showed.
+        // Those who lack such a line must still be shown it or told so at rest.
+        self.lines.iter_mut().for_each(|line| _ = line.since.remove(&run));
     }
 
     /// Looks whether everybody has what it must have.

@@ -3,9 +3,12 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::act::Start;
-use super::world::{Weather, World};
-use super::{HEARTBEAT, Place};
+use super::ids::HostId;
+use super::network::Latency;
+use super::plan::Start;
+use super::processes::Process;
+use super::timing::HEARTBEAT;
+use super::world::World;
 use crate::invariants::cost;
 
 /// The messages of the overlays.
@@ -74,50 +77,46 @@ impl Scale {
         let mut world = World::new(seed);
         let ms = Duration::from_millis;
         // A local network: nothing is slow but what there is to do.
-        world.set_weather(Weather { usual: ms(0)..ms(1), seldom: ms(1)..ms(5), share: 0.01 });
-        let founder = world.place();
+        world.set_latency(Latency { usual: ms(0)..ms(1), seldom: ms(1)..ms(5), share: 0.01 });
+        let founder = world.add_host();
         world.start(&Start::joining(founder, &[]));
-        let joiners: Vec<_> = (1..peers).map(|_| world.place()).collect();
-        joiners.iter().for_each(|place| world.start(&Start::joining(*place, &[founder])));
-        let join = took(&mut world, |world| world.all_follow(founder));
-        let rest = took(&mut world, World::is_one_at_rest);
+        let joiners: Vec<_> = (1..peers).map(|_| world.add_host()).collect();
+        joiners.iter().for_each(|host| world.start(&Start::joining(*host, &[founder])));
+        let join = took(&mut world, |world| all_follow(world, founder));
+        let rest = took(&mut world, is_settled);
         let mut join_messages = Messages::of(&world);
         // What the overlays gathered is told later.
         world.run(HEARTBEAT * 8);
         join_messages.links = Messages::of(&world).links;
         world.forget_counts();
         world.crash(founder);
-        let agree = took(&mut world, |world| joiners.first().is_none_or(|next| world.has_successor(founder, *next)));
+        let agree = took(&mut world, |world| joiners.first().is_none_or(|next| has_successor(world, *next)));
         let agree_messages = Messages::of(&world);
         Self { peers, join, rest, join_messages, agree, agree_messages }
     }
 }
 
-impl World {
-    /// Returns true if all are members that follow one of them.
-    fn all_follow(&self, leader: Place) -> bool {
-        let id = self.peer(leader).map(|peer| peer.info.id);
-        let follows =
-            |peer: &super::peer::Peer| peer.group.is_member() && peer.group.leader().map(|leader| leader.id) == id;
-        self.peers.iter().flatten().all(|peer| follows(peer))
-    }
+/// Returns true if all processes are members and follow this leader.
+fn all_follow(world: &World, leader: HostId) -> bool {
+    let id = world.group(leader).map(|group| group.me().id);
+    world.processes().map(Process::group).all(|group| group.is_member() && group.leader().map(|it| it.id) == id)
+}
 
-    /// Returns true if all are one group at rest. Most often they are not, and a look at the sizes is enough for that.
-    fn is_one_at_rest(&self) -> bool {
-        let others = self.running().len().saturating_sub(1);
-        let versions = || self.peers.iter().flatten().map(|peer| peer.group.roster_version());
-        let linked =
-            self.peers.iter().flatten().all(|peer| peer.links.len() == others && peer.group.partners().len() == others);
-        linked && versions().eq(versions().skip(1).chain(versions().take(1))) && self.agreed().is_ok()
-    }
+/// Returns true if all processes have converged. The cheap comparisons come first, since they usually fail.
+fn is_settled(world: &World) -> bool {
+    let others = world.running().len().saturating_sub(1);
+    let is_linked = |process: &Process| process.links.len() == others && process.group().partners().len() == others;
+    let versions = || world.processes().map(|process| process.group().roster_version());
+    world.processes().all(is_linked)
+        && versions().zip(versions().skip(1)).all(|(a, b)| a == b)
+        && world.agreed().is_ok()
+}
 
-    /// Returns true if all that are left follow the same one.
-    fn has_successor(&self, _dead: Place, any: Place) -> bool {
-        let leader = |group: &group::Group| group.leader().map(|leader| (leader.id, leader.epoch));
-        let Some(next) = self.mind(any).and_then(leader) else { return false };
-        let lives = self.place_of(next.0).is_some();
-        lives && self.peers.iter().flatten().all(|peer| leader(&peer.group) == Some(next))
-    }
+/// Returns true if all processes follow the same live leader as the one on `host`.
+fn has_successor(world: &World, host: HostId) -> bool {
+    let leader = |group: &group::Group| group.leader().map(|leader| (leader.id, leader.epoch));
+    let Some(next) = world.group(host).and_then(leader) else { return false };
+    world.host_of(next.0).is_some() && world.processes().all(|process| leader(process.group()) == Some(next))
 }
 
 fn took(world: &mut World, holds: impl Fn(&World) -> bool) -> Duration {

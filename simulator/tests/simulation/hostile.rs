@@ -28,11 +28,11 @@ fn a_member_that_sends_anything_makes_no_other_panic_grow_beyond_its_bounds_or_l
 fn play(seed: u64) -> u64 {
     let mut world = World::new(seed);
     world.give_disks([0.0, 0.5, 1.0][seed as usize % 3]);
-    let places = world.group_of(3 + seed as usize % 4);
-    let hostile = places[seed as usize % places.len()];
-    places.iter().for_each(|place| world.admit_user(*place, 5));
+    let hosts = world.group_of(3 + seed as usize % 4);
+    let hostile = hosts[seed as usize % hosts.len()];
+    hosts.iter().for_each(|host| world.admit_user(*host, 5));
     world.run(Duration::from_millis(500));
-    world.turn(hostile);
+    world.make_hostile(hostile);
     for step in 0..HOSTILITIES {
         let whom = Whom::Any(step as usize * 7);
         let act = match (u64::from(step) + seed) % 12 {
@@ -48,8 +48,8 @@ fn play(seed: u64) -> u64 {
         world.perform(&act);
         world.run(Duration::from_millis(100));
     }
-    let left: Vec<_> = places.iter().filter(|place| !world.running().contains(place) && **place != hostile).collect();
+    let left: Vec<_> = hosts.iter().filter(|host| !world.running().contains(host) && **host != hostile).collect();
     assert!(left.is_empty(), "{left:?} ended");
-    let honest = places.iter().filter(|place| **place != hostile);
-    honest.filter_map(|place| world.mind(*place)).map(|mind| mind.history().pool().counts().malformed).sum()
+    let honest = hosts.iter().filter(|host| **host != hostile);
+    honest.filter_map(|host| world.group(*host)).map(|group| group.history().pool().counts().malformed).sum()
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use overlay::PeerId;
 use simulator::invariants::cost;
-use simulator::sim::{Identity, Mutation, Place, Rule, TIMEOUT, World};
+use simulator::sim::{HostId, Identity, Mutation, Rule, TIMEOUT, World};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -23,12 +23,12 @@ fn noticed(mutation: impl FnOnce(&World) -> Mutation, story: impl FnOnce(&mut Wo
 }
 
 #[test]
-fn one_sided_edges_are_noticed_by_i16() {
+fn one_sided_edges_are_noticed_by_consistent_reachability() {
     let what = noticed(
         |world| Mutation::OneSidedEdges(world.running()[2]),
         |world| {
-            let places = world.running();
-            world.rules(Rule::split(&places[..1], &places[1..], Duration::ZERO..SECOND * 30));
+            let hosts = world.running();
+            world.rules(Rule::split(&hosts[..1], &hosts[1..], Duration::ZERO..SECOND * 30));
             world.run(SECOND * 20);
         },
     );
@@ -40,11 +40,11 @@ fn a_missing_check_of_the_incarnation_is_noticed_by_the_owners() {
     let what = noticed(
         |_| Mutation::SameIncarnation,
         |world| {
-            let (places, before) = (world.running(), world.commotion());
-            world.restart_after_power_cut(places[3], Identity::Kept, Duration::from_millis(100));
+            let (hosts, before) = (world.running(), world.commotion());
+            world.restart_after_power_cut(hosts[3], Identity::Kept, Duration::from_millis(100));
             world.run(SECOND * 12);
             world.must_settle();
-            if world.commotion()[&places[1]].0 == before[&places[1]].0 {
+            if world.commotion()[&hosts[1]].0 == before[&hosts[1]].0 {
                 world.fail("nobody was told of its end");
             }
         },
@@ -57,11 +57,11 @@ fn a_missing_self_suspicion_is_noticed() {
     let what = noticed(
         |_| Mutation::Unsuspecting,
         |world| {
-            let places = world.running();
-            world.pause(places[0]);
+            let hosts = world.running();
+            world.pause(hosts[0]);
             world.run(TIMEOUT * 2);
-            world.resume(places[0]);
-            if world.mind(places[0]).is_some_and(|mind| mind.believes_to_lead()) {
+            world.resume(hosts[0]);
+            if world.group(hosts[0]).is_some_and(|group| group.believes_to_lead()) {
                 world.fail("who was stopped leads on");
             }
         },
@@ -70,15 +70,15 @@ fn a_missing_self_suspicion_is_noticed() {
 }
 
 #[test]
-fn an_acknowledgement_before_the_disk_has_it_is_noticed_by_i5() {
+fn an_acknowledgement_before_the_disk_has_it_is_noticed_by_durability() {
     let what = noticed(
         |_| Mutation::NoFsync,
         |world| {
             world.run(SECOND * 20);
-            let places = world.running();
-            world.say(places[0], 10);
+            let hosts = world.running();
+            world.say(hosts[0], 10);
             world.run(Duration::from_millis(1));
-            world.restart_after_power_cut(places[0], Identity::Kept, SECOND);
+            world.restart_after_power_cut(hosts[0], Identity::Kept, SECOND);
             world.run(SECOND * 12);
         },
     );
@@ -86,17 +86,17 @@ fn an_acknowledgement_before_the_disk_has_it_is_noticed_by_i5() {
 }
 
 #[test]
-fn digests_that_are_not_exchanged_are_noticed_by_i8() {
+fn digests_that_are_not_exchanged_are_noticed_by_delivery() {
     let what = noticed(
         |_| Mutation::Swallow("Digest"),
         |world| {
-            let places = world.running();
+            let hosts = world.running();
             // All five vote, and the two that are left cannot confirm: what is said comes by no log.
             world.run(SECOND * 20);
-            places[2..].iter().for_each(|place| world.crash(*place));
-            world.rules(Rule::split(&places[..1], &places[1..2], Duration::ZERO..SECOND * 4));
+            hosts[2..].iter().for_each(|host| world.crash(*host));
+            world.rules(Rule::split(&hosts[..1], &hosts[1..2], Duration::ZERO..SECOND * 4));
             world.run(SECOND * 2);
-            world.say(places[0], 10);
+            world.say(hosts[0], 10);
             world.run(SECOND * 30);
         },
     );
@@ -104,7 +104,7 @@ fn digests_that_are_not_exchanged_are_noticed_by_i8() {
 }
 
 #[test]
-fn heartbeats_that_are_not_sent_are_noticed_by_i9() {
+fn heartbeats_that_are_not_sent_are_noticed_by_convergence() {
     let what = noticed(
         |_| Mutation::Swallow("Heartbeat"),
         |world| {
@@ -116,13 +116,13 @@ fn heartbeats_that_are_not_sent_are_noticed_by_i9() {
 }
 
 #[test]
-fn rosters_that_do_not_follow_are_noticed_by_i9() {
+fn rosters_that_do_not_follow_are_noticed_by_convergence() {
     let what = noticed(
         |_| Mutation::Swallow("Roster"),
         |world| {
-            let places = world.running();
+            let hosts = world.running();
             world.mutate(Mutation::Swallow("Change"));
-            world.crash(places[4]);
+            world.crash(hosts[4]);
             world.must_settle();
         },
     );
@@ -130,7 +130,7 @@ fn rosters_that_do_not_follow_are_noticed_by_i9() {
 }
 
 #[test]
-fn a_claim_that_is_told_twice_is_noticed_by_i14() {
+fn a_claim_that_is_told_twice_is_noticed_by_election_cost() {
     let what = noticed(
         |_| Mutation::Double("Coordinator"),
         |world| {
@@ -147,9 +147,9 @@ fn a_claim_that_is_told_twice_is_noticed_by_i14() {
 }
 
 /// A group of which the second has a gateway, and that gateway a user.
-fn with_user(world: &mut World) -> (Place, PeerId) {
-    let places = world.running();
-    world.admit_user_as(places[1], "dora");
+fn with_user(world: &mut World) -> (HostId, PeerId) {
+    let hosts = world.running();
+    world.admit_user_as(hosts[1], "dora");
     world.run(SECOND);
     world.users()[0]
 }
@@ -183,9 +183,9 @@ fn a_user_that_took_something_unbeknown_to_its_host_is_noticed_by_the_privates()
 #[test]
 fn answers_to_requests_that_are_not_sent_are_noticed() {
     let mut world = World::new(1);
-    let places = world.group_of(5);
+    let hosts = world.group_of(5);
     world.mutate(Mutation::Swallow("Response"));
-    world.ask(places[4]);
+    world.ask(hosts[4]);
     world.run(SECOND * 6);
     assert_eq!(world.invariants().requests.answers, (0, 1));
 }

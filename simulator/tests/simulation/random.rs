@@ -10,7 +10,7 @@ use std::panic::catch_unwind;
 use std::time::Duration;
 
 use simulator::invariants::{Coverage, rest};
-use simulator::sim::{Act, Place, Plan, Start, Whom, World};
+use simulator::sim::{Act, HostId, Plan, Start, Whom, World};
 
 /// The default number of seeds that are the same in each run.
 const SEEDS: u64 = 300;
@@ -76,6 +76,15 @@ fn the_search_for_old_entries_may_delay_a_line() {
     played(910_009_189).unwrap();
 }
 
+/// A revocation is still spreading when the faults end (the first two), a recipient is renamed while a waiting message is
+/// under way (the next two), and the only holder of a message drops it along with a gap.
+#[test]
+fn rare_schedules_with_the_chat_come_to_rest() {
+    for seed in [942_002_218, 942_005_818, 942_003_371, 942_006_198, 942_001_804] {
+        played(seed).unwrap();
+    }
+}
+
 /// A failure in a line.
 fn in_short(seed: u64, story: &str) -> String {
     format!("SIM_SEED={seed}: {}\n", story.trim_end().lines().last().unwrap_or_default())
@@ -100,11 +109,12 @@ fn play(seed: u64) -> Coverage {
     }
     world.must_settle();
     newcomer(&mut world, &plan);
+    world.must_settle_layers();
     world.forget_counts();
     let everybody = world.running();
-    for place in &everybody {
-        world.say(*place, 10);
-        world.ask(*place);
+    for host in &everybody {
+        world.say(*host, 10);
+        world.ask(*host);
     }
     let unanswered = world.invariants().requests.answers.1;
     let undelivered = world.invariants().privates.undelivered;
@@ -122,24 +132,24 @@ fn play(seed: u64) -> Coverage {
     world.run_until(HOLD, Duration::from_millis(100), |world| world.all_heard().is_ok());
     must(&world, world.all_heard());
     let is_waiting =
-        |place: &Place| world.mind(*place).is_some_and(|mind| mind.fence().is_some()) && !world.holds_lease(*place);
-    if let Some(place) = everybody.into_iter().find(is_waiting) {
-        world.fail(&format!("{place} leads in peace and has no lease"));
+        |host: &HostId| world.group(*host).is_some_and(|group| group.fence().is_some()) && !world.holds_lease(*host);
+    if let Some(host) = everybody.into_iter().find(is_waiting) {
+        world.fail(&format!("{host} leads in peace and has no lease"));
     }
     world.coverage()
 }
 
 /// Somebody joins through any one member, under a name that nobody has.
 fn newcomer(world: &mut World, plan: &Plan) {
-    let member = world.running().into_iter().find(|place| world.mind(*place).is_some_and(|mind| mind.is_member()));
+    let member = world.running().into_iter().find(|host| world.group(*host).is_some_and(|group| group.is_member()));
     let Some(member) = member else { return };
-    let place = Place::at(plan.places - 1);
-    world.perform(&Act::Start(Start { name: Some("newcomer".into()), ..Start::joining(place, &[member]) }));
+    let host = HostId::at(plan.hosts - 1);
+    world.perform(&Act::Start(Start { name: Some("newcomer".into()), ..Start::joining(host, &[member]) }));
     world.run(Duration::from_secs(3));
-    if !world.mind(place).is_some_and(|mind| mind.is_member()) {
+    if !world.group(host).is_some_and(|group| group.is_member()) {
         world.fail("a newcomer is not admitted within seconds");
     }
-    world.perform(&Act::Say(Whom::At(place), 10));
+    world.perform(&Act::Say(Whom::At(host), 10));
 }
 
 fn must(world: &World, holds: Result<(), String>) {

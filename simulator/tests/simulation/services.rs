@@ -1,4 +1,4 @@
-//! Groups with fixed voters: S1 to S6 hold through random faults, and each is tripped by a mutation.
+//! Groups with fixed voters: their invariants hold through random faults, and each is tripped by a mutation.
 //!
 //! `SIM_SEED`, `SIM_SEEDS` and `SIM_FRESH` choose the seeds, as for the other random schedules.
 
@@ -9,7 +9,8 @@ use group::Memory;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
-use simulator::sim::{Identity, Mutation, Place, Rule, Verdict, World};
+use simulator::invariants::Invariants;
+use simulator::sim::{HostId, Identity, Mutation, Rule, Verdict, World};
 
 const SECOND: Duration = Duration::from_secs(1);
 const STEP: Duration = Duration::from_millis(50);
@@ -17,18 +18,18 @@ const STEP: Duration = Duration::from_millis(50);
 /// The longest time for a group to recover, including the hold of a member that fell often.
 const RECOVERY: Duration = Duration::from_secs(120);
 
-fn world(seed: u64, voters: usize) -> (World, Vec<Place>) {
+fn world(seed: u64, voters: usize) -> (World, Vec<HostId>) {
     let mut world = World::new(seed);
     world.fail_quietly();
     world.set_memory(Memory { entries: 8, snapshot: 8 });
-    let places = world.fix_voters(voters);
-    (world, places)
+    let hosts = world.fix_voters(voters);
+    (world, hosts)
 }
 
 /// Returns true if each of these running members counts all of them among exactly `voters` voters. A lost voter keeps its
 /// seat while its replacement is undecided, and one that learns of a takeover late counts only once it is synced.
-fn are_voters(world: &World, places: &[Place], voters: usize) -> bool {
-    let logs = || places.iter().filter_map(|place| world.mind(*place)).map(|mind| mind.history().log());
+fn are_voters(world: &World, hosts: &[HostId], voters: usize) -> bool {
+    let logs = || hosts.iter().filter_map(|host| world.group(*host)).map(|group| group.history().log());
     logs().all(|log| {
         let seats = log.voters();
         seats.len() == voters
@@ -38,62 +39,62 @@ fn are_voters(world: &World, places: &[Place], voters: usize) -> bool {
 }
 
 /// Returns true if all of them vote and have the same state on disk, and one runs the job.
-fn is_whole(world: &World, places: &[Place]) -> bool {
-    let longest = places.iter().filter_map(|place| world.application(*place)).max();
-    let has_all = |place: &Place| {
-        let Some((mind, (applied, _))) = world.mind(*place).zip(world.application(*place)) else { return false };
+fn is_whole(world: &World, hosts: &[HostId]) -> bool {
+    let longest = hosts.iter().filter_map(|host| world.application(*host)).max();
+    let has_all = |host: &HostId| {
+        let Some((group, (applied, _))) = world.group(*host).zip(world.application(*host)) else { return false };
         let is_current =
-            longest.is_some_and(|(index, _)| index == applied) && mind.history().log().accepted_len() <= applied;
-        mind.has_quorum() && is_current && world.has_idle_disk(*place)
+            longest.is_some_and(|(index, _)| index == applied) && group.history().log().accepted_len() <= applied;
+        group.has_quorum() && is_current && world.has_idle_disk(*host)
     };
-    places.iter().all(has_all) && are_voters(world, places, places.len()) && leader(world, places).is_some()
+    hosts.iter().all(has_all) && are_voters(world, hosts, hosts.len()) && leader(world, hosts).is_some()
 }
 
-fn leader(world: &World, places: &[Place]) -> Option<Place> {
-    places.iter().copied().find(|place| world.application(*place).is_some_and(|(_, runs)| runs))
+fn leader(world: &World, hosts: &[HostId]) -> Option<HostId> {
+    hosts.iter().copied().find(|host| world.application(*host).is_some_and(|(_, runs)| runs))
 }
 
 /// Ends all faults, starts whoever is not running, and waits until the group is whole.
-fn recover(world: &mut World, places: &[Place]) {
+fn recover(world: &mut World, hosts: &[HostId]) {
     world.peace();
     for _ in 0..RECOVERY.as_secs() {
-        places.iter().for_each(|place| world.serve(*place, Identity::Kept, 0));
-        if world.run_until(SECOND, STEP, |world| is_whole(world, places)).is_some() {
+        hosts.iter().for_each(|host| world.serve(*host, Identity::Kept, 0));
+        if world.run_until(SECOND, STEP, |world| is_whole(world, hosts)).is_some() {
             return;
         }
     }
     world.fail("the group does not recover");
 }
 
-/// The second half of S2: a random majority goes on without the rest, if all of it has a vote.
-fn go_on_with_a_majority(world: &mut World, places: &[Place], dice: &mut SmallRng) {
-    let mut places = places.to_vec();
-    places.shuffle(dice);
-    let (rest, majority) = places.split_at(places.len() / 2);
-    rest.iter().for_each(|place| world.power_off(*place));
+/// The live half of the fixed quorum: a random majority goes on without the rest, if all of it has a vote.
+fn go_on_with_a_majority(world: &mut World, hosts: &[HostId], dice: &mut SmallRng) {
+    let mut hosts = hosts.to_vec();
+    hosts.shuffle(dice);
+    let (rest, majority) = hosts.split_at(hosts.len() / 2);
+    rest.iter().for_each(|host| world.power_off(*host));
     world.peace();
     for _ in 0..RECOVERY.as_secs() {
-        majority.iter().for_each(|place| world.serve(*place, Identity::Kept, 0));
-        let is_done = |world: &World| leader(world, majority).is_some() || !are_voters(world, majority, places.len());
+        majority.iter().for_each(|host| world.serve(*host, Identity::Kept, 0));
+        let is_done = |world: &World| leader(world, majority).is_some() || !are_voters(world, majority, hosts.len());
         if world.run_until(SECOND, STEP, is_done).is_some() {
             return;
         }
     }
-    world.fail("S2: a majority does not go on");
+    world.fail("fixed quorum: a majority does not go on");
 }
 
-fn write(world: &mut World, place: Place, entries: usize) {
+fn write(world: &mut World, host: HostId, entries: usize) {
     for _ in 0..entries {
-        world.append(place);
+        world.append(host);
         world.run(STEP / 5);
     }
 }
 
 /// Inflicts a random fault, or restarts whoever is down, and then writes. A disk is wiped or damaged only while the
 /// others are whole, since more would need a takeover.
-fn suffer(world: &mut World, places: &[Place], dice: &mut SmallRng) {
-    let any = places[dice.random_range(0..places.len())];
-    let victim = leader(world, places).filter(|_| dice.random_bool(0.5)).unwrap_or(any);
+fn suffer(world: &mut World, hosts: &[HostId], dice: &mut SmallRng) {
+    let any = hosts[dice.random_range(0..hosts.len())];
+    let victim = leader(world, hosts).filter(|_| dice.random_bool(0.5)).unwrap_or(any);
     let during = Duration::ZERO..STEP * dice.random_range(1..100);
     match dice.random_range(0..15) {
         0 => world.crash(victim),
@@ -107,41 +108,49 @@ fn suffer(world: &mut World, places: &[Place], dice: &mut SmallRng) {
         8 => world.jump_clock(victim, dice.random_range(-3_600_000..3_600_000)),
         9 => world.hang_disk(victim, during.end),
         10 => {
-            recover(world, places);
+            recover(world, hosts);
             world.power_off(victim);
             world.damage_state(victim);
             let identity = if dice.random_bool(0.5) { Identity::Lost } else { Identity::Kept };
             world.serve(victim, identity, dice.random_range(0..3));
         }
-        11 => go_on_with_a_majority(world, places, dice),
-        _ => places.iter().for_each(|place| {
-            world.resume(*place);
-            world.serve(*place, Identity::Kept, dice.random_range(0..3));
+        11 => go_on_with_a_majority(world, hosts, dice),
+        _ => hosts.iter().for_each(|host| {
+            world.resume(*host);
+            world.serve(*host, Identity::Kept, dice.random_range(0..3));
         }),
     }
     write(world, any, dice.random_range(0..15));
+    for host in hosts {
+        match dice.random_range(0..4) {
+            0 => world.claim(*host, &format!("key {}", (world.elapsed().as_secs() / 5) + dice.random_range(0..2))),
+            1 => world.read(*host),
+            _ => {}
+        }
+    }
     world.run(STEP * [0, 1, 10, 60][dice.random_range(0..4)]);
 }
 
-/// Plays random faults from the very start. Returns the numbers of jobs, transfers and trims.
-fn play(seed: u64) -> [u64; 3] {
+/// Plays random faults from the very start. Returns the numbers of jobs, transfers, trims, and claims won and taken.
+fn play(seed: u64) -> [u64; 5] {
     let mut dice = SmallRng::seed_from_u64(seed);
-    let (mut world, places) = world(seed, [3, 3, 5][dice.random_range(0..3)]);
-    places.iter().filter(|_| dice.random_bool(0.8)).for_each(|place| world.serve(*place, Identity::Kept, 0));
-    (0..dice.random_range(10..40)).for_each(|_| suffer(&mut world, &places, &mut dice));
-    recover(&mut world, &places);
-    let services = &world.invariants().services;
-    [services.jobs, services.transfers, services.trims]
+    let (mut world, hosts) = world(seed, [3, 3, 5][dice.random_range(0..3)]);
+    hosts.iter().filter(|_| dice.random_bool(0.8)).for_each(|host| world.serve(*host, Identity::Kept, 0));
+    (0..dice.random_range(10..40)).for_each(|_| suffer(&mut world, &hosts, &mut dice));
+    recover(&mut world, &hosts);
+    world.must_settle_layers();
+    let Invariants { services, claims, .. } = world.invariants();
+    [services.jobs, services.transfers, services.trims, claims.won, claims.taken]
 }
 
 /// Asks for a takeover until a disk has it as confirmed. Before that, a change of leader may end the attempt.
-fn take_over(world: &mut World, places: &[Place]) {
+fn take_over(world: &mut World, hosts: &[HostId]) {
     let has_forked = |world: &World| {
-        let settled = places.iter().filter(|place| world.has_idle_disk(**place));
-        settled.filter_map(|place| world.mind(*place)?.history().log().regime()).any(|regime| regime.number > 0)
+        let settled = hosts.iter().filter(|host| world.has_idle_disk(**host));
+        settled.filter_map(|host| world.group(*host)?.history().log().regime()).any(|regime| regime.number > 0)
     };
     for _ in 0..RECOVERY.as_secs() / 3 {
-        _ = places.iter().any(|place| world.takeover(*place));
+        _ = hosts.iter().any(|host| world.takeover(*host));
         if world.run_until(SECOND * 3, STEP / 50, has_forked).is_some() {
             return;
         }
@@ -153,10 +162,10 @@ fn take_over(world: &mut World, places: &[Place]) {
 /// while a survivor is still down. Random faults follow at once.
 fn play_disaster(seed: u64) {
     let mut dice = SmallRng::seed_from_u64(seed);
-    let (mut world, mut places) = world(seed, [3, 5][dice.random_range(0..2)]);
-    recover(&mut world, &places);
-    places.shuffle(&mut dice);
-    let (survivors, lost) = places.split_at(places.len() / 2);
+    let (mut world, mut hosts) = world(seed, [3, 5][dice.random_range(0..2)]);
+    recover(&mut world, &hosts);
+    hosts.shuffle(&mut dice);
+    let (survivors, lost) = hosts.split_at(hosts.len() / 2);
     for survivor in survivors {
         write(&mut world, lost[0], dice.random_range(0..40));
         if dice.random_bool(0.5) {
@@ -167,10 +176,10 @@ fn play_disaster(seed: u64) {
     world.lose_majority(lost);
     world.run(SECOND * 5);
     world.serve(survivors[0], Identity::Kept, dice.random_range(0..3));
-    lost.iter().for_each(|place| world.serve(*place, Identity::Lost, dice.random_range(0..3)));
-    take_over(&mut world, &places);
-    (0..dice.random_range(0..12)).for_each(|_| suffer(&mut world, &places, &mut dice));
-    recover(&mut world, &places);
+    lost.iter().for_each(|host| world.serve(*host, Identity::Lost, dice.random_range(0..3)));
+    take_over(&mut world, &hosts);
+    (0..dice.random_range(0..12)).for_each(|_| suffer(&mut world, &hosts, &mut dice));
+    recover(&mut world, &hosts);
 }
 
 /// Returns the story of a failure.
@@ -195,8 +204,8 @@ fn play_all<T: Send>(seeds: &[u64], play: fn(u64) -> T) -> Vec<T> {
 #[test]
 fn services_keep_their_promises_whatever_happens() {
     let outcomes = play_all(&testkit::seeds("SIM", 300, 100), play);
-    let counts = [0, 1, 2].map(|kind| outcomes.iter().map(|counts| counts[kind]).sum::<u64>());
-    println!("{} seeds: jobs, transfers and trims: {counts:?}", outcomes.len());
+    let counts = [0, 1, 2, 3, 4].map(|kind| outcomes.iter().map(|counts| counts[kind]).sum::<u64>());
+    println!("{} seeds: jobs, transfers, trims, and claims won and taken: {counts:?}", outcomes.len());
     assert!(outcomes.len() < 100 || counts.iter().all(|count| *count > 100), "{counts:?}");
 }
 
@@ -207,75 +216,75 @@ fn services_go_on_after_a_takeover() {
 }
 
 /// Plays a story to three voters, whose first runs the job. It must pass as it is, and break `rule` with the mutation.
-fn trips(rule: &str, mutation: Mutation, tale: impl Fn(&mut World, &[Place])) {
+fn trips(rule: &str, mutation: Mutation, tale: impl Fn(&mut World, &[HostId])) {
     let play = |mutation: Option<Mutation>| {
-        let (mut world, mut places) = world(1, 3);
-        recover(&mut world, &places);
-        places.sort_by_key(|place| !world.application(*place).is_some_and(|(_, runs)| runs));
+        let (mut world, mut hosts) = world(1, 3);
+        recover(&mut world, &hosts);
+        hosts.sort_by_key(|host| !world.application(*host).is_some_and(|(_, runs)| runs));
         mutation.into_iter().for_each(|mutation| world.mutate(mutation));
-        tale(&mut world, &places);
+        tale(&mut world, &hosts);
     };
     story(|| play(None)).unwrap_or_else(|story| panic!("{story}"));
     let failure = story(|| play(Some(mutation))).expect_err("nobody notices");
     assert!(last_line(&failure).contains(rule), "{failure}");
 }
 
-fn restart_all(world: &mut World, places: &[Place]) {
-    places.iter().for_each(|place| world.crash(*place));
+fn restart_all(world: &mut World, hosts: &[HostId]) {
+    hosts.iter().for_each(|host| world.crash(*host));
     world.run(SECOND * 3);
-    recover(world, places);
+    recover(world, hosts);
 }
 
 #[test]
-fn a_founder_that_restarts_empty_during_a_partition_trips_s1() {
-    trips("S1", Mutation::FreeFounding, |world, places| {
-        world.rules(Rule::split(&places[..1], &places[1..], Duration::ZERO..SECOND * 20));
-        world.crash(places[0]);
-        world.serve(places[0], Identity::Lost, 0);
+fn a_founder_that_restarts_empty_during_a_partition_trips_single_foundation() {
+    trips("single foundation", Mutation::FreeFounding, |world, hosts| {
+        world.rules(Rule::split(&hosts[..1], &hosts[1..], Duration::ZERO..SECOND * 20));
+        world.crash(hosts[0]);
+        world.serve(hosts[0], Identity::Lost, 0);
         world.run(SECOND * 10);
     });
 }
 
 #[test]
-fn voters_that_shrink_trip_s2() {
-    trips("S2", Mutation::ForgottenCharter, |world, places| {
-        restart_all(world, places);
-        world.leave(places[2]);
+fn voters_that_shrink_trip_fixed_quorum() {
+    trips("fixed quorum", Mutation::ForgottenCharter, |world, hosts| {
+        restart_all(world, hosts);
+        world.leave(hosts[2]);
         world.run(SECOND * 20);
-        write(world, places[0], 1);
+        write(world, hosts[0], 1);
     });
 }
 
 #[test]
-fn a_successor_that_ignores_the_stopping_time_trips_s3() {
-    trips("S3", Mutation::NoStopping, |world, places| {
-        restart_all(world, places);
-        world.crash(leader(world, places).unwrap());
+fn a_successor_that_ignores_the_stopping_time_trips_exclusive_job() {
+    trips("exclusive job", Mutation::NoStopping, |world, hosts| {
+        restart_all(world, hosts);
+        world.crash(leader(world, hosts).unwrap());
         world.run(SECOND * 5);
     });
 }
 
 #[test]
-fn tokens_from_a_clock_trip_s4() {
-    trips("S4", Mutation::ClockFence, |world, places| {
-        restart_all(world, places);
-        places.iter().for_each(|place| world.jump_clock(*place, -3_600_000));
-        world.crash(leader(world, places).unwrap());
+fn tokens_from_a_clock_trip_growing_tokens() {
+    trips("growing tokens", Mutation::ClockFence, |world, hosts| {
+        restart_all(world, hosts);
+        hosts.iter().for_each(|host| world.jump_clock(*host, -3_600_000));
+        world.crash(leader(world, hosts).unwrap());
         world.run(SECOND * 5);
     });
 }
 
 #[test]
-fn a_state_that_skips_a_gap_trips_s5() {
-    trips("S5", Mutation::SkippedGap, |world, places| {
-        world.crash(places[2]);
-        write(world, places[0], 100);
-        world.serve(places[2], Identity::Lost, 0);
-        recover(world, places);
+fn a_state_that_skips_a_gap_trips_state_equivalence() {
+    trips("state equivalence", Mutation::SkippedGap, |world, hosts| {
+        world.crash(hosts[2]);
+        write(world, hosts[0], 100);
+        world.serve(hosts[2], Identity::Lost, 0);
+        recover(world, hosts);
     });
 }
 
 #[test]
-fn a_log_that_is_cut_before_the_state_is_saved_trips_s6() {
-    trips("S6", Mutation::UnsavedState, |world, places| write(world, places[0], 100));
+fn a_log_that_is_cut_before_the_state_is_saved_trips_safe_trimming() {
+    trips("safe trimming", Mutation::UnsavedState, |world, hosts| write(world, hosts[0], 100));
 }

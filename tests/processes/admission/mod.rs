@@ -6,6 +6,7 @@ mod invitations;
 mod leaks;
 mod removing;
 mod rotation;
+mod service;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

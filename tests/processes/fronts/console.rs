@@ -78,6 +78,23 @@ fn empty_lines_and_bytes_that_are_no_text_send_nothing_wrong() {
     assert!(mesh.peer("Alice").count(|event| event.is("message")) <= 2);
 }
 
+#[test]
+fn an_indented_line_is_text_unless_its_first_word_is_exactly_msg() {
+    let mesh = Cluster::of(["Alice"]);
+    let (alice, bob) = (mesh.peer("Alice"), console(&mesh.through_first("Bob")));
+    let texts = ["  @param x", "\t/tell me", " @msgid 7", " @mgs Alice a", " @Msg(1)", "\u{a0}@dm", " @@pm", " @exit"];
+    bob.write(
+        format!("{}\n \t\n  @msg Alice one\n\t/msg Alice two\n@dm Alice three\nend\n", texts.join("\n")).as_bytes(),
+    );
+    alice.hears("end");
+    let said: Vec<_> =
+        alice.events().iter().filter(|event| event.is("message")).map(|said| said.text("text")).collect();
+    assert_eq!(said, [&texts[..], &["end"]].concat());
+    for text in ["one", "two"] {
+        alice.wait(text, |event| event.is("private") && event["text"] == text);
+    }
+}
+
 fn console(launch: &Launch) -> Process {
     Process::start(launch.name(), &mut launch.command(), Arc::new(Bell::default()), |_| ())
 }

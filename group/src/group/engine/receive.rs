@@ -1,4 +1,4 @@
-//! The part that each message from a peer goes to.
+//! Dispatches messages from peers to the parts, and serves those addressed to the leader.
 
 use bytes::Bytes;
 use overlay::PeerId;
@@ -7,8 +7,8 @@ use tracing::{debug, trace};
 use super::Engine;
 use crate::envelope::Envelope;
 use crate::extension::Extension;
-use crate::group::{admission, membership};
-use crate::message::{self, Incoming, Message};
+use crate::group::{admission, membership, requests};
+use crate::message::{self, Claim, Incoming, Message, Request, Response};
 use crate::news::News;
 
 impl Engine {
@@ -17,11 +17,9 @@ impl Engine {
         for frame in frames {
             match message::read_frame(frame) {
                 Ok(Incoming::Message(message)) if matches!(*message, Message::Envelope(Envelope::Stance(..))) => {
-                    self.handle_stance(from, *message);
+                    self.handle_bootstrap_state(from, *message);
                 }
-                _ if self.gate.keeps_out(from) => {
-                    self.gate.handle_other(from, &mut self.cx.outbox, self.cx.now.instant)
-                }
+                _ if self.gate.is_blocked(from) => self.gate.handle_other(from, &mut self.cx),
                 Ok(Incoming::Cast(bytes)) => casts.push(bytes),
                 Ok(Incoming::Extension(tag, content)) => {
                     if self.members.peers().reaches(from) && !self.members.register().is_barred(from) {
@@ -32,7 +30,7 @@ impl Engine {
                     self.deliver_casts(from, std::mem::take(&mut casts));
                     trace!(%from, ?message, "received");
                     self.handle_message(from, *message);
-                    self.follow_members();
+                    self.drain_members();
                 }
                 // A peer's bad input is not our error.
                 Err(error) => debug!(%from, %error, "not a message"),
@@ -42,13 +40,13 @@ impl Engine {
         self.settle();
     }
 
-    fn handle_stance(&mut self, from: PeerId, message: Message) {
-        let peer = self.gate.outsider(from).or(self.members.peers().info(from)).cloned();
+    fn handle_bootstrap_state(&mut self, from: PeerId, message: Message) {
+        let peer = self.gate.blocked_peer(from).or(self.members.peers().info(from)).cloned();
         if let (Some(peer), Message::Envelope(Envelope::Stance(stance, asks))) = (peer, message) {
-            self.review_gate();
-            self.gate.handle_stance(&peer, stance, asks, &mut self.cx.outbox, self.cx.now.instant);
+            self.update_gate();
+            self.gate.handle_bootstrap_state(&peer, stance, asks, &mut self.cx);
             // The peer's next messages may be in the same read.
-            self.review_gate();
+            self.update_gate();
         }
     }
 
@@ -88,7 +86,7 @@ impl Engine {
                 // Later messages may depend on the new leader.
                 self.drain();
             }
-            // The application would not see a private line, and its sender must not believe that.
+            // A non-member delivers nothing, so it must not acknowledge a private message either.
             Message::Pool(_)
             | Message::Log(_)
             | Message::Compact(_)
@@ -114,13 +112,48 @@ impl Engine {
             Message::Request(id, request) => self.serve(from, id, &request),
             Message::Response(id, response) => self.requests.handle_response(from, id, response, cx),
             Message::Envelope(envelope) => self.layers.handle_envelope(from, envelope, members, cx),
-            Message::Claims(claims) => self.follow_claims(from, claims),
+            Message::Claims(claims) => self.apply_claims(from, claims),
             Message::Decisions(decisions) => {
                 members.learn_decisions(&decisions);
                 if members.leads() {
                     admission::recall_decisions(members, cx);
                 }
             }
+        }
+    }
+
+    /// Applies a gateway's claims about its users to the roster, if this peer leads.
+    pub(super) fn apply_claims(&mut self, home: PeerId, claims: Vec<(PeerId, Claim)>) {
+        let refused = admission::follow_claims(&mut self.members, home, claims, &mut self.cx);
+        self.drain_members();
+        for (user, name, refusal) in refused {
+            if home == self.members.me().id {
+                self.users.handle_refused(user, &name, refusal, &mut self.members, &mut self.cx);
+            } else {
+                self.cx.outbox.send(home, Message::Refused { user, name, refusal });
+            }
+        }
+    }
+
+    /// Serves a request, if this peer leads.
+    pub(super) fn serve(&mut self, from: PeerId, id: u64, request: &Request) {
+        if self.members.election().is_leader()
+            && let fence = self.layers.fence(&self.members, &self.cx)
+            && let Some(response) =
+                requests::serve((from, id), request, fence, &mut self.replies, &mut self.members, &mut self.cx)
+        {
+            self.drain_members();
+            self.respond(from, id, response);
+        }
+    }
+
+    /// Sends a response to the requester, which may be this peer. Roster edits that it depends on are sent first.
+    pub(crate) fn respond(&mut self, to: PeerId, id: u64, response: Response) {
+        if to == self.members.me().id {
+            self.requests.handle_response(to, id, response, &mut self.cx);
+        } else if self.members.peers().reaches(to) {
+            self.membership.publish(&mut self.members, &mut self.cx);
+            self.cx.outbox.send(to, Message::Response(id, response));
         }
     }
 }

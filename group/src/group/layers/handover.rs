@@ -5,7 +5,11 @@ use std::time::{Duration, Instant};
 
 use overlay::PeerId;
 
+use crate::envelope::Envelope;
+use crate::group::context::Context;
 use crate::group::members::Members;
+use crate::group::membership::Membership;
+use crate::message::Message;
 
 /// The reasons for a handover.
 #[derive(Clone, Debug)]
@@ -15,6 +19,22 @@ pub(crate) enum Cause {
     /// The application steps down in favour of a member. True if it chose that one itself.
     StepDown(PeerId, bool),
     Leave,
+}
+
+impl Cause {
+    /// Gives up the lead. The lease must have been released.
+    pub(crate) fn hand_over(self, membership: &mut Membership, members: &mut Members, cx: &mut Context) {
+        match self {
+            Self::Outranked(from, request) => members.election_mut().handle_message(from, request, cx.now.instant),
+            Self::StepDown(heir, is_chosen) => {
+                if is_chosen {
+                    cx.outbox.send(heir, Message::Envelope(Envelope::Appointment));
+                }
+                members.election_mut().step_down(heir, cx.now.instant);
+            }
+            Self::Leave => _ = membership.leave(members, cx),
+        }
+    }
 }
 
 #[derive(Clone, Debug, Default)]

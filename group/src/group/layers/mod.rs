@@ -10,7 +10,7 @@ mod versions;
 
 use std::time::{Duration, Instant};
 
-use history::LogMessage;
+use history::{Ballot, LogMessage};
 use overlay::{PeerId, PeerInfo, Unreachable};
 
 use self::barriers::Barriers;
@@ -44,14 +44,16 @@ pub(super) struct Layers {
     pub(super) barriers: Barriers,
     /// The time that an answer may take: the timeout, or more over slow links.
     pub(super) patience: Duration,
+    /// The configured timeout, which is the patience over fast links.
+    pub(super) timeout: Duration,
 }
 
 impl Layers {
-    pub(super) fn new(Settings { me, heartbeat, timeout, seed, .. }: &Settings, tags: Tags) -> Self {
+    pub(super) fn new(&Settings { ref me, heartbeat, timeout, seed, .. }: &Settings, tags: Tags) -> Self {
         let (versions, recovery, mut survey, pre_vote, damping, handover): (_, _, Survey, _, _, _) = Default::default();
-        let (leasing, barriers) = (Leasing::new(me.id, *heartbeat, *timeout), Barriers::new(*seed, *timeout));
+        let (leasing, barriers) = (Leasing::new(me.id, heartbeat, timeout), Barriers::new(seed, timeout));
         survey.handle_tags(me.id, tags);
-        Self { versions, recovery, leasing, survey, damping, handover, barriers, patience: *timeout, pre_vote }
+        Self { versions, recovery, leasing, survey, damping, handover, barriers, patience: timeout, timeout, pre_vote }
     }
 
     /// Sends the hello, and what follows it.
@@ -123,7 +125,7 @@ impl Layers {
     }
 
     /// Passes a message to the election. A request to yield is dropped while its sender is damped or passed
-    /// over, and otherwise waits for [`review_lead`](Self::review_lead).
+    /// over, and otherwise waits for [`update_leadership`](Self::update_leadership).
     pub(super) fn handle_election(
         &mut self,
         from: PeerId,
@@ -137,31 +139,36 @@ impl Layers {
                 if election.is_leader() && Some(rank) > election.rank() =>
             {
                 if !self.damping.holds_back(from, now) && !self.handover.was_passed_over(from) {
-                    self.handover.begin(Cause::Outranked(from, message), now + self.patience);
+                    self.begin_handover(Cause::Outranked(from, message), now);
                 }
             }
             _ => election.handle_message(from, message, now),
         }
     }
 
+    /// Gives up the lead, if this peer has it, once its lease is released.
+    pub(super) fn begin_handover(&mut self, cause: Cause, now: Instant) {
+        self.handover.begin(cause, now + self.patience);
+    }
+
     pub(super) fn review(&mut self, members: &Members, cx: &mut Context) {
         self.recovery.review(&self.versions, members, cx);
     }
 
-    /// Lets the log lead, takes the lease or releases it, and serves reads. Returns the cause of a handover that may go
+    /// Runs the pre-vote, takes or releases the lease, and serves reads. Returns the cause of a handover that may go
     /// ahead, now that the lease is released.
-    pub(super) fn review_lead(
+    pub(super) fn update_leadership(
         &mut self,
         record: Record,
-        leaves: bool,
+        is_leaving: bool,
         members: &Members,
         cx: &mut Context,
     ) -> Option<Cause> {
         self.pre_vote.review(self.patience / 2, members, cx);
-        self.review_lease(record, leaves, members, cx);
+        self.review_lease(record, is_leaving, members, cx);
         if self.leasing.is_new() {
             self.renew(record, members, cx);
-            self.review_lease(record, leaves, members, cx);
+            self.review_lease(record, is_leaving, members, cx);
         }
         while self.barriers.review(self.leasing.rounds(cx.timeline.history().log()), members, cx) {
             self.renew(record, members, cx);
@@ -172,15 +179,15 @@ impl Layers {
         self.handover.poll((is_guarded, is_noting), self.patience, members, cx.now.instant)
     }
 
-    /// Does the work that is due. `beats` is true if the election's timer was.
-    pub(super) fn handle_timeout(&mut self, record: Record, beats: bool, members: &Members, cx: &mut Context) {
-        if beats || self.leasing.is_due(cx.now.instant) {
+    /// Does the work that is due. `is_heartbeat` is true if the election's timer has fired.
+    pub(super) fn handle_timeout(&mut self, record: Record, is_heartbeat: bool, members: &Members, cx: &mut Context) {
+        if is_heartbeat || self.leasing.is_due(cx.now.instant) {
             self.renew(record, members, cx);
         }
     }
 
-    fn review_lease(&mut self, record: Record, leaves: bool, members: &Members, cx: &mut Context) {
-        let wish = Wish { releases: leaves || self.handover.is_pending(), has_quorum: cx.timeline.has_quorum() };
+    fn review_lease(&mut self, record: Record, is_leaving: bool, members: &Members, cx: &mut Context) {
+        let wish = Wish { releases: is_leaving || self.handover.is_pending(), has_quorum: cx.timeline.has_quorum() };
         let (log, now) = (cx.timeline.history().log(), cx.now.instant);
         let (len, is_fenced) = (log.accepted_len() + 1, || cx.timeline.fence(members.meets_strangers()).is_some());
         match self.leasing.review(record, wish, is_fenced, log, now) {
@@ -201,6 +208,16 @@ impl Layers {
         if let Some(renewal) = self.leasing.renew(record, &voters, log, cx.now.instant) {
             voters.retain(|voter| members.peers().reaches(*voter));
             cx.outbox.multicast(voters, Message::Envelope(Envelope::Renewal(renewal)));
+        }
+    }
+
+    /// Returns the fencing token for a program's request. A leader without a quorum may have an unknown successor,
+    /// and with fixed voters it needs the lease as well.
+    pub(super) fn fence(&self, members: &Members, cx: &Context) -> Option<Ballot<PeerId>> {
+        let log = cx.timeline.history().log();
+        match log.fixed_voters() {
+            Some(_) => self.leasing.lease(log, cx.now.instant).map(|lease| lease.ballot),
+            None => cx.timeline.fence(members.meets_strangers()),
         }
     }
 

@@ -1,4 +1,5 @@
-//! The founding of three voters, checked exhaustively: S1 holds whatever a member has heard, and however stale that is.
+//! The founding of three voters, checked exhaustively: at most one history is founded, whatever a member has heard
+//! and however stale that is.
 //!
 //! A step gives the production [`Bootstrap`] any view that the past allows: for each listed address any id that has ever
 //! been there, and any stance that such an id has ever had. That covers lost, late and repeated messages, and restarts.
@@ -11,7 +12,7 @@ use uuid::Uuid;
 
 use super::{Bootstrap, Stance};
 
-const S1: &str = "at most one history is founded";
+const SINGLE_FOUNDATION: &str = "at most one history is founded";
 const FOUNDED: &str = "all three have the sealed charter";
 const REJOINED: &str = "a wiped member adopts the charter without being a founder";
 
@@ -108,7 +109,7 @@ impl Model for Founding {
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::<Self>::always(S1, |_, machines| {
+            Property::<Self>::always(SINGLE_FOUNDATION, |_, machines| {
                 let sealed = machines.iter().flatten().filter_map(|member| member.disk.sealed());
                 sealed.map(|charter| charter.founders()).collect::<BTreeSet<_>>().len() <= 1
             }),
@@ -126,7 +127,13 @@ impl Model for Founding {
 }
 
 fn founds_twice(model: Founding) -> bool {
-    model.checker().finish_when(HasDiscoveries::AnyOf([S1].into())).spawn_bfs().join().discovery(S1).is_some()
+    model
+        .checker()
+        .finish_when(HasDiscoveries::AnyOf([SINGLE_FOUNDATION].into()))
+        .spawn_bfs()
+        .join()
+        .discovery(SINGLE_FOUNDATION)
+        .is_some()
 }
 
 #[test]

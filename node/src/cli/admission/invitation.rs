@@ -1,7 +1,6 @@
 //! The invitation by which a member joins.
 
 use std::path::PathBuf;
-use std::pin::pin;
 use std::thread;
 
 use futures::channel::oneshot;
@@ -9,9 +8,10 @@ use futures::future::{Either, select};
 use secure::{Invitation, InviteError, TextError};
 
 use super::pasted;
-use crate::cli::exit::Failure;
-use crate::cli::signals::Signals;
-use crate::{PrivateFile, input};
+use crate::PrivateFile;
+use crate::admission::input;
+use crate::cli::process::exit::Failure;
+use crate::cli::process::signals::Signals;
 
 /// The longest file with an invitation, in bytes.
 const MAX_FILE_BYTES: usize = 4096;
@@ -50,7 +50,7 @@ async fn from_stdin(signals: &mut Signals) -> Result<Option<Invitation>, Failure
     // Reading blocks, and a signal must restore the terminal.
     let reading = move || _ = sender.send(pasted::read(str::parse::<Invitation>, is_part));
     thread::Builder::new().name("stdin".into()).spawn(reading).map_err(Failure::no_thread)?;
-    match select(read, pin!(signals.next())).await {
+    match select(read, signals.next()).await {
         Either::Left((Ok(outcome), _)) => Ok(Some(outcome.map_err(Failure::stdin)??)),
         _ => Ok(None),
     }

@@ -11,8 +11,8 @@ use transport::runtime::sleep;
 use transport::{DialError, ListenError, Refusal};
 
 use super::knock::{first_answer, who_is_at};
-use crate::cli::diagnostics;
-use crate::cli::exit::Failure;
+use crate::cli::logs::diagnostics;
+use crate::cli::process::exit::Failure;
 use crate::{Address, Config, PeerId, Secret, SecretFile, SecretFileError, Secrets, StartError};
 
 /// The pause before the next search for the member that invited.

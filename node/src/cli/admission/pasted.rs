@@ -4,8 +4,8 @@ use std::io::{self, IsTerminal as _};
 
 use secure::Zeroizing;
 
-use crate::cli::diagnostics;
-use crate::input::{self, Utf16};
+use crate::admission::input::{self, Utf16};
+use crate::cli::logs::diagnostics;
 use crate::platform::terminal;
 
 /// The longest text in bytes: an invitation with four long addresses, broken into short lines.

@@ -166,7 +166,7 @@ impl CommandError {
             Self::Claim(ClaimError::NeedsVoters) => "no_voters",
             Self::Claim(ClaimError::NoQuorum) => "no_quorum",
             Self::Claim(ClaimError::BacklogFull(_)) => "backlog_full",
-            Self::Claim(ClaimError::Full) => "quota",
+            Self::Claim(_) => "quota",
             Self::Takeover(TakeoverError::Held) => "quorum_held",
             Self::Takeover(TakeoverError::NotLeader(_)) => "not_leader",
             Self::Takeover(TakeoverError::Others(_)) => "wrong_lost",

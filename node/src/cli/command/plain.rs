@@ -2,19 +2,9 @@
 
 use super::text::shown::Shown;
 use super::text::{format, phrases};
-use super::typed;
+use super::typed::{self, Typed};
 use crate::cli::command::Command;
 use crate::{Name, Node};
-
-/// The meaning of a typed line.
-pub(crate) enum Typed {
-    /// A line with an answer at once.
-    Answer(String),
-    /// A request for an invitation: see [`invite`].
-    Invite,
-    /// A command.
-    Command(Command),
-}
 
 /// Reads a draft: see [`typed::parse_draft`]. If the client does not say whether the person `began_command`, only the
 /// commands that take a text may span several lines.
@@ -26,18 +16,15 @@ pub(crate) fn read(line: &str, began_command: Option<bool>, names: &[Name]) -> R
     let takes_text = || {
         matches!(
             typed::parse(line),
-            Ok(typed::Typed::Command(Command::Propose { .. } | Command::Search { .. } | Command::Calc { .. }))
+            Ok(Typed::Command(Command::Propose { .. } | Command::Search { .. } | Command::Calc { .. }))
         )
     };
-    Ok(match typed::parse_among(line, began_command.unwrap_or_else(takes_text), names)? {
-        typed::Typed::Nothing => Typed::Answer(String::new()),
-        typed::Typed::Help => Typed::Answer(format::help()),
-        typed::Typed::Invite => Typed::Invite,
-        typed::Typed::Command(Command::Takeover { .. }) => {
-            return Err("nothing was taken over: the page shows a button when somebody can take over".into());
+    match typed::parse_among(line, began_command.unwrap_or_else(takes_text), names)? {
+        Typed::Command(Command::Takeover { .. }) => {
+            Err("nothing was taken over: the page shows a button when somebody can take over".into())
         }
-        typed::Typed::Command(command) => Typed::Command(command),
-    })
+        typed => Ok(typed),
+    }
 }
 
 /// Returns the names that a draft could begin by mentioning: those of everybody who is or was here.

@@ -7,7 +7,7 @@ use super::error::CommandError;
 use super::fields::{self, Tagged};
 use super::text::shown::Shown;
 use super::text::{format, history, notices, phrases, proposals};
-use crate::cli::qr;
+use crate::cli::display::qr;
 use crate::text::{self, escape};
 use crate::{
     Address, Attachment, Details, Fence, Finding, Index, Kept, KeptState, Leader, MessageId, Name, Node, PeerId, Posts,

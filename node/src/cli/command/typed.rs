@@ -96,6 +96,20 @@ pub(crate) fn parse_among(draft: &str, began_command: bool, names: &[Name]) -> R
     parse_draft(draft, began_command)
 }
 
+/// Parses a line from a pipe or a file. Indented lines are often source code, where `@private` is no mistyped `@msg`.
+///
+/// # Errors
+///
+/// See [`parse`].
+pub(crate) fn parse_piped(line: &str, names: &[Name]) -> Result<Typed, String> {
+    match private_start(line) {
+        Some(start) if start != line && !["@msg", "/msg"].contains(&first_word(start).0) => {
+            Ok(Typed::Command(Command::Say { text: line.into() }))
+        }
+        _ => parse_among(line, false, names),
+    }
+}
+
 /// Returns the text from its first word on, if that word is `@msg` or was probably meant to be.
 fn private_start(text: &str) -> Option<&str> {
     let start = text.trim_start_matches(|c| text::is_blank(c) || text::is_unseen(c));

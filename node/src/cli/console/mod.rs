@@ -16,6 +16,7 @@ mod takeover;
 pub(crate) mod terminal;
 mod thread;
 
+use std::io::{self, IsTerminal as _};
 use std::pin::pin;
 use std::time::Instant;
 
@@ -27,23 +28,23 @@ use printer::Printer;
 use terminal::Terminal;
 use thread::Thread;
 
-use crate::cli::clock::{Clock, now};
 use crate::cli::command::plain::{invitation, known_names};
 use crate::cli::command::text::format::{self, Ids};
 use crate::cli::command::text::paint::Paint;
 use crate::cli::command::text::shown::Shown;
-use crate::cli::command::typed::{self, Typed};
+use crate::cli::command::typed::{Typed, parse_among, parse_piped};
 use crate::cli::command::{Command, Outcome, reply};
-use crate::cli::diagnostics;
-use crate::cli::exit::{ExitReason, Failure};
-use crate::cli::links::links;
+use crate::cli::display::clock::{Clock, now};
+use crate::cli::display::links::links;
+use crate::cli::logs::diagnostics;
 use crate::cli::options::Options;
+use crate::cli::process::exit::{ExitReason, Failure};
+use crate::cli::process::signals::Signals;
+use crate::cli::session::tasks::Tasks;
 use crate::cli::session::{self, FrontEnd, Member, Start};
-use crate::cli::signals::Signals;
-use crate::cli::stdin::{self, Input, MAX_LINE_BYTES};
-use crate::cli::stdout::Output;
-use crate::cli::tasks::Tasks;
-use crate::{Name, NameError, Node, PeerId, StartError, Update, text};
+use crate::cli::stdio::stdin::{self, Input, MAX_LINE_BYTES};
+use crate::cli::stdio::stdout::Output;
+use crate::{Name, Node, PeerId, StartError, Update, text};
 
 /// Joins the group, talks with the person, and leaves.
 ///
@@ -101,7 +102,7 @@ async fn admit(
     loop {
         let answered = match given.take() {
             Some(given) => Some(given),
-            None => match select(pin!(terminal.answer("Your name: ", typed)), pin!(signals.next())).await {
+            None => match select(pin!(terminal.answer("Your name: ", typed)), signals.next()).await {
                 Either::Left((answered, _)) => answered,
                 Either::Right(_) => None,
             },
@@ -110,7 +111,7 @@ async fn admit(
         let name: Name = match answered.trim().parse() {
             Ok(name) => name,
             Err(reason) => {
-                printer.complain(not_a_name(&answered, &reason));
+                printer.complain(format!("`{}` is not a name: {reason}", text::escape(&answered)));
                 continue;
             }
         };
@@ -123,10 +124,6 @@ async fn admit(
     }
 }
 
-fn not_a_name(given: &str, reason: &NameError) -> String {
-    format!("`{}` is not a name: {reason}", text::escape(given))
-}
-
 /// The interface of a member for a person.
 struct Console {
     node: Node,
@@ -134,6 +131,8 @@ struct Console {
     printer: Printer,
     /// The terminal with the prompt. `None`: there is nobody to prompt.
     terminal: Option<Terminal>,
+    /// True if a person types the input, even where the output is redirected.
+    is_typed: bool,
     conversation: Conversation,
     thread: Thread,
     /// The takeover that the person began, and must confirm.
@@ -193,8 +192,8 @@ impl Console {
     fn new(node: Node, printer: Printer, terminal: Option<Terminal>) -> Self {
         let me = node.id();
         let conversation = Conversation::new(me, node.name().clone());
-        let thread = Thread::new(terminal.is_some());
-        Self { node, me, printer, terminal, conversation, thread, asked: None, kept: String::new() }
+        let (thread, is_typed) = (Thread::new(terminal.is_some()), io::stdin().is_terminal());
+        Self { node, me, printer, terminal, is_typed, conversation, thread, asked: None, kept: String::new() }
     }
 
     /// Prints the gateway's address, since the system may have chosen the port. On a terminal, tells a person who is
@@ -233,7 +232,10 @@ impl Console {
         // An empty line counts too: it declines a takeover that the console asked about.
         let asked = self.asked.take();
         let began_command = self.terminal.as_ref().is_some_and(Terminal::began_command);
-        let typed = match typed::parse_among(&draft, began_command, &known_names(&draft, &self.node).await) {
+        let names = known_names(&draft, &self.node).await;
+        let parsed =
+            if self.is_typed { parse_among(&draft, began_command, &names) } else { parse_piped(&draft, &names) };
+        let typed = match parsed {
             Ok(typed) => typed,
             Err(error) => {
                 if draft.trim_end().contains('\n') {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::draft::Draft;
 use super::prompt::{Gate, Turn};
-use crate::cli::stdout::columns;
+use crate::cli::stdio::stdout::columns;
 use crate::platform::terminal::write;
 
 /// How long the printer leaves the editor to finish drawing. The editor announces a change before it draws it, and does

@@ -23,8 +23,8 @@ use super::complete;
 use super::draft::Draft;
 use super::present::Present;
 use super::screen::Screen;
-use crate::cli::stdin::{Input, MAX_LINES_WAITING};
-use crate::cli::stdout::Output;
+use crate::cli::stdio::stdin::{Input, MAX_LINES_WAITING};
+use crate::cli::stdio::stdout::Output;
 use crate::platform::terminal::{Settings, discard_rest_of_paste, receive_resizes};
 
 /// How long the editor waits for the rest of an escape sequence.

@@ -12,11 +12,11 @@ use serde_json::json;
 use transport::runtime::{self, UnixStream};
 
 use super::held::Holdings;
-use crate::cli::announcement::{self, Reporter};
 use crate::cli::command::json::{EventLines, Object, Request, line};
 use crate::cli::command::{Command, Held};
-use crate::cli::stdin::{Input, Partial};
-use crate::cli::stdout::MAX_WAITING_BYTES;
+use crate::cli::display::announcement::{self, Reporter};
+use crate::cli::stdio::stdin::{Input, Partial};
+use crate::cli::stdio::stdout::MAX_WAITING_BYTES;
 use crate::{Event, Node, Status, Update, Updates};
 
 /// A client, and what it has not read yet.
@@ -178,14 +178,8 @@ async fn read(input: &mut BufReader<&UnixStream>, partial: &mut Partial) -> io::
 async fn follow(node: &Node, shown: bool) -> Option<(Updates, Form)> {
     let events = node.subscribe().await.ok()?.updates();
     let Status { id, epoch, name, .. } = node.status().await.ok()?;
-    Some((
-        events,
-        if shown {
-            Form::Shown(Reporter { id, name })
-        } else {
-            Form::Fields(EventLines { epoch, me: Some((id, name)) })
-        },
-    ))
+    let me = Reporter { id, name };
+    Some((events, if shown { Form::Shown(me) } else { Form::Fields(EventLines { epoch, me: Some(me) }) }))
 }
 
 impl Form {

@@ -18,8 +18,8 @@ use std::time::Duration;
 use async_channel::Sender;
 use transport::runtime::block_on;
 
-use crate::cli::exit::Failure;
-use crate::cli::place::{self, Place};
+use crate::cli::process::exit::Failure;
+use crate::cli::settings::place::{self, Place};
 use crate::platform::socket::Socket;
 use crate::{Config, Name, Node};
 

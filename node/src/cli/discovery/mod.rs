@@ -22,8 +22,8 @@ use transport::{DialError, PeerInfo, Refusal};
 
 use self::network::{Change, Network};
 use crate::cli::admission::knock::who_is_at;
-use crate::cli::diagnostics;
-use crate::cli::exit::Failure;
+use crate::cli::logs::diagnostics;
+use crate::cli::process::exit::Failure;
 use crate::{Address, Config, Node, PeerId, Secret, runtime, text};
 
 /// The longest search before a member founds a group.

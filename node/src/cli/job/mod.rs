@@ -17,10 +17,10 @@ use tracing::{info, warn};
 use transport::runtime::sleep;
 
 use self::restarts::{Next, RESTART_PAUSE, Restarts};
-use crate::cli::diagnostics;
-use crate::cli::exit::Failure;
+use crate::cli::logs::diagnostics;
 use crate::cli::options::{CommandLine, Job};
-use crate::cli::signals::Signals;
+use crate::cli::process::exit::Failure;
+use crate::cli::process::signals::Signals;
 use crate::platform;
 use crate::platform::orders::{Line, Order, Report};
 use crate::platform::socket::UnixStream;
@@ -73,7 +73,7 @@ impl Supervised {
         let mut restarts = Restarts::new(job.restart);
         loop {
             let guard = select_biased! {
-                () = signals.stream().select_next_some() => return Ok(Some(0)),
+                () = signals.next() => return Ok(Some(0)),
                 _ = line.heard.next() => return Err(Failure::Supervisor),
                 guard = node.leading().fuse() => guard,
                 ended = watch_for_outsiders(&node).fuse() => Err(ended),
@@ -96,7 +96,7 @@ impl Supervised {
                 }
             }
             select_biased! {
-                () = signals.stream().select_next_some() => return Ok(Some(0)),
+                () = signals.next() => return Ok(Some(0)),
                 () = sleep(RESTART_PAUSE).fuse() => {}
             }
         }
@@ -152,7 +152,7 @@ async fn attend(job: &Job, guard: Leading, line: &mut Line<Report>, signals: &mu
                 }
                 None => break,
             },
-            () = signals.stream().select_next_some() => {
+            () = signals.next() => {
                 is_signalled = true;
                 Order::Stop
             }

@@ -1,6 +1,6 @@
 //! The lines of `chat.log`: `TIME [Bob] Hi`, `TIME **Bob is joining the chat**`, and so on.
 
-use crate::cli::announcement::{self, Reporter};
+use crate::cli::display::announcement::{self, Reporter};
 use crate::{Event, Timestamp};
 
 /// Returns the member if the event is an arrival.

@@ -11,7 +11,7 @@ use tracing::warn;
 
 use super::file::DailyFile;
 use crate::Timestamp;
-use crate::cli::queue::Queue;
+use crate::cli::stdio::queue::Queue;
 
 /// The most bytes that may wait for the disk: minutes of a lively chat, and little for any machine.
 const WAITING_BYTES: usize = 4 << 20;

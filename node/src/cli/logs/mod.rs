@@ -6,6 +6,7 @@
 
 mod chat;
 mod connections;
+pub(crate) mod diagnostics;
 mod file;
 mod log;
 
@@ -18,7 +19,7 @@ use thiserror::Error;
 pub(crate) use self::connections::layer;
 use self::log::Log;
 use crate::Event;
-use crate::cli::announcement::Reporter;
+use crate::cli::display::announcement::Reporter;
 use crate::lock::{DirectoryLock, LockError};
 
 /// The lock file. A data directory has another one, since both may be the same directory.

@@ -7,12 +7,12 @@ use serde_json::{Value, json};
 use structopt::clap::{App, AppSettings, Arg, ArgMatches};
 use structopt::{StructOpt, StructOptInternal as _};
 
-use super::help::HELP_WIDTH;
+use super::help::{HELP_WIDTH, SETTINGS};
 use super::values::{count, path};
 use crate::Timestamp;
-use crate::cli::clock;
 use crate::cli::command::{COMMANDS, Definition};
-use crate::cli::place::{Place, Target};
+use crate::cli::display::clock;
+use crate::cli::settings::place::{Place, Target};
 
 const ABOUT: &str = "Asks a member that you run on this machine. The other members do not notice.";
 
@@ -40,10 +40,7 @@ pub(crate) struct Asking {
     setting = AppSettings::SubcommandRequiredElseHelp,
     after_help = EXIT_CODES,
     global_setting = AppSettings::AllowNegativeNumbers,
-    global_setting = AppSettings::DeriveDisplayOrder,
-    global_setting = AppSettings::UnifiedHelpMessage,
-    global_setting = AppSettings::StrictUtf8,
-    global_setting = AppSettings::DisableVersion,
+    global_settings = &SETTINGS,
     help_message = "Print this help",
     set_term_width = HELP_WIDTH,
 )]
@@ -76,23 +73,12 @@ pub(crate) enum Question {
         check: bool,
         stdin: bool,
     },
-    Send {
-        path: PathBuf,
-    },
-    Fetch {
-        file: String,
-        output: PathBuf,
-    },
-    Export(Export),
-    Backup {
-        path: PathBuf,
-        from: Option<PathBuf>,
-    },
+    Own(Own),
 }
 
 /// The commands for which the shell does more than print a reply.
-#[derive(StructOpt)]
-enum Own {
+#[derive(StructOpt, Debug)]
+pub(crate) enum Own {
     /// Send a file of up to 100 MiB to everyone, and print its id once it is stored
     Send {
         #[structopt(value_name = "PATH", parse(try_from_str = path))]
@@ -180,12 +166,7 @@ impl StructOpt for Asking {
             let (check, stdin) = (given.is_present("check"), given.is_present("stdin"));
             Question::Command { name: command.form.name, fields, check, stdin }
         } else {
-            match Own::from_clap(matches) {
-                Own::Send { path } => Question::Send { path },
-                Own::Fetch { file, output } => Question::Fetch { file, output },
-                Own::Export(export) => Question::Export(export),
-                Own::Backup { path, from } => Question::Backup { path, from },
-            }
+            Question::Own(Own::from_clap(matches))
         };
         Self { target: Target { control: control.unwrap_or_default(), member, group }, json, question }
     }

@@ -1,6 +1,7 @@
 //! The texts of clap in the form of this program: options in groups, and errors on one line.
 
-use structopt::clap::{Error, ErrorKind};
+use structopt::clap::AppSettings::{DeriveDisplayOrder, DisableVersion, StrictUtf8, UnifiedHelpMessage};
+use structopt::clap::{AppSettings, Error, ErrorKind};
 
 /// The groups of options in the help, each with a heading and its first option. Clap 2 itself knows no headings.
 pub(super) const GROUPS: [(&str, &str); 8] = [
@@ -16,6 +17,10 @@ pub(super) const GROUPS: [(&str, &str); 8] = [
 
 /// The width of the help, in characters: that of most terminals.
 pub(super) const HELP_WIDTH: usize = 80;
+
+/// The settings that the commands share. Without the last two, clap panics at an argument that is not UTF-8, and prints
+/// the version itself.
+pub(super) const SETTINGS: [AppSettings; 4] = [DeriveDisplayOrder, UnifiedHelpMessage, StrictUtf8, DisableVersion];
 
 /// Adds a heading to clap's help above each of the [`GROUPS`].
 pub(super) fn grouped(help: &str) -> String {

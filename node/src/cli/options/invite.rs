@@ -3,12 +3,11 @@
 use std::path::PathBuf;
 
 use structopt::StructOpt;
-use structopt::clap::AppSettings;
 
 use super::values::{lifetime, member};
-use super::{HELP_WIDTH, path};
+use super::{HELP_WIDTH, SETTINGS, path};
 use crate::Address;
-use crate::cli::place::Place;
+use crate::cli::settings::place::Place;
 
 const ABOUT: &str = "Prints an invitation: one line with which a newcomer joins, by `folkmoot join`. Anybody who \
                      reads that line can join until the group changes its secret. With --once, only the first one can.";
@@ -18,10 +17,7 @@ const ABOUT: &str = "Prints an invitation: one line with which a newcomer joins,
 #[structopt(
     name = "invite",
     about = ABOUT,
-    global_setting = AppSettings::DeriveDisplayOrder,
-    global_setting = AppSettings::UnifiedHelpMessage,
-    global_setting = AppSettings::StrictUtf8,
-    global_setting = AppSettings::DisableVersion,
+    global_settings = &SETTINGS,
     help_message = "Print this help",
     set_term_width = HELP_WIDTH,
 )]

@@ -7,9 +7,9 @@ use structopt::StructOpt;
 
 use super::values::{ip, port};
 use crate::Address;
-use crate::cli::exit::Failure;
-use crate::cli::public_url::PublicUrl;
+use crate::cli::process::exit::Failure;
 use crate::cli::settings::PageSettings;
+use crate::cli::settings::public_url::PublicUrl;
 
 #[derive(StructOpt)]
 pub(super) struct PageOptions {

@@ -10,7 +10,7 @@ use structopt::clap::AppSettings;
 use super::arguments::Arguments;
 use super::help::HELP_WIDTH;
 use crate::RunKey;
-use crate::cli::place::{Place, Target};
+use crate::cli::settings::place::{Place, Target};
 
 /// The time between SIGTERM and SIGKILL without `--stop-after`.
 pub(super) const STOP_AFTER: Duration = Duration::from_secs(2);

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use structopt::StructOpt;
 use structopt::clap::AppSettings;
 
-use super::{HELP_WIDTH, path};
+use super::{HELP_WIDTH, SETTINGS, path};
 use crate::SecretId;
 
 const ROTATION: &str = "\
@@ -24,10 +24,7 @@ Members notice a changed file within 5 seconds.";
     name = "secret",
     about = "Makes and changes the file with a group's secrets. Members use the first one and accept all, 4 at most.",
     after_help = ROTATION,
-    global_setting = AppSettings::DeriveDisplayOrder,
-    global_setting = AppSettings::UnifiedHelpMessage,
-    global_setting = AppSettings::StrictUtf8,
-    global_setting = AppSettings::DisableVersion,
+    global_settings = &SETTINGS,
     global_setting = AppSettings::DisableHelpSubcommand,
     setting = AppSettings::SubcommandRequired,
     help_message = "Print this help",

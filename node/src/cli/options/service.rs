@@ -5,8 +5,7 @@ use std::time::Duration;
 use structopt::StructOpt;
 
 use super::values::{keep, stopping_time, voters};
-use crate::cli::settings::ServiceSettings;
-use crate::{Keep, Tag};
+use crate::{Builder, Keep, Tag};
 
 // A doc comment here would replace the description of the whole program.
 #[derive(StructOpt)]
@@ -24,15 +23,20 @@ pub(super) struct ServiceOptions {
     /// The time that the leader's work gets to stop after its lease has ended, in seconds. It needs --voters [default:
     /// 2 for `folkmoot run`, otherwise 0]
     #[structopt(long, value_name = "S", parse(try_from_str = stopping_time))]
-    stop_after: Option<Duration>,
+    pub(super) stop_after: Option<Duration>,
 
     /// Something that `members` and `leader` show about this member, such as http=10.0.0.5:80; may be repeated
     #[structopt(name = "tag", long, value_name = "KEY=VALUE", number_of_values = 1)]
     tags: Vec<Tag>,
 }
 
-impl From<ServiceOptions> for ServiceSettings {
-    fn from(ServiceOptions { voters, keep, stop_after, tags }: ServiceOptions) -> Self {
-        Self { voters, keep, stop_after, tags, runs_job: false }
+impl ServiceOptions {
+    pub(super) fn apply(self, builder: Builder) -> Builder {
+        let mut builder = self.tags.into_iter().fold(builder.voters(self.voters).keep(self.keep), Builder::tag);
+        if let Some(time) = self.stop_after {
+            builder = builder.stop_after(time);
+            builder.extras.needs_voters = Some("--stop-after");
+        }
+        builder
     }
 }

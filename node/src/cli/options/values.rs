@@ -7,7 +7,7 @@ use std::time::Duration;
 use group::service::MAX_STOPPING;
 use overlay::AddressError;
 
-use crate::cli::clock::duration;
+use crate::cli::display::clock::duration;
 use crate::cli::settings::USUAL_PORT;
 use crate::{Address, Keep};
 

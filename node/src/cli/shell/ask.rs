@@ -7,12 +7,13 @@ use serde_json::{Value, json};
 
 use super::find::{Member, find};
 use super::{files, pages};
+use crate::admission::input;
 use crate::cli::command::paging::USUAL_LINES;
-use crate::cli::exit::{AskError, Failure};
-use crate::cli::options::{Asking, Question};
-use crate::cli::place::Target;
-use crate::cli::{stderr, stdout};
-use crate::input;
+use crate::cli::options::{Asking, Own, Question};
+use crate::cli::process::exit::{AskError, Failure};
+use crate::cli::settings::place::Target;
+use crate::cli::stdio::stderr;
+use crate::cli::stdio::stdout::{print, print_on};
 use crate::text::MAX_TEXT_BYTES;
 
 /// The exit codes of `leader --check`.
@@ -27,12 +28,15 @@ const NOBODY_LEADS: u8 = 3;
 /// No member answers, or it refuses the command.
 pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failure> {
     let (name, mut command, checks) = match question {
-        Question::Backup { path, from } => {
-            return super::backup::run(&target, from.as_deref(), &path, json).map(|()| 0);
+        Question::Own(own) => {
+            let done = match own {
+                Own::Backup { path, from } => super::backup::run(&target, from.as_deref(), &path, json),
+                Own::Send { path } => files::send(&target, &path, json),
+                Own::Fetch { file, output } => files::fetch(&target, &file, &output, json),
+                Own::Export(export) => super::export::run(&target, &export, json),
+            };
+            return done.map(|()| 0);
         }
-        Question::Send { path } => return files::send(&target, &path, json).map(|()| 0),
-        Question::Fetch { file, output } => return files::fetch(&target, &file, &output, json).map(|()| 0),
-        Question::Export(export) => return super::export::run(&target, &export, json).map(|()| 0),
         Question::Command { name, mut fields, check, stdin } => {
             if stdin {
                 fields["text"] = json!(read_text()?);
@@ -53,7 +57,6 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
         }
         _ => answer.line,
     };
-    let print = |text: &str| stdout::print(text).map_err(Failure::Output);
     if json {
         print(&line)?;
     }
@@ -75,7 +78,7 @@ fn read_text() -> Result<String, Failure> {
     // UTF-16 takes twice the room, and a byte order mark and a line break some more.
     let (limit, mut bytes) = (2 * MAX_TEXT_BYTES + 8, Vec::new());
     let read = io::stdin().take(limit as u64 + 1).read_to_end(&mut bytes);
-    read.map_err(|source| Failure::System { what: "read stdin", source })?;
+    read.map_err(Failure::stdin)?;
     let refuse = |why: &str| Failure::Arguments(format!("stdin {why}, so nothing was sent: `send` takes it as a file"));
     let too_long = || refuse(&format!("has more than the {MAX_TEXT_BYTES} bytes of a message"));
     if bytes.len() > limit {
@@ -113,7 +116,7 @@ fn follow(mut member: Member, json: bool) -> Result<u8, Failure> {
     while let Some(line) = member.event()? {
         let text = if json { Some(line) } else { shown(&line) };
         if let Some(text) = text
-            && !stdout::print_on(&text).map_err(Failure::Output)?
+            && !print_on(&text)?
         {
             break;
         }

@@ -9,9 +9,9 @@ use serde_json::json;
 use super::find::find;
 use super::progress::show;
 use crate::backup;
-use crate::cli::exit::Failure;
-use crate::cli::place::Target;
-use crate::cli::{stderr, stdout};
+use crate::cli::process::exit::Failure;
+use crate::cli::settings::place::Target;
+use crate::cli::stdio::{stderr, stdout};
 
 /// The longest wait for a member's disk to mark all that the member has confirmed.
 const MARK_TIMEOUT: Duration = Duration::from_secs(5);

@@ -2,24 +2,16 @@
 
 mod render;
 
-use serde::Deserialize;
 use serde_json::json;
 use serde_json::value::RawValue;
 
 use self::render::Entry;
 use super::find::find;
-use crate::cli::exit::Failure;
+use super::pages::{Page, unreadable};
 use crate::cli::options::{Export, Format};
-use crate::cli::place::Target;
-use crate::cli::{stderr, stdout};
-
-#[derive(Deserialize)]
-struct Page<'a> {
-    #[serde(borrow)]
-    entries: Vec<&'a RawValue>,
-    more: bool,
-    first: Option<u64>,
-}
+use crate::cli::process::exit::Failure;
+use crate::cli::settings::place::Target;
+use crate::cli::stdio::{stderr, stdout};
 
 pub(super) fn run(target: &Target, &Export { format, since, until }: &Export, json: bool) -> Result<(), Failure> {
     if since.zip(until).is_some_and(|(since, until)| until <= since) {
@@ -37,7 +29,7 @@ pub(super) fn run(target: &Target, &Export { format, since, until }: &Export, js
     while let Some(from) = next {
         let answer = member.ask(&json!({ "do": "history", "from": from }))?;
         answer.reply()?;
-        let page: Page<'_> = serde_json::from_str(&answer.line).map_err(unreadable)?;
+        let page: Page<&RawValue> = serde_json::from_str(&answer.line).map_err(unreadable)?;
         if let Some(first) = page.first {
             stderr::write(&format!(
                 "this member lacks the history before #{first}: export from one with a --data-dir and no --keep"
@@ -56,7 +48,7 @@ pub(super) fn run(target: &Target, &Export { format, since, until }: &Export, js
         }
         let lines = std::mem::take(&mut text);
         if let Some(lines) = lines.strip_suffix('\n')
-            && !stdout::print_on(lines).map_err(Failure::Output)?
+            && !stdout::print_on(lines)?
         {
             break;
         }
@@ -65,8 +57,4 @@ pub(super) fn run(target: &Target, &Export { format, since, until }: &Export, js
         }
     }
     Ok(())
-}
-
-fn unreadable(why: impl ToString) -> Failure {
-    Failure::History(why.to_string())
 }

@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use super::find::find;
 use super::progress;
 use crate::cli::command::text::notices;
-use crate::cli::exit::Failure;
-use crate::cli::place::Target;
-use crate::cli::{stderr, stdout};
+use crate::cli::process::exit::Failure;
+use crate::cli::settings::place::Target;
+use crate::cli::stdio::{stderr, stdout};
 
 pub(super) fn send(target: &Target, path: &Path, json: bool) -> Result<(), Failure> {
     let reply = transfer(target, &json!({ "do": "send", "path": whole(path)? }), json)?;
@@ -41,7 +41,7 @@ fn transfer(target: &Target, command: &Value, json: bool) -> Result<Value, Failu
     progress::show("");
     let answer = answer?;
     if json {
-        stdout::print(&answer.line).map_err(Failure::Output)?;
+        stdout::print(&answer.line)?;
     }
     Ok(answer.reply()?)
 }

@@ -8,8 +8,8 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::Name;
-use crate::cli::exit::AskError;
-use crate::cli::place::{self, Place, Target};
+use crate::cli::process::exit::AskError;
+use crate::cli::settings::place::{self, Place, Target};
 use crate::platform::socket::{self, UnixStream};
 
 /// The longest wait for an answer. The member itself waits up to 5 s for other members.

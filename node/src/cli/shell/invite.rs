@@ -6,12 +6,12 @@ use secure::{Identity, Invitation};
 
 use crate::cli::command::DAY;
 use crate::cli::command::text::phrases::notices;
-use crate::cli::diagnostics;
-use crate::cli::exit::Failure;
+use crate::cli::display::qr;
+use crate::cli::logs::diagnostics;
 use crate::cli::options::InviteOptions;
-use crate::cli::place::Target;
-use crate::cli::qr;
-use crate::cli::stdout::print;
+use crate::cli::process::exit::Failure;
+use crate::cli::settings::place::Target;
+use crate::cli::stdio::stdout::print;
 use crate::{Config, PeerId, PrivateFile, SecretFile};
 
 /// The longest file with an identity, in bytes.

@@ -5,9 +5,9 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::find::find;
-use crate::cli::exit::Failure;
 use crate::cli::options::Once;
-use crate::cli::stderr;
+use crate::cli::process::exit::Failure;
+use crate::cli::stdio::stderr;
 use crate::platform::job;
 use crate::text::escape;
 

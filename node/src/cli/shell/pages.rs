@@ -13,19 +13,21 @@ use super::find::Member;
 use crate::cli::command::paging::MAX_LINES;
 use crate::cli::command::text::history::{self, Row};
 use crate::cli::command::text::paint::Paint;
-use crate::cli::exit::Failure;
-use crate::cli::{clock, stdout};
+use crate::cli::display::clock;
+use crate::cli::process::exit::Failure;
+use crate::cli::stdio::stdout;
 
 /// A reply with messages, the oldest first.
 #[derive(Deserialize)]
-struct Page<T = Box<RawValue>> {
-    entries: Vec<T>,
-    more: bool,
+pub(super) struct Page<T = Box<RawValue>> {
+    pub(super) entries: Vec<T>,
+    pub(super) more: bool,
+    pub(super) first: Option<u64>,
 }
 
 /// Completes a member's `reply` with earlier pages, until it has the last `wanted` messages or all of them.
 pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize) -> Result<String, Failure> {
-    let Page { mut entries, more } = parse::<Page>(reply)?;
+    let Page { mut entries, more, .. } = parse::<Page>(reply)?;
     if !more || wanted <= entries.len() {
         return Ok(reply.into());
     }
@@ -49,7 +51,7 @@ pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize) -> Resul
 
 /// Formats a reply for a person.
 pub(super) fn shown(reply: &str, is_search: bool) -> Result<String, Failure> {
-    let Page { entries, more } = parse(reply)?;
+    let Page { entries, more, .. } = parse(reply)?;
     let shown = if is_search { history::found(entries, more) } else { history::last(entries, more) };
     let painted = io::stdout().is_terminal().then(|| Paint::new(None).lines(&shown, stdout::columns(), clock::now()));
     Ok(painted.unwrap_or_else(|| shown.to_string()))
@@ -60,7 +62,7 @@ fn between(member: &mut Member, mut indexes: Range<u64>) -> Result<Vec<Box<RawVa
     while !indexes.is_empty() {
         let answer = member.ask(&json!({ "do": "history", "from": indexes.start }))?;
         answer.reply()?;
-        let Page { entries, more } = parse::<Page>(&answer.line)?;
+        let Page { entries, more, .. } = parse::<Page>(&answer.line)?;
         let last = entries.last().and_then(|entry| index(entry)).filter(|_| more);
         found.extend(entries.into_iter().filter(|entry| index(entry).is_some_and(|index| indexes.contains(&index))));
         indexes.start = last.map_or(indexes.end, |last| last + 1);
@@ -76,6 +78,6 @@ fn parse<T: DeserializeOwned>(json: &str) -> Result<T, Failure> {
     serde_json::from_str(json).map_err(unreadable)
 }
 
-fn unreadable(why: impl ToString) -> Failure {
+pub(super) fn unreadable(why: impl ToString) -> Failure {
     Failure::History(why.to_string())
 }

@@ -3,9 +3,9 @@
 use secure::{SecretsError, WordsError};
 
 use crate::cli::admission::pasted;
-use crate::cli::exit::Failure;
 use crate::cli::options::SecretCommand;
-use crate::cli::stdout::print;
+use crate::cli::process::exit::Failure;
+use crate::cli::stdio::stdout::print;
 use crate::{Secret, SecretFile, SecretFileError, Secrets};
 
 /// Carries out the command.

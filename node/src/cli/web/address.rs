@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 
 use crate::Token;
-use crate::cli::links::Links;
+use crate::cli::display::links::Links;
 
 /// The file in the data directory. Only its owner can read it.
 const FILE: &str = "web-link";

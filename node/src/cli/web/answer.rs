@@ -13,6 +13,7 @@ use hyper::header::{
 use hyper::header::{ALLOW, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, HeaderName, HeaderValue};
 use hyper::{Response, StatusCode};
 
+use super::callers::Pass;
 use super::files::{File, PROBE};
 use super::guard::Refusal;
 use super::stream::EventStream;
@@ -40,6 +41,8 @@ pub(super) enum Content {
     },
     Events(EventStream),
     File(Download),
+    /// Content that ends as soon as its reader is revoked.
+    Restricted(Box<Self>, Box<Pass>),
 }
 
 impl Body for Content {
@@ -52,11 +55,13 @@ impl Body for Content {
             Self::Events(events) => Pin::new(events).poll_frame(cx),
             // After an error the content is shorter than announced, and hyper breaks the connection.
             Self::File(file) => file.poll_next_unpin(cx).map(|chunk| Some(Ok(Frame::data(chunk?.ok()?)))),
+            Self::Restricted(content, pass) if pass.is_valid() => Pin::new(&mut **content).poll_frame(cx),
+            Self::Restricted(..) => Poll::Ready(None),
         }
     }
 
     fn is_end_stream(&self) -> bool {
-        matches!(self, Self::Whole { text, .. } if text.is_end_stream())
+        self.size_hint().exact() == Some(0)
     }
 
     fn size_hint(&self) -> SizeHint {
@@ -64,6 +69,7 @@ impl Body for Content {
             Self::Whole { text, .. } => text.size_hint(),
             Self::Events(_) => SizeHint::default(),
             Self::File(file) => SizeHint::with_exact(file.size()),
+            Self::Restricted(content, _) => content.size_hint(),
         }
     }
 }

@@ -1,7 +1,15 @@
 //! The people who ask, told apart by their tokens.
 
+use std::cell::Cell;
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::Poll;
+
+use futures::future::{Either, LocalBoxFuture, select};
+
 use super::journal::Reader;
-use crate::{Bearer, Guest, Guests, Token};
+use super::seats::Seats;
+use crate::{Bearer, Guest, Guests, Node, Token};
 
 /// Somebody with a token.
 #[derive(Clone, Debug)]
@@ -27,12 +35,52 @@ impl Caller {
         })
     }
 
+    pub(super) fn is_revoked(&self, guests: &Guests) -> bool {
+        match self {
+            Self::Owner => false,
+            Self::Newcomer(link) => guests.admit(*link).is_none(),
+            Self::Guest(guest) => guests.get(guest.person).is_none(),
+        }
+    }
+
     /// Returns the reader of events, unless the caller is not in the chat yet.
     pub(super) fn reader(&self) -> Option<Reader> {
         match self {
             Self::Owner => Some(Reader::Owner),
             Self::Newcomer(_) => None,
             Self::Guest(guest) => Some(Reader::Guest(guest.person)),
+        }
+    }
+}
+
+/// The authority for one request, which a revocation ends at any moment.
+#[derive(Clone)]
+pub(super) struct Pass {
+    pub(super) caller: Caller,
+    node: Node,
+    /// True if the request is `leave`, whose reply follows the revocation that it asks for.
+    pub(super) is_leaving: Cell<bool>,
+}
+
+impl Pass {
+    pub(super) fn new(caller: Caller, node: &Node) -> Self {
+        Self { caller, node: node.clone(), is_leaving: Cell::new(false) }
+    }
+
+    pub(super) fn is_valid(&self) -> bool {
+        self.is_leaving.get() || !self.caller.is_revoked(&self.node.lobby().guests())
+    }
+
+    /// Does the work of a request, and checks the pass before each step and after the last. A revocation drops the work
+    /// wherever it waits, and yields `None`. The box keeps the work out of the memory of every open connection.
+    pub(super) async fn authorize<T>(&self, seats: &Seats, mut work: LocalBoxFuture<'_, T>) -> Option<T> {
+        let mut checked =
+            poll_fn(|cx| if self.is_valid() { work.as_mut().poll(cx).map(Some) } else { Poll::Ready(None) });
+        loop {
+            let review = seats.next_review();
+            if let Either::Left((done, _)) = select(&mut checked, pin!(review.recv())).await {
+                return done.filter(|_| self.is_valid());
+            }
         }
     }
 }

@@ -9,6 +9,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use chat::TAG_GUEST_COMMAND;
+use futures::FutureExt as _;
 use futures::executor::LocalSpawner;
 use futures::task::LocalSpawnExt as _;
 use serde::de::IgnoredAny;
@@ -16,16 +17,18 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use transport::OtherEnd;
 
-use super::callers::Caller;
+use super::callers::{Caller, Pass};
 use super::journal::Journal;
 use super::latest::Latest;
 use super::seats::{Seat, Seats};
 use super::tally::Tally;
 use crate::cli::command::json::{Object, Request, Wishes, answer, error, outcome};
 use crate::cli::command::paging::MAX_BEFORE_PAGE_BYTES;
-use crate::cli::command::plain::{self, Typed};
-use crate::cli::command::{self, Command, CommandError, Outcome, Permission, Reply};
-use crate::exchange::Asked;
+use crate::cli::command::text::format;
+use crate::cli::command::typed::Typed;
+use crate::cli::command::{self, Command, CommandError, Outcome, Permission, Reply, plain};
+use crate::cli::display::links::links;
+use crate::transfer::exchange::Asked;
 use crate::{Attachment, Guest, MessageId, MessageKey, Name, NameRefusal, Node, Person, Token, UserRefusal};
 
 /// The most questions of guests that wait for other members, or for the disk.
@@ -78,8 +81,8 @@ pub(super) struct Commands {
 
 impl Commands {
     /// Carries out a command from an address, or from another member. Returns its reply or its error as a line of JSON.
-    pub(super) async fn act(&self, caller: &Caller, from: Option<SocketAddr>, line: &str) -> String {
-        let Request { mut wishes, command: mut parsed } = Request::parse(line);
+    pub(super) async fn act(&self, pass: &Pass, from: Option<SocketAddr>, line: &str) -> String {
+        let (caller, Request { mut wishes, command: mut parsed }) = (&pass.caller, Request::parse(line));
         match (caller, serde_json::from_str(line)) {
             (Caller::Newcomer(_) | Caller::Guest(_), Ok(Own::Join { name })) => {
                 return match self.join(caller, &name, from).await {
@@ -101,7 +104,8 @@ impl Commands {
                 wishes.shown = true;
                 let shown = |text| answer("reply", &wishes, Object([("shown", json!(text))]));
                 parsed = match plain::read(&line, command, &plain::known_names(&line, &self.node).await) {
-                    Ok(Typed::Answer(text)) => return shown(text),
+                    Ok(Typed::Nothing) => return shown(String::new()),
+                    Ok(Typed::Help) => return shown(format::help()),
                     Ok(Typed::Invite) if matches!(caller, Caller::Owner) => return shown(plain::invite(&self.node)),
                     Ok(Typed::Invite) => Ok(Command::Invite { seconds: command::DAY }),
                     Ok(Typed::Command(Command::Say { text })) => {
@@ -119,6 +123,7 @@ impl Commands {
             }
             _ => {}
         }
+        pass.is_leaving.set(matches!(parsed, Ok(Command::Leave)));
         let done = match (parsed, caller) {
             (Ok(command), Caller::Guest(guest)) if command.permission() == Permission::Personal && from.is_some() => {
                 match self.forward(guest, &Forwarded::Command(line.into())).await {
@@ -158,11 +163,15 @@ impl Commands {
     /// Answers another member that has forwarded something of a guest's.
     pub(super) async fn serve(&self, asked: Asked) {
         let Ok((person, forwarded)) = overlay::decode::<(Person, Forwarded)>(&asked.content) else { return };
-        let line = match (self.node.lobby().guests().get(person).map(Caller::Guest), forwarded) {
-            (Some(guest), Forwarded::Command(line)) => self.act(&guest, None, &line).await,
-            (Some(guest), Forwarded::Upload(upload)) => self.announce(&guest, None, upload).await,
-            (None, _) => error(&Wishes::default(), "left", &"this guest's token is revoked"),
+        let line = async {
+            let pass = Pass::new(Caller::Guest(self.node.lobby().guests().get(person)?), &self.node);
+            let work = match &forwarded {
+                Forwarded::Command(line) => self.act(&pass, None, line).boxed_local(),
+                Forwarded::Upload(upload) => self.announce(&pass.caller, None, upload.clone()).boxed_local(),
+            };
+            pass.authorize(&self.seats, work).await
         };
+        let line = line.await.unwrap_or_else(|| error(&Wishes::default(), "left", &"this guest's token is revoked"));
         self.node.shared.exchange.answer(&asked, line.as_bytes());
     }
 
@@ -191,6 +200,11 @@ impl Commands {
             (Caller::Guest(_), Command::Status) => {
                 let (group, status) = (self.node.group().to_owned(), self.latest.status().await?);
                 Ok(Reply::Status { group, status: Box::new(status.as_ref().clone()), details: None })
+            }
+            // Passes are checked against this view of the guests. The driver may already know the URL that replaces it.
+            (Caller::Guest(_), Command::Web) => {
+                let (links, token) = links().zip(self.node.lobby().guests().link()).ok_or(CommandError::NoPage)?;
+                Ok(command::web(&links.page, token, None))
             }
             (Caller::Guest(_), question) if question.permission() == Permission::Question => self.ask(question).await,
             (Caller::Guest(guest), command) => {

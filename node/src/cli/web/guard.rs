@@ -12,7 +12,7 @@ use hyper::http::uri::Authority;
 use hyper::{Method, StatusCode};
 
 use crate::Token;
-use crate::cli::public_url::PublicUrl;
+use crate::cli::settings::public_url::PublicUrl;
 
 /// A reason to refuse a request, in the words of HTTP and of people.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -37,7 +37,7 @@ struct Entry {
 }
 
 /// The events, and the streams that wait for more.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Journal {
     /// This run of the member, so that nobody goes on in another.
     run: u64,
@@ -56,16 +56,7 @@ pub(super) struct Journal {
 
 impl Journal {
     pub(super) fn new(run: u64) -> Self {
-        Self {
-            run,
-            first: 0,
-            entries: VecDeque::new(),
-            bytes: 0,
-            unseen: BTreeMap::new(),
-            owners: Default::default(),
-            waiting: BTreeMap::new(),
-            has_ended: false,
-        }
+        Self { run, ..Self::default() }
     }
 
     /// Returns the number of the next event.

@@ -34,8 +34,8 @@ use std::thread;
 use futures::executor::LocalPool;
 use transport::PlainListener;
 
-use crate::cli::exit::Failure;
-use crate::cli::links::set_links;
+use crate::cli::display::links::set_links;
+use crate::cli::process::exit::Failure;
 use crate::cli::settings::PageSettings;
 use crate::{Node, Token};
 

@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use async_channel::{Receiver, Sender};
 use futures::StreamExt as _;
 use futures::executor::LocalSpawner;
 use futures::lock::Mutex;
@@ -43,7 +44,6 @@ pub(super) struct Seat {
     user: RefCell<Option<User>>,
     /// Held while the guest becomes that.
     joining: Mutex<()>,
-    is_revoked: Cell<bool>,
     /// The number of open streams.
     streams: Cell<usize>,
     /// The time since which there is none, and no request.
@@ -57,6 +57,7 @@ pub(super) struct Seats {
     journal: Rc<RefCell<Journal>>,
     spawner: LocalSpawner,
     seats: RefCell<BTreeMap<Person, Rc<Seat>>>,
+    reviews: RefCell<(Sender<()>, Receiver<()>)>,
 }
 
 /// An open stream of a guest, who does not leave meanwhile.
@@ -65,7 +66,7 @@ pub(super) struct Presence(Rc<Seat>);
 
 impl Seats {
     pub(super) fn new(node: Node, journal: Rc<RefCell<Journal>>, spawner: LocalSpawner) -> Self {
-        Self { node, journal, spawner, seats: RefCell::default() }
+        Self { node, journal, spawner, seats: RefCell::default(), reviews: async_channel::bounded(1).into() }
     }
 
     pub(super) fn check_room(&self) -> Result<(), CommandError> {
@@ -80,9 +81,9 @@ impl Seats {
             return Ok(seat.clone());
         }
         self.check_room()?;
-        let (user, joining, is_revoked, streams) = Default::default();
+        let (user, joining, streams) = Default::default();
         let (absent_since, budget) = (now.into(), Budget::new(now).into());
-        let seat = Rc::new(Seat { person, from, user, joining, is_revoked, streams, absent_since, budget });
+        let seat = Rc::new(Seat { person, from, user, joining, streams, absent_since, budget });
         self.seats.borrow_mut().insert(person, seat.clone());
         Ok(seat)
     }
@@ -106,12 +107,12 @@ impl Seats {
         Ok(user)
     }
 
-    /// Lets go of the guests who are revoked, or have moved to another member.
+    /// Lets go of the guests who are revoked, or have moved to another member. Wakes all requests and streams, so that
+    /// they check their passes.
     pub(super) fn review(&self) {
         let (guests, mut journal) = (self.node.lobby().guests(), self.journal.borrow_mut());
         self.seats.borrow_mut().retain(|person, seat| {
             let home = guests.get(*person).map(|guest| guest.home);
-            seat.is_revoked.set(home.is_none());
             if home != Some(self.node.id())
                 && seat.release(if home.is_some() { "it moved" } else { "its token is revoked" })
             {
@@ -120,6 +121,12 @@ impl Seats {
             home.is_some()
         });
         journal.wake();
+        self.reviews.replace(async_channel::bounded(1));
+    }
+
+    /// Returns a channel that closes at the next [review](Self::review).
+    pub(super) fn next_review(&self) -> Receiver<()> {
+        self.reviews.borrow().1.clone()
     }
 
     /// Takes the guests out of the chat that have been away for too long.
@@ -180,13 +187,6 @@ impl Seat {
         user.end(overlay::Unreachable::Left);
         OtherEnd { kind: "web", address: self.from, name: user.name().as_str() }.closed(why);
         true
-    }
-}
-
-impl Presence {
-    /// Returns true if the guest has left for good, and the stream should end.
-    pub(super) fn is_over(&self) -> bool {
-        self.0.is_revoked.get()
     }
 }
 

@@ -8,12 +8,13 @@ use std::time::{Duration, Instant};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
 use hyper::header::{HeaderMap, IF_NONE_MATCH};
+use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
 use serde_json::json;
 use transport::runtime;
 
 use super::answer::{self, Content};
-use super::callers::Caller;
+use super::callers::{Caller, Pass};
 use super::commands::Commands;
 use super::guard::{self, Guard, Refusal};
 use super::health::{Question, facts};
@@ -105,20 +106,20 @@ impl Server {
         &self,
         request: Request<Incoming>,
         ends: Ends,
-        recognize: impl FnOnce(),
+        recognize: impl FnOnce(Caller),
     ) -> Response<Content> {
         let (head, body) = request.into_parts();
         let is_here = ends.is_here() && !self.guard.is_forwarded(&head);
         let find = |token| Caller::find(token, is_here, self.owner, &self.node.lobby().guests());
-        let caller = guard::token(&head.headers).and_then(find);
-        if caller.is_some() {
-            recognize();
+        let pass = guard::token(&head.headers).and_then(find).map(|caller| Pass::new(caller, &self.node));
+        if let Some(pass) = &pass {
+            recognize(pass.caller.clone());
         }
         let (path, is_read) = (self.guard.route(head.uri.path()), matches!(head.method, Method::GET | Method::HEAD));
         let checked = self.guard.check(&head, ends.local.ip());
         // Load balancers and Prometheus call this member by any name. Only who is invited, or on this machine, learns
         // names.
-        let names = caller.is_some() || (checked.is_ok() && is_here);
+        let names = || pass.as_ref().is_some_and(Pass::is_valid) || (checked.is_ok() && is_here);
         match Question::of(path) {
             // HAProxy probes with OPTIONS unless it is told otherwise.
             Some(_) if !is_read && head.method != Method::OPTIONS => return answer::other_method("GET, HEAD, OPTIONS"),
@@ -138,15 +139,42 @@ impl Server {
             (_, Some(file)) if is_read => answer::file(file, head.headers.get(IF_NONE_MATCH)),
             ("/metrics", _) | (_, Some(_)) => answer::other_method("GET, HEAD"),
             ("/events", _) if head.method != Method::GET => answer::other_method("GET"),
-            ("/events", _) => self.stream(caller, &head.headers, ends).await.unwrap_or_else(answer::refusal),
             ("/do", _) if head.method != Method::POST => answer::other_method("POST"),
-            ("/do", _) => self.act(caller, body, ends).await.unwrap_or_else(answer::refusal),
             ("/files", _) if head.method != Method::PUT => answer::other_method("PUT"),
-            ("/files", _) => self.upload(caller, head.uri.query(), body, ends).await.unwrap_or_else(answer::refusal),
             _ if path.starts_with("/files/") && head.method != Method::GET => answer::other_method("GET"),
-            _ if path.starts_with("/files/") => self.download(caller, path, ends).await.unwrap_or_else(answer::refusal),
+            _ if ["/events", "/do", "/files"].contains(&path) || path.starts_with("/files/") => {
+                self.restricted(pass, &head, body, ends).await.unwrap_or_else(answer::refusal)
+            }
             _ => answer::refusal(Refusal(StatusCode::NOT_FOUND, "there is nothing here: the page is at /")),
         }
+    }
+
+    /// Answers on the routes that need a token. Both the work and the content of its answer end with the pass.
+    async fn restricted(
+        &self,
+        pass: Option<Pass>,
+        head: &Parts,
+        body: Incoming,
+        ends: Ends,
+    ) -> Result<Response<Content>, Refusal> {
+        let (pass, path) = (pass.ok_or(NO_TOKEN)?, self.guard.route(head.uri.path()));
+        let work = async {
+            if path == "/do" {
+                return self.act(&pass, body, ends).await;
+            }
+            let reader = pass.caller.reader().ok_or(NO_NAME)?;
+            if path == "/events" {
+                return self.stream(&pass, reader, &head.headers, ends).await;
+            }
+            self.charge(&pass.caller, 0, ends).await?;
+            if path == "/files" {
+                let query = head.uri.query().unwrap_or_default();
+                return transfers::upload((&self.commands, &self.uploads), (&pass, ends.remote), query, body).await;
+            }
+            transfers::download(&self.node, path.trim_start_matches("/files/")).await
+        };
+        let answer = pass.authorize(&self.commands.seats, Box::pin(work)).await.ok_or(NO_TOKEN)??;
+        Ok(answer.map(|content| Content::Restricted(content.into(), pass.into())))
     }
 
     /// Takes down an update. Streams go on when the journal wakes them.
@@ -160,19 +188,19 @@ impl Server {
         lines.into_iter().for_each(|line| journal.push(only, line));
     }
 
-    async fn health(&self, question: Question, names: bool) -> Response<Content> {
+    async fn health(&self, question: Question, names: impl Fn() -> bool) -> Response<Content> {
         let Some(status) = self.status().await else { return answer::refusal(GONE) };
         let has_lease =
             question == Question::Leader && status.fence.is_some() && self.node.lease().await == Ok(status.fence);
         let code = if question.answer(&status, has_lease) { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-        answer::json(code, facts(&status, names), None)
+        answer::json(code, facts(&status, names()), None)
     }
 
-    async fn measure(&self, names: bool) -> Response<Content> {
+    async fn measure(&self, names: impl Fn() -> bool) -> Response<Content> {
         let Some(status) = self.status().await else { return answer::refusal(GONE) };
         let Ok(members) = self.node.present().await else { return answer::refusal(GONE) };
-        let scrape =
-            Scrape { node: &self.node, status: &status, members: &members, streams: self.streams.sum(), names };
+        let (streams, names) = (self.streams.sum(), names());
+        let scrape = Scrape { node: &self.node, status: &status, members: &members, streams, names };
         let text = self.metrics.borrow_mut().text(&scrape, Instant::now());
         answer::text(StatusCode::OK, Metrics::KIND, text, None)
     }
@@ -185,13 +213,12 @@ impl Server {
     /// Opens a stream of events. It goes on where the reader's last one broke, or begins with the present state.
     async fn stream(
         &self,
-        caller: Option<Caller>,
+        pass: &Pass,
+        reader: Reader,
         headers: &HeaderMap,
         ends: Ends,
     ) -> Result<Response<Content>, Refusal> {
-        let caller = caller.ok_or(NO_TOKEN)?;
-        let reader = caller.reader().ok_or(NO_NAME)?;
-        let presence = self.seat(&caller, ends).await?;
+        let presence = self.seat(&pass.caller, ends).await?;
         let last_id = headers.get("last-event-id").and_then(|id| id.to_str().ok());
         let next = last_id.and_then(|id| self.journal.borrow().resume(id));
         let (opening, next) = match next {
@@ -200,7 +227,7 @@ impl Server {
             None => {
                 // The others must notice it while the text is made.
                 let _coming = (reader != Reader::Owner).then(|| self.openings.add(MAX_PAGE_BYTES));
-                let (text, next) = self.opening(&caller, reader, ends.remote).await.map_err(|_| GONE)?;
+                let (text, next) = self.opening(pass, reader, ends.remote).await.map_err(|_| GONE)?;
                 let unread = (reader != Reader::Owner).then(|| self.openings.add(text.len()));
                 (Opening { text, unread }, next)
             }
@@ -217,7 +244,7 @@ impl Server {
     }
 
     /// Returns the first lines of a new stream, and the number of the event behind them.
-    async fn opening(&self, caller: &Caller, reader: Reader, from: SocketAddr) -> Result<(String, u64), Ended> {
+    async fn opening(&self, pass: &Pass, reader: Reader, from: SocketAddr) -> Result<(String, u64), Ended> {
         // What changes from here on is in the stream as well. To read of a change twice does no harm.
         let next = self.journal.borrow().end();
         // No history has private lines, and they may have come while nobody read them.
@@ -229,41 +256,17 @@ impl Server {
         lines.extend(self.news.borrow().lines().map(str::to_owned));
         lines.extend(private);
         for question in OPENING {
-            lines.push(self.commands.act(caller, Some(from), question).await);
+            lines.push(self.commands.act(pass, Some(from), question).await);
         }
         Ok((self.journal.borrow().opening(&lines, next), next))
     }
 
-    async fn act(&self, caller: Option<Caller>, body: Incoming, ends: Ends) -> Result<Response<Content>, Refusal> {
-        let caller = caller.ok_or(NO_TOKEN)?;
+    async fn act(&self, pass: &Pass, body: Incoming, ends: Ends) -> Result<Response<Content>, Refusal> {
         let command = read(body).await?;
-        self.charge(&caller, command.len(), ends).await?;
-        let line = self.commands.act(&caller, Some(ends.remote), &command).await;
-        let unread = matches!(caller, Caller::Guest(_)).then(|| self.commands.unread.add(line.len()));
+        self.charge(&pass.caller, command.len(), ends).await?;
+        let line = self.commands.act(pass, Some(ends.remote), &command).await;
+        let unread = matches!(pass.caller, Caller::Guest(_)).then(|| self.commands.unread.add(line.len()));
         Ok(answer::json(StatusCode::OK, line, unread))
-    }
-
-    async fn upload(
-        &self,
-        caller: Option<Caller>,
-        query: Option<&str>,
-        body: Incoming,
-        ends: Ends,
-    ) -> Result<Response<Content>, Refusal> {
-        let caller = self.named(caller, ends).await?;
-        transfers::upload((&self.commands, &self.uploads), (caller, ends.remote), query.unwrap_or_default(), body).await
-    }
-
-    async fn download(&self, caller: Option<Caller>, path: &str, ends: Ends) -> Result<Response<Content>, Refusal> {
-        self.named(caller, ends).await?;
-        transfers::download(&self.node, path.trim_start_matches("/files/")).await
-    }
-
-    /// Checks that a caller is in the chat, and charges a request.
-    async fn named(&self, caller: Option<Caller>, ends: Ends) -> Result<Caller, Refusal> {
-        let caller = caller.ok_or(NO_TOKEN)?;
-        caller.reader().ok_or(NO_NAME)?;
-        self.charge(&caller, 0, ends).await.map(|()| caller)
     }
 
     /// Lets a guest wait who asks too much.

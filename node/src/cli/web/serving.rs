@@ -26,7 +26,7 @@ use super::news::News;
 use super::seats::Seats;
 use super::server::{Ends, Server};
 use super::tally::Tally;
-use crate::cli::links::links;
+use crate::cli::display::links::links;
 use crate::clients::descriptors;
 use crate::{Ended, Event, Node, Token, Update, Updates};
 
@@ -104,7 +104,7 @@ async fn server(node: Node, owner: Token, guard: Guard, spawner: LocalSpawner) -
 async fn follow(mut updates: Updates, server: &Server, changes: &Sender<()>) {
     while let Some(first) = updates.next().await {
         for update in std::iter::once(first).chain(updates.all_ready().take(EVENTS_AT_ONCE)) {
-            // A revoked guest must not get what follows, and a flood may have pushed out the news of a revocation.
+            // A flood may have pushed out the news of a revocation.
             if matches!(update, Update::Guests | Update::Pages | Update::Event(Event::Lagged { .. })) {
                 server.commands.seats.review();
                 let _ = changes.try_send(());
@@ -149,7 +149,8 @@ async fn accept(listener: PlainListener, server: Rc<Server>, spawner: LocalSpawn
     loop {
         let (stream, remote) = next_connection("a browser", || listener.accept()).await;
         let Ok(local) = stream.local() else { continue };
-        let Ok((number, ended)) = doors.borrow_mut().open(remote.ip(), stream.clone()) else { continue };
+        let guests = server.node.lobby().guests();
+        let Ok((number, ended)) = doors.borrow_mut().open(remote.ip(), stream.clone(), &guests) else { continue };
         ended.iter().for_each(PlainStream::abort);
         let ends = Ends { number, local, remote };
         let _ = spawner.spawn_local(attend(stream, ends, server.clone(), doors.clone()));
@@ -163,7 +164,7 @@ async fn attend(stream: PlainStream, ends: Ends, server: Rc<Server>, doors: Rc<R
     let is_used = Cell::new(false);
     let answer = service_fn(|request| {
         is_used.set(true);
-        let recognize = || doors.borrow_mut().recognize(ends.number);
+        let recognize = |caller| doors.borrow_mut().recognize(ends.number, caller, stream.clone());
         let answer = server.answer(request, ends, recognize);
         async { Ok::<_, Infallible>(answer.await) }
     });

@@ -39,7 +39,7 @@ pub(super) struct EventStream {
     opening: Opening,
     beat: Pin<Box<dyn Sleep>>,
     /// The places of the stream in the sums of open streams: that of the page, and that of its user.
-    shares: (Share, Option<Presence>),
+    _shares: (Share, Option<Presence>),
     /// True if the client acknowledges private messages. Otherwise they count as delivered once the connection has them.
     sends_receipts: bool,
 }
@@ -55,7 +55,7 @@ impl EventStream {
         sends_receipts: bool,
     ) -> Self {
         let beat = Clock.sleep(BEAT_INTERVAL);
-        Self { journal, number, reader, next, opening, beat, shares, sends_receipts }
+        Self { journal, number, reader, next, opening, beat, _shares: shares, sends_receipts }
     }
 }
 
@@ -71,9 +71,6 @@ impl Body for EventStream {
         }
         // The connection asks for more only when it has sent nearly all of the opening.
         this.opening.unread = None;
-        if this.shares.1.as_ref().is_some_and(Presence::is_over) {
-            return Poll::Ready(None);
-        }
         let mut journal = this.journal.borrow_mut();
         if !this.sends_receipts {
             journal.acknowledge(this.reader, this.next);

@@ -10,7 +10,7 @@ use hyper::{Response, StatusCode};
 use transport::runtime;
 
 use super::answer::{self, Content};
-use super::callers::Caller;
+use super::callers::Pass;
 use super::commands::{Commands, Upload};
 use super::guard::Refusal;
 use super::tally::Tally;
@@ -28,12 +28,14 @@ const UPLOAD_TIMEOUT: Duration = Duration::from_secs(30);
 struct Body {
     incoming: Incoming,
     rest: Bytes,
+    /// The thread outlives a request that is dropped, so it checks for itself.
+    pass: Pass,
 }
 
 /// Answers `PUT /files?name=NAME`, whose query may also have `key` and `reply_to`.
 pub(super) async fn upload(
     (commands, uploads): (&Commands, &Tally),
-    (caller, from): (Caller, SocketAddr),
+    (pass, from): (&Pass, SocketAddr),
     query: &str,
     incoming: Incoming,
 ) -> Result<Response<Content>, Refusal> {
@@ -52,9 +54,9 @@ pub(super) async fn upload(
         return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, "too many files are being sent: try again in a moment"));
     }
     let (_counted, name) = (uploads.add(1), field("name").unwrap_or_default());
-    let body = Body { incoming, rest: Bytes::new() };
+    let body = Body { incoming, rest: Bytes::new(), pass: pass.clone() };
     let line = match commands.node.speaker().store_file(&name, size, body, false).await {
-        Ok((file, copies)) => commands.announce(&caller, Some(from), Upload { file, copies, key, reply_to }).await,
+        Ok((file, copies)) => commands.announce(&pass.caller, Some(from), Upload { file, copies, key, reply_to }).await,
         Err(failed) => failure(failed),
     };
     Ok(answer::json(StatusCode::OK, line, None))
@@ -78,6 +80,9 @@ impl Read for Body {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         while self.rest.is_empty() {
             let frame = runtime::block_on(runtime::timeout(UPLOAD_TIMEOUT, self.incoming.frame()));
+            if !self.pass.is_valid() {
+                return Err(io::ErrorKind::PermissionDenied.into());
+            }
             let Some(frame) = frame.ok_or(io::ErrorKind::TimedOut)? else { return Ok(0) };
             self.rest = frame.map_err(io::Error::other)?.into_data().unwrap_or_default();
         }

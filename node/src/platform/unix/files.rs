@@ -31,9 +31,18 @@ pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(mode))
 }
 
-/// Gives a file the owner and the permissions of another.
+/// Gives a file the owner, the group and the permissions of another.
+///
+/// Few processes may change an owner, and the Debian unit forbids even the attempt. So that is tried only if there is a
+/// difference, and a refusal counts only if it changes who has access: root reads any file, and a group may have no rights.
 pub(crate) fn copy_access(from: &Metadata, to: &File) -> io::Result<()> {
-    fchown(to, Some(from.uid()), Some(from.gid()))?;
+    let new = to.metadata()?;
+    let owner = Some(from.uid()).filter(|owner| *owner != new.uid());
+    let group = Some(from.gid()).filter(|group| *group != new.gid());
+    let matters = owner.is_some_and(|owner| owner != 0) || (group.is_some() && from.mode() & 0o070 != 0);
+    if owner.or(group).is_some() {
+        fchown(to, owner, group).or_else(|refusal| if matters { Err(refusal) } else { Ok(()) })?;
+    }
     to.set_permissions(from.permissions())
 }
 

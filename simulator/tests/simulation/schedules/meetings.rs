@@ -1,13 +1,13 @@
 //! Groups that were founded apart, and meet.
 
 use group::Memory;
-use simulator::sim::{Place, Rule, Start, World};
+use simulator::sim::{HostId, Rule, Start, World};
 
 use super::{confirmed, for_, history_of, must_be_of, must_confirm_all, must_end_well, must_keep_all, secs, talk};
 
 /// Groups that know nothing of each other, each of so many members; the first is the oldest.
-fn founded(world: &mut World, sizes: &[usize]) -> Vec<Vec<Place>> {
-    let groups: Vec<Vec<Place>> = sizes.iter().map(|size| (0..*size).map(|_| world.place()).collect()).collect();
+fn founded(world: &mut World, sizes: &[usize]) -> Vec<Vec<HostId>> {
+    let groups: Vec<Vec<HostId>> = sizes.iter().map(|size| (0..*size).map(|_| world.add_host()).collect()).collect();
     for group in &groups {
         found(world, group, &[]);
     }
@@ -15,20 +15,20 @@ fn founded(world: &mut World, sizes: &[usize]) -> Vec<Vec<Place>> {
     groups
 }
 
-/// Starts a group at these places; all but its founder dial others too.
-fn found(world: &mut World, group: &[Place], others: &[Place]) {
-    for (at, place) in group.iter().enumerate() {
-        let via: Vec<Place> = group[..at.min(1)].iter().chain(&others[..others.len() * at.min(1)]).copied().collect();
-        world.start(&Start::joining(*place, &via));
+/// Starts a group on these hosts; all but its founder dial others too.
+fn found(world: &mut World, group: &[HostId], others: &[HostId]) {
+    for (at, host) in group.iter().enumerate() {
+        let via: Vec<HostId> = group[..at.min(1)].iter().chain(&others[..others.len() * at.min(1)]).copied().collect();
+        world.start(&Start::joining(*host, &via));
         world.run(secs(1));
     }
 }
 
 /// Somebody new, who reaches all of these.
-fn bridge(world: &mut World, via: &[Place]) -> Place {
-    let place = world.place();
-    world.start(&Start::joining(place, via));
-    place
+fn bridge(world: &mut World, via: &[HostId]) -> HostId {
+    let host = world.add_host();
+    world.start(&Start::joining(host, via));
+    host
 }
 
 #[test]
@@ -40,7 +40,7 @@ fn hazelcast_16732_freeze() {
         talk(&mut world, secs(12));
         let sleeper = others.remove(sleeper);
         world.pause(sleeper);
-        others.iter().for_each(|place| world.crash(*place));
+        others.iter().for_each(|host| world.crash(*host));
         found(&mut world, &others, &[sleeper]);
         talk(&mut world, secs(12));
         let stands = history_of(&world, others[0]);
@@ -63,7 +63,7 @@ fn three_foundations() {
         // The second is the largest even if the newcomer between them is counted with the third.
         let groups = founded(&mut world, &[3, 4, 2]);
         // Of the oldest one member is left.
-        groups[0][1..].iter().for_each(|place| world.crash(*place));
+        groups[0][1..].iter().for_each(|host| world.crash(*host));
         let stands = history_of(&world, groups[1][0]);
         bridge(&mut world, &[groups[0][0], groups[1][0], groups[2][0]]);
         talk(&mut world, secs(10));
@@ -83,7 +83,7 @@ fn loser_quorum_returns() {
         let groups = founded(&mut world, &[3, 4]);
         let (away_from, third) = (&groups[0][..2], groups[0][2]);
         let [theirs, ours] = [0, 1].map(|at| history_of(&world, groups[at][0]));
-        let next = world.place();
+        let next = world.add_host();
         let others: Vec<_> = groups[1].iter().copied().chain([third, next]).collect();
         world.rules(Rule::split(away_from, &others, for_(secs(away))));
         world.start(&Start::joining(next, &[third, groups[1][0]]));
@@ -109,7 +109,7 @@ fn both_halves_meet_a_third() {
         let groups = founded(&mut world, &[4, 3]);
         let (first, second) = groups[0].split_at(2);
         let [theirs, ours] = [0, 1].map(|at| history_of(&world, groups[at][0]));
-        let next = world.place();
+        let next = world.add_host();
         let others: Vec<_> = second.iter().chain(&groups[1]).copied().chain([next]).collect();
         world.rules(Rule::split(first, &others, for_(secs(20))));
         world.start(&Start::joining(next, &[second[0], groups[1][0]]));
@@ -131,10 +131,10 @@ fn minority_meets_minority_then_heals() {
     for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         let groups = founded(&mut world, &[3, 3]);
-        groups[0][1..].iter().for_each(|place| world.crash(*place));
+        groups[0][1..].iter().for_each(|host| world.crash(*host));
         let (dead, healthy) = (groups[0][0], &groups[1]);
         let ours = history_of(&world, healthy[0]);
-        let next = world.place();
+        let next = world.add_host();
         world.rules(Rule::split(&healthy[..2], &[healthy[2], dead, next], for_(secs(4))));
         world.start(&Start::joining(next, &[healthy[2], dead]));
         talk(&mut world, secs(4));
@@ -155,7 +155,7 @@ fn roamer_between_two_quorums() {
     for seed in 0..testkit::rounds(5) {
         let mut world = World::new(seed);
         let groups = founded(&mut world, &[3, 3]);
-        let roamer = world.place();
+        let roamer = world.add_host();
         world.rules(Rule::split(&groups[0], &groups[1], for_(secs(40))));
         let histories = [0, 1].map(|at| history_of(&world, groups[at][0]));
         for round in 0..4 {
@@ -206,11 +206,11 @@ fn consent_decided_in_the_loser() {
         let groups = founded(&mut world, &[2, 3]);
         world.propose(groups[0][0]);
         world.run(secs(1));
-        groups[0].iter().for_each(|place| world.vote(*place, 1));
+        groups[0].iter().for_each(|host| world.vote(*host, 1));
         world.run(secs(2));
         let accepted = group::ProposalState::Accepted;
-        let states = |world: &World, place: Place| {
-            let proposals = world.mind(place).map(|mind| mind.proposals()).unwrap_or_default();
+        let states = |world: &World, host: HostId| {
+            let proposals = world.group(host).map(|group| group.proposals()).unwrap_or_default();
             proposals.into_iter().map(|proposal| (proposal.id, proposal.state)).collect::<Vec<_>>()
         };
         assert!(states(&world, groups[0][1]).iter().all(|(_, state)| *state == accepted));
@@ -220,8 +220,8 @@ fn consent_decided_in_the_loser() {
         must_end_well(&mut world);
         must_confirm_all(&mut world);
         must_keep_all(&world, &groups[1]);
-        for place in world.running() {
-            assert_eq!(states(&world, place), states(&world, groups[1][0]), "seed {seed}: all say the same of it");
+        for host in world.running() {
+            assert_eq!(states(&world, host), states(&world, groups[1][0]), "seed {seed}: all say the same of it");
         }
     }
 }

@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use ::history::Regime;
 use overlay::PeerId;
-use simulator::sim::{Place, World};
+use simulator::sim::{HostId, World};
 
 fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
@@ -40,8 +40,8 @@ fn for_(time: Duration) -> Range<Duration> {
 fn talk(world: &mut World, time: Duration) {
     let mut left = time;
     while !left.is_zero() {
-        for place in world.running() {
-            world.say(place, 10);
+        for host in world.running() {
+            world.say(host, 10);
         }
         let pause = left.min(secs(2));
         world.run(pause);
@@ -50,41 +50,41 @@ fn talk(world: &mut World, time: Duration) {
 }
 
 /// A group of which all have disks, and which has had the time to make voters of all.
-fn group_with_disks(seed: u64, count: usize) -> (World, Vec<Place>) {
+fn group_with_disks(seed: u64, count: usize) -> (World, Vec<HostId>) {
     let mut world = World::new(seed);
     world.give_disks(1.0);
-    let places = world.group_of(count);
+    let hosts = world.group_of(count);
     world.run(secs(4) * u32::try_from(count).expect("a few"));
-    (world, places)
+    (world, hosts)
 }
 
-fn confirmed(world: &World, place: Place) -> u64 {
-    world.mind(place).map_or(0, |mind| mind.confirmed())
+fn confirmed(world: &World, host: HostId) -> u64 {
+    world.group(host).map_or(0, |group| group.confirmed())
 }
 
-fn has_quorum(world: &World, place: Place) -> bool {
-    world.mind(place).is_some_and(|mind| mind.has_quorum())
+fn has_quorum(world: &World, host: HostId) -> bool {
+    world.group(host).is_some_and(|group| group.has_quorum())
 }
 
 /// Returns the history of somebody's log.
-fn history_of(world: &World, place: Place) -> Option<Regime<PeerId>> {
-    world.mind(place).and_then(|mind| mind.history().log().regime())
+fn history_of(world: &World, host: HostId) -> Option<Regime<PeerId>> {
+    world.group(host).and_then(|group| group.history().log().regime())
 }
 
 /// Everybody's log is of this history.
 fn must_be_of(world: &World, history: Option<Regime<PeerId>>) {
-    for place in world.running() {
-        if history_of(world, place) != history {
-            world.fail(&format!("{place} is not of {history:?}"));
+    for host in world.running() {
+        if history_of(world, host) != history {
+            world.fail(&format!("{host} is not of {history:?}"));
         }
     }
 }
 
 /// None of these was told that a line lost its place.
-fn must_keep_all(world: &World, places: &[Place]) {
-    for place in places {
-        if world.unconfirmed(*place) > 0 {
-            world.fail(&format!("{place} was told of lines that lost their places"));
+fn must_keep_all(world: &World, hosts: &[HostId]) {
+    for host in hosts {
+        if world.unconfirmed(*host) > 0 {
+            world.fail(&format!("{host} was told of lines that lost their places"));
         }
     }
 }
@@ -92,10 +92,10 @@ fn must_keep_all(world: &World, places: &[Place]) {
 /// Nothing waits to be confirmed, and everybody has confirmed as much.
 fn must_confirm_all(world: &mut World) {
     let all = |world: &World| {
-        let places = world.running();
-        places.iter().all(|place| {
-            let waiting = world.mind(*place).map_or(0, |mind| mind.unconfirmed());
-            waiting == 0 && confirmed(world, *place) == confirmed(world, places[0])
+        let hosts = world.running();
+        hosts.iter().all(|host| {
+            let waiting = world.group(*host).map_or(0, |group| group.unconfirmed());
+            waiting == 0 && confirmed(world, *host) == confirmed(world, hosts[0])
         })
     };
     if world.run_until(secs(20), ms(50), all).is_none() {
@@ -105,7 +105,7 @@ fn must_confirm_all(world: &mut World) {
 
 /// The numbers of departures and of new leaders that each owner has heard of. They must not change, whatever goes on in
 /// the network.
-struct Calm(BTreeMap<Place, (u32, u32)>);
+struct Calm(BTreeMap<HostId, (u32, u32)>);
 
 impl Calm {
     fn of(world: &World) -> Self {
@@ -114,11 +114,11 @@ impl Calm {
 
     fn must_last(&self, world: &World) {
         let after = world.commotion();
-        for (place, told) in &self.0 {
-            if after.get(place) != Some(told) {
+        for (host, told) in &self.0 {
+            if after.get(host) != Some(told) {
                 world.fail(&format!(
-                    "{place} was told of {told:?} departures and leaders, then of {:?}",
-                    after.get(place)
+                    "{host} was told of {told:?} departures and leaders, then of {:?}",
+                    after.get(host)
                 ));
             }
         }

@@ -1,7 +1,7 @@
 //! Power cuts, replaced disks and merges, with histories that are longer than memory holds.
 
 use group::Memory;
-use simulator::sim::{Identity, Mutation, Place, Start, World};
+use simulator::sim::{HostId, Identity, Mutation, Start, World};
 
 use super::{confirmed, has_quorum, history_of, ms, must_be_of, must_confirm_all, must_keep_all, secs, talk};
 
@@ -12,10 +12,10 @@ fn small_world(seed: u64) -> World {
     world
 }
 
-fn start(world: &mut World, via: &[Place], priority: u16) -> Place {
-    let place = world.place();
-    world.start(&Start { priority, ..Start::joining(place, via) });
-    place
+fn start(world: &mut World, via: &[HostId], priority: u16) -> HostId {
+    let host = world.add_host();
+    world.start(&Start { priority, ..Start::joining(host, via) });
+    host
 }
 
 #[test]
@@ -23,19 +23,19 @@ fn a_replaced_disk_moves_no_message_whatever_the_boot_order() {
     for (seed, boots) in (0..).zip([[1, 30], [30, 1], [15, 40], [40, 15], [1, 1]]) {
         for (priority, founds) in [(0, false), (9, false), (0, true), (9, true)] {
             let mut world = small_world(seed);
-            let places = world.group_of(3);
+            let hosts = world.group_of(3);
             talk(&mut world, secs(14));
-            let stored = history_of(&world, places[0]);
-            world.power_off(places[0]);
-            for (place, boot) in places[1..].iter().zip(boots) {
-                world.restart_after_power_cut(*place, Identity::Kept, secs(boot));
+            let stored = history_of(&world, hosts[0]);
+            world.power_off(hosts[0]);
+            for (host, boot) in hosts[1..].iter().zip(boots) {
+                world.restart_after_power_cut(*host, Identity::Kept, secs(boot));
             }
-            world.start(&Start { priority, ..Start::joining(places[0], if founds { &[] } else { &places[1..] }) });
+            world.start(&Start { priority, ..Start::joining(hosts[0], if founds { &[] } else { &hosts[1..] }) });
             world.run(secs(60));
             talk(&mut world, secs(2));
             must_confirm_all(&mut world);
             must_be_of(&world, stored);
-            must_keep_all(&world, &places[1..]);
+            must_keep_all(&world, &hosts[1..]);
         }
     }
 }
@@ -50,7 +50,7 @@ fn merge(world: &mut World, crash_after: Option<u64>) {
         .expect("they merge");
     if let Some(after) = crash_after {
         world.run(ms(after));
-        founders.iter().for_each(|place| world.restart_after_power_cut(*place, Identity::Kept, secs(1)));
+        founders.iter().for_each(|host| world.restart_after_power_cut(*host, Identity::Kept, secs(1)));
     }
     talk(world, secs(30));
     world.must_settle();
@@ -107,18 +107,18 @@ fn a_newcomer_with_a_disk_gets_the_whole_history_although_the_leader_has_none() 
         let newcomer = start(&mut world, &[leader], 0);
         world.run(secs(5));
         must_confirm_all(&mut world);
-        assert_eq!(world.mind(newcomer).unwrap().missed_through().is_some(), misses_entries);
+        assert_eq!(world.group(newcomer).unwrap().missed_through().is_some(), misses_entries);
     }
 }
 
 #[test]
 fn voters_whose_disks_hang_make_no_quorum() {
     let mut world = small_world(0);
-    let places = world.group_of(3);
+    let hosts = world.group_of(3);
     talk(&mut world, secs(14));
-    places[1..].iter().for_each(|place| world.hang_disk(*place, secs(20)));
+    hosts[1..].iter().for_each(|host| world.hang_disk(*host, secs(20)));
     talk(&mut world, secs(10));
-    assert!(!has_quorum(&world, places[0]));
+    assert!(!has_quorum(&world, hosts[0]));
     talk(&mut world, secs(20));
     must_confirm_all(&mut world);
 }
@@ -132,6 +132,6 @@ fn lost_hellos_are_repeated() {
     world.run(secs(1));
     world.mend();
     world.run(secs(12));
-    let id = world.mind(founders[1]).unwrap().me().id;
-    assert_eq!(world.mind(founders[0]).unwrap().version_of(id), Some(env!("CARGO_PKG_VERSION")));
+    let id = world.group(founders[1]).unwrap().me().id;
+    assert_eq!(world.group(founders[0]).unwrap().version_of(id), Some(env!("CARGO_PKG_VERSION")));
 }

@@ -7,11 +7,10 @@ use serde::Serialize;
 use serde_json::Value::{self, Null};
 use serde_json::json;
 
-use super::line::{Object, Shown, Wishes, error, line};
+use super::line::{Object, Wishes, error, line};
 use crate::cli::command::fields::{Annotated, KeptFields};
-use crate::{
-    Address, Annotation, ByeReason, Entry, Event, Member, Message, Name, Node, PeerId, Report, Update, mention,
-};
+use crate::cli::display::announcement::Reporter;
+use crate::{Address, Annotation, ByeReason, Entry, Event, Member, Message, Name, Node, Report, Update, mention};
 
 /// The lines for the events of one member, in order.
 #[derive(Debug, Default)]
@@ -19,7 +18,7 @@ pub(crate) struct EventLines {
     /// The greatest epoch seen.
     pub(crate) epoch: u64,
     /// The member whose mentions are marked.
-    pub(crate) me: Option<(PeerId, Name)>,
+    pub(crate) me: Option<Reporter>,
 }
 
 impl EventLines {
@@ -72,7 +71,7 @@ impl EventLines {
     }
 
     fn is_mentioned(&self, message: &Message) -> bool {
-        self.me.as_ref().is_some_and(|(id, name)| *id != message.from_id && mention::mentions(&message.text, name))
+        self.me.as_ref().is_some_and(|me| me.id != message.from_id && mention::mentions(&message.text, &me.name))
     }
 
     /// Returns the lines for an event. Most have one.
@@ -80,10 +79,8 @@ impl EventLines {
         if let Event::Leader(Some(leader)) = happened {
             self.epoch = self.epoch.max(leader.epoch);
         }
-        if let (Event::Renamed { id, to, .. }, Some(me)) = (happened, &mut self.me)
-            && *id == me.0
-        {
-            me.1.clone_from(to);
+        if let Some(me) = &mut self.me {
+            me.follow(happened);
         }
         event(happened, self.epoch).into_iter().chain(complaint(happened))
     }
@@ -165,7 +162,7 @@ pub(crate) struct Ways<'a> {
 pub(crate) fn ready(node: &Node, members: &[Member], ways: Ways<'_>) -> String {
     #[derive(Serialize)]
     struct Ready<'a> {
-        id: Shown<'a>,
+        id: String,
         name: &'a Name,
         address: &'a Address,
         group: &'a str,
@@ -181,7 +178,7 @@ pub(crate) fn ready(node: &Node, members: &[Member], ways: Ways<'_>) -> String {
     line(
         "ready",
         Ready {
-            id: Shown(&node.id()),
+            id: node.id().to_string(),
             name,
             address: node.address(),
             group: node.group(),

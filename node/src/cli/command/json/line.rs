@@ -6,10 +6,10 @@ use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::Node;
-use crate::cli::clock::now;
 use crate::cli::command::reply::{self, Outcome, Reply};
 use crate::cli::command::text::format::Ids;
+use crate::cli::display::clock::now;
+use crate::{Node, Timestamp, text};
 
 /// The wishes of a program for the answer to its command.
 #[derive(Debug, Default)]
@@ -22,8 +22,7 @@ pub(crate) struct Wishes {
 
 /// Returns one line of output: an event of the given kind with the current time and the fields of `body`.
 pub(crate) fn line(event: &str, body: impl Serialize) -> String {
-    let at = now();
-    serde_json::to_string(&Line { event, at: Shown(&at), body }).expect("a line is made of texts, numbers and lists")
+    serde_json::to_string(&Line { event, at: now(), body }).expect("a line is made of texts, numbers and lists")
 }
 
 /// Returns the line for the outcome of a command: a `reply` or an `error`.
@@ -56,20 +55,11 @@ impl<const N: usize> Serialize for Object<N> {
     }
 }
 
-/// A value whose JSON form is its `Display` text.
-#[derive(Clone, Copy)]
-pub(crate) struct Shown<'a>(pub(crate) &'a dyn Display);
-
-impl Serialize for Shown<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self.0)
-    }
-}
-
 #[derive(Serialize)]
 struct Line<'a, B> {
     event: &'a str,
-    at: Shown<'a>,
+    #[serde(serialize_with = "text::display")]
+    at: Timestamp,
     #[serde(flatten)]
     body: B,
 }

@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 use super::event;
 use super::line::{self, Wishes};
 use crate::cli::command::{self, Arguments, Command, CommandError, Motion, Reply, Target};
-use crate::cli::stdin::{Input, MAX_LINE_BYTES};
+use crate::cli::stdio::stdin::{Input, MAX_LINE_BYTES};
 use crate::{Index, Node};
 
 /// A command of a program.

@@ -8,8 +8,8 @@ use std::time::Duration;
 use super::phrases::{count, list};
 use super::shown::{Said, Shown};
 use super::wrap;
-use crate::cli::announcement;
 use crate::cli::command::typed;
+use crate::cli::display::announcement;
 use crate::text::escape;
 use crate::{
     Address, Config, Details, Displaced, Event, Leader, Member, Members, Name, PeerId, Report, Row, Status, Timestamp,

@@ -20,8 +20,8 @@ pub(crate) struct Row {
 }
 
 #[derive(Debug, Deserialize)]
-struct File {
-    id: String,
+pub(crate) struct File {
+    pub(crate) id: String,
 }
 
 pub(crate) fn rows(page: &Posts) -> Vec<Row> {

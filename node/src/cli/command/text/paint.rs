@@ -12,7 +12,7 @@ use fnv::FnvHasher;
 use super::layout::Layout;
 use super::shown::{Said, Shown};
 use super::wrap;
-use crate::cli::clock::Clock;
+use crate::cli::display::clock::Clock;
 use crate::{Name, Timestamp};
 
 /// The indent of the rows that continue a line, in columns.

@@ -2,6 +2,7 @@
 
 use serde::Deserialize;
 
+use crate::cli::command::text::history::File;
 use crate::cli::options::Format;
 use crate::text;
 
@@ -15,11 +16,6 @@ pub(super) struct Entry {
     text: String,
     reply_to: Option<String>,
     file: Option<File>,
-}
-
-#[derive(Deserialize)]
-struct File {
-    id: String,
 }
 
 const HTML_HEAD: &str = r#"<!doctype html>

@@ -1,0 +1,64 @@
+//! The application's guards of the lease: when they begin, how long they last, and when the last one is gone.
+
+use group::{Group, Lease, Now};
+use history::Ballot;
+use overlay::PeerId;
+
+use crate::output::{Outbox, Output};
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Guards {
+    /// The lease as the application knows it.
+    lease: Option<Lease>,
+    /// The ballot of the latest guards, and how many the application still has. They may outlive their lease.
+    issued: Option<(Ballot<PeerId>, usize)>,
+    is_requested: bool,
+}
+
+impl Guards {
+    pub(crate) fn request(&mut self) {
+        self.is_requested = true;
+    }
+
+    pub(crate) fn handle_dropped(&mut self, ballot: Ballot<PeerId>, group: &mut Group, outbox: &mut Outbox, now: Now) {
+        match self.count(ballot) {
+            0 => {}
+            1 => {
+                self.issued = None;
+                outbox.push_back(Output::ExtendGuards(None));
+                group.handle_guards(ballot, false, now);
+            }
+            count => self.issued = Some((ballot, count - 1)),
+        }
+    }
+
+    /// Follows the group's lease, or else issues a guard that was requested. Returns true if there was work.
+    pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+        let reports = group.charter().is_some() && group.is_member();
+        if !reports && self.lease.is_none() && !self.is_requested {
+            return false;
+        }
+        let lease = group.lease(now.instant);
+        let before = std::mem::replace(&mut self.lease, lease);
+        if before != lease {
+            let [old, new] = [before, lease].map(|lease| lease.map(|lease| lease.ballot));
+            if old.is_some_and(|ballot| self.count(ballot) > 0) {
+                outbox.push_back(Output::ExtendGuards(lease.filter(|_| old == new).map(|lease| lease.until)));
+            }
+            if reports && old != new {
+                outbox.extend(old.map(|ballot| Output::Lease(ballot, false)));
+                outbox.extend(new.map(|ballot| Output::Lease(ballot, true)));
+            }
+            return true;
+        }
+        let Some(lease) = lease.filter(|_| self.is_requested) else { return false };
+        (self.issued, self.is_requested) = (Some((lease.ballot, self.count(lease.ballot) + 1)), false);
+        group.handle_guards(lease.ballot, true, now);
+        outbox.push_back(Output::Guard(lease));
+        true
+    }
+
+    fn count(&self, ballot: Ballot<PeerId>) -> usize {
+        self.issued.filter(|(of, _)| *of == ballot).map_or(0, |(_, count)| count)
+    }
+}

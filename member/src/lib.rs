@@ -1,0 +1,19 @@
+//! One whole member of a group, as a state machine.
+//!
+//! This crate reads no clock, opens no socket or file, starts no task and draws no random number. A *driver* moves bytes,
+//! time and disk results in and out of a [`Member`]. There are two drivers: the crate `node`, which is the right choice
+//! for programs, and the simulator, which therefore tests the same decisions.
+
+mod chat_layer;
+mod claims;
+mod guards;
+mod member;
+mod output;
+mod retention;
+pub mod state;
+mod task;
+
+pub use crate::claims::{CONFIRM_TIMEOUT, ClaimError, Verdict};
+pub use crate::member::{Member, Setup};
+pub use crate::output::Output;
+pub use crate::retention::Limit;

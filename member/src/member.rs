@@ -1,0 +1,274 @@
+//! The composition of a member's layers, and the order in which they are polled.
+
+use std::time::Instant;
+
+use bytes::Bytes;
+use chat::{Annotation, Chat, KeepError, Kept, Record, SecretTag};
+use group::service::{RunKey, RunState, Service};
+use group::{Group, Now, Recovered, SayError, Settings};
+use history::{Ballot, MessageId};
+use overlay::PeerId;
+
+use crate::chat_layer::ChatLayer;
+use crate::claims::Claims;
+use crate::guards::Guards;
+use crate::output::{Outbox, Output};
+use crate::retention::{Limit, Retention};
+use crate::state::{Outcome, Replica, Requests, Snapshot};
+
+/// What a member starts from, beside the group's [`Settings`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Setup {
+    /// The settings for fixed voters.
+    pub service: Service,
+    /// The rest of what the disk kept, if there is a disk.
+    pub recovered: Option<Recovered>,
+    /// The chat's stored records, in the order in which they were stored.
+    pub records: Vec<Record>,
+    /// The index after which the disk has all entries.
+    pub log_base: u64,
+    /// The snapshot that the state machine has loaded, or the default if it had none. `None` without a state machine.
+    pub snapshot: Option<Snapshot>,
+    /// How much of the log to keep. `None` keeps it all.
+    pub keep: Option<Limit>,
+}
+
+/// One member: a [`Group`] with the chat, the lease's guards, claims, replicated state and retention above it.
+///
+/// # Driving it
+///
+/// 1. If [`poll_timeout`](Self::poll_timeout) has passed, call [`handle_timeout`](Self::handle_timeout) before any other
+///    input. A process that was suspended must doubt its lead before it believes what others sent meanwhile.
+/// 2. Pass in what has arrived. Inputs and commands that have no method here go straight to the
+///    [group](Self::group_mut) or the [chat](Self::chat_mut).
+/// 3. Carry out each [`poll_output`](Self::poll_output) in order, until there is none.
+/// 4. Wait for more input, or for the timeout.
+#[derive(Clone, Debug)]
+pub struct Member {
+    group: Group,
+    chat: ChatLayer,
+    guards: Guards,
+    claims: Claims,
+    requests: Requests,
+    replica: Option<Replica>,
+    retention: Option<Retention>,
+    outbox: Outbox,
+}
+
+impl Member {
+    /// Creates a member, which begins to join or found its group.
+    pub fn new(settings: Settings, setup: Setup, now: Now) -> Self {
+        let (chat, seed) = (Chat::new(settings.me.id, setup.records, now.instant), settings.seed);
+        let mut group = Group::with_service(settings, setup.service, now);
+        group.enable_extensions();
+        if let Some(recovered) = setup.recovered {
+            group.recover(recovered, now);
+        }
+        let replica = setup.snapshot.map(|saved| Replica::new(saved, setup.log_base, seed, &mut group, now));
+        let (guards, claims, requests, outbox) = Default::default();
+        let retention = setup.keep.map(Retention::new);
+        Self { group, chat: ChatLayer::new(chat), guards, claims, requests, replica, retention, outbox }
+    }
+
+    /// Returns the next thing to do.
+    ///
+    /// # Polling order
+    ///
+    /// A step runs only when all before it are idle, and polling starts over after each step that did something.
+    ///
+    /// 1. **The group, one output at a time.** The chat takes its envelopes and acts first, so a message never overtakes
+    ///    its own annotation or retraction. The later steps see a group that has handled all its log's events.
+    /// 2. **Waiting messages** go to those who are back.
+    /// 3. **Guards** follow the lease, before anything that may take long.
+    /// 4. **The state machine** gets its next task, and then its reads and writes go on.
+    /// 5. **Claims:** the ends of runs are appended, and callers get their verdicts.
+    /// 6. **Retention**, the group's duties and its reads of displaced messages, which only ask for the disk.
+    pub fn poll_output(&mut self, now: Now) -> Option<Output> {
+        while self.outbox.is_empty() && self.step(now) {}
+        self.outbox.pop_front()
+    }
+
+    /// Returns the next moment at which work is due.
+    pub fn poll_timeout(&self) -> Option<Instant> {
+        let dues = [
+            self.group.poll_timeout(),
+            self.chat().poll_timeout(),
+            self.claims.poll_timeout(),
+            self.requests.poll_timeout(),
+            self.replica.as_ref().and_then(Replica::poll_timeout),
+            self.retention.as_ref().and_then(Retention::poll_timeout),
+        ];
+        dues.into_iter().flatten().min()
+    }
+
+    /// Does the work that is due, some of it in the next poll. An early call changes nothing.
+    pub fn handle_timeout(&mut self, now: Now) {
+        if self.group.poll_timeout().is_some_and(|due| due <= now.instant) {
+            self.group.handle_timeout(now);
+        }
+        self.chat_mut().handle_timeout(now);
+    }
+
+    /// Notes that all writes up to this ticket would survive a crash.
+    pub fn handle_written(&mut self, ticket: u64, now: Now) {
+        self.group.handle_written(ticket, now);
+        if let Some(replica) = &mut self.replica {
+            replica.handle_written(ticket);
+        }
+    }
+
+    /// Takes the outcome of the last [`Output::State`].
+    pub fn handle_outcome(&mut self, outcome: Outcome, now: Now) {
+        if let Some(replica) = &mut self.replica {
+            replica.handle_outcome(outcome, &mut self.group, &mut self.outbox, now);
+        }
+    }
+
+    /// Takes the answer to [`Output::MeasureLog`]: the bytes `used`, and the part of the log that is beyond the limit,
+    /// as its last index and whether it has entries of the application.
+    ///
+    /// Returns true if the driver must delete that part, and then call [`handle_deleted`](Self::handle_deleted).
+    pub fn handle_usage(&mut self, used: u64, expired: Option<(u64, bool)>, now: Now) -> bool {
+        let Self { group, replica, retention: Some(retention), .. } = self else { return false };
+        retention.handle_usage(used, expired, group, replica.as_mut(), now)
+    }
+
+    /// Notes that the expired part of the log is deleted, or that this has failed.
+    pub fn handle_deleted(&mut self, is_deleted: bool, now: Now) {
+        if let Some(retention) = &mut self.retention {
+            retention.schedule(is_deleted, now.instant);
+        }
+    }
+
+    /// Takes the secrets that this member accepts, the one in use first. Call it whenever they may have changed.
+    pub fn handle_secrets(&mut self, secrets: Vec<SecretTag>, now: Now) {
+        self.chat.handle_secrets(secrets, now.instant);
+    }
+
+    /// Sends a message to everyone, as [`Group::say`] does. If its annotation has the key of a recent message, it sends
+    /// nothing and returns that one's id.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Group::say`].
+    pub fn say(
+        &mut self,
+        author: PeerId,
+        text: String,
+        annotation: Option<&Annotation>,
+        now: Now,
+    ) -> Result<MessageId, SayError> {
+        let Some(annotation) = annotation else { return self.group.say(author, text, now) };
+        match self.chat().original(annotation) {
+            Some(original) => Ok(original),
+            None => self.group.say_annotated(author, text, (Annotation::TAG, &annotation.encode()), now),
+        }
+    }
+
+    /// Sends a private message that waits here for as long as its recipient is away.
+    ///
+    /// # Errors
+    ///
+    /// See [`KeepError`].
+    pub fn keep(&mut self, author: PeerId, to: &str, text: String, now: Now) -> Result<Kept, KeepError> {
+        let id = self.group.next_private_id();
+        self.chat_mut().keep(id, author, to, text, now)
+    }
+
+    /// Asks for an [`Output::Guard`] as soon as this member holds the lease.
+    pub fn request_guard(&mut self) {
+        self.guards.request();
+    }
+
+    /// Notes that the application has dropped one guard of the lease with this ballot.
+    pub fn handle_guard_dropped(&mut self, ballot: Ballot<PeerId>, now: Now) {
+        self.guards.handle_dropped(ballot, &mut self.group, &mut self.outbox, now);
+    }
+
+    /// Claims a key. [`Output::Claimed`] follows within [`CONFIRM_TIMEOUT`](crate::CONFIRM_TIMEOUT).
+    pub fn claim(&mut self, request: u64, key: RunKey, now: Now) {
+        if let Err(error) = self.claims.claim(request, key, &mut self.group, now) {
+            self.outbox.push_back(Output::Claimed(request, Err(error)));
+        }
+    }
+
+    /// Records how the run of a claim has ended; without a state it never began, and the key is free again. If there is a
+    /// `request`, [`Output::RunEnded`] follows. Nothing happens to a claim that has failed or has ended already.
+    pub fn end_run(&mut self, claim: u64, state: Option<RunState>, request: Option<u64>) {
+        self.claims.end(claim, state, request);
+    }
+
+    /// Appends an entry for the state machine once there is a quorum and room. [`Output::Submitted`] follows.
+    pub fn submit(&mut self, request: u64, kind: u16, bytes: Bytes, now: Now) {
+        self.requests.submit(request, kind, bytes, now.instant);
+    }
+
+    /// Drops the unsent writes whose number `is_wanted` rejects, without an answer.
+    pub fn retain_writes(&mut self, is_wanted: impl Fn(u64) -> bool) {
+        self.requests.retain_writes(is_wanted);
+    }
+
+    /// Begins a linearizable read. [`Output::ReadIndex`] follows.
+    pub fn read(&mut self, request: u64, now: Now) {
+        self.requests.read(request, &mut self.group, now);
+    }
+
+    /// Returns the group, for its inputs and commands. Only the member may poll it.
+    pub fn group_mut(&mut self) -> &mut Group {
+        &mut self.group
+    }
+
+    /// Returns the chat, for its commands. Only the member may poll it.
+    pub fn chat_mut(&mut self) -> &mut Chat {
+        self.chat.get_mut()
+    }
+
+    /// Returns the group.
+    pub fn group(&self) -> &Group {
+        &self.group
+    }
+
+    /// Returns the chat.
+    pub fn chat(&self) -> &Chat {
+        self.chat.get()
+    }
+
+    /// Runs the first step of the polling order that has work. Returns true if another step may have some by now.
+    fn step(&mut self, now: Now) -> bool {
+        let Self { group, chat, guards, claims, requests, replica, retention, outbox } = self;
+        let output = group.poll_output();
+        while let Some(extension) = group.poll_extension() {
+            let is_taken = replica.as_mut().is_some_and(|replica| replica.handle_extension(&extension));
+            if !is_taken {
+                chat.handle_extension(extension, outbox, now.instant);
+            }
+        }
+        chat.drain_actions(outbox);
+        if let Some(output) = output {
+            match (&output, replica, retention) {
+                (group::Output::Write(write), Some(replica), _) => replica.handle_write(write.ticket),
+                (group::Output::Admitted(_), _, Some(retention)) => retention.schedule(true, now.instant),
+                _ => {}
+            }
+            chat.handle_output(output, group, outbox, now);
+            return true;
+        }
+        let has_worked = !outbox.is_empty()
+            || chat.poll(group, outbox, now)
+            || guards.poll(group, outbox, now)
+            || replica.as_mut().is_some_and(|replica| replica.poll(group, outbox, now))
+            || requests.poll(group, outbox, now)
+            || claims.append_end(group, now);
+        if !has_worked {
+            let output = None
+                .or_else(|| claims.poll_verdict(group, now.instant).map(|(id, verdict)| Output::Claimed(id, verdict)))
+                .or_else(|| claims.poll_ended(group).map(Output::RunEnded))
+                .or_else(|| retention.as_mut()?.poll(now.instant).then_some(Output::MeasureLog))
+                .or_else(|| group.poll_duty().map(Output::Duty))
+                .or_else(|| group.poll_displaced().map(Output::ReadDisplaced));
+            outbox.extend(output);
+        }
+        has_worked
+    }
+}

@@ -1,0 +1,66 @@
+//! What a member asks of its driver.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Instant;
+
+use chat::{Annotation, FileId, Guests, Notice, Record};
+use group::extension::Extension;
+use group::service::Duty;
+use group::{Event, Lease, Message};
+use history::{Ballot, DisplacedRead, MessageId};
+use overlay::PeerId;
+
+use crate::claims::{ClaimError, Verdict};
+use crate::task::Task;
+
+pub(crate) type Outbox = VecDeque<Output>;
+
+/// An action for the driver. A `u64` in first position is the number that the driver gave to a request.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Output {
+    /// An output of the group that no layer changes.
+    Group(group::Output),
+    /// A duty of a group with fixed voters.
+    Duty(Duty),
+    /// A read of displaced messages, to serve after all writes so far: see [`group::Group::handle_displaced`].
+    ReadDisplaced(DisplacedRead),
+    /// An envelope to send: its receivers, tag and content.
+    Send(Vec<PeerId>, u16, Vec<u8>),
+    /// A change of the reachable peers, or an envelope that belongs to a transfer or a guest's command.
+    Extension(Extension),
+    /// Records of the chat to put on the disk, if there is one.
+    Store(Vec<Record>),
+    /// A file that no message refers to any longer.
+    DeleteFile(FileId),
+    /// The guests, by which the driver must judge tokens from now on.
+    Guests(Arc<Guests>),
+    /// News of the chat for the application.
+    Notice(Notice),
+    /// A message that is a reply, brings a file or has a key.
+    Annotated(Message, Box<Annotation>),
+    /// The [`Event::Left`] of a guest who is likely to return through another member.
+    Moving(Event),
+    /// An event about a retracted or repeated message, which the application must not get.
+    Hidden(Event),
+    /// The lease with this ballot has begun (true) or ended. Only a member with fixed voters reports it.
+    Lease(Ballot<PeerId>, bool),
+    /// One guard of the lease, for all who [asked](crate::Member::request_guard).
+    Guard(Lease),
+    /// The new end of all guards, or `None` to end them now. If they have lapsed meanwhile, which their holders may have
+    /// seen, leave them so and call [`group::Group::forfeit_lease`].
+    ExtendGuards(Option<Instant>),
+    /// The outcome of a [claim](crate::Member::claim).
+    Claimed(u64, Result<Verdict, ClaimError>),
+    /// The group has confirmed the [end of a run](crate::Member::end_run).
+    RunEnded(u64),
+    /// The id of a [write's](crate::Member::submit) entry, or `None` if it was never sent.
+    Submitted(u64, Option<MessageId>),
+    /// The index that the state must reach for a [read](crate::Member::read), or `None` if no quorum answered.
+    ReadIndex(u64, Option<u64>),
+    /// Work for the state machine or its disk.
+    State(Task),
+    /// A request to measure the stored log: see [`Member::handle_usage`](crate::Member::handle_usage).
+    MeasureLog,
+}

@@ -1,0 +1,92 @@
+//! Log compaction: when to take snapshots of the log, and when a prefix of it may be deleted.
+
+use std::time::{Duration, Instant};
+
+use group::{Group, Now};
+use tracing::warn;
+
+use crate::state::Replica;
+
+/// The pause between two measurements of the log.
+const MEASURE_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The least number of snapshots within what is kept. The log is cut at one, so this is how exact the limit is.
+const SNAPSHOTS: u32 = 8;
+
+/// How much of the log a member keeps.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Limit {
+    /// The latest entries, up to this many bytes.
+    Bytes(u64),
+    /// The entries up to this age.
+    Age(Duration),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Retention {
+    limit: Limit,
+    /// `None` before the admission, and while the driver measures or deletes.
+    measure_at: Option<Instant>,
+    /// The time at which the last snapshot was requested, and the least size of the log since then.
+    last_snapshot: Option<(Instant, u64)>,
+    has_warned: bool,
+}
+
+impl Retention {
+    pub(crate) fn new(limit: Limit) -> Self {
+        Self { limit, measure_at: None, last_snapshot: None, has_warned: false }
+    }
+
+    /// Schedules the next measurement.
+    pub(crate) fn schedule(&mut self, at_once: bool, now: Instant) {
+        self.measure_at = Some(if at_once { now } else { now + MEASURE_INTERVAL });
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
+        self.measure_at
+    }
+
+    /// Returns true once each time that a measurement is due.
+    pub(crate) fn poll(&mut self, now: Instant) -> bool {
+        self.measure_at.take_if(|due| *due <= now).is_some()
+    }
+
+    /// See [`Member::handle_usage`](crate::Member::handle_usage).
+    pub(crate) fn handle_usage(
+        &mut self,
+        used: u64,
+        expired: Option<(u64, bool)>,
+        group: &mut Group,
+        replica: Option<&mut Replica>,
+        now: Now,
+    ) -> bool {
+        let last = self.last_snapshot.map(|(at, least)| (at, least.min(used)));
+        let recent = last.filter(|(at, least)| match self.limit {
+            Limit::Bytes(most) => used - least < most / u64::from(SNAPSHOTS),
+            Limit::Age(age) => now.instant < *at + age / SNAPSHOTS,
+        });
+        if recent.is_none() {
+            group.request_snapshot(now);
+        }
+        self.last_snapshot = recent.or(Some((now.instant, used)));
+        let may_delete = match (expired, replica) {
+            (Some((index, _)), Some(replica)) => {
+                replica.request_save(index);
+                group.expire(index, now)
+            }
+            (Some((index, false)), None) => group.expire(index, now),
+            (Some((_, true)), None) if !std::mem::replace(&mut self.has_warned, true) => {
+                warn!(
+                    "--keep deletes nothing further: the log has a program's entries, and this member has no state machine to save their result"
+                );
+                false
+            }
+            _ => false,
+        };
+        if !may_delete {
+            self.schedule(false, now.instant);
+        }
+        may_delete
+    }
+}

@@ -1,0 +1,245 @@
+//! The next task of a state machine: to apply the log, save a snapshot, or recover from a gap or a lost history.
+
+use std::time::{Duration, Instant};
+
+use group::extension::Extension;
+use group::service::{Excerpt, Next, Position};
+use group::{Group, Now};
+use tracing::{info, warn};
+
+use super::offers::Offers;
+use crate::output::{Outbox, Output};
+use crate::task::{Outcome, Snapshot, Task};
+
+/// The pause after a snapshot could not be saved or fetched, or the log could not be read.
+const RETRY: Duration = Duration::from_secs(1);
+
+/// The longest wait for an offer. A member that is still saving its state has one when it is asked again.
+const OFFER_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The least bytes of entries between two snapshots that nobody asked for. They only shorten a restart.
+const SNAPSHOT_BYTES: u64 = 128 << 20;
+
+/// After a save, the machine gets this many times as long for applying, unless a peer needs a snapshot.
+const SAVING_PAUSE: u32 = 2;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Replica {
+    phase: Phase,
+    /// The position of the live state.
+    applied: Position,
+    saved: Snapshot,
+    /// False while the disk lacks entries after the snapshot. The member does not vote then.
+    is_complete: bool,
+    /// The bytes of the entries since the snapshot.
+    unsaved: u64,
+    /// The index that retention wants a snapshot to reach, or 0.
+    wanted: u64,
+    may_save_at: Instant,
+    /// The time before which a read or a recovery that has failed is not tried again.
+    retry_at: Option<Instant>,
+    tickets: Tickets,
+    offers: Offers,
+    /// The last warning, which is not repeated.
+    warning: String,
+}
+
+/// What the replica waits for.
+#[derive(Clone, Debug)]
+enum Phase {
+    Idle,
+    Applying,
+    /// The stored entries that follow the state. Without them, a snapshot must reach the index.
+    Reading(Excerpt, u64),
+    /// Offers of a snapshot that fills this gap, until the deadline.
+    Searching(Excerpt, Instant),
+    /// A peer's snapshot, or the initial state.
+    Loading,
+    /// The sync before a save, or the save, which began at this time.
+    Saving(Instant),
+}
+
+/// The progress of the log's writes. Until the disk has the last snapshot that the log installed, it may hold entries that
+/// were never confirmed.
+#[derive(Clone, Copy, Debug, Default)]
+struct Tickets {
+    issued: u64,
+    written: u64,
+    /// The number of those installs, and the ticket of the last.
+    installs: u64,
+    installed: u64,
+}
+
+impl Replica {
+    pub(crate) fn new(saved: Snapshot, log_base: u64, seed: u64, group: &mut Group, now: Now) -> Self {
+        let is_complete = log_base <= saved.position.index();
+        group.handle_state(saved.position.index(), is_complete, now);
+        let (applied, may_save_at, offers) = (saved.position, now.instant, Offers::new(seed));
+        let (phase, (unsaved, wanted, retry_at, tickets, warning)) = (Phase::Idle, Default::default());
+        Self { phase, applied, saved, is_complete, unsaved, wanted, may_save_at, retry_at, tickets, offers, warning }
+    }
+
+    /// Returns true if the input concerns nobody else.
+    pub(crate) fn handle_extension(&mut self, extension: &Extension) -> bool {
+        self.offers.handle_extension(extension)
+    }
+
+    pub(crate) fn handle_write(&mut self, ticket: u64) {
+        self.tickets.issued = ticket;
+    }
+
+    pub(crate) fn handle_written(&mut self, ticket: u64) {
+        self.tickets.written = ticket;
+    }
+
+    pub(crate) fn request_save(&mut self, index: u64) {
+        self.wanted = index;
+    }
+
+    pub(crate) fn handle_outcome(&mut self, outcome: Outcome, group: &mut Group, outbox: &mut Outbox, now: Now) {
+        match (std::mem::replace(&mut self.phase, Phase::Idle), outcome) {
+            (Phase::Applying, Outcome::Applied(position)) => self.applied = position,
+            (Phase::Reading(gap, index), Outcome::Read(entries)) => match gap.clone().fill(entries) {
+                Some(excerpt) => self.apply(excerpt, group, outbox, now),
+                None => {
+                    self.report(false, group, outbox, now);
+                    self.offers.ask(index, outbox);
+                    self.phase = Phase::Searching(gap, now.instant + OFFER_TIMEOUT);
+                }
+            },
+            (Phase::Reading(..), Outcome::Failed(why)) => self.retry(format!("cannot read the log: {why}"), now),
+            (Phase::Loading, Outcome::Loaded(snapshot)) => {
+                (self.applied, self.saved, self.unsaved) = (snapshot.position, snapshot, 0);
+                // After a reset, only the first entries show whether the disk has them all.
+                if snapshot != Snapshot::default() {
+                    info!(index = self.applied.index(), bytes = snapshot.size, "took the state of another member");
+                    self.warning.clear();
+                    self.report(true, group, outbox, now);
+                }
+            }
+            (Phase::Loading, Outcome::Failed(why)) => self.retry_recovery(&why, now),
+            // State that is ahead of the stored log could turn out to be of a history that a takeover leaves.
+            (Phase::Saving(began), Outcome::Synced(confirmed)) if self.applied.index() <= confirmed => {
+                self.begin(Phase::Saving(began), Task::Save, outbox);
+            }
+            (Phase::Saving(began), outcome) => {
+                self.may_save_at = now.instant + (now.instant - began) * SAVING_PAUSE;
+                if let Outcome::Saved(snapshot) = outcome {
+                    (self.saved, self.unsaved) = (snapshot, 0);
+                    self.report(self.is_complete, group, outbox, now);
+                } else if let Outcome::Failed(why) = outcome {
+                    self.may_save_at += RETRY;
+                    self.warn(format!("cannot save the state, so the log keeps growing: {why}"));
+                }
+                self.offers.answer(self.saved, outbox);
+            }
+            (phase, _) => self.phase = phase,
+        }
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
+        if let Phase::Searching(_, deadline) = self.phase { Some(deadline) } else { self.retry_at }
+    }
+
+    /// Begins the next task, if there is one and the last is done. Returns true if there was work.
+    pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+        let installs = group.history().log().leaps();
+        if self.tickets.installs != installs {
+            (self.tickets.installs, self.tickets.installed) = (installs, self.tickets.issued);
+        }
+        self.retry_at.take_if(|due| *due <= now.instant);
+        match &self.phase {
+            Phase::Idle if self.is_save_due(now.instant) => self.begin(Phase::Saving(now.instant), Task::Sync, outbox),
+            Phase::Idle => {
+                self.wanted = 0;
+                self.offers.answer(self.saved, outbox);
+                return self.retry_at.is_none() && self.follow_log(group, outbox, now);
+            }
+            Phase::Searching(gap, deadline) => {
+                // Peers get their answers meanwhile, or two members with gaps would wait for each other.
+                self.offers.answer(self.saved, outbox);
+                match self.offers.choose(gap) {
+                    Some((peer, offer)) => self.begin(Phase::Loading, Task::Install(peer, offer), outbox),
+                    None if self.offers.have_all_answered() || *deadline <= now.instant => {
+                        self.retry_recovery("no member in reach has one", now);
+                    }
+                    None => return false,
+                }
+            }
+            Phase::Loading => {
+                self.offers.answer(self.saved, outbox);
+                return false;
+            }
+            Phase::Applying | Phase::Reading(..) | Phase::Saving(_) => return false,
+        }
+        true
+    }
+
+    /// Takes what follows the state in the log. Returns false if there is nothing to do yet.
+    fn follow_log(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+        let log = group.history().log();
+        match self.applied.next(log) {
+            None if self.is_complete => return false,
+            None => self.report(true, group, outbox, now),
+            Some(Next::Entries(excerpt)) => self.apply(excerpt, group, outbox, now),
+            Some(Next::Stored(_)) if self.tickets.written < self.tickets.installed => return false,
+            Some(Next::Stored(gap)) => {
+                self.begin(Phase::Reading(gap, log.first_in_memory() - 1), Task::Read(self.applied.index()), outbox);
+            }
+            Some(_) => {
+                warn!("the state followed a history that has given way to another, and is built again");
+                self.saved = Snapshot::default();
+                self.report(false, group, outbox, now);
+                self.begin(Phase::Loading, Task::Reset, outbox);
+            }
+        }
+        true
+    }
+
+    /// Returns true if a snapshot of the live state would cover an index that somebody wants and the last one lacks.
+    fn is_save_due(&self, now: Instant) -> bool {
+        let would_cover = |index| self.saved.position.index() < index && index <= self.applied.index();
+        let is_old = self.unsaved >= SNAPSHOT_BYTES.max(2 * self.saved.size);
+        self.offers.wanted().any(would_cover) || self.may_save_at <= now && (is_old || would_cover(self.wanted))
+    }
+
+    fn apply(&mut self, excerpt: Excerpt, group: &mut Group, outbox: &mut Outbox, now: Now) {
+        if !self.is_complete {
+            self.report(true, group, outbox, now);
+        }
+        self.unsaved += excerpt.bytes() as u64;
+        self.begin(Phase::Applying, Task::Apply(excerpt), outbox);
+    }
+
+    fn begin(&mut self, phase: Phase, task: Task, outbox: &mut Outbox) {
+        self.phase = phase;
+        outbox.push_back(Output::State(task));
+    }
+
+    /// Tells the group what the snapshot covers, and whether the stored log goes on from there.
+    fn report(&mut self, is_complete: bool, group: &mut Group, outbox: &mut Outbox, now: Now) {
+        self.is_complete = is_complete;
+        outbox.push_back(Output::State(Task::RefuseReads(!is_complete)));
+        group.handle_state(self.saved.position.index(), is_complete, now);
+    }
+
+    fn retry_recovery(&mut self, why: &str, now: Now) {
+        let index = self.applied.index();
+        let warning = format!(
+            "the log lacks the entries after #{index}, and a snapshot must replace them before this member can vote: {why}"
+        );
+        self.retry(warning, now);
+    }
+
+    fn retry(&mut self, warning: String, now: Now) {
+        (self.phase, self.retry_at) = (Phase::Idle, Some(now.instant + RETRY));
+        self.warn(warning);
+    }
+
+    fn warn(&mut self, warning: String) {
+        if self.warning != warning {
+            warn!("{warning}");
+            self.warning = warning;
+        }
+    }
+}

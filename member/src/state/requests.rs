@@ -1,0 +1,63 @@
+//! The application's writes and linearizable reads, while they wait for a quorum.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use group::{Group, Now};
+
+use crate::output::{Outbox, Output};
+
+/// The longest wait for a quorum, or for room in the backlog.
+pub const QUORUM_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Each request has its deadline and number, and the oldest is first.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Requests {
+    /// The writes, with the kind and bytes of their entries.
+    writes: VecDeque<(Instant, u64, u16, Bytes)>,
+    /// The reads, with the barriers that they wait for.
+    reads: VecDeque<(Instant, u64, u64)>,
+}
+
+impl Requests {
+    pub(crate) fn submit(&mut self, request: u64, kind: u16, bytes: Bytes, now: Instant) {
+        self.writes.push_back((now + QUORUM_TIMEOUT, request, kind, bytes));
+    }
+
+    pub(crate) fn retain_writes(&mut self, is_wanted: impl Fn(u64) -> bool) {
+        self.writes.retain(|(_, request, ..)| is_wanted(*request));
+    }
+
+    pub(crate) fn read(&mut self, request: u64, group: &mut Group, now: Now) {
+        self.reads.push_back((now.instant + QUORUM_TIMEOUT, request, group.request_barrier(now)));
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
+        self.writes.front().map(|write| write.0).into_iter().chain(self.reads.front().map(|read| read.0)).min()
+    }
+
+    /// Answers every request that can go on or has timed out. Writes are appended in a row, so that they form one batch.
+    /// Returns true if there was any.
+    pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+        let before = outbox.len();
+        while let Some(&(deadline, request, barrier)) = self.reads.front() {
+            let index = group.barrier().filter(|(passed, _)| barrier <= *passed).map(|(_, index)| index);
+            if index.is_none() && now.instant < deadline {
+                break;
+            }
+            self.reads.pop_front();
+            outbox.push_back(Output::ReadIndex(request, index));
+        }
+        while let Some((deadline, request, kind, bytes)) = self.writes.front() {
+            let may_append = group.has_quorum() && group.has_room();
+            if !may_append && now.instant < *deadline {
+                break;
+            }
+            let id = may_append.then(|| group.append(*kind, bytes.clone(), now).ok()).flatten();
+            outbox.push_back(Output::Submitted(*request, id));
+            self.writes.pop_front();
+        }
+        before < outbox.len()
+    }
+}

@@ -1,0 +1,167 @@
+//! One-time invitations, and their file in the data directory.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use secure::{Invitation, InviteError, Secret, Zeroizing};
+use thiserror::Error;
+use tracing::warn;
+use transport::{Mesh, Ticket, TicketState, runtime};
+
+use crate::admission::private_file::{self, PrivateFile, PrivateFileError};
+
+/// The longest such file in bytes: 128 tickets of at most 100 bytes, and a comment.
+const MAX_BYTES: usize = 16 * 1024;
+
+/// The reasons why there is no one-time invitation.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+pub enum InviteOnceError {
+    /// The group has no secret to hand out.
+    #[error("this group has no secret, so nobody needs an invitation: `--leader` is enough")]
+    Open,
+    /// Too many such invitations are open.
+    #[error("too many one-time invitations are open: wait until somebody uses one, or until one expires")]
+    Full,
+    /// The name of the group does not fit.
+    #[error(transparent)]
+    Invitation(#[from] InviteError),
+}
+
+/// Makes an invitation that lets one newcomer in through this member.
+pub(crate) fn invite(mesh: &Mesh, group: &str, lifetime: Duration) -> Result<Invitation, InviteOnceError> {
+    let gives = mesh.secrets().first().id();
+    if gives == Secret::open().id() {
+        return Err(InviteOnceError::Open);
+    }
+    let (secret, me) = (Secret::random(), mesh.me());
+    let invitation = Invitation::once(group, secret.clone(), me.id, mesh.addresses())?;
+    let ticket = Ticket { secret, state: TicketState::Open { left: lifetime, gives } };
+    if mesh.add_ticket(ticket) { Ok(invitation) } else { Err(InviteOnceError::Full) }
+}
+
+/// Restores the tickets of the last run, and keeps the file up to date until the mesh has closed.
+pub(crate) async fn keep(directory: PathBuf, mesh: Mesh) {
+    // The disk may take a while, and the member must not wait for it.
+    let path = directory.join("tickets");
+    let file = path.clone();
+    match on_a_thread(&path, move || restore(&file)).await {
+        Ok(tickets) => tickets.into_iter().for_each(|ticket| _ = mesh.add_ticket(ticket)),
+        Err(error) => warn!(%error, "earlier one-time invitations no longer work"),
+    }
+    let mut goes_on = true;
+    while goes_on {
+        goes_on = mesh.tickets_changed().await;
+        let tickets = mesh.tickets();
+        let file = path.clone();
+        if let Err(error) = on_a_thread(&path, move || write(&file, &tickets)).await {
+            warn!(%error, "one-time invitations may work again after a restart");
+        }
+    }
+}
+
+/// Works with a file that may be slow.
+async fn on_a_thread<T: Send + 'static>(
+    path: &Path,
+    work: impl FnOnce() -> Result<T, PrivateFileError> + Send + 'static,
+) -> Result<T, PrivateFileError> {
+    let done = runtime::spawn_blocking(work).await;
+    done.unwrap_or_else(|source| Err(PrivateFileError::System { path: path.to_owned(), source }))
+}
+
+/// Reads the tickets of the last run.
+fn restore(path: &Path) -> Result<Vec<Ticket>, PrivateFileError> {
+    if !path.exists() {
+        return Ok(Vec::new());
+    }
+    private_file::reclaim(path);
+    let text = PrivateFile::open(path)?.read(MAX_BYTES)?;
+    Ok(text.lines().filter_map(|line| read(line, unix_time())).collect())
+}
+
+fn write(path: &Path, tickets: &[Ticket]) -> Result<(), PrivateFileError> {
+    if tickets.is_empty() && !path.exists() {
+        return Ok(());
+    }
+    // A string that grew would leave copies behind.
+    let mut text = Zeroizing::new(String::with_capacity(MAX_BYTES));
+    text.push_str(
+        "# One-time invitations. An open one: seconds left, Unix time of its end, id of the secret, ticket.\n",
+    );
+    for Ticket { secret, state } in tickets {
+        let state = match state {
+            TicketState::Open { left, gives } => {
+                let left = left.as_secs();
+                format!("{left} {} {gives}", unix_time().saturating_add(left))
+            }
+            TicketState::Used => "used".into(),
+            TicketState::Expired => "expired".into(),
+        };
+        [&state, " ", &secret.to_text(), "\n"].into_iter().for_each(|part| text.push_str(part));
+    }
+    if fs::exists(path).unwrap_or(false) {
+        private_file::replace(path, &text)
+    } else {
+        private_file::create(path, &text)
+    }
+}
+
+/// Reads a line of the file at a Unix time. The clock of the system also counts while no member runs. It may be wrong,
+/// so a ticket never has more time than before.
+fn read(line: &str, now: u64) -> Option<Ticket> {
+    // The line of a ticket has two words.
+    let state = line.rsplitn(3, ' ').nth(2)?;
+    let secret = line[state.len()..].trim_start().parse().ok()?;
+    let state = match state.split(' ').collect::<Vec<_>>()[..] {
+        ["used"] => TicketState::Used,
+        [left, until, gives] => {
+            let (left, until): (u64, u64) = (left.parse().ok()?, until.parse().ok()?);
+            let left = Duration::from_secs(left.min(until.saturating_sub(now)));
+            TicketState::Open { left, gives: gives.parse().ok()? }
+        }
+        // Earlier versions did not note the secret of the group, which may have changed since.
+        _ => TicketState::Expired,
+    };
+    Some(Ticket { secret, state })
+}
+
+/// Returns the seconds since 1970.
+fn unix_time() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tickets_come_back_from_their_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("tickets");
+        write(&path, &[]).unwrap();
+        assert!(!path.exists(), "most members never invite anybody so");
+        let (left, gives) = (Duration::from_secs(7), Secret::random().id());
+        let states = [TicketState::Open { left, gives }, TicketState::Used, TicketState::Expired];
+        let tickets = states.map(|state| Ticket { secret: Secret::random(), state });
+        for _ in 0..2 {
+            write(&path, &tickets).unwrap();
+        }
+        let text = PrivateFile::open(&path).unwrap().read(MAX_BYTES).unwrap();
+        // A clock that was set back gives no more time.
+        let found = text.lines().filter_map(|line| read(line, 0)).map(|ticket| (ticket.secret.id(), ticket.state));
+        assert_eq!(found.collect::<Vec<_>>(), tickets.map(|ticket| (ticket.secret.id(), ticket.state)));
+        assert_eq!(restore(&path).unwrap().len(), 3);
+    }
+
+    #[test]
+    fn a_ticket_ages_while_its_member_is_away() {
+        let (ticket, gives) = (Secret::random().to_text(), Secret::random().id());
+        let state = |line: &str, now| read(&format!("{line} {}", *ticket), now).map(|ticket| ticket.state);
+        let open = |left| Some(TicketState::Open { left: Duration::from_secs(left), gives });
+        let line = format!("60 1000 {gives}");
+        assert_eq!([990, 2000].map(|now| state(&line, now)), [10, 0].map(open));
+        // Lines of earlier versions.
+        let states = ["60", "used", "expired"].map(|line| state(line, 0).unwrap());
+        assert_eq!(states, [TicketState::Expired, TicketState::Used, TicketState::Expired]);
+    }
+}

@@ -1,0 +1,335 @@
+//! The commands of the application: what each does, and who may run it. [`table`] has their names and arguments.
+//!
+//! A front end reads the [`Arguments`] in its own form, and shows the [`Outcome`] in its own way.
+
+mod arguments;
+mod error;
+mod fields;
+pub(crate) mod json;
+mod messages;
+pub(crate) mod paging;
+pub(crate) mod plain;
+pub(crate) mod reply;
+mod table;
+pub(crate) mod text;
+pub(crate) mod typed;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+pub(crate) use self::arguments::{Arguments, Motion, Target};
+pub(crate) use self::error::CommandError;
+use self::fields::Tagged;
+pub(crate) use self::reply::{Outcome, Reply};
+pub(crate) use self::table::{COMMANDS, DAY, Definition, Form, read};
+use crate::cli::display::links::links;
+use crate::cli::display::qr;
+use crate::{
+    Delivery, FileId, Index, MessageId, MessageKey, Name, NameRefusal, Node, PeerId, Proposal, ProposalState, Query,
+    RemoveError, RemoveRefusal, RunKey, Status, Token, User, UserRefusal, VoteError,
+};
+
+/// A command with its arguments.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Command {
+    Say {
+        text: String,
+    },
+    Msg {
+        to: String,
+        text: String,
+    },
+    /// A message to everyone that is a reply, or has a key.
+    Post {
+        text: String,
+        reply_to: Option<Target>,
+        key: Option<MessageKey>,
+    },
+    /// A private message that waits while its recipient is away.
+    Keep {
+        to: String,
+        text: String,
+    },
+    Waiting,
+    Retract {
+        message: Target,
+    },
+    Send {
+        path: PathBuf,
+    },
+    Fetch {
+        file: FileId,
+        output: PathBuf,
+    },
+    Nick {
+        name: String,
+    },
+    Members,
+    Leader,
+    Leaders,
+    StepDown {
+        heir: Option<String>,
+    },
+    Held(Held),
+    History(Query),
+    Find(MessageId),
+    Search {
+        words: String,
+        last: usize,
+        before: Option<Index>,
+    },
+    Calc {
+        expression: String,
+    },
+    Propose {
+        text: String,
+    },
+    Vote {
+        on: Motion,
+        consent: bool,
+    },
+    Proposals,
+    Remove {
+        name: String,
+    },
+    Allow {
+        peer: PeerId,
+    },
+    /// An invitation for one newcomer, who must use it within this time.
+    Invite {
+        seconds: u64,
+    },
+    Takeover {
+        lost: Vec<String>,
+    },
+    Status,
+    Doctor,
+    /// The link to this member's page for others.
+    Web,
+    /// Another such link, which revokes the earlier ones.
+    NewWeb,
+    /// The events from now on. Most front ends show them anyway.
+    Events,
+    Leave,
+}
+
+/// A command about something that a connection holds until it ends. Only the control socket carries these out.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Held {
+    Lead,
+    Once(RunKey),
+    /// The exit code of a run, or `None` if it never began.
+    Finish(Option<u8>),
+}
+
+/// What a command means for a user who takes part through this member.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Permission {
+    /// It acts in the user's name.
+    Personal,
+    /// It changes nothing, so the member answers it for anybody.
+    Question,
+    MembersOnly,
+}
+
+impl Command {
+    /// Returns who may run the command, and whether it [waits](Self::waits).
+    fn rules(&self) -> (Permission, bool) {
+        use Permission::{MembersOnly, Personal, Question};
+        match self {
+            Self::Say { .. } | Self::Post { .. } | Self::Waiting | Self::Leave => (Personal, false),
+            Self::Msg { .. } | Self::Keep { .. } | Self::Retract { .. } | Self::Nick { .. } | Self::Vote { .. } => {
+                (Personal, true)
+            }
+            Self::Leader | Self::Leaders | Self::Proposals | Self::Status | Self::Web | Self::Events => {
+                (Question, false)
+            }
+            Self::Members | Self::History(_) | Self::Find(_) | Self::Search { .. } | Self::Calc { .. } => {
+                (Question, true)
+            }
+            Self::Invite { .. } | Self::Takeover { .. } | Self::Doctor | Self::Held(_) => (MembersOnly, false),
+            Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } => (MembersOnly, true),
+            Self::Send { .. } | Self::Fetch { .. } | Self::NewWeb | Self::StepDown { .. } => (MembersOnly, true),
+        }
+    }
+
+    pub(crate) fn permission(&self) -> Permission {
+        self.rules().0
+    }
+
+    /// Returns true if the command asks other members, or the disk. Such commands wait for their replies side by side,
+    /// up to a bound.
+    pub(crate) fn waits(&self) -> bool {
+        self.rules().1
+    }
+
+    /// Carries out the command for a user of this member, if it is permitted.
+    pub(crate) async fn run_as(self, user: &User, node: &Node) -> Outcome {
+        let speaker = node.speaker().for_user(user);
+        match self {
+            Self::Say { text } => Ok(Reply::Said { message: user.say(&text).await? }),
+            Self::Msg { to, text } => {
+                let Delivery { message, delivered } = user.msg(&to, &text).await?.await?;
+                Ok(Reply::Sent { message, delivered, state: None, to, text })
+            }
+            Self::Post { text, reply_to, key } => messages::post(node, speaker.with_key(key), &text, reply_to).await,
+            Self::Keep { to, text } => messages::keep(speaker, to, text).await,
+            Self::Waiting => Ok(Reply::Waiting { messages: speaker.kept().await? }),
+            Self::Retract { message } => messages::retract(node, speaker, message).await,
+            Self::Nick { name } => rename(name, |name| user.rename(name)).await,
+            Self::Vote { .. } => Err(VoteError::NotAnElector.into()),
+            Self::Leave => Ok(Reply::Leaving),
+            question if question.permission() == Permission::Question => question.run(node).await,
+            _ => Err(members_only(node).await),
+        }
+    }
+
+    /// Returns true if nothing happens twice when the command is carried out again.
+    pub(crate) fn is_repeatable(&self) -> bool {
+        !matches!(self, Self::Say { .. } | Self::Post { key: None, .. } | Self::Msg { .. } | Self::Keep { .. })
+    }
+
+    /// Returns true if the reply is a page of the history, which may be long.
+    pub(crate) fn returns_page(&self) -> bool {
+        matches!(self, Self::History(_) | Self::Search { .. })
+    }
+
+    /// Carries out the command.
+    pub(crate) async fn run(self, node: &Node) -> Outcome {
+        let speaker = node.speaker();
+        Ok(match self {
+            Self::Say { text } => Reply::Said { message: node.say(&text).await? },
+            Self::Msg { to, text } => {
+                let Delivery { message, delivered } = node.msg(&to, &text).await?;
+                Reply::Sent { message, delivered, state: None, to, text }
+            }
+            Self::Post { text, reply_to, key } => messages::post(node, speaker.with_key(key), &text, reply_to).await?,
+            Self::Keep { to, text } => messages::keep(speaker, to, text).await?,
+            Self::Waiting => Reply::Waiting { messages: speaker.kept().await? },
+            Self::Retract { message } => messages::retract(node, speaker, message).await?,
+            Self::Send { path } => messages::send(speaker, path).await?,
+            Self::Fetch { file, output } => Reply::Fetched {
+                size: node.archive().save(file, output.clone()).await?,
+                output: output.display().to_string(),
+            },
+            Self::Nick { name } => rename(name, |name| node.rename(name)).await?,
+            Self::Members => Reply::Members(Tagged { list: node.members().await?, tags: node.tags().await? }),
+            Self::Leader => {
+                let Status { leader, fence, .. } = node.status().await?;
+                let mut tags = node.tags().await?;
+                let tags = leader.as_ref().and_then(|leader| tags.remove(&leader.id)).unwrap_or_default();
+                Reply::Leader { leader, fence, lease: node.lease().await?.is_some(), tags }
+            }
+            Self::StepDown { heir } => Reply::SteppedDown { leader: node.step_down(heir.as_deref()).await? },
+            Self::Held(_) => return Err(CommandError::Invalid("only the control socket takes this command".into())),
+            Self::Leaders => Reply::Leaders { leaders: node.leaders().await? },
+            Self::History(query) => messages::history(node, query).await?,
+            Self::Find(id) => messages::find(node, id).await?,
+            Self::Search { words, last, before } => {
+                Reply::Found(paging::keep_last(node.archive().posts(Query::Search(words, last, before)).await?))
+            }
+            Self::Calc { expression } => Reply::Calculated { value: node.calc(&expression).await? },
+            Self::Propose { text } => Reply::Proposed { proposal: node.propose(&text).await? },
+            Self::Vote { on, consent } => vote(node, on, consent).await?,
+            Self::Proposals => Reply::Proposals { proposals: node.proposals().await? },
+            Self::Remove { name } => remove(node, name).await?,
+            Self::Allow { peer } => {
+                node.allow(peer).await?;
+                Reply::Allowed { peer }
+            }
+            Self::Invite { seconds } => {
+                Reply::Invited { invitation: node.access().invite_once(Duration::from_secs(seconds))?, seconds }
+            }
+            Self::Takeover { lost } => {
+                if let lacking @ 1.. = node.disks_lacking().await? {
+                    return Err(CommandError::TooFewDisks(lacking));
+                }
+                node.takeover(lost.clone()).await?;
+                Reply::TakenOver { lost }
+            }
+            Self::Status => Reply::Status {
+                group: node.group().to_owned(),
+                status: node.status().await?.into(),
+                details: Some(node.details().await?),
+            },
+            Self::Doctor => Reply::Diagnosis { findings: node.diagnose().await? },
+            Self::Web => web(&links().ok_or(CommandError::NoPage)?.page, node.lobby().link().await?, None),
+            Self::NewWeb => {
+                // A member without a page revokes as well, and shows the new link to another's.
+                let other = node.lobby().pages().await?.pop().map(|(_, url)| url);
+                let page = links().map(|links| links.page.clone()).or(other).ok_or(CommandError::NoPage)?;
+                let (token, unreached) = node.lobby().replace_link().await?;
+                web(&page, token, Some(unreached))
+            }
+            Self::Events => Reply::Following {},
+            Self::Leave => Reply::Leaving,
+        })
+    }
+}
+
+/// Returns the error for a user who asks for what only members may do.
+pub(crate) async fn members_only(node: &Node) -> CommandError {
+    let refuse = |status: Status| CommandError::Invalid(format!("only members do that: ask {}", status.name));
+    node.status().await.map_or_else(CommandError::from, refuse)
+}
+
+async fn vote(node: &Node, on: Motion, consent: bool) -> Outcome {
+    let id = match on {
+        Motion::Id(id) => id,
+        Motion::Number(number) => {
+            let found = node.proposals().await?.into_iter().find(|proposal| proposal.number == number);
+            match found.ok_or(CommandError::NoProposal(number))? {
+                Proposal { id, state: ProposalState::Open, .. } => id,
+                Proposal { state, .. } => return Ok(Reply::Decided { state, number }),
+            }
+        }
+    };
+    Ok(Reply::Voted { state: node.vote(id, consent).await? })
+}
+
+async fn remove(node: &Node, name: String) -> Outcome {
+    if let Some((id, unreached)) = node.lobby().remove(&name).await? {
+        return Ok(Reply::GuestRemoved { id, notice: LINK_KEPT, unreached, name });
+    }
+    let wanted: Name = name.parse().map_err(|_| RemoveError::from(RemoveRefusal::Unknown))?;
+    if wanted.key() != node.status().await?.name.key() && node.needs_vote_of(wanted.clone()).await? {
+        return Err(CommandError::NeededVoter(wanted));
+    }
+    let id = node.remove(wanted).await?;
+    let is_open = node.status().await?.secrets.is_empty();
+    Ok(Reply::Removed { id, notice: if is_open { OPEN_GROUP } else { SECRET_KEPT }, name })
+}
+
+pub(crate) fn web(page: &str, token: Token, unreached: Option<Vec<Name>>) -> Reply {
+    let link = format!("{page}#{token}");
+    Reply::Web { qr: qr::rows(&link).unwrap_or_default(), link, unreached }
+}
+
+/// Asks for another name, with the function that does it for the member or for a user.
+async fn rename<R>(name: String, rename: impl FnOnce(Name) -> R) -> Outcome
+where
+    R: Future<Output = Result<(), UserRefusal>>,
+{
+    let renamed = match name.parse() {
+        Ok(name) => rename(name).await,
+        Err(invalid) => Err(NameRefusal::Invalid(invalid).into()),
+    };
+    match renamed {
+        Ok(()) => Ok(Reply::Renamed { name }),
+        Err(refusal) => Err(CommandError::of_name(name, refusal)),
+    }
+}
+
+/// The notice about a removed guest.
+const LINK_KEPT: &str = "whoever has the guest URL can join again: @web new revokes it";
+
+/// The notice about a removed member of a group with a secret.
+const SECRET_KEPT: &str = "it still has the group's secret, and can join under another id: change the secret, as \
+                           `folkmoot secret --help` says";
+
+/// The notice about a removed member of a group without a secret.
+const OPEN_GROUP: &str = "this group has no secret, so anybody can join under another id: `folkmoot secret new` makes \
+                          one";
+
+#[cfg(test)]
+mod tests;

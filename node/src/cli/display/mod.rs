@@ -1,0 +1,6 @@
+//! Text for people that several front ends share.
+
+pub(crate) mod announcement;
+pub(crate) mod clock;
+pub(crate) mod links;
+pub(crate) mod qr;

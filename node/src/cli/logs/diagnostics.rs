@@ -1,0 +1,74 @@
+//! The diagnostics on stderr, through `tracing`. `RUST_LOG` sets their level, or else `-v`.
+
+use std::borrow::Cow;
+use std::io::{self, IsTerminal as _, Write};
+use std::sync::OnceLock;
+
+use tracing_subscriber::layer::SubscriberExt as _;
+use tracing_subscriber::util::SubscriberInitExt as _;
+use tracing_subscriber::{EnvFilter, Layer as _};
+
+use crate::cli::logs;
+use crate::cli::stdio::stderr;
+use crate::cli::stdio::stdout::Output;
+
+/// The output for diagnostics while a person types on the terminal that stderr is.
+static ABOVE_THE_PROMPT: OnceLock<Output> = OnceLock::new();
+
+/// Starts tracing. The program calls this once, before the first diagnostic.
+pub(crate) fn start(verbosity: u8, colours: bool) {
+    stderr::start();
+    let mut filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(level(verbosity)));
+    // The line editor would report every key.
+    if let Ok(directive) = "rustyline=off".parse() {
+        filter = filter.add_directive(directive);
+    }
+    let lines = tracing_subscriber::fmt::layer()
+        .with_writer(|| Lines)
+        .with_ansi(colours && io::stderr().is_terminal())
+        // The alternative is `eprintln!`, which panics when stderr is closed.
+        .log_internal_errors(false)
+        .with_filter(filter);
+    tracing_subscriber::registry().with(lines).with(logs::layer()).init();
+}
+
+/// Returns the lowest level that is visible with so many `-v`.
+fn level(verbosity: u8) -> &'static str {
+    match verbosity {
+        0 => "warn",
+        1 => "info",
+        _ => "debug",
+    }
+}
+
+/// Shows diagnostics above the line being typed from now on. On a terminal, stderr would tear that line.
+pub(crate) fn show_through(output: &Output) {
+    if io::stderr().is_terminal() {
+        let _ = ABOVE_THE_PROMPT.set(output.clone());
+    }
+}
+
+/// Shows one line to the person who started the program: above the line being typed, or on stderr.
+pub(crate) fn tell(line: &str) {
+    if !ABOVE_THE_PROMPT.get().is_some_and(|output| output.line(line)) {
+        stderr::write(line);
+    }
+}
+
+/// A writer that takes one formatted diagnostic per write.
+struct Lines;
+
+impl Write for Lines {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let text = String::from_utf8_lossy(bytes);
+        let is_warning =
+            [" WARN", "ERROR"].iter().any(|level| text.chars().take(60).collect::<String>().contains(level));
+        let text = if is_warning { stderr::once(&text).map(Cow::Owned) } else { Some(text) };
+        text.into_iter().for_each(|text| tell(text.trim_end_matches('\n')));
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

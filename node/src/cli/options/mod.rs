@@ -1,0 +1,288 @@
+//! The command line. Only this folder names structopt.
+
+mod admission;
+mod arguments;
+mod asking;
+mod completions;
+mod environment;
+mod gateway;
+mod help;
+mod invite;
+mod network;
+mod page;
+mod run;
+mod secret;
+mod service;
+mod values;
+
+use std::env;
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use secure::{Invitation, is_confidential};
+use structopt::StructOpt;
+use structopt::clap::{Error, ErrorKind};
+
+use self::arguments::Arguments;
+pub(crate) use self::asking::{Asking, Export, Format, Own, Question};
+use self::completions::Completions;
+use self::help::{HELP_WIDTH, SETTINGS, grouped, one_line, without_title};
+pub(crate) use self::invite::InviteOptions;
+pub(crate) use self::run::{CommandLine, Job, Once, Restart};
+use self::run::{JobArguments, OnceArguments};
+pub(crate) use self::secret::SecretCommand;
+use self::values::path;
+use crate::admission::input;
+use crate::cli::admission::invitation::InvitationAt;
+use crate::cli::admission::joining::{Guest, tell_that_it_has_the_secret};
+use crate::cli::process::exit::Failure;
+use crate::cli::process::program;
+use crate::cli::settings::{Admission, Wanted};
+use crate::{Builder, Config, Name, Secrets};
+
+/// The outcome of parsing the command line.
+pub(crate) enum Parsed {
+    /// The text of the help or the version, to print.
+    Told(String),
+    /// The options of a member, to run.
+    Run(Box<Options>),
+    /// The options of a member, and the command to run while it leads.
+    Job(Box<Options>, Job),
+    /// A command to run unless another member does.
+    Once(Once),
+    /// A command for a running member.
+    Ask(Asking),
+    /// A question about a secret file, or a change of it.
+    Secret(SecretCommand),
+    /// The wishes for an invitation, to print.
+    Invite(InviteOptions),
+}
+
+/// The interface of the member.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Mode {
+    /// The console, for a person.
+    Console,
+    /// JSON, for a program.
+    Json {
+        /// True if the program reads no input.
+        events_only: bool,
+    },
+    /// No interface.
+    Headless,
+}
+
+/// The options of a member from the command line.
+#[derive(Clone, Debug)]
+pub(crate) struct Options {
+    /// The interface.
+    pub(crate) mode: Mode,
+    /// The directory for the logs.
+    pub(crate) log_dir: Option<PathBuf>,
+    /// The permissions of the logs, unless they are for their owner alone.
+    pub(crate) log_mode: Option<u32>,
+    /// Settings that probably do not do what the person meant.
+    pub(crate) warnings: Vec<String>,
+    /// The given name, which may be invalid.
+    pub(crate) name: Option<String>,
+    /// The number of `-v` options.
+    pub(crate) verbosity: u8,
+    /// The invitation by which the member joins. [`Options::accept`] takes its content.
+    pub(crate) invitation: Option<InvitationAt>,
+    /// The file for the secret of that invitation.
+    new_secret_file: Option<PathBuf>,
+    /// True if the command line has `--no-color`.
+    no_color: bool,
+    /// The member itself, with a stand-in for its name.
+    wanted: Wanted,
+}
+
+impl Options {
+    /// Returns the settings of a member with the name from the command line.
+    pub(crate) fn wanted(&self) -> Result<Wanted, Failure> {
+        let Some(given) = &self.name else {
+            let what = "--name is missing: say who you are, for example --name alice, or";
+            return Err(Failure::Arguments(format!("{what} see {} --help", program::name())));
+        };
+        let name = Name::from_str(given).map_err(|reason| Failure::Name { given: given.clone(), reason })?;
+        Ok(self.wanted_as(name))
+    }
+
+    /// Returns the settings of a member with this name.
+    pub(crate) fn wanted_as(&self, name: Name) -> Wanted {
+        let mut wanted = self.wanted.clone();
+        wanted.builder.config.name = name;
+        wanted
+    }
+
+    /// Checks that an invitation is to the wanted group.
+    pub(crate) fn check_group(&self, invitation: &Invitation) -> Result<(), Failure> {
+        let (asked, group) = (&self.wanted.builder.config.group, invitation.group());
+        if ![Config::DEFAULT_GROUP, group].contains(&asked.as_str()) {
+            return Err(Failure::Arguments(format!(
+                "the invitation is to the group `{group}`: leave out --group {asked}"
+            )));
+        }
+        Ok(())
+    }
+
+    /// Takes over the group and the addresses of an invitation, and its secret unless a file has one.
+    pub(crate) fn accept(&mut self, invitation: Invitation) {
+        let Wanted { builder: Builder { config, .. }, admission, .. } = &mut self.wanted;
+        config.group = invitation.group().to_owned();
+        config.leaders.extend_from_slice(invitation.addresses());
+        if let Admission::SecretFile(file) = admission {
+            tell_that_it_has_the_secret(file.path(), &config.group);
+        } else {
+            config.secrets = Secrets::new(invitation.secret().clone());
+            *admission = Admission::Invitation(Guest::new(invitation, self.new_secret_file.take()));
+        }
+    }
+
+    /// Returns true if SIGHUP makes the member read its secret file again. It ends a member that a person uses, since a
+    /// closed terminal sends it.
+    pub(crate) fn reads_on_hangup(&self) -> bool {
+        let is_headless = matches!(self.mode, Mode::Headless | Mode::Json { events_only: true });
+        is_headless && (self.new_secret_file.is_some() || matches!(self.wanted.admission, Admission::SecretFile(_)))
+    }
+
+    /// Returns true if a terminal shows more than plain text. `--no-color` and `NO_COLOR` prevent it: see
+    /// <https://no-color.org>.
+    pub(crate) fn wants_colours(&self) -> bool {
+        !self.no_color && env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+    }
+}
+
+/// Parses the command line, which begins with the program's own name. The environment has the options that it lacks.
+pub(crate) fn parse(
+    arguments: impl IntoIterator<Item = OsString>,
+    environment: impl IntoIterator<Item = (OsString, OsString)>,
+) -> Result<Parsed, Failure> {
+    let mut arguments: Vec<_> = arguments.into_iter().collect();
+    let runs = arguments.get(1).is_some_and(|word| word == "run");
+    let command = runs.then(|| run::take_command(&mut arguments)).flatten();
+    if arguments.iter().any(|argument| tells_a_secret(&argument.to_string_lossy())) {
+        let what = "an argument is a secret or an invitation, and all users of this machine can see arguments";
+        return Err(Failure::Arguments(format!(
+            "{what}: give a file, or paste an invitation when `folkmoot join` asks"
+        )));
+    }
+    let program = arguments.first().map_or_else(program::name, |path| program::name_in(path));
+    let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default().to_owned();
+    let help = format!("{program} {word} --help");
+    if ["secret", "invite", "join", "run", "completions"].contains(&&*word) {
+        arguments.remove(1);
+        arguments[0] = format!("{program} {word}").into();
+    }
+    match &*word {
+        "secret" => parse_command(arguments, environment, &help, Parsed::Secret),
+        "invite" => {
+            // Without --once it asks no member, so the variables for one do not concern it. With --once the member that
+            // it asks knows its own directory.
+            let asks = arguments.iter().any(|argument| argument == "--once");
+            let concerning = environment.into_iter().filter(|(name, _)| asks && name != "FOLKMOOT_DATA_DIR");
+            parse_command(arguments, concerning, &help, Parsed::Invite)
+        }
+        "completions" => parse_command(arguments, [], &help, |wanted: Completions| Parsed::Told(wanted.script())),
+        "run" => parse_run(arguments, command, environment.into_iter().collect(), &help),
+        "join" => parse_member(&program, arguments, environment, Some(InvitationAt::Stdin)),
+        option if option.is_empty() || option.starts_with('-') && !asking::has_command(&arguments) => {
+            parse_member(&program, arguments, environment, None)
+        }
+        _ => parse_command(arguments, environment, &format!("{program} help"), Parsed::Ask),
+    }
+}
+
+/// Returns true for an argument, or the value in one, that begins like a secret. An error must not quote it.
+fn tells_a_secret(argument: &str) -> bool {
+    is_confidential(&input::unquote(argument.split_once('=').map_or(argument, |(_, value)| value)))
+}
+
+/// Parses a command other than that of a member. `help` is the command that says more.
+fn parse_command<C: StructOpt>(
+    arguments: Vec<OsString>,
+    environment: impl IntoIterator<Item = (OsString, OsString)>,
+    help: &str,
+    parsed: fn(C) -> Parsed,
+) -> Result<Parsed, Failure> {
+    match parse_both(arguments, environment) {
+        Ok(command) => Ok(parsed(command)),
+        Err(error) if error.kind == ErrorKind::HelpDisplayed => Ok(Parsed::Told(without_title(&error.message))),
+        Err(error) => Err(Failure::Arguments(one_line(&error, help))),
+    }
+}
+
+fn parse_member(
+    program: &str,
+    arguments: Vec<OsString>,
+    environment: impl IntoIterator<Item = (OsString, OsString)>,
+    invitation: Option<InvitationAt>,
+) -> Result<Parsed, Failure> {
+    let version = format!("{program} {}", env!("CARGO_PKG_VERSION"));
+    let environment: Vec<_> = environment.into_iter().collect();
+    match parse_both::<Arguments>(arguments, environment.clone()) {
+        Ok(Arguments { version: true, .. }) => Ok(Parsed::Told(version)),
+        Ok(arguments) => checked::<Arguments>(arguments.into_options(invitation)?, &environment).map(Parsed::Run),
+        Err(error) => match error.kind {
+            ErrorKind::HelpDisplayed => {
+                Ok(Parsed::Told(format!("{version}{}", grouped(&error.message).trim_start_matches(CLAPS_VERSION))))
+            }
+            _ => Err(Failure::Arguments(one_line(&error, &format!("{program} --help")))),
+        },
+    }
+}
+
+/// Parses `folkmoot run`, whose `command` stood behind `--`.
+fn parse_run(
+    arguments: Vec<OsString>,
+    command: Option<CommandLine>,
+    environment: Vec<(OsString, OsString)>,
+    help: &str,
+) -> Result<Parsed, Failure> {
+    let has = |option: &str| arguments.iter().any(|given| given.to_string_lossy().split('=').next() == Some(option));
+    let refuse = |why: &str| Failure::Arguments(format!("{why}; see {help}"));
+    if has("--help") || has("-h") {
+        return Ok(Parsed::Told(run::HELP.into()));
+    }
+    let is_once = has("--once");
+    if is_once == has("--on-leader") {
+        return Err(refuse("choose either --on-leader or --once KEY"));
+    }
+    let command = command.ok_or_else(|| refuse("the command is missing: put it at the end, behind --"))?;
+    let invalid = |error| Failure::Arguments(one_line(&error, help));
+    if is_once {
+        return Ok(Parsed::Once(parse_both::<OnceArguments>(arguments, environment).map_err(invalid)?.with(command)));
+    }
+    let JobArguments { restart, mut member, .. } = parse_both(arguments, environment.clone()).map_err(invalid)?;
+    let stop_after = *member.service.stop_after.get_or_insert(run::STOP_AFTER);
+    let mut options = checked::<JobArguments>(member.into_options(None)?, &environment)?;
+    if matches!(options.mode, Mode::Json { .. }) {
+        return Err(refuse("the command keeps stdout, so leave out --json and use `folkmoot events --json`"));
+    }
+    let Wanted { builder: Builder { extras, .. }, runs_job, .. } = &mut options.wanted;
+    (options.mode, *runs_job) = (Mode::Headless, true);
+    (extras.is_unattended, extras.needs_voters) = (true, Some("run --on-leader"));
+    Ok(Parsed::Job(options, Job { command, restart: restart.unwrap_or_default(), stop_after }))
+}
+
+/// Validates the options of a member, and adds a warning for each variable that the command `C` does not know.
+fn checked<C: StructOpt>(mut options: Options, environment: &[(OsString, OsString)]) -> Result<Box<Options>, Failure> {
+    options.warnings.extend(environment.iter().filter_map(environment::warning::<C>));
+    options.wanted.builder.config.validate().map_err(|error| Failure::Start(error.into()))?;
+    Ok(Box::new(options))
+}
+
+/// Parses a command line, with the options of the environment that it lacks.
+fn parse_both<C: StructOpt>(
+    arguments: Vec<OsString>,
+    environment: impl IntoIterator<Item = (OsString, OsString)>,
+) -> Result<C, Error> {
+    C::from_iter_safe(environment::complete::<C>(arguments, environment)?)
+}
+
+/// The first line of clap's help.
+const CLAPS_VERSION: &str = concat!("node ", env!("CARGO_PKG_VERSION"));
+
+#[cfg(test)]
+mod tests;

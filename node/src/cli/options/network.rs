@@ -1,0 +1,81 @@
+//! The options that say where a member listens, whom it joins and how it detects failures.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use structopt::StructOpt;
+
+use super::values::{address, boolean, member, milliseconds, port, priority, seconds, zoned};
+use crate::cli::discovery;
+use crate::cli::process::exit::Failure;
+use crate::cli::settings::USUAL_PORT;
+use crate::{Address, Config};
+
+// A doc comment here would replace the description of the whole program.
+#[derive(StructOpt)]
+pub(super) struct NetworkOptions {
+    /// A member to join through, leader or not; may be repeated. Without one, the member starts a group
+    #[structopt(name = "leader", long, value_name = "HOST:PORT", number_of_values = 1, parse(try_from_str = member))]
+    leaders: Vec<Address>,
+
+    /// Find members on the local network by itself, and be found there. IFACE is the only interface to search on
+    // An optional value needs `=`, or it would take the next argument.
+    #[structopt(long, value_name = "IFACE", require_equals = true, min_values = 0)]
+    discover: Option<Option<String>>,
+
+    /// The group's name. Members refuse peers of another group [default: default]
+    #[structopt(long, value_name = "NAME")]
+    group: Option<String>,
+
+    /// The longest search for a member to join, in seconds [default: 10]
+    #[structopt(long, value_name = "S", parse(try_from_str = seconds))]
+    join_timeout: Option<Duration>,
+
+    /// The rank in elections, 0 to 65535. The highest leads; among equals the oldest member leads [default: 0]
+    #[structopt(long, value_name = "N", parse(try_from_str = priority))]
+    priority: Option<u16>,
+
+    /// The port for other members; 0 takes any free port [default: with --data-dir the last one, else 8000; a
+    /// member that joins takes another if that is in use]
+    #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
+    port: Option<u16>,
+
+    /// The address to listen on. Anything but loopback needs a secret, or --insecure [default: 127.0.0.1]
+    #[structopt(long, value_name = "IP", parse(try_from_str = zoned))]
+    bind: Option<(IpAddr, u32)>,
+
+    /// The address that other members dial [default: the listening address; on 0.0.0.0, the machine's own]
+    #[structopt(long, value_name = "HOST:PORT", validator = |text| member(&text).map(drop))]
+    advertise: Option<String>,
+
+    /// The time between heartbeats of the leader, and on idle links, in milliseconds [default: 250]
+    #[structopt(long, value_name = "MS", parse(try_from_str = milliseconds))]
+    heartbeat: Option<Duration>,
+
+    /// The silence after which a peer counts as lost, in milliseconds; at least twice the heartbeat. Slow links get up
+    /// to ten times as long [default: 1000]
+    #[structopt(long, value_name = "MS", parse(try_from_str = milliseconds))]
+    timeout: Option<Duration>,
+}
+
+impl NetworkOptions {
+    /// Puts these options into `config`. Returns the settings of the search on the local network, if there is one.
+    pub(super) fn apply(self, config: &mut Config) -> Result<Option<discovery::Settings>, Failure> {
+        // Other members dial the advertised port, so this member must listen on it.
+        config.any_port = self.port.is_none() && self.advertise.is_none();
+        config.port = self.port.unwrap_or(USUAL_PORT);
+        (config.bind, config.zone) = self.bind.unwrap_or((config.bind, config.zone));
+        config.advertise =
+            self.advertise.map(|text| address(&text, config.port)).transpose().map_err(Failure::Arguments)?;
+        config.leaders = self.leaders;
+        config.group = self.group.unwrap_or_else(|| config.group.clone());
+        config.priority = self.priority.unwrap_or(config.priority);
+        config.join_timeout = self.join_timeout.unwrap_or(config.join_timeout);
+        config.heartbeat = self.heartbeat.unwrap_or(config.heartbeat);
+        config.timeout = self.timeout.unwrap_or(config.timeout);
+        Ok(self.discover.and_then(|value| match value.as_deref().and_then(boolean) {
+            Some(is_on) => is_on.then_some(discovery::Settings { interface: None }),
+            None => Some(discovery::Settings { interface: value }),
+        }))
+    }
+}

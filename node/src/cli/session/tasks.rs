@@ -1,0 +1,66 @@
+//! The commands that wait for other members, beside the session.
+
+use futures::future::{self, BoxFuture};
+use futures::stream::{FuturesUnordered, SelectNextSome};
+use futures::{FutureExt as _, StreamExt as _};
+
+use crate::Node;
+use crate::cli::command::paging::MAX_BEFORE_PAGE_BYTES;
+use crate::cli::command::{Command, CommandError, Outcome, Reply};
+use crate::cli::process::exit::ExitReason;
+
+/// The commands that wait for others, which may take long and run beside the session. Each ends with its answer, which
+/// is shown after the events from before it.
+#[derive(Default)]
+pub(crate) struct Tasks(FuturesUnordered<BoxFuture<'static, Answer>>);
+
+/// Shows the answer to a command.
+pub(crate) type Answer = Box<dyn FnOnce() + Send>;
+
+impl Tasks {
+    /// The most commands that may wait at once. Each holds a line of input.
+    pub(crate) const MAX_OPEN: usize = 1024;
+
+    /// Carries out a command, and passes its outcome to `answer`. Returns a reason if the member is to leave.
+    ///
+    /// Commands that wait for others run beside the session. `unread` is the number of bytes that wait for the reader
+    /// of the answer.
+    pub(crate) async fn carry_out(
+        &mut self,
+        command: Command,
+        node: &Node,
+        unread: usize,
+        answer: impl FnOnce(&Outcome) + Send + 'static,
+    ) -> Option<ExitReason> {
+        if command.returns_page() && unread > MAX_BEFORE_PAGE_BYTES {
+            answer(&Err(CommandError::Unread));
+        } else if !command.waits() {
+            match command.run(node).await {
+                Ok(Reply::Leaving) => return Some(ExitReason::Asked),
+                outcome => answer(&outcome),
+            }
+        } else if self.0.len() < Self::MAX_OPEN {
+            let node = node.clone();
+            let mut task = async move {
+                let outcome = command.run(&node).await;
+                Box::new(move || answer(&outcome)) as Answer
+            }
+            .boxed();
+            // It begins before the next command, so that the two take effect in their order.
+            let answered = (&mut task).now_or_never();
+            self.0.push(answered.map_or(task, |answer| future::ready(answer).boxed()));
+        } else {
+            answer(&Err(CommandError::Busy(Self::MAX_OPEN)));
+        }
+        None
+    }
+
+    /// Returns the next answer, once there is one.
+    pub(crate) fn next(&mut self) -> SelectNextSome<'_, FuturesUnordered<BoxFuture<'static, Answer>>> {
+        self.0.select_next_some()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}

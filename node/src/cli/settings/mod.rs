@@ -1,0 +1,57 @@
+//! What the command line asks of a member.
+
+pub(crate) mod place;
+pub(crate) mod public_url;
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use crate::cli::admission::joining::Guest;
+use crate::cli::discovery;
+use crate::cli::settings::place::Place;
+use crate::cli::settings::public_url::PublicUrl;
+use crate::{AllowFile, Builder, SecretFile};
+
+/// The port of a member without `--port`.
+pub(crate) const USUAL_PORT: u16 = 8000;
+
+/// The member that the command line asks for.
+#[derive(Clone, Debug)]
+pub(crate) struct Wanted {
+    pub(crate) builder: Builder,
+    pub(crate) admission: Admission,
+    /// The list of allowed members, which the member follows.
+    pub(crate) allow_file: Option<AllowFile>,
+    /// The place of its control socket.
+    pub(crate) control: Place,
+    /// The settings of its page, if it has one.
+    pub(crate) page: Option<PageSettings>,
+    /// True for `run --on-leader`.
+    pub(crate) runs_job: bool,
+    /// The search on the local network, if the person wants it.
+    pub(crate) discovery: Option<discovery::Settings>,
+}
+
+/// The source of a member's secrets.
+#[derive(Clone, Debug)]
+pub(crate) enum Admission {
+    /// The group has no secret.
+    Open,
+    /// A file, which the member follows.
+    SecretFile(SecretFile),
+    /// An invitation.
+    Invitation(Guest),
+}
+
+/// The settings of the page.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct PageSettings {
+    /// The address to listen on.
+    pub(crate) address: SocketAddr,
+    /// The host that others dial, if the owner named one.
+    pub(crate) advertised: Option<String>,
+    /// The address behind a reverse proxy.
+    pub(crate) url: Option<PublicUrl>,
+    /// The directory that keeps the links.
+    pub(crate) data_dir: Option<PathBuf>,
+}

@@ -1,0 +1,151 @@
+//! The start of a member, and the notices about its port.
+
+pub(crate) mod watchdog;
+
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use futures::future::{OptionFuture, join, pending, select};
+use tracing::warn;
+
+use crate::cli::admission::following::{follow, follow_list};
+use crate::cli::admission::{joining, knock};
+use crate::cli::control::{self, Control};
+use crate::cli::discovery::Search;
+use crate::cli::logs::diagnostics;
+use crate::cli::process::exit::Failure;
+use crate::cli::session::Member;
+use crate::cli::settings::place::{self, Place};
+use crate::cli::settings::{Admission, USUAL_PORT, Wanted};
+use crate::cli::web::Page;
+use crate::platform::process::{hangups, report_ready};
+use crate::text::escape;
+use crate::{BuildError, Builder, Config, Events, Node, StartError, runtime};
+
+/// Starts a member with the secrets that it was given, and with its control socket and its page.
+pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
+    let Wanted { mut builder, admission, allow_file, control: place, page, runs_job, discovery } = wanted;
+    let config = &mut builder.config;
+    if config.insecure && config.has_secret() {
+        warn!("--insecure does nothing beside a secret: leave it out");
+    }
+    let socket = control::open(&place)?;
+    let page = page.map(Page::listen).transpose()?;
+    // A one-time invitation is used up here, after all that may fail before.
+    if let Admission::Invitation(guest) = &admission {
+        guest.enter(config).await?;
+    }
+    let mut search = discovery.map(|settings| Search::begin(&settings, config)).transpose()?;
+    if let Some(search) = &mut search {
+        search.find(config).await?;
+    }
+    // During the start a hangup must not end the process either.
+    let hangups = hangups().map_err(|source| Failure::System { what: "listen for signals", source })?;
+    let config = config.clone();
+    let started = while_explaining(builder, |why| async {
+        let why = move || why.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let on_page = OptionFuture::from(page.as_ref().map(|page| page.explain_wait(why.clone())));
+        join(on_page, control::explain_wait(socket.as_ref(), &place, &config, why)).await;
+    });
+    let (node, events) = report_start(started.await, &config).await?;
+    let file = match admission {
+        Admission::Open => None,
+        Admission::SecretFile(file) => Some(file),
+        Admission::Invitation(guest) => joining::keep(guest.secret_file, &config),
+    };
+    if let Some(file) = file {
+        runtime::spawn(follow(file, hangups, node.clone()));
+    }
+    if let Some(file) = allow_file {
+        runtime::spawn(follow_list(file, node.clone()));
+    }
+    if let Some(page) = page {
+        page.serve(&node).await?;
+    }
+    // A service often has no runtime directory, and its job is promised a socket.
+    let spare = config.data_dir.as_ref().filter(|_| runs_job && place == Place::Usual && place::directory().is_none());
+    let socket = socket.or_else(|| control::open(&Place::At(spare?.join("control.sock"))).ok()?);
+    let control = Control::start(socket, &place, &node);
+    let discovery = search.map(|search| search.announce(&node, config));
+    let socket = control.as_ref().map(|control| control.path().to_owned());
+    report_ready(&escape(&format!("a member of the group {} at {}", node.group(), node.address())));
+    runtime::spawn(watchdog::feed(Some(node.clone())));
+    Ok(Member { node, events, socket, services: Box::new((discovery, control)) })
+}
+
+/// Starts a member. If it has to wait for the founding of its group, `explain` runs meanwhile with the latest reason.
+async fn while_explaining<F>(
+    builder: Builder,
+    explain: impl FnOnce(Arc<Mutex<String>>) -> F,
+) -> Result<(Node, Events), BuildError>
+where
+    F: Future<Output = ()>,
+{
+    let (why, (tell, told)) = (Arc::<Mutex<String>>::default(), async_channel::bounded(1));
+    let latest = why.clone();
+    let builder = builder.on_obstacle(move |obstacle| {
+        *latest.lock().unwrap_or_else(PoisonError::into_inner) = obstacle.to_string();
+        // The other founders may take days, which is no failure of this start.
+        report_ready(&escape(&obstacle.to_string()));
+        let _ = tell.try_send(());
+    });
+    let explaining = async {
+        if told.recv().await.is_ok() {
+            join(explain(why), watchdog::feed(None)).await;
+        }
+        pending().await
+    };
+    select(pin!(builder.start()), pin!(explaining)).await.factor_first().0
+}
+
+/// Takes the outcome of a start, and reports the port if nobody could expect it.
+///
+/// # Errors
+///
+/// The member did not start. If a member of the same group holds a founder's port, the error names that member. Perhaps
+/// the person meant to join it.
+async fn report_start(started: Result<(Node, Events), BuildError>, config: &Config) -> Result<(Node, Events), Failure> {
+    match started {
+        Ok((node, events)) => {
+            let address = node.address();
+            // A member without a data directory has no port of last time, so a person expects the usual one.
+            let is_usual = config.data_dir.is_none() && address.as_str().ends_with(&format!(":{USUAL_PORT}"));
+            if config.any_port && !is_usual {
+                diagnostics::tell(&format!("listening on {address}: --port chooses another port"));
+            }
+            Ok((node, events))
+        }
+        Err(BuildError::Start(StartError::Listen(error))) => match error.taken() {
+            Some(address) if config.leaders.is_empty() => {
+                let holder = knock::who_is_at(&reachable(address).into(), config).await;
+                Err(Failure::PortTaken { address, by: holder.ok().map(|peer| peer.name) })
+            }
+            _ => Err(StartError::Listen(error).into()),
+        },
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Returns an address that reaches a listener on this one.
+fn reachable(listening: SocketAddr) -> SocketAddr {
+    match listening {
+        SocketAddr::V4(address) if address.ip().is_unspecified() => ([127, 0, 0, 1], address.port()).into(),
+        SocketAddr::V6(address) if address.ip().is_unspecified() => ([0, 0, 0, 0, 0, 0, 0, 1], address.port()).into(),
+        address => address,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn who_listens_everywhere_is_found_on_loopback() {
+        for (listening, found) in
+            [("0.0.0.0:8000", "127.0.0.1:8000"), ("[::]:8", "[::1]:8"), ("192.0.2.1:8000", "192.0.2.1:8000")]
+        {
+            assert_eq!(reachable(listening.parse().unwrap()), found.parse().unwrap());
+        }
+    }
+}

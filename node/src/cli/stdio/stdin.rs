@@ -1,0 +1,201 @@
+//! The lines of stdin. A thread of its own reads them, since reading blocks.
+
+use std::io::{self, BufRead, BufReader, Read, Write as _};
+use std::thread;
+use std::time::Duration;
+
+use futures::SinkExt as _;
+use futures::channel::mpsc;
+
+use crate::admission::input::{BOM, Utf16};
+
+/// The longest line that the reader keeps, in bytes: 16 times the longest text, since JSON may escape every character.
+pub(crate) const MAX_LINE_BYTES: usize = 1 << 20;
+
+/// The most lines that may wait for the session. Then the reader waits. Each has at most [`MAX_LINE_BYTES`].
+pub(crate) const MAX_LINES_WAITING: usize = 32;
+
+/// The pause before another read of a stdin that somebody made non-blocking.
+const RETRY: Duration = Duration::from_millis(10);
+
+/// A piece of input.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Input {
+    /// A line, without its end.
+    Line(String),
+    /// A line longer than [`MAX_LINE_BYTES`], without its text.
+    TooLong,
+    /// A line that is not UTF-8, without its text.
+    NotUtf8,
+    /// The end of the input.
+    End,
+    /// Ctrl-C, typed at a prompt.
+    Interrupted,
+}
+
+/// Starts to read stdin until its end.
+pub(crate) fn lines() -> io::Result<mpsc::Receiver<Input>> {
+    let (lines, received) = mpsc::channel(MAX_LINES_WAITING);
+    thread::Builder::new().name("stdin".into()).spawn(move || forward(in_utf8(io::stdin().lock()), lines))?;
+    Ok(received)
+}
+
+fn in_utf8(mut reader: impl BufRead + 'static) -> Box<dyn BufRead> {
+    let start = reader.fill_buf();
+    // A terminal reports the end of input only once.
+    if matches!(start, Ok([])) {
+        return Box::new(io::empty());
+    }
+    match start.ok().and_then(Utf16::detect) {
+        Some(order) => Box::new(BufReader::new(Transcoder(reader, order))),
+        None => Box::new(reader),
+    }
+}
+
+/// Reads UTF-16 as UTF-8, one character at a time so that it never waits for more than a line.
+struct Transcoder<R>(R, Utf16);
+
+impl<R: Read> Read for Transcoder<R> {
+    fn read(&mut self, mut into: &mut [u8]) -> io::Result<usize> {
+        let mut unit = [0; 2];
+        let units = std::iter::from_fn(|| self.0.read_exact(&mut unit).ok().map(|()| self.1.unit(unit)));
+        let Some(decoded) = char::decode_utf16(units).next() else { return Ok(0) };
+        into.write(decoded.map_err(io::Error::other)?.encode_utf8(&mut [0; 4]).as_bytes())
+    }
+}
+
+/// Forwards line by line until the end, or until the receiver is gone.
+fn forward(mut reader: impl BufRead, mut lines: mpsc::Sender<Input>) {
+    let mut is_first = true;
+    loop {
+        let input = next(&mut reader);
+        let input = if std::mem::take(&mut is_first) { without_mark(input) } else { input };
+        let last = input == Input::End;
+        if transport::runtime::block_on(lines.send(input)).is_err() || last {
+            return;
+        }
+    }
+}
+
+/// Removes the byte order mark that some editors put before the first line of a file.
+fn without_mark(input: Input) -> Input {
+    match input {
+        Input::Line(line) => Input::Line(line.strip_prefix(BOM).map(ToOwned::to_owned).unwrap_or(line)),
+        input => input,
+    }
+}
+
+/// Reads the next line. An error of the operating system counts as the end of the input.
+fn next(reader: &mut impl BufRead) -> Input {
+    let mut line = Partial::default();
+    loop {
+        let chunk = match reader.fill_buf() {
+            Ok(chunk) => chunk,
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                thread::sleep(RETRY);
+                continue;
+            }
+            Err(error) => {
+                tracing::warn!(%error, "cannot read stdin: the input ends here");
+                return Input::End;
+            }
+        };
+        let (taken, input) = line.take(chunk);
+        reader.consume(taken);
+        if let Some(input) = input {
+            return input;
+        }
+    }
+}
+
+/// A line that arrives in parts.
+#[derive(Debug, Default)]
+pub(crate) struct Partial {
+    bytes: Vec<u8>,
+    /// The length so far, which may exceed [`MAX_LINE_BYTES`]. The bytes do not.
+    length: usize,
+}
+
+impl Partial {
+    /// Takes the next part from a chunk of input. An empty chunk is the end of the input. Returns the number of used
+    /// bytes, and the line once it is whole.
+    pub(crate) fn take(&mut self, chunk: &[u8]) -> (usize, Option<Input>) {
+        if chunk.is_empty() {
+            return (0, Some(if self.length == 0 { Input::End } else { self.finish() }));
+        }
+        let end = chunk.iter().position(|byte| *byte == b'\n');
+        let part = &chunk[..end.unwrap_or(chunk.len())];
+        self.length += part.len();
+        if self.length <= MAX_LINE_BYTES {
+            self.bytes.extend_from_slice(part);
+        }
+        (part.len() + usize::from(end.is_some()), end.map(|_| self.finish()))
+    }
+
+    /// Returns the line, and begins the next one. A carriage return before its end belongs to the end.
+    fn finish(&mut self) -> Input {
+        let Self { mut bytes, length } = std::mem::take(self);
+        if length > MAX_LINE_BYTES {
+            return Input::TooLong;
+        }
+        if bytes.last() == Some(&b'\r') {
+            bytes.pop();
+        }
+        String::from_utf8(bytes).map_or(Input::NotUtf8, Input::Line)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::BufReader;
+
+    use super::*;
+
+    /// Reads everything from `bytes`, `chunk` bytes at a time.
+    fn read(bytes: &[u8], chunk: usize) -> Vec<Input> {
+        let mut reader = BufReader::with_capacity(chunk, bytes);
+        let mut inputs = Vec::new();
+        while inputs.last() != Some(&Input::End) {
+            inputs.push(next(&mut reader));
+        }
+        inputs
+    }
+
+    fn line(text: &str) -> Input {
+        Input::Line(text.into())
+    }
+
+    #[test]
+    fn lines_end_with_a_newline_a_carriage_return_before_it_or_the_end_of_input() {
+        for chunk in [1, 3, 100] {
+            assert_eq!(read(b"a\r\n\nb\rc\nd", chunk), [line("a"), line(""), line("b\rc"), line("d"), Input::End]);
+        }
+        assert_eq!(read(b"", 8), [Input::End]);
+    }
+
+    #[test]
+    fn a_byte_order_mark_before_the_first_line_is_not_part_of_it() {
+        let (lines, mut received) = mpsc::channel(9);
+        forward(&b"\xef\xbb\xbf{}\n\xef\xbb\xbfx"[..], lines);
+        let came: Vec<_> = std::iter::from_fn(|| received.try_recv().ok()).collect();
+        assert_eq!(came, [line("{}"), line("\u{feff}x"), Input::End]);
+    }
+
+    #[test]
+    fn a_line_that_is_not_utf_8_is_skipped_alone() {
+        assert_eq!(read(b"\xff\xfe\nok\n", 2), [Input::NotUtf8, line("ok"), Input::End]);
+    }
+
+    #[test]
+    fn a_line_beyond_the_bound_is_skipped_alone_and_not_kept() {
+        let long = vec![b'x'; MAX_LINE_BYTES];
+        let mut bytes = long.clone();
+        bytes.extend_from_slice(b"\n");
+        bytes.extend_from_slice(&long);
+        bytes.extend_from_slice(b"y\nok\n");
+        let inputs = read(&bytes, 8192);
+        assert!(matches!(&inputs[0], Input::Line(text) if text.len() == MAX_LINE_BYTES));
+        assert_eq!(inputs[1..], [Input::TooLong, line("ok"), Input::End]);
+    }
+}

@@ -1,0 +1,96 @@
+//! Everything that happens to a member, including the kinds that came after [`Event`] was frozen.
+
+use std::borrow::Cow;
+
+use chat::{Annotation, Kept};
+use group::{Event, Message};
+use history::MessageId;
+use serde::{Deserialize, Serialize};
+
+use crate::services::handlers::Fence;
+use crate::status::reports::Report;
+
+/// Something that happened: see [`Events::updates`](crate::Events::updates).
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Update {
+    /// An event with nothing to add.
+    Event(Event),
+    /// An [`Event::Message`] that is a reply, brings a file or has a key.
+    Annotated(Message, Box<Annotation>),
+    /// The [`Event::Left`] of a guest whose member died or let go. The same [`Person`](crate::Person) is likely to join
+    /// through another member within seconds.
+    Moving(Event),
+    /// The author has retracted a message, which this member may never have shown.
+    Retracted(MessageId),
+    /// A private message that waited here is delivered or has expired.
+    Kept(Kept),
+    /// A file that this member sends or saves has made progress.
+    Transfer(Transfer),
+    /// The guests or their tokens have changed.
+    Guests,
+    /// The members that serve a page have changed.
+    Pages,
+    /// Something happened to this member's history.
+    Report(Report),
+    /// This member's lease has begun or ended. Only a member of a group with fixed voters reports it.
+    Lease {
+        /// The fencing token of that lease.
+        fence: Fence,
+        /// True at its beginning.
+        held: bool,
+    },
+}
+
+/// The progress of a file, which comes a few times a second.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Transfer {
+    /// The name of the file.
+    pub name: String,
+    /// What is being done.
+    pub stage: Stage,
+    /// The bytes done in this stage.
+    pub done: u64,
+    /// The size of the file.
+    pub total: u64,
+}
+
+/// A stage of a [`Transfer`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Stage {
+    /// This member reads the file.
+    Reading,
+    /// Other members copy it.
+    Copying,
+    /// This member fetches it.
+    Fetching,
+}
+
+impl Update {
+    /// Returns the event that a reader of [`Events`](crate::Events) gets for this update, if any.
+    pub fn into_event(self) -> Option<Event> {
+        match self {
+            Self::Event(event) | Self::Moving(event) => Some(event),
+            Self::Annotated(message, _) => Some(Event::Message(message)),
+            _ => None,
+        }
+    }
+
+    /// Returns the same as [`into_event`](Self::into_event), without giving up the update.
+    pub fn event(&self) -> Option<Cow<'_, Event>> {
+        match self {
+            Self::Event(event) | Self::Moving(event) => Some(Cow::Borrowed(event)),
+            Self::Annotated(message, _) => Some(Cow::Owned(Event::Message(message.clone()))),
+            _ => None,
+        }
+    }
+}
+
+impl From<Event> for Update {
+    fn from(event: Event) -> Self {
+        Self::Event(event)
+    }
+}

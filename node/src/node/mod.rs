@@ -1,0 +1,459 @@
+//! The handle of a running member, for a program.
+
+mod archive;
+mod builder;
+mod claim;
+mod decide;
+mod inspect;
+mod lead;
+mod lobby;
+mod progress;
+mod speaker;
+mod start;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_channel::Sender;
+use bytes::Bytes;
+use chat::Receipt;
+use futures::channel::oneshot;
+use group::{
+    AllowError, AppendError, CastError, Delivery, Ended, Entry, Group, HistoryError, HistoryQuery, Leader, LeaderError,
+    Member, Members, MsgError, Name, Now, Page, RemoveError, SayError, TakeoverError, UserRefusal, text,
+};
+use history::{Index, MessageId};
+use overlay::{Address, DialError, PeerId};
+use transport::{Mesh, runtime};
+
+pub use self::archive::Archive;
+pub use self::builder::Builder;
+pub use self::claim::{Claim, Turn};
+pub use self::lobby::Lobby;
+pub use self::speaker::{PostError, SentFile, Speaker};
+use crate::admission::access::Access;
+use crate::driver::{Call, Context, Shared};
+use crate::events::Events;
+use crate::messaging::cast::Casts;
+use crate::messaging::commands::{Msg, Submit, UserCommand, take_together};
+use crate::messaging::inbox::PrivateLines;
+use crate::messaging::user::{User, Users};
+use crate::settings::config::Config;
+use crate::settings::error::{BuildError, StartError};
+use crate::storage::Job;
+
+/// The most entries in one answer.
+const MAX_ENTRIES: usize = 10_000;
+
+/// The longest wait until the disk and the reachable members have a retraction or a revocation.
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A running member. Clones are the same member. It leaves on request, or when the last clone is dropped.
+#[derive(Clone, Debug)]
+pub struct Node {
+    about: Arc<About>,
+    calls: Sender<Call>,
+    lines: Sender<Submit>,
+    users: Users,
+    casts: Arc<Casts>,
+    mesh: Mesh,
+    pub(crate) shared: Shared,
+}
+
+/// The facts about a member that do not change while it runs.
+#[derive(Debug)]
+struct About {
+    id: PeerId,
+    name: Name,
+    address: Address,
+    gateway: Option<SocketAddr>,
+    group: String,
+    admitted_with: Vec<Member>,
+}
+
+impl Node {
+    /// The most bytes of one cast.
+    pub const MAX_CAST_BYTES: usize = group::MAX_CAST_BYTES;
+
+    /// The most bytes of a program's own entry.
+    pub const MAX_ENTRY_BYTES: usize = group::MAX_ENTRY_BYTES;
+
+    /// The most bytes of a program's own request, and of its answer.
+    pub const MAX_REQUEST_BYTES: usize = group::MAX_REQUEST_BYTES;
+
+    /// The most bytes of the name of a program's own request.
+    pub const MAX_REQUEST_NAME_BYTES: usize = group::MAX_REQUEST_NAME_BYTES;
+
+    /// The most names of programs' own requests that one member serves.
+    pub const MAX_REQUEST_NAMES: usize = group::MAX_REQUEST_NAMES;
+
+    /// Starts a member. Resolves when the group admits it, or when it leads a group of its own. If you drop the future,
+    /// the attempt ends.
+    ///
+    /// The first events are the member's own [`Event::Joined`](crate::Event::Joined), then
+    /// [`Event::Leader`](crate::Event::Leader).
+    ///
+    /// # Errors
+    ///
+    /// A setting makes no sense, a port or the data directory is not usable, or the leader refuses the name. It is also
+    /// an error if nobody admits the member in time. No part of it keeps running.
+    pub async fn start(config: Config) -> Result<(Self, Events), StartError> {
+        let (limit, addresses) = (config.join_timeout, config.leaders.clone());
+        Self::builder(config).start().await.map_err(|error| match error {
+            BuildError::Start(error) => error,
+            // Without the builder's settings, only another history can be in the way.
+            other => {
+                let attempts =
+                    addresses.into_iter().map(|at| (at, Some(DialError::Connect(other.to_string())))).collect();
+                StartError::NotJoined { limit, attempts }
+            }
+        })
+    }
+
+    /// Prepares a start with settings that [`Config`] does not have.
+    pub fn builder(config: Config) -> Builder {
+        Builder::new(config)
+    }
+
+    /// Returns this member's identity.
+    pub fn id(&self) -> PeerId {
+        self.about.id
+    }
+
+    /// Returns the name at the admission. It may change: see [`Event::Renamed`](crate::Event::Renamed).
+    pub fn name(&self) -> &Name {
+        &self.about.name
+    }
+
+    /// Returns the best address for others to dial now. It can change if this member listens on `0.0.0.0` or `::`.
+    pub fn current_address(&self) -> Address {
+        self.mesh.addresses().swap_remove(0)
+    }
+
+    /// Returns the address that others dial, as of the start.
+    pub fn address(&self) -> &Address {
+        &self.about.address
+    }
+
+    /// Returns the port on which the member listens for other members. The address that others dial may have another.
+    pub fn port(&self) -> u16 {
+        self.mesh.port()
+    }
+
+    /// Returns the address for clients of the byte protocol, if there is a gateway.
+    pub fn gateway(&self) -> Option<SocketAddr> {
+        self.about.gateway
+    }
+
+    /// Returns the group's name.
+    pub fn group(&self) -> &str {
+        &self.about.group
+    }
+
+    /// Returns the control of who may join through this member.
+    pub fn access(&self) -> Access<'_> {
+        Access::new(&self.mesh, self.group())
+    }
+
+    /// Returns this member as the author of replies, retractions, waiting messages and files.
+    pub fn speaker(&self) -> Speaker<'_> {
+        Speaker::new(self)
+    }
+
+    /// Returns the history with its replies and files.
+    pub fn archive(&self) -> Archive<'_> {
+        Archive(self)
+    }
+
+    /// Returns the control of the guests, who take part in browsers.
+    pub fn lobby(&self) -> Lobby<'_> {
+        Lobby(self)
+    }
+
+    /// Dials another address to join through. If a group of the same name and secret is there, the two become one.
+    pub fn add_leader(&self, address: Address) {
+        self.mesh.add_seed(address);
+    }
+
+    /// Stops dialling an address to join through. Links that are up stay.
+    pub fn remove_leader(&self, address: &Address) {
+        self.mesh.remove_seed(address);
+    }
+
+    /// Returns the members at the moment of admission, this one included, the oldest first.
+    pub fn admitted_with(&self) -> &[Member] {
+        &self.about.admitted_with
+    }
+
+    /// Sends a line to everyone: at once to all reachable members, and to the others as soon as they are reachable.
+    ///
+    /// Resolves when the line is on its way; [`Event::Confirmed`](crate::Event::Confirmed) follows when it has its
+    /// place. The call waits while some member's queue is full, for `timeout` at most. It also waits while this
+    /// member's backlog of unconfirmed lines is full (1,000 lines or 1 MiB).
+    ///
+    /// # Errors
+    ///
+    /// The text is empty or longer than 65,535 bytes, or the member has left. Without a quorum, a full backlog is an
+    /// error as well. Nobody received any of the text.
+    pub async fn say(&self, text: &str) -> Result<MessageId, SayError> {
+        let (line, said) = Submit::one(self.id(), text)?;
+        self.lines.send(line).await.map_err(|_| Ended)?;
+        said.await
+    }
+
+    /// Says many lines in their order, at less cost than a call of [`say`](Self::say) for each. Returns the lines that
+    /// were said. An error is that of the next line, and no later one was said either.
+    ///
+    /// If you drop the future, up to 1,000 more lines may still be said.
+    pub async fn say_all(&self, texts: Vec<String>) -> (Vec<MessageId>, Result<(), SayError>) {
+        let mut said = Vec::with_capacity(texts.len());
+        let mut texts = texts.into_iter().peekable();
+        loop {
+            let together = take_together(&mut texts);
+            if together.is_empty() {
+                let outcome = texts.next().map_or(Ok(()), |text| text::check(&text));
+                return (said, outcome.map_err(SayError::from));
+            }
+            let (lines, answer) = Submit::new(self.id(), together);
+            let answer = if self.lines.send(lines).await.is_ok() { answer.await.ok() } else { None };
+            let (more, outcome) = answer.unwrap_or_else(|| (Vec::new(), Err(Ended.into())));
+            said.extend(more);
+            if outcome.is_err() {
+                return (said, outcome);
+            }
+        }
+    }
+
+    /// Appends a program's own entry to the group's history: bytes, and a number for their kind. Resolves to its place
+    /// when it is confirmed, however long that takes. Every member gets all entries once and in the same order, as
+    /// [`Event::Entry`](crate::Event::Entry). The entry stays on its way even if you drop the future.
+    ///
+    /// # Errors
+    ///
+    /// The entry is too long, the backlog is full, or the member has left. After a long absence the member may learn that
+    /// the entry is confirmed, but not its place: [`AppendError::Unplaced`].
+    pub async fn append(&self, kind: u16, bytes: Bytes) -> Result<Index, AppendError> {
+        if bytes.len() > Self::MAX_ENTRY_BYTES {
+            return Err(AppendError::TooLong(bytes.len()));
+        }
+        self.ask(move |cx, reply| match cx.member.group_mut().append(kind, bytes, cx.now) {
+            Ok(id) => cx.outputs.replies.await_entry(id, reply),
+            Err(full) => drop(reply.send(Err(full.into()))),
+        })
+        .await?
+    }
+
+    /// Returns lines of the history, without retracted ones. [`archive`](Self::archive) adds replies and files.
+    ///
+    /// # Errors
+    ///
+    /// A search has no word, the disk cannot return the lines, or the member has left.
+    pub async fn history(&self, query: HistoryQuery) -> Result<Page, HistoryError> {
+        self.archive().posts(query.into()).await.map(Page::from)
+    }
+
+    /// Returns programs' own entries from a place on, in order: at most `most`, and at most 10,000.
+    ///
+    /// # Errors
+    ///
+    /// The entries are no longer in memory, the disk cannot return them, or the member has left.
+    pub async fn entries(&self, from: Index, most: usize) -> Result<Vec<Entry>, HistoryError> {
+        let most = most.min(MAX_ENTRIES);
+        self.ask(move |cx, reply| cx.entries(from, most, reply)).await?
+    }
+
+    /// Waits until this member has confirmed the history up to a place. Later reads are at least as new. The place
+    /// comes from another member, or from [`append`](Self::append).
+    ///
+    /// # Errors
+    ///
+    /// The member has left.
+    pub async fn applied(&self, index: Index) -> Result<(), Ended> {
+        self.ask(move |cx, reply| cx.outputs.replies.await_index(index, reply)).await
+    }
+
+    /// Goes on without voters that cannot be reached, for a person who knows that they are dead. `lost` must name
+    /// exactly these. If they live, the lines that they confirm meanwhile lose their places when they are back.
+    ///
+    /// # Errors
+    ///
+    /// There is a quorum, another member leads, or `lost` does not name exactly the missing voters. With fixed voters,
+    /// the last error also comes while [disks are lacking](Self::disks_lacking).
+    pub async fn takeover(&self, lost: Vec<String>) -> Result<(), TakeoverError> {
+        self.call(move |cx| cx.member.group_mut().takeover(&lost, cx.now)).await?
+    }
+
+    /// Sends a private message to one member. Resolves when the receiver's peer has acknowledged it. It also resolves
+    /// when the message is known to be lost, or after 5 s, when that is likely.
+    ///
+    /// # Errors
+    ///
+    /// There is no such member, the text is empty or too long, or this member has left.
+    pub async fn msg(&self, to: &str, text: &str) -> Result<Delivery, MsgError> {
+        let (msg, sent) = Msg::new(self.id(), to, text)?;
+        self.calls.send(Call::AsUser(UserCommand::Msg(msg))).await.map_err(|_| Ended)?;
+        Ok(sent.await.map_err(|_| Ended)??.await.map_err(|_| Ended)?)
+    }
+
+    /// Asks the leader for another name. Everybody gets [`Event::Renamed`](crate::Event::Renamed). The member's next
+    /// run begins with the name of its [`Config`] again.
+    ///
+    /// # Errors
+    ///
+    /// Somebody has the name already, no leader answered within 5 s, or this member has left.
+    pub async fn rename(&self, name: Name) -> Result<(), UserRefusal> {
+        let user = self.id();
+        self.ask_group(move |group, id, now| group.rename(id, user, name, now)).await?
+    }
+
+    /// Removes a member for good: everybody ends its links, and refuses its id from now on. If nobody has the name,
+    /// this concerns who had it last, with a data directory. Returns the id.
+    ///
+    /// A removed member that still has the group's secret can join under another id.
+    ///
+    /// # Errors
+    ///
+    /// The leader refuses, no leader answered within 5 s, or this member has left.
+    pub async fn remove(&self, name: Name) -> Result<PeerId, RemoveError> {
+        self.ask_group(move |group, id, now| group.remove(id, name, now)).await.map_err(LeaderError::from)?
+    }
+
+    /// Lets a removed peer join again.
+    ///
+    /// # Errors
+    ///
+    /// The peer is not barred, no leader answered within 5 s, or this member has left.
+    pub async fn allow(&self, peer: PeerId) -> Result<(), AllowError> {
+        self.ask_group(move |group, id, now| group.allow(id, peer, now)).await.map_err(LeaderError::from)?
+    }
+
+    /// Sends bytes to every reachable member, at most once. No member keeps them: this is for programs that want speed
+    /// and no history. The casts of one member arrive in order, but a line may overtake them.
+    ///
+    /// The call waits while a member's queue is full, for `timeout` at most. Then the transport closes that link.
+    ///
+    /// # Errors
+    ///
+    /// The bytes exceed [`Node::MAX_CAST_BYTES`], or the member has left.
+    pub async fn cast(&self, bytes: Bytes) -> Result<(), CastError> {
+        if bytes.len() > Self::MAX_CAST_BYTES {
+            return Err(CastError::TooLong(bytes.len()));
+        }
+        Ok(self.casts.push(&bytes).await?)
+    }
+
+    /// Asks the leader for the list of members.
+    ///
+    /// # Errors
+    ///
+    /// No leader answered within 5 s, or this member has left.
+    pub async fn members(&self) -> Result<Members, LeaderError> {
+        self.ask_group(move |group, id, now| group.request_members(id, now)).await?
+    }
+
+    /// Returns the leader, as far as this peer knows.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn leader(&self) -> Result<Option<Leader>, Ended> {
+        self.call(|cx| cx.member.group().recorded_leader()).await
+    }
+
+    /// Returns the last 20 leaders, the present one at the end. The log keeps them, so every member has the same list.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn leaders(&self) -> Result<Vec<Leader>, Ended> {
+        self.call(|cx| cx.member.group().leaders()).await
+    }
+
+    /// Brings a user into the chat: a person who takes part through this member, and has no peer of their own. A bridge
+    /// to another chat adds one for each person there, and the gateway one for each client.
+    ///
+    /// All members see the user join and leave, like any member. It has no part in elections, and no vote. Private
+    /// lines to it come with the stream. If this member dies, its users leave the chat. [`User`] has an example.
+    ///
+    /// # Errors
+    ///
+    /// A member has the name already, the group has as many users as it can hold, or this member has left. It is also
+    /// an error if no leader answers within 5 s.
+    pub async fn add_user(&self, name: Name) -> Result<(User, PrivateLines), UserRefusal> {
+        self.users.add(self.users.next_id(), name).await
+    }
+
+    /// Returns the members in reach and their users, the oldest first, as far as this peer knows. The list contains all
+    /// changes whose events are out.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn present(&self) -> Result<Vec<Member>, Ended> {
+        self.users.members().await
+    }
+
+    /// Returns another stream of events, for a further front end. It begins with the next event.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn subscribe(&self) -> Result<Events, Ended> {
+        self.call(|cx| cx.outputs.readers.subscribe()).await
+    }
+
+    /// Leaves the group, in 2 s at most. A leader hands over first, once its [guards](Self::leading) are dropped or have
+    /// expired, which may take longer. The stream of events ends with
+    /// [`Event::Bye`](crate::Event::Bye).
+    pub async fn leave(&self) {
+        // After an error the member has left already.
+        let _ = self
+            .ask(move |cx, reply| {
+                cx.outputs.replies.await_end(reply);
+                cx.member.group_mut().leave(cx.now);
+            })
+            .await;
+    }
+
+    /// Waits a moment for a change to spread and to be stored. Returns the members that it has not reached.
+    async fn settle(&self, receipt: Receipt) -> Result<Vec<Name>, Ended> {
+        let spread = runtime::timeout(
+            SETTLE_TIMEOUT,
+            self.ask(move |cx, reply| cx.outputs.replies.await_spread(receipt, reply)),
+        );
+        futures::join!(spread, self.stored()).1?;
+        self.call(move |cx| cx.member.chat().unreached(receipt, cx.now.wall).into_iter().collect()).await
+    }
+
+    /// Waits a moment for the disk to have the chat's records so far. A disk that fails is reported elsewhere.
+    async fn stored(&self) -> Result<(), Ended> {
+        let (caller, written) = oneshot::channel();
+        self.call(|cx| cx.outputs.storage.as_mut().map(|storage| storage.push(Job::AwaitRecords(caller)))).await?;
+        runtime::timeout(SETTLE_TIMEOUT, written).await;
+        Ok(())
+    }
+
+    /// Runs a closure on the driver and returns its result.
+    async fn call<T: Send + 'static>(&self, call: impl FnOnce(Context<'_>) -> T + Send + 'static) -> Result<T, Ended> {
+        self.ask(|cx, reply| drop(reply.send(call(cx)))).await
+    }
+
+    /// Starts a numbered request and waits for the [`group::Output`] with its answer, which must be a `T`.
+    async fn ask_group<T: Send + 'static>(
+        &self,
+        start: impl FnOnce(&mut Group, u64, Now) + Send + 'static,
+    ) -> Result<T, Ended> {
+        self.ask(|cx, reply| start(cx.member.group_mut(), cx.outputs.replies.add(reply), cx.now)).await
+    }
+
+    /// Runs a closure on the driver and waits for its reply, which may come later.
+    async fn ask<T: Send + 'static>(
+        &self,
+        call: impl FnOnce(Context<'_>, oneshot::Sender<T>) + Send + 'static,
+    ) -> Result<T, Ended> {
+        let (reply, answer) = oneshot::channel();
+        self.calls.send(Call::Run(Box::new(|cx| call(cx, reply)))).await.map_err(|_| Ended)?;
+        answer.await.map_err(|_| Ended)
+    }
+}

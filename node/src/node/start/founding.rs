@@ -1,0 +1,100 @@
+//! The members behind the addresses to join through, for the founding of a group with fixed voters.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
+
+use futures::future::{join_all, pending};
+use group::service::Obstacle;
+use overlay::{Address, PeerId};
+use transport::{Mesh, runtime};
+
+use crate::driver::{Context, Handle};
+
+/// The pause between two samples at the addresses.
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The pause between two lookups of the names, and the longest wait for one.
+const RESOLVE_INTERVAL: Duration = Duration::from_secs(2);
+
+/// How long an obstacle lasts before it is reported. Members that start together would report several in a row.
+const REPORT_AFTER: Duration = Duration::from_millis(400);
+
+/// The most addresses behind one name that are dialled.
+const MAX_RESOLVED: usize = 32;
+
+/// Keeps the group informed about the `addresses`, and reports what it waits for, until this is dropped. A member that
+/// `may_found` dials each machine behind a name.
+pub(crate) async fn follow(
+    addresses: &[Address],
+    may_found: bool,
+    (mesh, driver): (&Mesh, &Handle),
+    report: &(dyn Fn(&Obstacle) + Send + Sync),
+) -> Infallible {
+    let mut machines: BTreeMap<_, Vec<SocketAddr>> = addresses.iter().map(|at| (at.clone(), Vec::new())).collect();
+    let mut extra = ExtraSeeds(mesh, BTreeSet::new());
+    let (mut resolve_at, mut seen, mut reported) = (Instant::now(), (None, Instant::now()), None);
+    loop {
+        if may_found && resolve_at <= Instant::now() {
+            join_all(machines.iter_mut().map(|(name, known)| resolve(name, known))).await;
+            machines.values().flatten().map(|socket| Address::from(*socket)).for_each(|at| extra.add(at, addresses));
+            resolve_at = Instant::now() + RESOLVE_INTERVAL;
+        }
+        let machines = machines.clone();
+        let looked = driver.call(move |cx| {
+            let listed = machines.iter().flat_map(|(name, at)| listed(name, at, &cx)).collect();
+            cx.member.group_mut().handle_listed(listed, cx.now);
+            cx.member.group().obstacle()
+        });
+        let Ok(obstacle) = looked.await else { return pending().await };
+        if obstacle != seen.0 {
+            seen = (obstacle, Instant::now());
+        } else if obstacle != reported && REPORT_AFTER <= seen.1.elapsed() {
+            obstacle.iter().for_each(report);
+            reported = obstacle;
+        }
+        runtime::sleep(SAMPLE_INTERVAL).await;
+    }
+}
+
+/// Looks up a name. If that fails, the earlier answer stands.
+async fn resolve(name: &Address, known: &mut Vec<SocketAddr>) {
+    if let Some(Ok(found)) = runtime::timeout(RESOLVE_INTERVAL, runtime::resolve(name)).await {
+        *known = BTreeSet::from_iter(found).into_iter().take(MAX_RESOLVED).collect();
+    }
+}
+
+/// Returns a name once for each machine behind it, with the peer there. A machine may have an address of each family, so
+/// the family counts in which most have answered.
+fn listed(name: &Address, sockets: &[SocketAddr], cx: &Context<'_>) -> Vec<(Address, Option<PeerId>)> {
+    let peer_at = |at: &Address| match cx.monitor.is_own(at) {
+        true => Some(cx.member.group().me().id),
+        false => cx.outputs.mesh().found_at(at),
+    };
+    let family = |is_v4| {
+        let of_family = sockets.iter().filter(|socket| socket.is_ipv4() == is_v4);
+        of_family.map(|socket| peer_at(&(*socket).into())).collect::<Vec<_>>()
+    };
+    let peers =
+        [family(false), family(true)].into_iter().max_by_key(|peers| (peers.iter().flatten().count(), peers.len()));
+    let peers = peers.filter(|peers| !peers.is_empty()).unwrap_or_else(|| vec![peer_at(name)]);
+    peers.into_iter().map(|peer| (name.clone(), peer)).collect()
+}
+
+/// The addresses that are dialled only because a name leads to them.
+struct ExtraSeeds<'a>(&'a Mesh, BTreeSet<Address>);
+
+impl ExtraSeeds<'_> {
+    fn add(&mut self, address: Address, given: &[Address]) {
+        if !given.contains(&address) && self.1.insert(address.clone()) {
+            self.0.add_seed(address);
+        }
+    }
+}
+
+impl Drop for ExtraSeeds<'_> {
+    fn drop(&mut self) {
+        self.1.iter().for_each(|address| self.0.remove_seed(address));
+    }
+}

@@ -1,0 +1,179 @@
+//! The start of a member: it acquires its disk, port and threads, and then joins them to a driver.
+
+mod founding;
+mod ports;
+mod seeds;
+
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_channel::{Receiver, Sender};
+use futures::channel::oneshot;
+use futures::future::{BoxFuture, Either, OptionFuture, select};
+use group::{Memory, Settings};
+use member::state::Snapshot;
+use member::{Member, Setup};
+use overlay::{Address, Farewell};
+use store::{OpenError, Shortage, Unusable};
+use transport::{ListenError, Mesh, PlainListener, runtime};
+
+use super::{About, Node};
+use crate::admission::tickets;
+use crate::driver::{Driver, Handle, Inputs, Layers, Outputs, Reader, Readers, Replies, Shared, follow_secrets};
+use crate::events::Events;
+use crate::gateway;
+use crate::messaging::cast::Casts;
+use crate::messaging::user::{Users, users};
+use crate::services::leading::Guards;
+use crate::services::machine;
+use crate::settings::config::Config;
+use crate::settings::error::{BuildError, StartError};
+use crate::settings::extras::Extras;
+use crate::storage::{Job, Saved, Storage};
+use crate::time::clock::now;
+use crate::transfer::exchange::Exchange;
+use crate::transfer::files::{BlobStore, Files};
+
+/// The most parts of `say` and `say_all` that may wait before their callers do.
+const MESSAGE_QUEUE: usize = 1024;
+
+/// The most calls that may wait before their callers do. This is more than the open questions of a front end, because
+/// those must keep their order. A state machine's requests have a queue of the same size.
+const CALL_QUEUE: usize = 1280;
+
+/// Restores a state machine once the data directory is locked, and starts it.
+pub(super) type StartMachine = Box<
+    dyn FnOnce(
+            Sender<machine::Input>,
+            Arc<Exchange>,
+        ) -> BoxFuture<'static, Result<(machine::Link, Snapshot), BuildError>>
+        + Send,
+>;
+
+/// What a start that fails must release, so that the caller may try again at once.
+#[derive(Default)]
+struct Held {
+    storage: Option<(Storage, Receiver<store::Event>)>,
+    mesh: Option<Mesh>,
+}
+
+/// Starts a member: see [`Node::start`].
+pub(super) async fn start(
+    config: Config,
+    extras: Extras,
+    machine: Option<StartMachine>,
+) -> Result<(Node, Events), BuildError> {
+    let mut held = Held::default();
+    let started = start_holding(&mut held, &config, &extras, machine).await;
+    if let Some(mesh) = held.mesh {
+        mesh.close(Farewell::Left, Duration::ZERO).await;
+    }
+    if let Some((storage, _events)) = held.storage {
+        storage.close().await;
+    }
+    started
+}
+
+async fn start_holding(
+    held: &mut Held,
+    config: &Config,
+    extras: &Extras,
+    machine: Option<StartMachine>,
+) -> Result<(Node, Events), BuildError> {
+    config.validate().map_err(StartError::from)?;
+    let mut setup = extras.setup(config)?;
+    let listener = config.gateway.map(|port| PlainListener::bind(SocketAddr::from((config.gateway_bind, port))));
+    let listener = listener.transpose().map_err(StartError::Gateway)?;
+    let (saved, blobs) = open(held, config, extras).await.map_err(StartError::from)?;
+    extras.check(config, saved.as_ref())?;
+
+    let may_found = extras.voters.is_some() && saved.as_ref().is_none_or(|saved| saved.charter.is_none());
+    let remembered = saved.iter().flat_map(|saved| &saved.peers).map(|(_, address)| address);
+    let seeds: Vec<_> = config.leaders.iter().chain(remembered).cloned().collect();
+    let listening = seeds::listen(config, saved.as_ref(), !seeds.is_empty() && !may_found).await;
+    let (mesh, links) = listening.map_err(StartError::Listen)?;
+    held.mesh = Some(mesh.clone());
+    if let Some(directory) = config.data_dir.clone() {
+        runtime::spawn(tickets::keep(directory, mesh.clone()));
+    }
+
+    let (me, exchange, stored_files) = (mesh.me().clone(), Arc::new(Exchange::new(mesh.clone())), blobs.list());
+    let shared = Shared { files: Files::start(me.id, blobs, exchange.clone()), exchange, guests: Arc::default() };
+    let ((users, user_inputs), (requests, machine_inputs)) = (users(me.id), async_channel::bounded(CALL_QUEUE));
+    let mut layers = Layers { shared: shared.clone(), guards: Guards::new(users.notices.clone()), machine: None };
+    let machine = OptionFuture::from(machine.map(|start| start(requests, shared.exchange.clone()))).await;
+    (layers.machine, setup.snapshot) = machine.transpose()?.unzip();
+
+    let (gateway, (reader, events)) = (listener.as_ref().map(PlainListener::local), Reader::new());
+    let (gateway_reader, gateway_end) = start_gateway(listener, config, &users).map_err(StartError::Gateway)?;
+    let readers = gateway_reader.into_iter().chain([reader]).collect();
+
+    let member = new_member(config, &mesh, seeds, setup, saved);
+    for (file, _) in stored_files.into_iter().filter(|(file, _)| member.chat().is_withdrawn(*file)) {
+        shared.files.remove(file);
+    }
+    let ((calls, call_inputs), (lines, message_inputs)) =
+        (async_channel::bounded(CALL_QUEUE), async_channel::bounded(MESSAGE_QUEUE));
+    let (storage, storage_events) = std::mem::take(held).storage.unzip();
+    let inputs = Inputs::new(storage_events, machine_inputs, links, (call_inputs, message_inputs), user_inputs);
+    let (casts, (started, admitted)) = (Arc::new(Casts::new(mesh.clone())), oneshot::channel());
+    let readers = Readers::new(readers, config.timeout / 5, extras.is_unattended);
+    let outputs = Outputs::new((mesh.clone(), casts.clone()), storage, layers, readers, Replies::new(started));
+    runtime::spawn(Driver::new(member, inputs, outputs, config.clone()).run(gateway_end));
+
+    let (handle, report) = (Handle(calls.downgrade()), |obstacle: &_| extras.report(obstacle));
+    let Either::Left((admitted, _)) =
+        select(admitted, pin!(founding::follow(&config.leaders, may_found, (&mesh, &handle), &report))).await;
+    let admitted_with = admitted.unwrap_or(Err(StartError::Interrupted.into()))?;
+    // The name may differ from the requested one, if two groups met meanwhile.
+    let name = admitted_with.iter().find(|member| member.id == me.id).map_or(&config.name, |me| &me.name).clone();
+    let about = About { id: me.id, name, address: me.address, gateway, group: config.group.clone(), admitted_with };
+    Ok((Node { about: Arc::new(about), calls, lines, users, casts, mesh, shared }, events))
+}
+
+/// Opens the data directory, if there is one, and the store of files.
+async fn open(held: &mut Held, config: &Config, extras: &Extras) -> Result<(Option<Saved>, BlobStore), OpenError> {
+    let quota = extras.file_quota;
+    let Some(path) = config.data_dir.clone() else { return Ok((None, BlobStore::open(None, quota))) };
+    let (mut storage, events, saved) = Storage::open(&path, extras.keep, config.timeout).await?;
+    if extras.keep.is_some() {
+        storage.push(Job::DiscardReplaced);
+    }
+    held.storage = Some((storage, events));
+    let no_thread = OpenError { path: path.clone(), why: Unusable::Short(Shortage::Threads) };
+    let blobs = runtime::spawn_blocking(move || BlobStore::open(Some(&path), quota)).await.map_err(|_| no_thread)?;
+    Ok((Some(saved), blobs))
+}
+
+/// Starts the gateway, if there is one. It answers clients at once, if only to say that nobody can join yet. Returns its
+/// reader of events, and a channel that closes at its end.
+fn start_gateway(
+    listener: Option<PlainListener>,
+    config: &Config,
+    users: &Users,
+) -> Result<(Option<Reader>, oneshot::Receiver<()>), ListenError> {
+    let (end, ended) = oneshot::channel();
+    let Some(listener) = listener else { return Ok((None, ended)) };
+    let (reader, events) = Reader::of(gateway::shows);
+    gateway::start(listener, config.gateway_token.clone(), users.clone(), events, end)?;
+    Ok((Some(reader), ended))
+}
+
+/// Creates the member from what its disk has kept, and dials everybody whom it knows of.
+fn new_member(config: &Config, mesh: &Mesh, seeds: Vec<Address>, mut setup: Setup, saved: Option<Saved>) -> Member {
+    let (mut disk, mut remembered) = (None, Vec::new());
+    if let Some(Saved { peers, restored, recovered, records, charter, log_base, .. }) = saved {
+        (disk, remembered) = (Some(restored), [recovered.absent.clone(), peers].concat());
+        (setup.recovered, setup.records, setup.service.charter, setup.log_base) =
+            (Some(recovered), records, charter, log_base);
+    }
+    let Config { join_timeout, heartbeat, timeout, .. } = *config;
+    let (me, name, seed, memory) = (mesh.me().clone(), config.name.clone(), rand::random(), Memory::default());
+    let settings = Settings { me, name, seeds, join_timeout, heartbeat, timeout, seed, memory, disk };
+    let mut member = Member::new(settings, setup, now());
+    follow_secrets(&mut member, mesh, now());
+    seeds::dial(mesh, &config.leaders, remembered);
+    member
+}

@@ -1,0 +1,37 @@
+//! A member's first steps on the network: it listens, and dials its seeds and the members of its last run.
+
+use overlay::{Address, Incarnation, PeerId};
+use transport::{Events, ListenError, Mesh};
+
+use super::ports;
+use crate::settings::config::Config;
+use crate::storage::Saved;
+
+/// Listens under the identity that the disk has, or else under a new one. `joins` is true if any port will do.
+pub(crate) async fn listen(config: &Config, saved: Option<&Saved>, joins: bool) -> Result<(Mesh, Events), ListenError> {
+    let new = transport::Config::new(config.name.as_str());
+    let settings = transport::Config {
+        listen: config.listening_address(),
+        advertise: config.advertise.clone(),
+        group: config.group.clone(),
+        secrets: config.secrets.clone(),
+        incarnation: saved.map_or(Incarnation::only(new.identity.id()), |saved| saved.incarnation),
+        identity: saved.map_or(new.identity, |saved| saved.identity.clone()),
+        priority: config.priority,
+        heartbeat: config.heartbeat,
+        timeout: config.timeout,
+        ..new
+    };
+    let last = saved.and_then(|saved| saved.address.as_ref());
+    let (mesh, events) = ports::listen(settings, ports::to_try(config, last, joins)).await?;
+    mesh.set_allowed(config.allowed.clone());
+    Ok((mesh, events))
+}
+
+pub(crate) fn dial(mesh: &Mesh, seeds: &[Address], remembered: Vec<(PeerId, Address)>) {
+    seeds.iter().for_each(|address| mesh.add_seed(address.clone()));
+    for (peer, address) in remembered.into_iter().filter(|(_, address)| !seeds.contains(address)) {
+        // An id from before members had keys changes with the upgrade, so only the address can identify its owner.
+        if peer.uuid().get_version_num() == 8 { mesh.remember(peer, address) } else { mesh.add_seed(address) }
+    }
+}

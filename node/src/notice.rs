@@ -1,0 +1,48 @@
+//! Notices to the driver from code that cannot wait, such as the `Drop` of a user, a guard or a claim.
+
+use std::sync::Arc;
+
+use async_channel::Sender;
+use futures::channel::oneshot;
+use futures::task::AtomicWaker;
+use group::service::RunState;
+use history::{Ballot, MessageId};
+use overlay::{PeerId, Unreachable};
+
+/// Their queue has no bound of its own: each user, guard and claim ends once, and each private message has one outcome.
+#[derive(Debug)]
+pub(crate) enum Notice {
+    /// The end of a user, its reason, and the caller that waits for it.
+    Gone { id: PeerId, why: Unreachable, caller: Option<oneshot::Sender<()>> },
+    /// The outcome of a private message from this peer. `taken` is true if the program accepted it.
+    Handed { sender: PeerId, id: MessageId, taken: bool },
+    /// A guard of the lease with this ballot is dropped.
+    GuardDropped(Ballot<PeerId>),
+    /// The holder of a claim has dropped it. The state is that of its run, if it had begun.
+    TurnDropped { claim: u64, state: Option<RunState> },
+}
+
+/// The sending end of the notices.
+#[derive(Clone, Debug)]
+pub(crate) struct Notices {
+    sender: Sender<Notice>,
+    driver: Arc<AtomicWaker>,
+}
+
+impl Notices {
+    /// `driver` is the driver's task, which waits for notices.
+    pub(crate) fn new(sender: Sender<Notice>, driver: Arc<AtomicWaker>) -> Self {
+        Self { sender, driver }
+    }
+
+    pub(crate) fn send(&self, notice: Notice) {
+        // After an error the member has left, and nobody waits for the notice.
+        let _ = self.sender.try_send(notice);
+        self.wake_driver();
+    }
+
+    /// Tells the driver that there is input from users.
+    pub(crate) fn wake_driver(&self) {
+        self.driver.wake();
+    }
+}

@@ -1,0 +1,157 @@
+//! The thread of a state machine. It does the member's tasks, answers reads and serves pieces of snapshots.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use async_channel::Sender;
+use chat::TAG_STATE_REQUEST;
+use group::service::Progress;
+use history::MessageId;
+use member::state::{Outcome, Snapshot, Task};
+use store::state::{StateFile, States};
+use tracing::error;
+use transport::runtime::{self, block_on};
+
+use super::link::{Input, Link};
+use super::snapshots::{self, Served};
+use super::waiting::{Query, Reply, Waiting};
+use super::{Replicated, StateMachine, Unavailable};
+use crate::transfer::exchange::{Asked, Exchange};
+
+/// The longest time between two checks of the callers' deadlines.
+const TICK: Duration = Duration::from_millis(250);
+
+/// An entry of this member that is on its way, and the caller that waits for its output. These have a channel of their
+/// own, so that they do not wake the thread.
+pub(super) type Expected<M> = (MessageId, Reply<M>);
+
+pub(super) enum Work<M: StateMachine> {
+    /// A task, or `None` once the member has left.
+    Task(Option<Task>),
+    /// A read that may run once the state has reached this index.
+    Read(u64, Query<M>),
+    Asked(Asked),
+    Downloaded(io::Result<StateFile>),
+}
+
+struct Worker<M: StateMachine> {
+    machine: M,
+    progress: Progress,
+    /// The state before the first entry, to which a takeover may lead back.
+    initial: Vec<u8>,
+    states: States,
+    served: Served,
+    waiting: Waiting<M>,
+    refuses_reads: bool,
+    exchange: Arc<Exchange>,
+    inbox: mpsc::Sender<Work<M>>,
+}
+
+/// Loads the latest snapshot of a locked data directory, which waits for the disk, and starts the thread. Returns the
+/// application's end of it, the driver's, and the snapshot.
+pub(crate) fn start<M: StateMachine>(
+    mut machine: M,
+    data_dir: &Path,
+    driver: Sender<Input>,
+    exchange: Arc<Exchange>,
+) -> io::Result<(Replicated<M>, Link, Snapshot)> {
+    let (states, mut initial, mut served) = (States::of(data_dir), Vec::new(), Served::default());
+    machine.save(&mut initial)?;
+    let mut latest = states.recover()?;
+    let progress = latest.as_mut().map(|state| load(&mut machine, state)).transpose()?.unwrap_or_default();
+    let snapshot = latest.map(|state| served.replace(state)).unwrap_or_default();
+
+    let ((inbox, work), (expected, callers)) = (mpsc::channel(), mpsc::channel());
+    runtime::spawn(forward_requests(exchange.clone(), inbox.clone()));
+    let tasks = inbox.clone();
+    let link = Link::new(move |task| drop(tasks.send(Work::Task(task))));
+    let replicated = Replicated { driver: driver.clone(), inbox: inbox.clone(), expected };
+    let waiting = Waiting::new();
+    let worker = Worker { machine, progress, initial, states, served, waiting, refuses_reads: false, exchange, inbox };
+    thread::Builder::new().name("state".into()).spawn(move || worker.run(&work, &callers, &driver))?;
+    Ok((replicated, link, snapshot))
+}
+
+async fn forward_requests<M: StateMachine>(exchange: Arc<Exchange>, inbox: mpsc::Sender<Work<M>>) {
+    let requests = exchange.requests(TAG_STATE_REQUEST);
+    while let Ok(asked) = requests.recv().await {
+        if exchange.has_room_for(asked.from).await && inbox.send(Work::Asked(asked)).is_err() {
+            break;
+        }
+    }
+}
+
+/// Replaces a machine's state with that of a snapshot, and returns how far that reaches.
+fn load(machine: &mut impl StateMachine, state: &mut StateFile) -> io::Result<Progress> {
+    let (position, mut from) = (state.position(), state.content()?);
+    let progress = Progress::read(position, &mut from)?;
+    machine.load(&mut from).map(|()| progress)
+}
+
+impl<M: StateMachine> Worker<M> {
+    fn run(mut self, work: &mpsc::Receiver<Work<M>>, callers: &mpsc::Receiver<Expected<M>>, driver: &Sender<Input>) {
+        loop {
+            let (next, now) = (work.recv_timeout(TICK), Instant::now());
+            callers.try_iter().for_each(|(id, reply)| self.waiting.expect(id, reply, now));
+            let outcome = match next {
+                Ok(Work::Task(None)) | Err(RecvTimeoutError::Disconnected) => return,
+                Ok(work) => self.handle(work, now),
+                Err(RecvTimeoutError::Timeout) => Ok(None),
+            };
+            match outcome {
+                Ok(Some(outcome)) => drop(block_on(driver.send(Input::Outcome(outcome)))),
+                Ok(None) => {}
+                Err(error) => return error!(%error, "the state machine has stopped, because it cannot load a snapshot"),
+            }
+            let now = Instant::now();
+            self.waiting.review((&self.machine, self.progress.position().index()), now);
+            self.served.review(now);
+        }
+    }
+
+    /// Returns the outcome of a task that is done. After an error, the state may be partly replaced.
+    fn handle(&mut self, work: Work<M>, now: Instant) -> io::Result<Option<Outcome>> {
+        let Self { machine, progress, states, served, waiting, .. } = self;
+        let failed = |error: io::Error| Outcome::Failed(error.to_string());
+        match work {
+            Work::Task(Some(Task::Apply(excerpt))) => {
+                progress.advance(&excerpt, |entry| waiting.handle_applied(entry.id, machine.apply(entry)));
+                return Ok(Some(Outcome::Applied(progress.position())));
+            }
+            Work::Task(Some(Task::Save)) => {
+                let draft = states.write(progress.position(), |to| progress.write(to).and_then(|()| machine.save(to)));
+                let saved = draft.and_then(|draft| states.publish(draft));
+                return Ok(Some(saved.map_or_else(failed, |state| Outcome::Saved(served.replace(state)))));
+            }
+            Work::Task(Some(Task::Reset)) => {
+                states.set_aside().and_then(|()| machine.load(&mut &self.initial[..]))?;
+                (*progress, *served) = Default::default();
+                return Ok(Some(Outcome::Loaded(Snapshot::default())));
+            }
+            Work::Task(Some(Task::Install(peer, offer))) => {
+                // Another thread downloads it, so that callers get their answers meanwhile.
+                let (exchange, states, inbox) = (self.exchange.clone(), states.clone(), self.inbox.clone());
+                let download = move || {
+                    let state = block_on(snapshots::download(peer, offer, &exchange, &states));
+                    drop(inbox.send(Work::Downloaded(state)));
+                };
+                return Ok(thread::Builder::new().name("state-fetch".into()).spawn(download).err().map(failed));
+            }
+            Work::Downloaded(Ok(mut state)) => {
+                *progress = load(machine, &mut state)?;
+                return Ok(Some(Outcome::Loaded(served.replace(state))));
+            }
+            Work::Downloaded(Err(error)) => return Ok(Some(failed(error))),
+            Work::Task(Some(Task::RefuseReads(refuses))) => self.refuses_reads = refuses,
+            Work::Task(_) => {}
+            Work::Read(0, query) if self.refuses_reads => query.fail(Unavailable::Behind),
+            Work::Read(index, query) => waiting.read(index, query, (machine, progress.position().index()), now),
+            Work::Asked(asked) => self.exchange.answer(&asked, &served.piece(&asked.content, now).unwrap_or_default()),
+        }
+        Ok(None)
+    }
+}

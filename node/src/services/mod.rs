@@ -1,0 +1,5 @@
+//! What programs run on a member: guards of the lease, request handlers and replicated state.
+
+pub(crate) mod handlers;
+pub(crate) mod leading;
+pub(crate) mod machine;

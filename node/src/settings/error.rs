@@ -1,0 +1,143 @@
+//! The reasons why a member does not start.
+
+use std::io;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use group::service::{MAX_STOPPING, Obstacle, TagError, VoterCountError};
+use group::{Name, NameRefusal};
+use overlay::{Address, DialError, PeerId, Refusal};
+use store::{OpenError, Shortage};
+use thiserror::Error;
+use transport::ListenError;
+
+use crate::settings::config::ConfigError;
+
+/// The reasons why a member did not start. No part of it keeps running.
+#[derive(Debug, Error)]
+pub enum StartError {
+    /// A setting that makes no sense.
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    /// An address on which the member cannot listen.
+    #[error("{}", with_remedy(.0, "--port", "--bind"))]
+    Listen(ListenError),
+    /// An address on which the gateway cannot listen.
+    #[error("the gateway {}", with_remedy(.0, "--gateway", "--gateway-bind"))]
+    Gateway(ListenError),
+    /// A name that the leader refused.
+    #[error("the name `{}` is refused: {reason}: choose another", name.as_str())]
+    NameRefused {
+        /// The requested name.
+        name: Name,
+        /// The reason for the refusal.
+        reason: NameRefusal,
+    },
+    /// A group that the member could not join: nobody there was reachable, or nobody admitted it.
+    #[error(
+        "could not join within {limit:?}: {}: check --leader, and that a member of the same group listens there",
+        outcomes(attempts, "reached, but nobody there admitted this member")
+    )]
+    NotJoined {
+        /// The limit, `join_timeout`.
+        limit: Duration,
+        /// Each address that the member tried, with the last error. An address without an error was reachable.
+        attempts: Vec<(Address, Option<DialError>)>,
+    },
+    /// A group that has removed this member.
+    #[error("somebody removed this member from the group: a member there can let it back in with @allow")]
+    Removed,
+    /// Members with a list of allowed ids, which lacks this member.
+    #[error("the members of this group have a list of allowed ids, which lacks {0}: ask them to add it")]
+    NotAllowed(PeerId),
+    /// A data directory that is not usable.
+    #[error(transparent)]
+    DataDir(#[from] OpenError),
+    /// Another process that runs with the identity of this one.
+    #[error(
+        "another process runs with the identity of this member, from a copy of its data directory: delete one of the two \
+         copies, and start a new member in its place"
+    )]
+    IdInUse,
+    /// A runtime that ended during the start.
+    #[error("the program's runtime ended while this member started")]
+    Interrupted,
+}
+
+/// The reasons why a member with the settings of a [`Builder`](crate::Builder) did not start.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum BuildError {
+    /// A reason that any member may have.
+    #[error(transparent)]
+    Start(#[from] StartError),
+    /// A number that cannot be that of the voters.
+    #[error(transparent)]
+    Voters(#[from] VoterCountError),
+    /// Fixed voters without a data directory.
+    #[error("--voters needs --data-dir, because a voter must keep its promises over a restart")]
+    NoDataDir,
+    /// A feature that needs fixed voters, without them.
+    #[error(
+        "{0} needs a group with fixed voters: start every member with --voters N, such as --voters 3, and --data-dir"
+    )]
+    NeedsVoters(&'static str),
+    /// A data directory whose group was founded with another number of voters.
+    #[error("{path} belongs to a group with --voters {1}, which is fixed at the founding: give that number, or none", path = .0.display())]
+    OtherVoters(PathBuf, usize),
+    /// A data directory whose group has no fixed voters.
+    #[error(
+        "{} holds the history of a group without --voters, which cannot get them later: choose an empty --data-dir, or \
+         leave out --voters", .0.display()
+    )]
+    Unfixed(PathBuf),
+    /// Members that this one can neither found a group with nor join.
+    #[error(transparent)]
+    Obstacle(Obstacle),
+    /// A stopping time that is too long.
+    #[error("--stop-after is at most {} s, because every failover may wait that long", MAX_STOPPING.as_secs())]
+    Stopping,
+    /// A limit of the history that is too low to keep anything.
+    #[error("--keep is at least 1MiB or 1s")]
+    Keep,
+    /// Tags that a member cannot have.
+    #[error(transparent)]
+    Tag(#[from] TagError),
+    /// A state machine that cannot be restored.
+    #[error("cannot restore the state from {path}: {1}", path = .0.display())]
+    State(PathBuf, #[source] io::Error),
+}
+
+impl StartError {
+    /// Returns the error of a member whose attempts to join failed. A refusal of this very member says most.
+    pub(crate) fn not_joined(limit: Duration, attempts: Vec<(Address, Option<DialError>)>, me: PeerId) -> Self {
+        let refuses = |why| attempts.iter().any(|(_, error)| *error == Some(DialError::Refused(why)));
+        if refuses(Refusal::Barred) {
+            Self::Removed
+        } else if refuses(Refusal::NotAllowed) {
+            Self::NotAllowed(me)
+        } else {
+            Self::NotJoined { limit, attempts }
+        }
+    }
+}
+
+/// Returns the reason why a port is not usable, and the remedy. `port` and `address` are the options for the two, which
+/// help only if they are the cause.
+fn with_remedy(error: &ListenError, port: &str, address: &str) -> String {
+    let shortage = match error {
+        ListenError::Bind { source, .. } => Shortage::behind(source),
+        ListenError::Config(_) => None,
+    };
+    shortage
+        .map_or_else(|| format!("{error}: {}", error.remedy(port, address)), |shortage| format!("{error}: {shortage}"))
+}
+
+/// Joins the outcomes for all addresses to one line for a person. `unadmitted` describes one without an error.
+pub(crate) fn outcomes(attempts: &[(Address, Option<DialError>)], unadmitted: &str) -> String {
+    let each = attempts.iter().map(|(address, error)| match error {
+        Some(error) => format!("{address}: {error}"),
+        None => format!("{address}: {unadmitted}"),
+    });
+    each.collect::<Vec<_>>().join("; ")
+}

@@ -1,0 +1,79 @@
+//! The settings beside [`Config`], and the checks that they fit it and the data directory.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use group::service::{MAX_STOPPING, Obstacle, Tag};
+use member::{Limit, Setup};
+use store::Keep;
+
+use crate::settings::config::Config;
+use crate::settings::error::BuildError;
+use crate::storage::Saved;
+
+/// The least size and age that may be kept.
+const MIN_KEEP: (u64, Duration) = (1 << 20, Duration::from_secs(1));
+
+/// See [`Builder`](crate::Builder).
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Extras {
+    pub(crate) file_quota: Option<u64>,
+    pub(crate) is_unattended: bool,
+    pub(crate) voters: Option<usize>,
+    pub(crate) stopping: Duration,
+    pub(crate) keep: Option<Keep>,
+    pub(crate) tags: Vec<Tag>,
+    /// The feature that needs fixed voters, if any, for the error without them.
+    pub(crate) needs_voters: Option<&'static str>,
+    pub(crate) on_obstacle: Option<Listener>,
+}
+
+#[derive(Clone)]
+pub(crate) struct Listener(pub(crate) Arc<dyn Fn(&Obstacle) + Send + Sync>);
+
+impl Extras {
+    /// Returns the member's part of the settings, after the checks that need no disk.
+    pub(crate) fn setup(&self, config: &Config) -> Result<Setup, BuildError> {
+        let mut setup = Setup::default();
+        (setup.service.voters, setup.service.stopping) =
+            (self.voters.map(TryInto::try_into).transpose()?, self.stopping);
+        self.tags.iter().try_for_each(|tag| setup.service.tags.insert(tag.clone()))?;
+        setup.keep = match self.keep {
+            Some(Keep::Bytes(bytes)) if bytes >= MIN_KEEP.0 => Some(Limit::Bytes(bytes)),
+            Some(Keep::Age(age)) if age >= MIN_KEEP.1 => Some(Limit::Age(age)),
+            Some(_) => return Err(BuildError::Keep),
+            None => None,
+        };
+        match self.voters {
+            _ if self.stopping > MAX_STOPPING => Err(BuildError::Stopping),
+            Some(_) if config.data_dir.is_none() => Err(BuildError::NoDataDir),
+            _ => Ok(setup),
+        }
+    }
+
+    /// Checks the settings against what the data directory has kept.
+    pub(crate) fn check(&self, config: &Config, saved: Option<&Saved>) -> Result<(), BuildError> {
+        let stored = saved.and_then(|saved| saved.charter.as_ref()).map(|charter| charter.founders().len());
+        let path = || config.data_dir.clone().unwrap_or_default();
+        match (self.voters, stored) {
+            (Some(wanted), Some(stored)) if wanted != stored => Err(BuildError::OtherVoters(path(), stored)),
+            (Some(_), None) if saved.is_some_and(|saved| !saved.restored.log.is_empty()) => {
+                Err(BuildError::Unfixed(path()))
+            }
+            (None, None) => self.needs_voters.map_or(Ok(()), |feature| Err(BuildError::NeedsVoters(feature))),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn report(&self, obstacle: &Obstacle) {
+        tracing::warn!("{}", group::text::escape(&obstacle.to_string()));
+        self.on_obstacle.iter().for_each(|listener| (listener.0)(obstacle));
+    }
+}
+
+impl fmt::Debug for Listener {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Listener")
+    }
+}

@@ -1,0 +1,127 @@
+//! A member's view of its links, its leader and its history.
+
+pub(crate) mod diagnosis;
+pub(crate) mod reports;
+
+use std::time::Duration;
+
+use group::{Barred, Leader, Name, text};
+use overlay::{Address, PeerId};
+use secure::SecretId;
+use serde::ser::SerializeStruct as _;
+use serde::{Serialize, Serializer};
+use store::Syncs;
+use transport::Traffic;
+
+use crate::services::handlers::Fence;
+
+/// The status of a peer.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct Status {
+    /// The identity of this peer.
+    #[serde(serialize_with = "text::display")]
+    pub id: PeerId,
+    /// The present name of this peer.
+    pub name: Name,
+    /// The address that others dial.
+    pub address: Address,
+    /// The links to the other members that this peer can reach.
+    pub links: Vec<Link>,
+    /// The leader, as far as this peer knows. Serialized, it is only an id.
+    #[serde(serialize_with = "id_of")]
+    pub leader: Option<Leader>,
+    /// The fence of this leader. `None`: this peer does not lead, or no quorum has heard it within a timeout.
+    pub fence: Option<Fence>,
+    /// The greatest epoch that this peer knows.
+    pub epoch: u64,
+    /// The number of reachable members, this one included.
+    pub members: usize,
+    /// The number of confirmed places in the history, as far as this peer knows.
+    pub confirmed: u64,
+    /// The number of lines that wait to be confirmed.
+    pub unconfirmed: usize,
+    /// The number of members that vote on confirmations, lost ones included.
+    pub voters: usize,
+    /// True if the group can confirm lines.
+    pub quorum: bool,
+    /// The voters that cannot be reached.
+    pub missing: Vec<Name>,
+    /// The secrets of the group. The first one is in use at this peer. Without a secret, the list is empty.
+    pub secrets: Vec<AcceptedSecret>,
+    /// The traffic on the links since the start. It is not serialized.
+    #[serde(skip)]
+    pub traffic: Traffic,
+    /// The times that the data directory took for its writes, if there is one. They are not serialized.
+    #[serde(skip)]
+    pub syncs: Option<Syncs>,
+    /// The peers that the group has removed, the latest last.
+    pub barred: Vec<BarredPeer>,
+    /// The matrix of links between all reachable members, this one included, the oldest first.
+    pub mesh: Vec<Row>,
+}
+
+fn id_of<S: Serializer>(leader: &Option<Leader>, serializer: S) -> Result<S::Ok, S::Error> {
+    leader.as_ref().map(|leader| leader.id.to_string()).serialize(serializer)
+}
+
+/// The link to one member.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Link {
+    /// The member's identity.
+    pub id: PeerId,
+    /// The member's name.
+    pub name: Name,
+    /// The member that relays messages to it, if this peer has no link of its own.
+    pub through: Option<Name>,
+    /// The round-trip time over a link of this peer's own, once measured.
+    pub round_trip: Option<Duration>,
+}
+
+impl Serialize for Link {
+    /// Serializes the link with the word `direct` or `relayed`, and with the round trip in microseconds.
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut fields = serializer.serialize_struct("Link", 5)?;
+        fields.serialize_field("id", &self.id.to_string())?;
+        fields.serialize_field("name", &self.name)?;
+        fields.serialize_field("state", if self.through.is_some() { "relayed" } else { "direct" })?;
+        fields.serialize_field("through", &self.through)?;
+        let micros = |trip: Duration| u64::try_from(trip.as_micros()).unwrap_or(u64::MAX);
+        fields.serialize_field("rtt_us", &self.round_trip.map(micros))?;
+        fields.end()
+    }
+}
+
+/// A secret of the group, by its id.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct AcceptedSecret {
+    /// The id.
+    #[serde(serialize_with = "group::text::display")]
+    pub id: SecretId,
+    /// The number of members that accept it: this one, and those that it has links to.
+    pub members: usize,
+}
+
+/// A peer that the group has removed.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct BarredPeer {
+    /// The identity of the peer, with which somebody can let it back in.
+    #[serde(serialize_with = "group::text::display")]
+    pub id: PeerId,
+    /// The name that it had.
+    pub name: Name,
+}
+
+impl From<Barred> for BarredPeer {
+    fn from(Barred { id, name }: Barred) -> Self {
+        Self { id, name }
+    }
+}
+
+/// One member's links, as all members in its reach know them.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct Row {
+    /// The member's name.
+    pub name: Name,
+    /// True for each member of [`Status::mesh`] that has a link to this one, in the same order.
+    pub linked: Vec<bool>,
+}

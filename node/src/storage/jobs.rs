@@ -1,0 +1,103 @@
+//! The reads and maintenance writes whose results go back to the member.
+
+use futures::FutureExt as _;
+use futures::channel::oneshot;
+use futures::future::BoxFuture;
+use group::service::Charter;
+use history::{DisplacedRead, Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Read, Say};
+use member::state::Outcome;
+use overlay::PeerId;
+use store::{Expired, Keep, Store};
+use tracing::warn;
+
+#[derive(Debug)]
+pub(crate) enum Job {
+    /// Read the entries that a peer lacks. After an error there are none, and the peer will ask again.
+    ReadForPeer(Read<PeerId>),
+    ReadDisplaced(DisplacedRead),
+    /// Read the entries after this index for the state machine.
+    ReadForState(u64),
+    Measure(Keep),
+    /// Take a part of the log out of the search index, before it is deleted.
+    Unindex(Expired),
+    Delete(Expired),
+    DiscardReplaced,
+    SaveCharter(Charter),
+    Sync,
+    /// Answer once the chat's records so far are written.
+    AwaitRecords(oneshot::Sender<()>),
+}
+
+/// The result of a [`Job`].
+pub(crate) enum Done {
+    ReadForPeer(Read<PeerId>, Entries<PeerId>),
+    ReadDisplaced(DisplacedRead, Option<Vec<Say>>),
+    State(Outcome),
+    /// The bytes in use, and the part of the log that has expired.
+    Measured(u64, Option<Expired>),
+    Unindexed(Expired),
+    /// False if nothing was deleted.
+    Deleted(bool),
+    CharterSaved,
+    Nothing,
+}
+
+impl Job {
+    /// Returns true if the job must wait for the log's writes so far, which may contain what it needs.
+    pub(super) fn follows_writes(&self) -> bool {
+        matches!(self, Self::ReadForPeer(_) | Self::ReadDisplaced(_) | Self::Sync)
+    }
+
+    /// Returns true if the job is a write that goes with the store's next batch.
+    pub(super) fn needs_batch(&self) -> bool {
+        matches!(
+            self,
+            Self::Delete(_) | Self::DiscardReplaced | Self::SaveCharter(_) | Self::Sync | Self::AwaitRecords(_)
+        )
+    }
+
+    pub(super) fn start(self, store: &Store) -> BoxFuture<'static, Done> {
+        let (entries_after, upkeep) =
+            (|index| store.entries_after(index, MAX_MESSAGE_ENTRIES, MAX_MESSAGE_BYTES), store.upkeep());
+        match self {
+            Self::ReadForPeer(read) => then(entries_after(read.from), move |entries| {
+                let entries =
+                    entries.inspect_err(|error| warn!(%error, "cannot read the lines that another member lacks"));
+                Done::ReadForPeer(read, entries.unwrap_or_default())
+            }),
+            Self::ReadDisplaced(read) => then(store.displaced_after(read.after), move |page| {
+                Done::ReadDisplaced(
+                    read,
+                    page.inspect_err(|error| warn!(%error, "cannot read displaced messages")).ok(),
+                )
+            }),
+            Self::ReadForState(index) => then(entries_after(index), |entries| {
+                Done::State(entries.map_or_else(|error| Outcome::Failed(error.to_string()), Outcome::Read))
+            }),
+            Self::Measure(keep) => then(upkeep.review(keep), |review| {
+                let (used, expired) = review.unwrap_or_default();
+                Done::Measured(used, expired)
+            }),
+            Self::Unindex(expired) => {
+                then(upkeep.unindex(&expired), |done| done.map_or(Done::Deleted(false), |()| Done::Unindexed(expired)))
+            }
+            Self::Delete(expired) => then(upkeep.delete(expired), |done| Done::Deleted(done.is_some())),
+            Self::DiscardReplaced => then(upkeep.discard_replaced(), |_| Done::Nothing),
+            Self::SaveCharter(charter) => {
+                then(upkeep.save_charter(charter), |done| done.map_or(Done::Nothing, |_| Done::CharterSaved))
+            }
+            Self::Sync => then(upkeep.sync(), |confirmed| Done::State(Outcome::Synced(confirmed.unwrap_or(0)))),
+            Self::AwaitRecords(caller) => then(store.save_records(Vec::new()), |_| {
+                let _ = caller.send(());
+                Done::Nothing
+            }),
+        }
+    }
+}
+
+fn then<T>(
+    job: impl Future<Output = T> + Send + 'static,
+    done: impl FnOnce(T) -> Done + Send + 'static,
+) -> BoxFuture<'static, Done> {
+    job.map(done).boxed()
+}

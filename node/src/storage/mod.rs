@@ -1,0 +1,247 @@
+//! A member's data directory. Batches and jobs go in and results come back, and the driver waits for neither.
+
+mod archive;
+mod health;
+mod jobs;
+mod overflow;
+mod pages;
+mod pending;
+mod roster;
+mod saved;
+
+use std::collections::VecDeque;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use async_channel::Receiver;
+use election::Epoch;
+use futures::future::BoxFuture;
+use group::Group;
+use group::service::Duty;
+use history::Op;
+use member::Output;
+use member::state::Task;
+use overlay::PeerId;
+use store::{Batch, Displaced, Event, Keep, OpenError, Opened, Shortage, Store, Syncs, Unusable};
+use transport::runtime;
+
+use self::archive::Archive;
+use self::health::Health;
+pub(crate) use self::jobs::{Done, Job};
+use self::overflow::Overflow;
+use self::pending::Pending;
+pub(crate) use self::saved::Saved;
+use crate::status::reports::Disk;
+
+/// The longest delay before the disk has an unconfirmed message, or the mark of a confirmed one. If more messages follow,
+/// their write contains the mark.
+const FLUSH_AFTER: Duration = Duration::from_millis(50);
+
+/// A data directory in use.
+#[derive(Debug)]
+pub(crate) struct Storage {
+    store: Store,
+    path: PathBuf,
+    keep: Option<Keep>,
+    timeout: Duration,
+    /// The tickets of the log's last write, and of the last that is done.
+    ticket: u64,
+    written: u64,
+    overflow: Overflow,
+    /// The jobs that have not started, each with the ticket that it waits for.
+    jobs: VecDeque<(u64, Job)>,
+    pending: Pending,
+    flush_at: Option<Instant>,
+    /// The last index that the disk has marked as confirmed.
+    marked: u64,
+    /// The version of the last roster that was submitted.
+    roster_version: Option<(Epoch<PeerId>, u64)>,
+    /// The confirmed length when the last salvage ended. Its counts are final once the disk has marked that.
+    salvaged_at: Option<u64>,
+    /// The error of a write that the store is trying again.
+    error: Option<String>,
+    /// The health of the disk, as far as the group knows.
+    health: Health,
+}
+
+impl Storage {
+    pub(crate) async fn open(
+        path: &Path,
+        keep: Option<Keep>,
+        timeout: Duration,
+    ) -> Result<(Self, Receiver<Event>, Saved), OpenError> {
+        let (directory, unusable) = (path.to_owned(), |why| OpenError { path: path.to_owned(), why });
+        // The store checks its whole database, which may take minutes.
+        let opened = runtime::spawn_blocking(move || Store::open(&directory)).await;
+        let Opened { store, events, found } = opened.map_err(|_| unusable(Unusable::Short(Shortage::Threads)))??;
+        let saved = Saved::read(found, &store).await.map_err(unusable)?;
+        let storage = Self {
+            store,
+            path: std::path::absolute(path).unwrap_or_else(|_| path.into()),
+            keep,
+            timeout,
+            ticket: 0,
+            written: 0,
+            overflow: Overflow::default(),
+            jobs: VecDeque::new(),
+            pending: Pending::new(&saved.restored.pool),
+            flush_at: None,
+            marked: saved.restored.log.decided,
+            roster_version: None,
+            salvaged_at: None,
+            error: None,
+            health: Health::default(),
+        };
+        Ok((storage, events, saved))
+    }
+
+    /// Carries out an output of the member that is for the disk, and returns any other.
+    pub(crate) fn carry_out(&mut self, output: Output) -> Option<Output> {
+        match output {
+            Output::Group(group::Output::Write(write)) => {
+                let mark = |op: &Op<PeerId>| if let Op::Decided(index) = op { Some(*index) } else { None };
+                (self.ticket, self.marked) =
+                    (write.ticket, write.ops.iter().rev().find_map(mark).unwrap_or(self.marked));
+                self.submit(Batch::from(write));
+            }
+            Output::Group(group::Output::Keep(messages)) => {
+                self.flush_at.get_or_insert_with(|| Instant::now() + FLUSH_AFTER);
+                self.pending.add(&messages);
+            }
+            Output::Group(group::Output::Forget(session, numbers)) => self.pending.remove(session, numbers),
+            Output::Group(group::Output::Read(read)) => self.push(Job::ReadForPeer(read)),
+            Output::ReadDisplaced(read) => self.push(Job::ReadDisplaced(read)),
+            Output::Duty(Duty::Store(charter)) => self.push(Job::SaveCharter(charter)),
+            Output::MeasureLog => self.push(Job::Measure(self.keep?)),
+            Output::State(Task::Read(index)) => self.push(Job::ReadForState(index)),
+            Output::State(Task::Sync) => {
+                self.flush_at = Some(Instant::now());
+                self.push(Job::Sync);
+            }
+            Output::Store(records) => {
+                drop(self.store.save_records(records));
+                self.submit(Batch::default());
+            }
+            other => return Some(other),
+        }
+        None
+    }
+
+    /// Queues a job. It starts at the end of the driver's turn at the earliest, after all outputs so far.
+    pub(crate) fn push(&mut self, job: Job) {
+        self.jobs.push_back((if job.follows_writes() { self.ticket } else { 0 }, job));
+    }
+
+    /// Starts the next job that need not wait.
+    pub(crate) fn start_job(&mut self) -> Option<BoxFuture<'static, Done>> {
+        let (_, job) = self.jobs.remove(self.jobs.iter().position(|(ticket, _)| *ticket <= self.written)?)?;
+        let (needs_batch, done) = (job.needs_batch(), job.start(&self.store));
+        if needs_batch {
+            self.submit(Batch::default());
+        }
+        Some(done)
+    }
+
+    /// Notes a report of the store, and submits batches that did not fit before.
+    pub(crate) fn handle_event(&mut self, event: &Event) {
+        match event {
+            Event::WriteFailed { reason } => self.error = Some(reason.clone()),
+            Event::Recovered => self.error = None,
+            Event::Written { ticket } => self.written = *ticket,
+            Event::Damaged { .. } => {}
+        }
+        self.overflow.drain(&self.store);
+    }
+
+    /// Writes what nobody waits for, if it is due: unconfirmed messages, the confirmed index, and a changed roster.
+    pub(crate) fn write_behind(&mut self, group: &Group, now: Instant) {
+        if group.confirmed() != self.marked {
+            self.flush_at.get_or_insert(now + FLUSH_AFTER);
+        }
+        let has_new_roster = group.is_member() && group.roster_version() != self.roster_version;
+        if !has_new_roster && self.flush_at.is_none_or(|due| now < due) {
+            return;
+        }
+        let mut batch = self.pending.take_batch();
+        batch.ops.extend((group.confirmed() != self.marked).then_some(Op::Decided(group.confirmed())));
+        (self.marked, self.flush_at) = (group.confirmed(), None);
+        if has_new_roster {
+            self.roster_version = group.roster_version();
+            self.store.save_names(group.names());
+            batch.roster = group.newest_epoch().and_then(|epoch| roster::encode(epoch, group.register()));
+            batch.addresses = Some(group.roster().map(|member| (member.rank.peer, member.address.clone())).collect());
+        }
+        self.submit(batch);
+    }
+
+    /// If the health of the disk has changed, returns it before and after.
+    pub(crate) fn poll_health(&mut self, now: Instant) -> Option<[Health; 2]> {
+        let health = Health::of(self.error.as_ref(), self.store.oldest_unwritten(), self.timeout, now);
+        (health != self.health).then(|| [std::mem::replace(&mut self.health, health.clone()), health])
+    }
+
+    /// Returns what has become of the displaced entries, if there were any and the outcome is final.
+    pub(crate) fn salvaged(&mut self, group: &Group) -> Option<Displaced> {
+        self.salvaged_at = self.salvaged_at.or(Some(group.confirmed())).filter(|_| !group.is_salvaging());
+        let (marked, counts) = self.store.displaced();
+        (self.salvaged_at? <= marked && counts != Displaced::default()).then_some(counts)
+    }
+
+    /// Writes the batches in the store's queue, and the unconfirmed messages if there is room. Then releases the directory.
+    pub(crate) async fn close(mut self) {
+        let batch = self.pending.take_batch();
+        self.submit(batch);
+        self.store.close().await;
+    }
+
+    /// Returns the time at which a write is due, or the health may change.
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
+        let late = self.store.oldest_unwritten().and_then(|oldest| self.health.worsens_at(oldest, self.timeout));
+        self.flush_at.into_iter().chain(late).min()
+    }
+
+    /// Returns the reason why the member must leave, once the store has refused a batch or taken nothing for too long.
+    pub(crate) fn refusal(&self) -> Option<Event> {
+        self.overflow.refusal().map(|what| Event::Damaged { what: what.clone() })
+    }
+
+    pub(crate) fn details(&self) -> Disk {
+        Disk { path: self.path.clone(), fit: self.health.trouble.is_none(), displaced: self.store.displaced().1 }
+    }
+
+    pub(crate) fn archive(&self) -> Archive<'_> {
+        Archive(&self.store)
+    }
+
+    /// Returns the times that the disk has taken.
+    pub(crate) fn syncs(&self) -> Syncs {
+        self.store.syncs()
+    }
+
+    fn submit(&mut self, batch: Batch) {
+        self.overflow.submit(Batch { ticket: self.ticket, ..batch }, self.error.is_some(), &self.store);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use history::{MessageId, Say, Session};
+    use uuid::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn a_message_sent_just_before_the_end_is_kept() {
+        let directory = tempfile::tempdir().unwrap();
+        let open = || runtime::block_on(Storage::open(directory.path(), None, Duration::from_secs(1))).unwrap();
+        let (mut storage, _events, _) = open();
+        let id = MessageId { session: Session::new(Uuid::from_u128(7)), number: 0 };
+        let line =
+            Say { id, lamport: 1, after: None, heads: Vec::new(), body: Bytes::from_static(b"Hi"), author: None };
+        storage.carry_out(Output::Group(group::Output::Keep(line.into())));
+        runtime::block_on(storage.close());
+        let (_storage, _events, saved) = open();
+        assert!(saved.restored.pool.iter().map(|say| say.id).eq([id]));
+    }
+}

@@ -1,0 +1,92 @@
+//! The batches that do not fit into the store's queue yet, and the limit at which the member gives up on its disk.
+
+use std::collections::VecDeque;
+
+use store::{Batch, Refusal, Store};
+
+/// The most bytes that wait while the disk fails. It may do so for days.
+const MAX_FAILING_BYTES: usize = 64 << 20;
+
+/// The most bytes that wait while the disk is slow, or does not answer at all.
+const MAX_BEHIND_BYTES: usize = 512 << 20;
+
+#[derive(Debug, Default)]
+pub(super) struct Overflow {
+    batches: VecDeque<Batch>,
+    bytes: usize,
+    /// The reason why the store gets no more batches. None may follow a refused one, which would then seem written.
+    refusal: Option<String>,
+}
+
+impl Overflow {
+    /// Submits a batch after all that wait.
+    pub(super) fn submit(&mut self, batch: Batch, is_failing: bool, store: &Store) {
+        if self.refusal.is_some() {
+            return;
+        }
+        let left = if self.batches.is_empty() { self.offer(batch, store) } else { Some(batch) };
+        if let Some(batch) = left {
+            self.bytes += batch.weight();
+            self.batches.push_back(batch);
+        }
+        if is_failing && self.bytes > MAX_FAILING_BYTES {
+            self.refuse("the disk has taken nothing for too long: make room and start again".into());
+        } else if self.bytes > MAX_BEHIND_BYTES {
+            self.refuse("the disk hangs, or is too slow for this group: choose another and start again".into());
+        }
+    }
+
+    /// Submits as many of the waiting batches as fit.
+    pub(super) fn drain(&mut self, store: &Store) {
+        while let Some(batch) = self.batches.pop_front() {
+            self.bytes -= batch.weight();
+            if let Some(batch) = self.offer(batch, store) {
+                self.bytes += batch.weight();
+                return self.batches.push_front(batch);
+            }
+        }
+    }
+
+    pub(super) fn refusal(&self) -> Option<&String> {
+        self.refusal.as_ref()
+    }
+
+    /// Submits a batch, or returns it if it does not fit yet.
+    fn offer(&mut self, batch: Batch, store: &Store) -> Option<Batch> {
+        let refused = store.submit(batch).err()?;
+        if let Refusal::Full(_) = refused.why {
+            return Some(*refused.batch);
+        }
+        self.refuse(format!("it does not take what it is given: {}", refused.why));
+        None
+    }
+
+    fn refuse(&mut self, why: String) {
+        *self = Self { refusal: Some(why), ..Self::default() };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use history::{MessageId, Say, Session};
+    use uuid::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn a_disk_that_is_far_behind_does_not_fill_the_memory() {
+        let directory = tempfile::tempdir().unwrap();
+        let (opened, mut overflow) = (Store::open(directory.path()).unwrap(), Overflow::default());
+        let body = Bytes::from(vec![b'x'; 1 << 20]);
+        let mut submitted = 0;
+        while overflow.refusal().is_none() {
+            let id = MessageId { session: Session::new(Uuid::from_u128(7)), number: submitted as u64 };
+            let line = Say { id, lamport: 1, after: None, heads: Vec::new(), body: body.clone(), author: None };
+            overflow.submit(Batch { pool_add: vec![line], ..Batch::default() }, false, &opened.store);
+            submitted += 1;
+            assert!(submitted << 20 < 2 * MAX_BEHIND_BYTES, "the member still waits for the disk");
+        }
+        assert!(submitted << 20 > MAX_BEHIND_BYTES, "a slow disk has some time to catch up");
+    }
+}

@@ -1,0 +1,34 @@
+//! The questions about files that this member asks the others.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use chat::file::{Holdings, Request};
+use chat::{FileId, TAG_FILE_REQUEST};
+use futures::stream::{FuturesUnordered, Stream, StreamExt as _};
+use overlay::PeerId;
+
+use crate::transfer::exchange::Exchange;
+
+/// The longest wait for an answer. A member that dies or hangs is noticed far sooner, so this is for a hung disk.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
+
+pub(super) fn ask(
+    exchange: &Arc<Exchange>,
+    peer: PeerId,
+    request: &Request,
+) -> impl Future<Output = Option<Bytes>> + Send + use<> {
+    let content = overlay::encode(request).expect("a request names a bounded number of files");
+    exchange.ask(peer, (TAG_FILE_REQUEST, &content), ANSWER_TIMEOUT)
+}
+
+/// Asks everybody which of some files they hold. The answers come in the order of their arrival.
+pub(super) fn survey(exchange: &Arc<Exchange>, files: Vec<FileId>) -> impl Stream<Item = (PeerId, Holdings)> + use<> {
+    let request = Request::Holdings(files);
+    let of = |peer| {
+        let answer = ask(exchange, peer, &request);
+        async move { Some((peer, overlay::decode(&answer.await?).ok()?)) }
+    };
+    exchange.peers().into_iter().map(of).collect::<FuturesUnordered<_>>().filter_map(std::future::ready)
+}

@@ -1,0 +1,232 @@
+//! The files of a member: sending, fetching and keeping copies. [`chat::file`] has the rules.
+//!
+//! Each transfer has a thread of its own, because it hashes and waits for a disk. The member's timers and links never wait
+//! for one.
+
+mod blobs;
+mod copies;
+mod error;
+mod holders;
+mod pull;
+mod serve;
+
+use std::fs::{self, File};
+use std::io::{self, Read, Write as _};
+use std::path::{Path, PathBuf};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use async_channel::{Receiver, Sender};
+use bytes::Bytes;
+use chat::FileId;
+use chat::file::{Attachment, FileName, Manifest};
+use futures::channel::oneshot;
+use futures::{Stream, StreamExt as _};
+use overlay::PeerId;
+use transport::runtime;
+
+pub(crate) use self::blobs::BlobStore;
+pub use self::error::FileError;
+use self::pull::Pull;
+use crate::transfer::exchange::Exchange;
+
+/// The most transfers at once into the blob store, and the most from it. Further ones wait.
+const MAX_TRANSFERS: usize = 8;
+
+/// The most chunks that wait for the reader of a [`Download`].
+const READ_AHEAD: usize = 4;
+
+#[derive(Debug)]
+pub(crate) struct Files {
+    blobs: Arc<BlobStore>,
+    exchange: Arc<Exchange>,
+    /// Apart, so that slow readers keep no copy from being made.
+    reads: Turns,
+    writes: Turns,
+    changes: Sender<()>,
+}
+
+/// The content of a file, in verified pieces. It ends after the last piece, or after an error.
+#[derive(Debug)]
+pub struct Download {
+    size: u64,
+    chunks: Pin<Box<Receiver<Result<Bytes, FileError>>>>,
+}
+
+impl Files {
+    pub(crate) fn start(me: PeerId, blobs: BlobStore, exchange: Arc<Exchange>) -> Arc<Self> {
+        let (blobs, (changes, changed)) = (Arc::new(blobs), async_channel::bounded(1));
+        runtime::spawn(copies::repair(me, blobs.clone(), exchange.clone(), changed));
+        let files = Arc::new(Self { blobs, exchange, reads: Turns::new(), writes: Turns::new(), changes });
+        runtime::spawn(serve::serve(files.clone()));
+        files
+    }
+
+    /// Notes that a member has come or gone, so that copies may be missing or possible.
+    pub(crate) fn handle_members(&self) {
+        let _ = self.changes.try_send(());
+    }
+
+    pub(crate) fn remove(&self, id: FileId) {
+        let blobs = self.blobs.clone();
+        runtime::spawn(async move { drop(runtime::spawn_blocking(move || blobs.remove(id)).await) });
+    }
+
+    pub(crate) fn close(&self) {
+        self.changes.close();
+    }
+
+    /// Puts a new file of exactly `size` bytes in this member's blob store.
+    pub(crate) async fn import(
+        self: &Arc<Self>,
+        (name, size): (FileName, u64),
+        mut source: impl Read + Send + 'static,
+        progress: impl Fn(u64) + Send + 'static,
+    ) -> Result<Attachment, FileError> {
+        self.blobs.check(size)?;
+        self.transfer(&self.writes, move |files| {
+            let (mut incoming, mut manifest, mut start) = (files.blobs.begin(size, None)?, Manifest::default(), None);
+            loop {
+                let chunk = blobs::read_chunk(&mut source).map_err(FileError::Source)?;
+                if chunk.is_empty() || manifest.size() > size {
+                    break;
+                }
+                manifest.push(&chunk);
+                incoming.push(&chunk)?;
+                start.get_or_insert(chunk);
+                progress(manifest.size());
+            }
+            if manifest.size() != size {
+                return Err(FileError::Source(io::Error::other("its size changed while it was read")));
+            }
+            incoming.finish(&manifest)?;
+            Ok(Attachment::new(&manifest, name, &start.unwrap_or_default()))
+        })
+        .await
+    }
+
+    /// Has other members copy a file. Returns the number of members that hold it.
+    pub(crate) async fn spread(&self, file: &Attachment, progress: impl Fn(u64) + Sync) -> usize {
+        copies::spread(&self.exchange, (file.id, file.size), progress).await
+    }
+
+    /// Reads a file without keeping a copy.
+    pub(crate) async fn fetch(self: &Arc<Self>, id: FileId) -> Result<Download, FileError> {
+        let (files, (found, size), (sender, chunks)) =
+            (self.clone(), oneshot::channel(), async_channel::bounded(READ_AHEAD));
+        let errors = sender.clone();
+        let read = async move |files: &Self| {
+            let mut pull = Pull::begin(id, &files.blobs, &files.exchange).await?;
+            let _ = found.send(pull.manifest.size());
+            while let Some(chunk) = pull.next().await?
+                && sender.send(Ok(chunk)).await.is_ok()
+            {}
+            Ok(())
+        };
+        runtime::spawn(async move {
+            if let Err(error) = files.transfer(&files.reads, |files| runtime::block_on(read(files))).await {
+                let _ = errors.send(Err(error)).await;
+            }
+        });
+        match size.await {
+            Ok(size) => Ok(Download { size, chunks: Box::pin(chunks) }),
+            Err(_) => Err(chunks.recv().await.ok().and_then(Result::err).unwrap_or(FileError::Unavailable(id))),
+        }
+    }
+
+    /// Writes a file to a path, and returns its size. `progress` gets the bytes done and their total.
+    pub(crate) async fn save(
+        self: &Arc<Self>,
+        id: FileId,
+        path: PathBuf,
+        progress: impl Fn(u64, u64) + Send + Sync + 'static,
+    ) -> Result<u64, FileError> {
+        let save = async move |files: &Self| {
+            let mut pull = Pull::begin(id, &files.blobs, &files.exchange).await?;
+            let (size, failed) = (pull.manifest.size(), |error| FileError::Path(path.clone(), error));
+            if is_saved(&path, &pull.manifest)? {
+                return Ok(size);
+            }
+            // The id in the name keeps this from meeting anybody's own file, and lets a later attempt go on with it.
+            let partial = path.with_file_name(format!(".folkmoot-{:.16}.part", id.to_string()));
+            let mut part = blobs::open_private(&partial).map_err(failed)?;
+            part.try_lock().map_err(|_| failed(io::Error::other("the same file is being saved there already")))?;
+            pull.skip(blobs::resume(&mut part, &pull.manifest).map_err(failed)?);
+            while let Some(chunk) = pull.next().await? {
+                part.write_all(&chunk).map_err(failed)?;
+                progress(pull.done(), size);
+            }
+            is_saved(&path, &pull.manifest)?;
+            fs::rename(&partial, &path).map(|()| size).map_err(failed)
+        };
+        self.transfer(&self.reads, move |files| runtime::block_on(save(files))).await
+    }
+
+    /// Runs a transfer on a thread of its own, once there is room for it.
+    async fn transfer<T: Send + 'static>(
+        self: &Arc<Self>,
+        turns: &Turns,
+        work: impl FnOnce(&Self) -> Result<T, FileError> + Send + 'static,
+    ) -> Result<T, FileError> {
+        let (files, turn) = (self.clone(), turns.take().await);
+        let work = move || {
+            let _turn = turn;
+            work(&files)
+        };
+        runtime::spawn_blocking(work).await.map_err(FileError::Thread)?
+    }
+}
+
+/// A semaphore: the channel has one item for each transfer under way.
+#[derive(Debug)]
+struct Turns(Sender<()>, Receiver<()>);
+
+/// A place among the transfers, which its drop frees.
+struct Turn(Receiver<()>);
+
+impl Turns {
+    fn new() -> Self {
+        let (sender, receiver) = async_channel::bounded(MAX_TRANSFERS);
+        Self(sender, receiver)
+    }
+
+    async fn take(&self) -> Turn {
+        let _ = self.0.send(()).await;
+        Turn(self.1.clone())
+    }
+}
+
+impl Drop for Turn {
+    fn drop(&mut self) {
+        let _ = self.0.try_recv();
+    }
+}
+
+/// Returns true if a path has this very file, and false if it has nothing that would be lost.
+fn is_saved(path: &Path, manifest: &Manifest) -> Result<bool, FileError> {
+    let Ok(metadata) = path.symlink_metadata() else { return Ok(false) };
+    let is_same =
+        || File::open(path).and_then(|mut file| blobs::verified(&mut file, manifest)).ok() == Some(manifest.chunks());
+    match metadata.len() {
+        _ if metadata.is_dir() => Err(FileError::Path(path.into(), io::ErrorKind::IsADirectory.into())),
+        size if metadata.is_file() && size == manifest.size() && is_same() => Ok(true),
+        0 if metadata.is_file() => Ok(false),
+        _ => Err(FileError::Exists(path.into())),
+    }
+}
+
+impl Download {
+    /// Returns the size of the whole file in bytes.
+    pub fn size(&self) -> u64 {
+        self.size
+    }
+}
+
+impl Stream for Download {
+    type Item = Result<Bytes, FileError>;
+
+    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        self.chunks.poll_next_unpin(cx)
+    }
+}

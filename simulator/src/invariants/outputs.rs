@@ -1,0 +1,172 @@
+//! Routes each output of a member to the invariants that it concerns.
+
+use std::time::Instant;
+
+use chat::{KeptState, Notice};
+use group::{AllowError, Direct, Event, Output, Private, RemoveError, UserRefusal};
+use history::{Entry, Index, Log, MessageId, Session};
+use overlay::PeerId;
+
+use super::in_place::Place;
+use super::{Invariants, Verdict, fences};
+
+impl Invariants {
+    /// Checks an output of a process.
+    ///
+    /// # Errors
+    ///
+    /// A report does not fit an earlier one.
+    pub fn hear(&mut self, run: u32, log: &Log<PeerId>, output: &Output, now: Instant) -> Verdict {
+        match output {
+            Output::News(news) => news.clone().try_for_each(|event| self.hear_shown(run, log, &event, now)),
+            Output::Admitted(members) => self.owners.admitted(run, members),
+            Output::Delivered(id, delivered) => self.hear_outcome(*id, *delivered, now),
+            Output::Members(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
+            Output::Calculated(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
+            Output::Requested(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
+            Output::Proposed(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
+            Output::Voted(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
+            Output::Renamed(id, answer) => {
+                self.coverage.wishes += u64::from(answer.is_ok());
+                self.requests.note_answer(*id, *answer != Err(UserRefusal::NoLeader))
+            }
+            Output::Removed(id, answer) => {
+                self.coverage.removals += u64::from(answer.is_ok());
+                self.requests.note_answer(*id, !matches!(answer, Err(RemoveError::Leader(_))))
+            }
+            Output::Allowed(id, answer) => {
+                self.coverage.allowed += u64::from(answer.is_ok());
+                self.requests.note_answer(*id, !matches!(answer, Err(AllowError::Leader(_))))
+            }
+            Output::Execute(task) => {
+                let settled = if self.spread.is_lossy() { fences::SETTLED_WITH_LOSS } else { fences::SETTLED };
+                let in_reach = self.spread.reached_since(run, now, settled);
+                self.fences.note_given(task.ballot, &in_reach, now)?;
+                self.proposals.note_begun(run, task)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks an output of a member. The rules of the group also hold for the events that the chat hides.
+    ///
+    /// # Errors
+    ///
+    /// It does not fit an earlier one.
+    pub fn hear_member(&mut self, run: u32, log: &Log<PeerId>, output: &member::Output, now: Instant) -> Verdict {
+        match output {
+            member::Output::Group(output) => self.hear(run, log, output, now),
+            member::Output::Annotated(message, _) => self.hear_shown(run, log, &Event::Message(message.clone()), now),
+            member::Output::Moving(event) => {
+                self.coverage.moving += 1;
+                self.hear_shown(run, log, event, now)
+            }
+            member::Output::Hidden(event) => {
+                if let Event::Message(message) = event {
+                    self.coverage.hidden += 1;
+                    self.retractions.check_hidden(message.id)?;
+                }
+                self.hear_event(run, log, event, now)
+            }
+            member::Output::Notice(Notice::Retracted(id)) => self.retractions.note_reported(run, *id),
+            member::Output::Notice(Notice::Kept(kept)) if kept.state == KeptState::Delivered => {
+                self.coverage.mail += 1;
+                self.mailbox.note_delivered(kept.id)
+            }
+            member::Output::Claimed(request, verdict) => self.requests.note_answer(*request, verdict.is_ok()),
+            member::Output::Submitted(request, id) => self.requests.note_answer(*request, id.is_some()),
+            member::Output::ReadIndex(request, index) => {
+                index.map_or(Ok(()), |index| self.services.check_read(*request, log.regime(), index))?;
+                self.requests.note_answer(*request, index.is_some())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn hear_shown(&mut self, run: u32, log: &Log<PeerId>, event: &Event, now: Instant) -> Verdict {
+        if let Event::Message(message) = event {
+            self.retractions.note_shown(run, message.id)?;
+        }
+        self.hear_event(run, log, event, now)
+    }
+
+    fn hear_event(&mut self, run: u32, log: &Log<PeerId>, event: &Event, now: Instant) -> Verdict {
+        if let Event::Private(private) = event {
+            return self.hear_private(run, self.owners.me(run), private);
+        }
+        if let Event::Message(message) = event {
+            self.authors.note_shown(message)?;
+            self.spread.note_shown(message.id, run, now);
+            if message.earlier {
+                self.once.note_earlier(run, message.id);
+            }
+        }
+        if let Event::Skipped { lines } = event {
+            self.spread.note_skipped(run, *lines);
+        }
+        match event {
+            Event::Confirmed { id, index } => {
+                self.coverage.user_lines += u64::from(self.authors.said(*id).is_some_and(|said| said.by_user));
+                let (first, last) = (log.first_in_memory(), index.number());
+                let skips =
+                    |entry: &Entry<PeerId>, of: Session| matches!(entry, Entry::Skip { session, .. } if *session == of);
+                let is_here =
+                    |of| (first..last).filter_map(|at| log.get(Index::new(at)?)).any(|entry| skips(&entry, of));
+                let leaves_out = |of| self.logs.left_out.contains(&of) || is_here(of);
+                self.once.note_confirmed(run, *id, *index, leaves_out)?;
+                let regime = log.lineage().at(index.number()).filter(|_| index.number() <= log.decided());
+                let place = log.hash_at(index.number()).map(|hash| Place { index: *index, hash, regime });
+                self.in_place.note_confirmed(run, *id, place)?;
+                self.logs.causes.note_confirmed(run, *id, regime);
+            }
+            Event::Unconfirmed { id, was } => {
+                *self.unconfirmed.entry(run).or_default() += 1;
+                self.once.note_unconfirmed(run, *id, *was)?;
+                self.in_place.note_unconfirmed(run, *id, now);
+                let begins_anew = self.in_place.begins_anew(run, now);
+                let history = log.lineage().at(was.number()).filter(|_| !begins_anew);
+                self.logs.causes.note_unconfirmed(run, *id, *was, history)?;
+            }
+            Event::Renamed { id, from, .. } => self.mailbox.note_renamed(*id, from),
+            Event::Left { id, .. } => self.privates.note_lost(run, *id, now),
+            Event::Entry(entry) => self.services.note_entry(log.lineage(), entry.index.number(), entry.id),
+            Event::Alarm(what) => return Err(format!("an alarm: {what}")),
+            _ => {}
+        }
+        self.coverage.note(event);
+        self.coverage.user_renames += u64::from(self.owners.renames_one_of_two_users(run, event));
+        self.owners.hear(run, event)
+    }
+
+    /// Something was said to a user of a gateway alone, who takes it or does not.
+    ///
+    /// # Errors
+    ///
+    /// It was not said so, or is shown twice.
+    pub fn hear_direct(&mut self, run: u32, direct: &Direct, taken: bool) -> Verdict {
+        if taken {
+            return self.hear_private(run, Some(direct.user), &direct.private);
+        }
+        self.privates.note_untaken(direct.private.id);
+        self.coverage.unread += 1;
+        Ok(())
+    }
+
+    fn hear_private(&mut self, run: u32, shown_to: Option<PeerId>, private: &Private) -> Verdict {
+        if self.authors.said(private.id).is_none() {
+            return shown_to.map_or(Ok(()), |shown_to| self.mailbox.note_shown(run, shown_to, private));
+        }
+        shown_to.map_or(Ok(()), |shown_to| self.authors.note_private(shown_to, private))?;
+        self.privates.note_shown(private.id, run)
+    }
+
+    fn hear_outcome(&mut self, id: MessageId, delivered: bool, now: Instant) -> Verdict {
+        // A waiting message has an outcome for each attempt, and the chat reports the last.
+        let Some(said) = self.authors.said(id) else { return Ok(()) };
+        if delivered {
+            self.coverage.private_by_user += u64::from(said.by_user);
+            self.coverage.private_to_user += u64::from(said.to_user);
+        }
+        self.privates.note_outcome(id, delivered, now)
+    }
+}

@@ -1,0 +1,119 @@
+//! A revocation is final: a process that has revoked a token, or has stopped admitting it, never admits it again. At rest
+//! all members judge each token alike, and admit those that nobody has revoked.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chat::Token;
+
+use super::Verdict;
+
+/// The tokens of guest URLs and of guests.
+#[derive(Debug, Default)]
+pub struct Revocations {
+    /// Every token, with the process that issued it.
+    issued: BTreeMap<Token, u32>,
+    /// The tokens that anybody has revoked by name.
+    revoked: BTreeSet<Token>,
+    /// The URLs that have replaced all others. One that was issued in a partition may void later ones too.
+    replacements: Vec<Token>,
+    /// For each process and token that it has known: true while it admits it.
+    judged: BTreeMap<(u32, Token), bool>,
+}
+
+impl Revocations {
+    /// Notes a new token.
+    pub fn note_issued(&mut self, run: u32, token: Token) {
+        self.issued.insert(token, run);
+    }
+
+    /// Notes that a process revokes one token.
+    pub fn note_revoked(&mut self, run: u32, token: Token) {
+        self.revoked.insert(token);
+        self.judged.insert((run, token), false);
+    }
+
+    /// Notes that a process replaces the URL, which revokes every token that it admits.
+    pub fn note_replaced(&mut self, run: u32, token: Token) {
+        self.judged.iter_mut().filter(|((by, _), _)| *by == run).for_each(|(_, admits)| *admits = false);
+        self.replacements.push(token);
+        self.note_issued(run, token);
+    }
+
+    /// Notes that a process starts from a disk that has all the writes of an earlier one.
+    pub fn inherit(&mut self, run: u32, earlier: u32) {
+        let refused = self.judged.iter().filter(|((by, _), admits)| *by == earlier && !**admits);
+        self.judged.extend(refused.map(|((_, token), _)| ((run, *token), false)).collect::<Vec<_>>());
+    }
+
+    /// Notes which tokens a process admits after a step.
+    ///
+    /// # Errors
+    ///
+    /// It admits one that it knows to be revoked.
+    pub fn note_judged(&mut self, run: u32, admits: impl Fn(Token) -> bool) -> Verdict {
+        for token in self.issued.keys() {
+            match (self.judged.get(&(run, *token)), admits(*token)) {
+                (Some(false), true) => return Err(format!("final revocation: the revoked token {token} is admitted")),
+                (None, false) => {}
+                (_, admits) => _ = self.judged.insert((run, *token), admits),
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns all tokens so far.
+    pub fn tokens(&self) -> Vec<Token> {
+        self.issued.keys().copied().collect()
+    }
+
+    /// Checks linked processes at rest.
+    ///
+    /// # Errors
+    ///
+    /// They disagree about a token, or refuse one that one of them has issued and nobody can have revoked.
+    pub fn check_at_rest(&self, runs: &[u32]) -> Verdict {
+        for (token, issuer) in &self.issued {
+            let admitting = runs.iter().filter(|run| self.judged.get(&(**run, *token)) == Some(&true)).count();
+            let is_valid = !self.revoked.contains(token) && self.replacements.iter().all(|latest| latest == token);
+            if admitting < runs.len() && (admitting > 0 || is_valid && runs.contains(issuer)) {
+                return Err(format!("shared guests: {admitting} of {} members admit the token {token}", runs.len()));
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TOKEN: Token = Token([1; 16]);
+
+    #[test]
+    fn a_token_that_is_admitted_again_is_noticed() {
+        let revokers: [fn(&mut Revocations); 3] = [
+            |revocations| revocations.note_revoked(1, TOKEN),
+            |revocations| revocations.note_replaced(1, Token([2; 16])),
+            |revocations| revocations.note_judged(1, |_| false).unwrap(),
+        ];
+        for revoke in revokers {
+            let mut revocations = Revocations::default();
+            revocations.note_issued(1, TOKEN);
+            revocations.note_judged(1, |_| true).unwrap();
+            revoke(&mut revocations);
+            revocations.inherit(3, 1);
+            assert_eq!([1, 2, 3].map(|run| revocations.note_judged(run, |_| true).is_ok()), [false, true, false]);
+        }
+    }
+
+    #[test]
+    fn a_valid_token_that_is_refused_at_rest_is_noticed() {
+        let mut revocations = Revocations::default();
+        revocations.note_issued(1, TOKEN);
+        assert!(revocations.check_at_rest(&[1, 2]).is_err() && revocations.check_at_rest(&[2]).is_ok());
+        revocations.note_judged(1, |_| true).unwrap();
+        assert!(revocations.check_at_rest(&[1, 2]).is_err());
+        revocations.note_judged(2, |_| true).unwrap();
+        assert!(revocations.check_at_rest(&[1, 2]).is_ok());
+    }
+}

@@ -1,0 +1,211 @@
+//! What a disk stores, and the jobs that read and change it.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use chat::Record;
+use election::Epoch;
+use group::service::Charter;
+use group::{Group, Name, Recovered, Register, Restored};
+use history::{
+    Batch, DisplacedRead, Durable, Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op, Read,
+    Say, Session, Snapshot, Write,
+};
+use member::state::Outcome;
+use overlay::PeerId;
+
+use crate::sim::event::Input;
+use crate::sim::state::State;
+
+/// The number of recent messages that a restarted process is given.
+const RECENT: usize = 100;
+
+/// The number of displaced lines in one read: few, so that a salvage takes several.
+const PAGE: usize = 16;
+
+/// The most that an entry weighs beside its body.
+const OVERHEAD: usize = 512;
+
+/// A task for a disk.
+#[derive(Clone, Debug)]
+pub(crate) enum Job {
+    Write(Write<PeerId>),
+    Read(Read<PeerId>),
+    ReadDisplaced(DisplacedRead),
+    Keep(Batch),
+    Forget(Session, Range<u64>),
+    Charter(Charter),
+    Records(Vec<Record>),
+    /// Marks the log as confirmed up to this index.
+    Sync(u64),
+    Delete(Part),
+}
+
+/// The part of the log up to a snapshot.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Part {
+    pub(crate) index: u64,
+    /// The number of times that the log had been cut. After another cut, the index means something else.
+    cuts: u64,
+}
+
+/// The durable state of one peer.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Contents {
+    pub(crate) log: Durable<PeerId>,
+    /// The newest epoch that its process had seen.
+    epoch: Option<Epoch<PeerId>>,
+    /// The decisions about removed peers that it knew.
+    register: Register,
+    names: Vec<(PeerId, Name)>,
+    pub(crate) charter: Option<Charter>,
+    /// The application's latest snapshot.
+    pub(crate) saved: State,
+    /// The log's snapshots, at which it can be trimmed.
+    snapshots: BTreeMap<u64, Box<Snapshot<PeerId>>>,
+    cuts: u64,
+    /// The chat's records, the oldest first.
+    records: Vec<Record>,
+    pool: BTreeMap<MessageId, Say>,
+    displaced: BTreeMap<(u64, Session), Say>,
+}
+
+impl Contents {
+    /// Returns the state that a process finds when it starts again.
+    pub(crate) fn restored(&self) -> Restored {
+        let entries = (self.log.base + 1..=self.log.decided).zip(self.log.entries.iter());
+        let lines = entries.filter_map(|(at, entry)| match &*entry {
+            Entry::Line(say) => Some((Index::new(at)?, say.clone())),
+            _ => None,
+        });
+        let lines: Vec<_> = lines.collect();
+        let recent = lines[lines.len().saturating_sub(RECENT)..].to_vec();
+        Restored {
+            log: self.log.clone(),
+            pool: self.pool.values().cloned().collect(),
+            recent,
+            epoch: self.epoch,
+            register: self.register.clone(),
+        }
+    }
+
+    /// Returns true if the saved state and the kept entries give the state after `entry`, which is at `index`.
+    pub(crate) fn gives_state_at(&self, index: u64, entry: &Entry<PeerId>) -> bool {
+        let (saved, base) = (self.saved.index(), self.log.base);
+        let kept = || self.log.entries.get(index.checked_sub(base + 1)?);
+        index <= saved || base <= saved && kept().is_some_and(|kept| *kept == *entry)
+    }
+
+    /// Performs a job, and returns its result for the process.
+    pub(super) fn perform(&mut self, job: Job) -> Option<Input> {
+        match job {
+            Job::Write(write) => {
+                write.ops.iter().for_each(|op| self.apply(op));
+                return Some(Input::Written(write.ticket));
+            }
+            Job::Read(read) => return Some(Input::Read(read, self.read_after(read.from))),
+            Job::ReadDisplaced(read) => return Some(Input::Displaced(read, self.read_displaced(read))),
+            Job::Charter(charter) => {
+                self.charter = Some(charter);
+                return Some(Input::Stored);
+            }
+            Job::Sync(confirmed) => {
+                self.apply(&Op::Decided(confirmed));
+                return Some(Input::Outcome(Outcome::Synced(self.log.decided)));
+            }
+            Job::Delete(part) => {
+                self.delete(part);
+                return Some(Input::Deleted);
+            }
+            Job::Records(records) => records.into_iter().for_each(|record| {
+                self.records.retain(|other| (&other.kind, &other.key) != (&record.kind, &record.key));
+                self.records.extend(record.value.is_some().then_some(record));
+            }),
+            Job::Keep(lines) => self.pool.extend(lines.lines().map(|say| (say.id, say))),
+            Job::Forget(session, numbers) => {
+                self.pool.retain(|id, _| id.session != session || !numbers.contains(&id.number));
+            }
+        }
+        None
+    }
+
+    /// Stores what the program writes outside the log. The simulator does so only when a process exits.
+    pub(crate) fn save_metadata(&mut self, group: &Group) {
+        (self.epoch, self.names, self.register) = (group.newest_epoch(), group.names(), group.register().clone());
+    }
+
+    /// Returns the confirmed messages that a rollback cut from the log, and that are not back in it.
+    pub(crate) fn displaced(&self) -> impl Iterator<Item = &Say> {
+        self.displaced.values()
+    }
+
+    pub(crate) fn records(&self) -> Vec<Record> {
+        self.records.clone()
+    }
+
+    pub(crate) fn oldest_part(&self) -> Option<Part> {
+        self.snapshots.range(self.log.base + 1..).next().map(|(index, _)| Part { index: *index, cuts: self.cuts })
+    }
+
+    pub(crate) fn recovered(&self) -> Recovered {
+        let mut recovered = Recovered::default();
+        recovered.names.clone_from(&self.names);
+        for MessageId { session, number } in self.displaced.values().map(|say| say.id) {
+            recovered.displaced.entry(session).or_insert(number..number).end = number + 1;
+        }
+        recovered
+    }
+
+    fn read_displaced(&self, read: DisplacedRead) -> Vec<Say> {
+        let later = self.displaced.iter().filter(|(key, _)| Some(**key) > read.after);
+        later.take(PAGE).map(|(_, say)| say.clone()).collect()
+    }
+
+    fn delete(&mut self, Part { index, cuts }: Part) {
+        if let Some(snapshot) = (cuts == self.cuts).then(|| self.snapshots.remove(&index)).flatten() {
+            self.log.entries = self.log.entries.iter().skip((index - self.log.base) as usize).collect();
+            (self.log.base, self.log.start, self.log.decided) = (index, Some(snapshot), self.log.decided.max(index));
+        }
+    }
+
+    fn apply(&mut self, op: &Op<PeerId>) {
+        let before = self.log.decided;
+        match op {
+            Op::Truncate(kept) if *kept < before => self.displaced.extend(self.decided_after(*kept)),
+            Op::Restart(_) => self.displaced.extend(self.decided_after(0)),
+            _ => {}
+        }
+        self.log.apply(&Write { ticket: 0, ops: vec![op.clone()] });
+        if let Op::Truncate(_) | Op::Restart(_) = op {
+            self.cuts += 1;
+            self.snapshots.retain(|index, _| (self.log.base..=self.log.len()).contains(index));
+        }
+        if let Some(snapshot) = self.log.snapshot.as_ref().filter(|_| matches!(op, Op::Snapshot(_))) {
+            self.snapshots.insert(snapshot.index, snapshot.clone());
+        }
+        if before < self.log.decided && !self.displaced.is_empty() {
+            self.decided_after(before).iter().for_each(|(key, _)| _ = self.displaced.remove(key));
+        }
+    }
+
+    fn decided_after(&self, index: u64) -> Vec<((u64, Session), Say)> {
+        let entries = (self.log.base + 1..=self.log.decided).zip(self.log.entries.iter());
+        let lines = entries.filter_map(|(at, entry)| match &*entry {
+            Entry::Line(say) if index < at => Some(((say.lamport, say.id.session), say.clone())),
+            _ => None,
+        });
+        lines.collect()
+    }
+
+    pub(crate) fn read_after(&self, index: u64) -> Entries<PeerId> {
+        // Entries before the base have been deleted.
+        let Some(from) = index.checked_sub(self.log.base) else { return Entries::default() };
+        let from = usize::try_from(from).unwrap_or(usize::MAX);
+        let mut bytes = 0;
+        let fits = |entry: &std::sync::Arc<Entry<PeerId>>| {
+            bytes += OVERHEAD + if let Entry::Line(say) = &**entry { say.body.len() } else { 0 };
+            bytes <= MAX_MESSAGE_BYTES
+        };
+        self.log.entries.iter().skip(from).take(MAX_MESSAGE_ENTRIES).take_while(fits).collect()
+    }
+}

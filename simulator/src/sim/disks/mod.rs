@@ -1,0 +1,152 @@
+//! The disks, which outlive their processes.
+//!
+//! A disk does one job at a time, in order. Like a transaction, a write takes effect all at once when it completes.
+
+mod contents;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use overlay::PeerId;
+
+pub(super) use self::contents::{Contents, Job};
+use super::event::{Event, Input};
+use super::ids::Pid;
+use super::scheduler::Scheduler;
+use super::timing::TIMEOUT;
+
+/// How long one job takes.
+const JOB_TIME: Range<Duration> = Duration::from_micros(100)..Duration::from_millis(6);
+
+/// The probability that the job in progress still completes when its process dies.
+const COMPLETES_ANYWAY: f64 = 0.3;
+
+/// The disk of every peer that has ever had one.
+#[derive(Debug, Default)]
+pub(crate) struct Disks {
+    disks: BTreeMap<PeerId, Disk>,
+    /// The share of new peers that get a disk.
+    share: f64,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Disk {
+    contents: Contents,
+    /// Pending jobs, with the times at which they were submitted.
+    jobs: VecDeque<(Instant, Job)>,
+    hung_until: Option<Instant>,
+    /// True if the process was told that the disk does not keep up.
+    is_behind: bool,
+    /// The last process that used it, if all that process's jobs were done.
+    flushed_by: Option<u32>,
+}
+
+impl Disks {
+    pub(super) fn set_share(&mut self, share: f64) {
+        self.share = share;
+    }
+
+    /// Returns what a starting peer finds on its disk. A new peer may get an empty one.
+    pub(super) fn mount(&mut self, scheduler: &mut Scheduler, peer: PeerId) -> Option<&Contents> {
+        if !self.disks.contains_key(&peer) && self.share != 0.0 && scheduler.chance(self.share) {
+            self.disks.insert(peer, Disk::default());
+        }
+        self.contents(peer)
+    }
+
+    pub(super) fn get_mut(&mut self, peer: PeerId) -> Option<&mut Disk> {
+        self.disks.get_mut(&peer)
+    }
+
+    pub(super) fn get(&self, peer: PeerId) -> Option<&Disk> {
+        self.disks.get(&peer)
+    }
+
+    pub(super) fn contents(&self, peer: PeerId) -> Option<&Contents> {
+        self.get(peer).map(Disk::contents)
+    }
+
+    /// Returns the contents of all disks, including those of peers that are down.
+    pub(super) fn all(&self) -> impl Iterator<Item = &Contents> {
+        self.disks.values().map(Disk::contents)
+    }
+}
+
+impl Disk {
+    pub(super) fn submit(&mut self, scheduler: &mut Scheduler, owner: Pid, job: Job) {
+        self.jobs.push_back((scheduler.now(), job));
+        if self.jobs.len() == 1 {
+            self.start_job(scheduler, owner);
+        }
+    }
+
+    /// Completes the first job, and returns the inputs for the process. Returns `None` if the disk hangs or is idle.
+    pub(super) fn complete(&mut self, scheduler: &mut Scheduler, owner: Pid) -> Option<Vec<Input>> {
+        if self.hung_until.is_some_and(|until| until > scheduler.now()) {
+            self.start_job(scheduler, owner);
+            return None;
+        }
+        let (_, job) = self.jobs.pop_front()?;
+        let result = self.contents.perform(job);
+        if !self.is_idle() {
+            self.start_job(scheduler, owner);
+        }
+        let recovery = std::mem::take(&mut self.is_behind).then_some(Input::DiskFit(true));
+        Some(recovery.into_iter().chain(result).collect())
+    }
+
+    /// Returns true if a job has waited for a whole timeout and the process has yet to be told.
+    pub(super) fn falls_behind(&mut self, now: Instant) -> bool {
+        let is_late = self.jobs.front().is_some_and(|(since, _)| *since + TIMEOUT <= now);
+        is_late && !std::mem::replace(&mut self.is_behind, true)
+    }
+
+    pub(super) fn hang(&mut self, until: Instant) {
+        self.hung_until = Some(until);
+    }
+
+    pub(super) fn unhang(&mut self, scheduler: &mut Scheduler, owner: Pid) {
+        if self.hung_until.take().is_some() {
+            scheduler.after(Duration::ZERO, Event::DiskDone(owner));
+        }
+    }
+
+    /// Drops the pending jobs of a process that has died. The first may still complete.
+    pub(super) fn unmount(&mut self, scheduler: &mut Scheduler, owner: Pid) {
+        self.flushed_by = self.is_idle().then_some(owner.run);
+        let first = std::mem::take(&mut self.jobs).pop_front();
+        if scheduler.chance(COMPLETES_ANYWAY)
+            && let Some((_, job)) = first
+        {
+            self.contents.perform(job);
+        }
+        (self.hung_until, self.is_behind) = (None, false);
+    }
+
+    /// Gives access to the contents for changes that take no simulated time.
+    pub(super) fn contents_mut(&mut self) -> &mut Contents {
+        &mut self.contents
+    }
+
+    pub(super) fn contents(&self) -> &Contents {
+        &self.contents
+    }
+
+    pub(super) fn flushed_by(&self) -> Option<u32> {
+        self.flushed_by
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.jobs.is_empty()
+    }
+
+    fn start_job(&self, scheduler: &mut Scheduler, owner: Pid) {
+        let (takes, now) = (scheduler.between(JOB_TIME), scheduler.now());
+        let hung_until = self.hung_until.filter(|until| *until > now);
+        scheduler.at(hung_until.unwrap_or(now) + takes, Event::DiskDone(owner));
+        if hung_until.is_some() {
+            scheduler.after(TIMEOUT, Event::DiskLate(owner));
+        }
+    }
+}

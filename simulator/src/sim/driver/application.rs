@@ -1,0 +1,199 @@
+//! Plays the program around a member: it takes the outputs of the upper layers, and does their tasks in simulated time.
+//!
+//! The member makes every decision. This file only stands in for threads, files and people.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use chat::{Guests, Person};
+use group::Lease;
+use group::service::RunState;
+use history::Ballot;
+use member::state::{Outcome, Task};
+use member::{ClaimError, Verdict};
+
+use super::Driver;
+use crate::invariants::services::fold;
+use crate::sim::disks::{self, Contents};
+use crate::sim::event::Input;
+use crate::sim::ids::HostId;
+use crate::sim::mutations::Mutation;
+use crate::sim::processes::{Job, KEEP_ENTRIES, STOPPING};
+use crate::sim::state::State;
+
+/// How long the state machine takes for a task, and the disk for a measurement.
+const TASK_TIME: Range<Duration> = Duration::ZERO..Duration::from_millis(10);
+
+/// How long a snapshot takes to download.
+const DOWNLOAD_TIME: Range<Duration> = Duration::ZERO..Duration::from_secs(3);
+
+/// How long the run of a key takes.
+const RUN_TIME: Range<Duration> = Duration::ZERO..Duration::from_secs(2);
+
+impl Driver<'_> {
+    /// Tells a process that is not a member yet who answers at the founders' addresses. Returns true if that is news.
+    pub(super) fn list_founders(&mut self) -> bool {
+        let Some(founders) = self.others.founders().filter(|_| !self.group().is_member()) else { return false };
+        let (me, peering) = (self.process.info.id, &self.process.peering);
+        let found = |at: HostId| if at == self.host() { Some(me) } else { peering.found_at(&at.address()) };
+        let listed: Vec<_> = founders.iter().map(|at| (at.address(), found(*at))).collect();
+        let is_news = self.process.application.listed.replace(listed.clone()).as_ref() != Some(&listed);
+        is_news.then(|| self.call(|group, now| group.handle_listed(listed, now))).is_some()
+    }
+
+    // The page.
+
+    /// Judges tokens by these guests from now on, and lets go of those who are revoked or have moved.
+    pub(super) fn handle_guests(&mut self, guests: Arc<Guests>) {
+        let (me, application) = (self.process.info.id, &mut self.process.application);
+        let is_gone = |user: &_| guests.get(Person::of(*user)).is_none_or(|guest| guest.home != me);
+        let gone: Vec<_> = application.seated.iter().copied().filter(is_gone).collect();
+        application.seated.retain(|user| !is_gone(user));
+        application.guests = guests;
+        for user in gone {
+            self.call(|group, now| group.drop_user(user, overlay::Unreachable::Left, now));
+        }
+    }
+
+    // The job.
+
+    /// Starts the job. If it runs already, the guard belongs to another caller, who soon drops it.
+    pub(super) fn handle_guard(&mut self, Lease { ballot, until, .. }: Lease) {
+        if self.process.application.job.is_some() {
+            let holds = self.scheduler.between(Duration::ZERO..STOPPING);
+            return self.input_after(holds, Input::GuardDropped(ballot));
+        }
+        let (now, by_clock) = (self.now(), self.mutations.has(&Mutation::ClockFence));
+        let token = if by_clock { Ballot { round: now.wall.as_millis(), ..ballot } } else { ballot };
+        self.process.application.job = Some(Job { ballot, token, until });
+        self.log(format_args!("{} runs the job", self.host()));
+        let is_alone = self.invariants().services.note_job(token, until + STOPPING, now.instant);
+        self.check(is_alone);
+        if self.scheduler.chance(0.5) {
+            self.process.member_mut().request_guard();
+        }
+    }
+
+    /// Extends or stops the job. It asks for the next guard at once, even while the last job is still stopping.
+    pub(super) fn extend_guards(&mut self, to: Option<Instant>) {
+        let (now, Some(job)) = (self.scheduler.now(), self.process.application.job) else { return };
+        match to {
+            Some(_) if job.until <= now => self.call(|group, now| group.forfeit_lease(now)),
+            Some(until) => {
+                self.process.application.job = Some(Job { until, ..job });
+                self.invariants().services.note_end(job.token, until + STOPPING);
+            }
+            None => {
+                let ends = job.until.min(now) + self.scheduler.between(Duration::ZERO..STOPPING);
+                self.process.application.job = None;
+                self.invariants().services.note_end(job.token, ends);
+                self.input_after(ends.saturating_duration_since(now), Input::GuardDropped(job.ballot));
+                self.process.member_mut().request_guard();
+            }
+        }
+    }
+
+    // Keys that run once.
+
+    /// Runs the key of a claim that has won. Some runs are lost, and some never begin.
+    pub(super) fn handle_verdict(&mut self, claim: u64, verdict: &Result<Verdict, ClaimError>) {
+        let Some(key) = self.process.application.claims.remove(&claim) else { self.fail("answers a claim twice") };
+        self.invariants().claims.taken += u64::from(matches!(verdict, Ok(Verdict::Taken(_))));
+        if *verdict == Ok(Verdict::Won) {
+            let history = self.group().history().log().regime();
+            let is_first = self.invariants().claims.note_won(history, key, claim);
+            self.check(is_first);
+            let ends = [None, Some(RunState::Lost), Some(RunState::Finished(claim as u8))];
+            let (end, takes) = (ends[usize::from(self.scheduler.random::<u8>()) % 3], self.scheduler.between(RUN_TIME));
+            self.input_after(takes, Input::RunEnded(claim, end));
+        }
+    }
+
+    // The state machine.
+
+    pub(super) fn begin_task(&mut self, task: Task) {
+        let (takes, input) = match task {
+            Task::RefuseReads(_) => return,
+            Task::Sync => return self.submit(disks::Job::Sync(self.group().confirmed())),
+            Task::Install(_, offer) if offer.position.has_diverged(self.group().history().log()) => {
+                self.fail("state equivalence: it downloads the state of another history")
+            }
+            Task::Install(peer, offer) => {
+                let state = self.disks.contents(peer).map(|disk| disk.saved.clone());
+                (DOWNLOAD_TIME, Input::Downloaded(peer, state.filter(|state| state.snapshot() == offer)))
+            }
+            task => (TASK_TIME, Input::Task(task)),
+        };
+        let takes = self.scheduler.between(takes);
+        self.input_after(takes, input);
+    }
+
+    pub(super) fn finish_task(&mut self, task: Task) -> Outcome {
+        match task {
+            Task::Read(index) => Outcome::Read(self.disk().read_after(index)),
+            Task::Apply(excerpt) => {
+                let State { progress, hash } = &mut self.process.application.state;
+                progress.advance(&excerpt, |entry| *hash = fold(*hash, entry.index.number(), entry.id));
+                Outcome::Applied(progress.position())
+            }
+            Task::Save => {
+                let state = self.process.application.state.clone();
+                let snapshot = state.snapshot();
+                let confirmed = self.disk().log.decided;
+                if confirmed < state.index() && !snapshot.position.has_diverged(self.group().history().log()) {
+                    self.fail("safe saving: the state is saved ahead of the stored log");
+                }
+                if !self.mutations.has(&Mutation::UnsavedState) {
+                    self.disk().saved = state;
+                }
+                Outcome::Saved(snapshot)
+            }
+            Task::Reset => self.load(State::default()),
+            task => self.fail(&format!("cannot do {task:?}")),
+        }
+    }
+
+    /// Loads a peer's snapshot, unless the peer had replaced it or is out of reach by now.
+    pub(super) fn finish_download(&mut self, peer: overlay::PeerId, state: Option<State>) -> Outcome {
+        let Some(mut state) = state.filter(|_| self.process.overlay.is_reachable(peer)) else {
+            return Outcome::Failed("its transfer broke off".into());
+        };
+        if self.mutations.has(&Mutation::SkippedGap) {
+            state.hash = self.process.application.state.hash;
+        }
+        self.invariants().services.transfers += 1;
+        self.load(state)
+    }
+
+    // Retention.
+
+    pub(super) fn begin_measuring(&mut self) {
+        let takes = self.scheduler.between(TASK_TIME);
+        self.input_after(takes, Input::Measured);
+    }
+
+    /// Reports the size of the stored log in entries, and deletes its oldest part if the member agrees.
+    pub(super) fn finish_measuring(&mut self) {
+        let (now, disk) = (self.now(), self.disk());
+        let (used, oldest, saved) = (disk.log.entries.len(), disk.oldest_part(), disk.saved.index());
+        let expired = oldest.filter(|_| used > KEEP_ENTRIES);
+        if self.process.member_mut().handle_usage(used, expired.map(|part| (part.index, true)), now)
+            && let Some(part) = expired
+        {
+            let is_covered = self.invariants().services.note_trim(part.index, saved);
+            self.check(is_covered);
+            self.submit(disks::Job::Delete(part));
+        }
+    }
+
+    fn load(&mut self, state: State) -> Outcome {
+        self.disk().saved = state.clone();
+        self.process.application.state = state;
+        Outcome::Loaded(self.process.application.state.snapshot())
+    }
+
+    fn disk(&mut self) -> &mut Contents {
+        self.disks.get_mut(self.process.info.id).expect("a fixed voter has a disk").contents_mut()
+    }
+}

@@ -1,0 +1,367 @@
+//! Runs one process, as the program's driver does: feeds it inputs and time, and carries out its outputs.
+//!
+//! A driver can change only its own process. It affects the others through the network and the scheduler.
+
+mod application;
+mod outputs;
+mod transport;
+
+use std::fmt;
+use std::time::Duration;
+
+use group::{Condition, Group, Now};
+use member::Member;
+use member::state::Outcome;
+use overlay::{PeerId, Unreachable};
+
+use super::disks::Disks;
+use super::event::{Event, Input};
+use super::ids::HostId;
+use super::mutations::{Mutation, Mutations};
+use super::network::Network;
+use super::observer::{self, Entry, Observer};
+use super::processes::{Process, Processes};
+use super::scheduler::Scheduler;
+use super::timing::LATE;
+use crate::invariants::{Invariants, Verdict, bounds};
+
+/// One process with its environment, for the length of one event.
+pub(crate) struct Driver<'a> {
+    pub(super) process: &'a mut Process,
+    /// All processes but this one.
+    pub(super) others: &'a Processes,
+    pub(super) scheduler: &'a mut Scheduler,
+    pub(super) network: &'a mut Network,
+    pub(super) disks: &'a mut Disks,
+    pub(super) mutations: &'a mut Mutations,
+    pub(super) observer: &'a mut Observer,
+    /// The share of private messages to gateway users that the user does not read.
+    pub(super) slow_clients: f64,
+    /// True once the process has exited, which can happen in any [`flush`](Self::flush). It has no effects after that.
+    pub(super) has_exited: bool,
+}
+
+impl Driver<'_> {
+    // Inputs.
+
+    /// Handles an input, or holds it back while the process is paused.
+    pub(super) fn input(&mut self, input: Input) {
+        if self.has_exited {
+            return self.discard(&input);
+        }
+        if self.process.is_paused() {
+            return self.process.held.push_back(input);
+        }
+        match input {
+            Input::Arrival(end, payload) => self.receive(end, payload),
+            Input::Dialled(dial, outcome) => self.handle_dialled(dial, outcome),
+            Input::DialExpired(dial) => self.handle_dial_expired(dial),
+            Input::Written(ticket) => self.step_member(|member, now| member.handle_written(ticket, now)),
+            Input::Read(read, entries) => self.step(|group, now| group.handle_read(read, entries, now)),
+            Input::Done(from, id, done) => self.step(|group, now| group.handle_done(from, id, done, now)),
+            Input::Stored => self.step(Group::handle_stored),
+            Input::GuardDropped(ballot) => self.step_member(|member, now| member.handle_guard_dropped(ballot, now)),
+            Input::RunEnded(claim, state) => {
+                self.invariants().claims.note_ended(claim, state);
+                self.step_member(|member, _| member.end_run(claim, state, None));
+            }
+            Input::Task(task) => {
+                let outcome = self.finish_task(task);
+                self.handle_outcome(outcome);
+            }
+            Input::Downloaded(peer, state) => {
+                let outcome = self.finish_download(peer, state);
+                self.handle_outcome(outcome);
+            }
+            Input::Outcome(outcome) => self.handle_outcome(outcome),
+            Input::Measured => {
+                self.finish_measuring();
+                self.flush();
+            }
+            Input::Deleted => self.step_member(|member, now| member.handle_deleted(true, now)),
+            Input::Patience(links) => self.step(|group, now| group.handle_patience(&links, now)),
+            Input::DiskFit(fit) => self.step(|group, now| {
+                group.handle_disk(fit, now);
+                group.handle_disk_failure(!fit, now);
+            }),
+            Input::Displaced(read, mut page) => {
+                page.retain(|_| !self.mutations.has(&Mutation::NoSalvage));
+                self.step(|group, now| group.handle_displaced(read, Some(page), now));
+            }
+        }
+    }
+
+    /// Calls the group, then carries out the resulting outputs.
+    pub(super) fn step(&mut self, call: impl FnOnce(&mut Group, Now)) {
+        self.call(call);
+        self.flush();
+    }
+
+    /// Calls the member, then carries out the resulting outputs.
+    pub(super) fn step_member(&mut self, call: impl FnOnce(&mut Member, Now)) {
+        self.call_member(call);
+        self.flush();
+    }
+
+    /// Calls the group and leaves its outputs for a later [`flush`](Self::flush).
+    pub(super) fn call<T>(&mut self, call: impl FnOnce(&mut Group, Now) -> T) -> T {
+        self.call_member(|member, now| call(member.group_mut(), now))
+    }
+
+    /// Calls the member and leaves its outputs for a later [`flush`](Self::flush).
+    pub(super) fn call_member<T>(&mut self, call: impl FnOnce(&mut Member, Now) -> T) -> T {
+        let now = self.now();
+        call(self.process.member_mut(), now)
+    }
+
+    fn handle_outcome(&mut self, outcome: Outcome) {
+        let verdict = self.observer.check_state(self.process);
+        self.check(verdict);
+        self.step_member(|member, now| member.handle_outcome(outcome, now));
+    }
+
+    pub(super) fn wake(&mut self) {
+        self.process.wake_at = None;
+        if !self.process.is_paused() {
+            self.fire_timers();
+        }
+    }
+
+    fn fire_timers(&mut self) {
+        let now = self.scheduler.now();
+        if self.process.member().poll_timeout().is_some_and(|due| due <= now) {
+            self.call_member(Member::handle_timeout);
+            self.record(Entry::Woke(self.host()));
+            self.flush();
+            if self.has_exited {
+                return;
+            }
+            let (run, due) = (self.process.pid.run, self.process.member().poll_timeout());
+            let verdict = self.invariants().rest.note_wake(run, now, due);
+            self.check(verdict);
+        }
+        if self.process.overlay.poll_timeout().is_some_and(|due| due <= now) {
+            self.process.overlay.handle_timeout(now);
+        }
+        self.process.peering.handle_timeout(now);
+        self.flush();
+    }
+
+    /// Passes voters and addresses between group and dialler, as the program does every second.
+    pub(super) fn monitor(&mut self) {
+        if self.process.is_paused() {
+            return;
+        }
+        let voters = self.group().history().log().voters().into_iter().collect();
+        self.process.peering.set_voters(voters);
+        let conditions = self.group().conditions().iter();
+        for (peer, addresses) in conditions.map(|(peer, it)| (*peer, it.addresses.clone())).collect::<Vec<_>>() {
+            self.process.peering.set_alternates(peer, &addresses, self.scheduler.now());
+        }
+        if self.network.routes().has_moved(self.host()) {
+            let mut own = Condition::default();
+            own.addresses = vec![self.network.routes().socket_address(self.host()).into()];
+            self.step(|group, now| group.handle_condition(own, now));
+        }
+    }
+
+    pub(super) fn handle_disk_done(&mut self) {
+        let Some(disk) = self.disks.get_mut(self.process.info.id) else { return };
+        let Some(inputs) = disk.complete(self.scheduler, self.process.pid) else { return };
+        let (id, log) = (self.process.info.id, &disk.contents().log);
+        let verdict = self.observer.invariants_mut().logs.advance.note_written(id, log.promised, log.left);
+        self.check(verdict);
+        inputs.into_iter().for_each(|input| self.input(input));
+    }
+
+    pub(super) fn handle_disk_late(&mut self) {
+        if self.disks.get_mut(self.process.info.id).is_some_and(|disk| disk.falls_behind(self.scheduler.now())) {
+            self.input(Input::DiskFit(false));
+        }
+    }
+
+    // Outputs.
+
+    /// Carries out all outputs, checks the invariants, and schedules the next wake-up.
+    pub(super) fn flush(&mut self) {
+        while !self.has_exited {
+            self.send_gossip();
+            // As in the program, the consequences of one event come before the next event.
+            if let Some(event) = self.process.peering.poll_event().or_else(|| self.process.overlay.poll_event()) {
+                self.forward(event);
+            } else if let Some(action) = self.process.peering.poll_action() {
+                self.dial(action);
+            } else if let Some(output) = self.call_member(Member::poll_output) {
+                self.carry_out(output);
+            } else if !self.list_founders() {
+                self.check_step();
+                return self.schedule_wake();
+            }
+        }
+    }
+
+    fn schedule_wake(&mut self) {
+        let late = self.scheduler.between(LATE);
+        if let Some(due) = self.process.deadline()
+            && self.process.wake_at.is_none_or(|at| at > due)
+        {
+            self.process.wake_at = Some(due);
+            self.scheduler.at(due.max(self.scheduler.now()) + late, Event::Wake(self.process.pid));
+        }
+    }
+
+    /// Forwards an event of the overlay or the dialler to the group.
+    fn forward(&mut self, event: overlay::Event) {
+        let (host, run, now) = (self.host(), self.process.pid.run, self.scheduler.now());
+        match event {
+            overlay::Event::Reachable { peer, direct } => {
+                let id = peer.id;
+                self.call(|group, now| group.handle_reachable(peer, direct, now));
+                self.record(Entry::Reached(host, id, direct));
+                self.invariants().spread.note_reached(run, id, direct, now);
+                if !self.group().partners().contains(&id) {
+                    self.invariants().spread.note_stranger(run, id);
+                }
+            }
+            overlay::Event::Path { peer, direct } => {
+                self.call(|group, now| group.handle_path(peer, direct, now));
+                self.record(Entry::Reached(host, peer, direct));
+                // Messages in flight may be lost, so this counts as a short interruption.
+                self.invariants().spread.note_reached(run, peer, direct, now);
+            }
+            overlay::Event::Unreachable { peer, reason } => {
+                self.call(|group, now| group.handle_unreachable(peer, reason, now));
+                self.process.peering.handle_unreachable(peer);
+                if reason == Unreachable::Gone && self.mutations.has(&Mutation::RefusalIsProof) {
+                    self.process.peering.forget_member(peer);
+                }
+                self.record(Entry::Lost(host, peer, reason));
+                self.invariants().spread.note_lost(run, peer);
+                self.invariants().privates.note_lost(run, peer, now);
+            }
+            overlay::Event::Barred { by } => self.call(|group, now| group.handle_barred(by, now)),
+            overlay::Event::SeedFailed { address, error } => {
+                self.call(|group, now| group.handle_seed_failed(address, error, now));
+            }
+            overlay::Event::IdInUse => {
+                self.check_may_leave();
+                self.log(format_args!("{host} leaves: its identity is in use"));
+                self.shut_down();
+            }
+        }
+    }
+
+    pub(super) fn disconnect_user(&mut self, user: PeerId) {
+        self.log(format_args!("somebody leaves the gateway of {}", self.host()));
+        self.step(|group, now| group.drop_user(user, Unreachable::Left, now));
+    }
+
+    fn input_after(&mut self, delay: Duration, input: Input) {
+        self.scheduler.after(delay, Event::Input(self.process.pid, input));
+    }
+
+    // Pauses and exits.
+
+    /// Catches up after a pause: overdue timers first, then the inputs that were held back.
+    pub(super) fn catch_up(&mut self, pause: Duration) {
+        if self.mutations.has(&Mutation::Unsuspecting) {
+            self.call_member(|member, Now { instant, wall }| {
+                let mut at = instant.checked_sub(pause).unwrap_or(instant);
+                while at < instant {
+                    at += Duration::from_millis(10);
+                    let now = Now { instant: at.min(instant), wall };
+                    member.handle_timeout(now);
+                    while member.poll_output(now).is_some() {}
+                }
+            });
+        }
+        self.fire_timers();
+        std::mem::take(&mut self.process.held).into_iter().for_each(|input| self.input(input));
+    }
+
+    fn shut_down(&mut self) {
+        self.log(format_args!("{} says goodbye", self.host()));
+        self.say_goodbye();
+        self.exit(true);
+    }
+
+    /// Ends the process. Its kernel closes the connections if the host still has power.
+    pub(super) fn exit(&mut self, has_power: bool) {
+        self.has_exited = true;
+        self.observer.invariants_mut().ended(self.process.pid.run, self.scheduler.now());
+        if let Some(disk) = self.disks.get_mut(self.process.info.id) {
+            disk.contents_mut().save_metadata(self.process.group());
+            disk.unmount(self.scheduler, self.process.pid);
+        }
+        std::mem::take(&mut self.process.held).iter().for_each(|input| self.discard(input));
+        self.abandon_connections(has_power);
+    }
+
+    fn discard(&mut self, input: &Input) {
+        if let Input::Arrival(_, payload) = input {
+            self.network.discard(payload);
+        }
+    }
+
+    // Checks.
+
+    fn check_step(&mut self) {
+        let now = self.scheduler.now();
+        let voters = self.observer.check_voters(self.process, self.others, self.disks);
+        let verdict = match self.mutations.hostile() {
+            None => voters
+                .and_then(|()| self.observer.check_step(self.process, self.others, self.disks, now))
+                .and_then(|()| observer::check_lease(self.process, self.others, self.mutations, now)),
+            Some(hostile) if hostile == self.host() => Ok(()),
+            Some(_) => bounds::check(&self.group().sizes(), self.process.overlay.known()),
+        };
+        verdict.unwrap_or_else(|what| self.fail(&what));
+    }
+
+    fn check_may_leave(&self) {
+        if self.mutations.hostile().is_some_and(|hostile| hostile != self.host()) {
+            self.fail("leaves because of a hostile member");
+        }
+    }
+
+    /// Fails the run on a violation, unless a hostile member excuses it.
+    fn check(&self, verdict: Verdict) {
+        if self.mutations.hostile().is_none() {
+            verdict.unwrap_or_else(|what| self.fail(&what));
+        }
+    }
+
+    fn fail(&self, what: &str) -> ! {
+        self.observer.fail(self.scheduler, self.everyone(), &format!("{}: {what}", self.host()))
+    }
+
+    pub(super) fn invariants(&mut self) -> &mut Invariants {
+        self.observer.invariants_mut()
+    }
+
+    pub(super) fn log(&mut self, what: fmt::Arguments<'_>) {
+        self.observer.log(self.scheduler, what);
+    }
+
+    fn record(&mut self, entry: Entry) {
+        self.observer.record(self.scheduler, entry);
+    }
+
+    pub(super) fn group(&self) -> &Group {
+        self.process.group()
+    }
+
+    pub(super) fn host(&self) -> HostId {
+        self.process.pid.host
+    }
+
+    /// Returns all processes, this one included, in the order of their hosts.
+    pub(super) fn everyone(&self) -> impl Iterator<Item = &Process> {
+        let own = |host| (host == self.host()).then_some(&*self.process);
+        self.others.hosts().filter_map(move |host| self.others.get(host).or_else(|| own(host)))
+    }
+
+    fn now(&self) -> Now {
+        self.scheduler.skewed(self.process.skew_ms)
+    }
+}

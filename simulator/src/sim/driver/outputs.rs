@@ -1,0 +1,117 @@
+//! Carries out a member's outputs on the simulated network, disk and application, and shows them to the observer.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::time::Duration;
+
+use group::service::Duty;
+use group::{Direct, Done};
+use member::Output;
+
+use super::Driver;
+use crate::sim::disks::Job;
+use crate::sim::event::Input;
+use crate::sim::mutations::Mutation;
+use crate::sim::observer::Entry;
+
+/// How long a leader takes to serve a program's request.
+const REQUEST_TIME: Range<Duration> = Duration::ZERO..Duration::from_millis(400);
+
+impl Driver<'_> {
+    pub(super) fn carry_out(&mut self, output: Output) {
+        let has_disk = self.disks.get(self.process.info.id).is_some();
+        match output {
+            Output::Group(output) => return self.carry_out_for_group(output),
+            Output::Send(to, tag, content) => return self.send_envelope(&to, tag, &content),
+            Output::Duty(Duty::Store(charter)) => return self.submit(Job::Charter(charter)),
+            Output::Duty(Duty::Refuse(peers)) => return self.process.peering.set_foreign(peers, self.scheduler.now()),
+            Output::ReadDisplaced(read) => return self.submit(Job::ReadDisplaced(read)),
+            Output::Store(records) if has_disk => return self.submit(Job::Records(records)),
+            Output::Store(_) | Output::Extension(_) => return,
+            Output::Guests(guests) => return self.handle_guests(guests),
+            Output::ExtendGuards(until) => return self.extend_guards(until),
+            Output::MeasureLog => return self.begin_measuring(),
+            Output::State(task) => {
+                self.record(Entry::Told(self.host(), Box::new(Output::State(task.clone()))));
+                return self.begin_task(task);
+            }
+            Output::Guard(lease) => self.handle_guard(lease),
+            Output::Claimed(claim, ref verdict) => self.handle_verdict(claim, verdict),
+            _ => {}
+        }
+        self.report_output(output);
+    }
+
+    fn carry_out_for_group(&mut self, output: group::Output) {
+        use group::Output;
+        match output {
+            Output::Send(to, outgoing) => return self.send(&to, &outgoing),
+            Output::Dial { peer, address, eager } => {
+                self.process.known.insert(peer, address.clone());
+                return self.process.peering.add_member(peer, address, eager, self.scheduler.now());
+            }
+            Output::Write(write) => return self.submit(Job::Write(write)),
+            Output::Read(read) => return self.submit(Job::Read(read)),
+            Output::Keep(lines) => return self.submit(Job::Keep(lines)),
+            Output::Forget(session, numbers) => return self.submit(Job::Forget(session, numbers)),
+            Output::Direct(direct) => return self.deliver_to_user(&direct),
+            Output::Execute(ref task) => {
+                let takes = self.scheduler.between(REQUEST_TIME);
+                self.input_after(takes, Input::Done(task.from, task.id, Done::Answer(task.bytes.clone())));
+            }
+            Output::Bar(ref peers) => self.bar(peers.iter().copied().collect::<BTreeSet<_>>()),
+            _ => {}
+        }
+        if !self.has_exited {
+            self.report_output(member::Output::Group(output));
+        }
+    }
+
+    /// Shows an output to the observer, and shuts down if the output says so.
+    fn report_output(&mut self, output: Output) {
+        // Any member may remove another, even a hostile one.
+        let is_expelled = matches!(output, Output::Group(group::Output::Expelled));
+        let leaves = matches!(
+            output,
+            Output::Group(group::Output::Depart | group::Output::Refused(_) | group::Output::NotJoined(_))
+        );
+        let verdict = match self.mutations.hostile() {
+            None => self.observer.check_output(self.process, &output, self.scheduler.now()),
+            Some(_) => Ok(()),
+        };
+        self.record(Entry::Told(self.host(), Box::new(output)));
+        self.check(verdict);
+        if leaves {
+            self.check_may_leave();
+        }
+        if leaves || is_expelled {
+            self.shut_down();
+        }
+    }
+
+    pub(super) fn submit(&mut self, job: Job) {
+        if let Job::Write(write) = &job
+            && self.mutations.has(&Mutation::NoFsync)
+        {
+            self.input_after(Duration::ZERO, Input::Written(write.ticket));
+        }
+        match self.disks.get_mut(self.process.info.id) {
+            Some(disk) => disk.submit(self.scheduler, self.process.pid, job),
+            None => self.fail(&format!("has no disk for {job:?}")),
+        }
+    }
+
+    /// Delivers a private message to a gateway user. A user that does not read is disconnected.
+    fn deliver_to_user(&mut self, direct: &Direct) {
+        self.record(Entry::Told(self.host(), Box::new(Output::Group(group::Output::Direct(direct.clone())))));
+        let is_here = self.group().user_name(direct.user).is_some();
+        let reads = self.slow_clients == 0.0 || !self.scheduler.chance(self.slow_clients);
+        let verdict = self.observer.invariants_mut().hear_direct(self.process.pid.run, direct, is_here && reads);
+        self.check(verdict);
+        let is_acknowledged = is_here && reads && !self.mutations.has(&Mutation::Unacknowledged);
+        self.call(|group, _| group.handle_handed(direct.sender, direct.private.id, is_acknowledged));
+        if is_here && !reads {
+            self.disconnect_user(direct.user);
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! The events that wait in the scheduler's queue.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use group::Done;
+use group::service::RunState;
+use history::{Ballot, DisplacedRead, Entries, Read, Say};
+use member::state::{Outcome, Task};
+use overlay::{Class, Connection, DialFailure, DialId, Incarnation, PeerId};
+
+use super::ids::{LinkEnd, Pid};
+use super::payload::Payload;
+use super::plan::{Act, Start};
+use super::state::State;
+
+/// Something that happens at a scheduled time. Events for a process that has exited are dropped.
+#[derive(Debug)]
+pub(crate) enum Event {
+    /// A process checks its timers.
+    Wake(Pid),
+    /// A process receives an input.
+    Input(Pid, Input),
+    /// Every process sends a heartbeat with the hash of its link-state table.
+    Heartbeat,
+    /// Those hashes reach the neighbours.
+    Hashes(Vec<(Pid, u64)>),
+    /// A connection attempt reaches its target.
+    Connect(Pid, Connection),
+    /// A payload reaches one end of a link.
+    Arrive(LinkEnd, Class, Payload),
+    /// A link times out at one end, unless its health has changed since this generation.
+    LinkTimeout(LinkEnd, u32),
+    /// The queue towards this end, which drains at this rate, was long one timeout ago.
+    Backlog(LinkEnd, u64),
+    /// A fault rule begins or ends.
+    RulesChange,
+    /// A disk finishes a job.
+    DiskDone(Pid),
+    /// A disk was hanging one timeout ago.
+    DiskLate(Pid),
+    /// A step of a schedule is due.
+    Act(Act),
+    /// A process restarts with its previous identity.
+    Restart(Start, PeerId, Incarnation),
+}
+
+/// An input to one process. It is held back while the process is paused.
+#[derive(Clone, Debug)]
+pub(crate) enum Input {
+    /// A payload from a link.
+    Arrival(LinkEnd, Payload),
+    /// The outcome of a dial.
+    Dialled(DialId, Result<PeerId, DialFailure>),
+    /// A dial has reached its deadline.
+    DialExpired(DialId),
+    /// The timeout of each link.
+    Patience(BTreeMap<PeerId, Duration>),
+    /// Every write up to this ticket is durable.
+    Written(u64),
+    /// The result of a log read.
+    Read(Read<PeerId>, Entries<PeerId>),
+    /// A page of the messages that a rollback cut from the log.
+    Displaced(DisplacedRead, Vec<Say>),
+    /// Whether the disk keeps up.
+    DiskFit(bool),
+    /// The initial configuration is durable.
+    Stored,
+    /// The result of a request that this process served as leader.
+    Done(PeerId, u64, Done),
+    /// The application drops a guard of this ballot.
+    GuardDropped(Ballot<PeerId>),
+    /// The run of a claim ends.
+    RunEnded(u64, Option<RunState>),
+    /// The state machine gets round to a task.
+    Task(Task),
+    /// The outcome of a task that the disk has done.
+    Outcome(Outcome),
+    /// The download of a peer's snapshot ends. There is no state if the peer no longer had it.
+    Downloaded(PeerId, Option<State>),
+    /// The disk measures the log.
+    Measured,
+    /// The disk has deleted the oldest part of the log.
+    Deleted,
+}

@@ -1,0 +1,42 @@
+//! The bugs that can be injected. Some invariant must catch each.
+
+use crate::sim::ids::HostId;
+
+/// An injected bug.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Mutation {
+    /// Nobody sends messages of this kind.
+    Swallow(&'static str),
+    /// Everybody sends messages of this kind twice.
+    Double(&'static str),
+    /// The overlay of a host believes in links of which it has heard once, and compares no tables.
+    OneSidedEdges(HostId),
+    /// A process that starts again as the same peer is taken for the same run.
+    SameIncarnation,
+    /// A process that was stopped does not notice it: its timers are looked at as if they were not late.
+    Unsuspecting,
+    /// A member says in its own name what users of its gateway say.
+    HostSpeaks,
+    /// A group is not told that a user of its gateway took what was said to it alone.
+    Unacknowledged,
+    /// A process is told that its disk has what was only handed to it.
+    NoFsync,
+    /// Disks do not offer the lines that they saved when a history gave way.
+    NoSalvage,
+    /// A member whose address refuses is forgotten.
+    RefusalIsProof,
+    /// A leader that has a fencing token says that it leads, without a lease.
+    NoLease,
+    /// A member with an empty disk founds a group by itself, although the voters are fixed.
+    FreeFounding,
+    /// A member that starts again has forgotten that the voters are fixed.
+    ForgottenCharter,
+    /// A successor does not wait for the time that a job takes to stop.
+    NoStopping,
+    /// Fencing tokens come from the wall clock.
+    ClockFence,
+    /// A state machine goes on behind a gap in the log.
+    SkippedGap,
+    /// The log is cut whether or not the state is saved.
+    UnsavedState,
+}

@@ -1,0 +1,40 @@
+//! The program around a member: its job, its state machine, its claims and its page.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use chat::Guests;
+use group::service::RunKey;
+use history::Ballot;
+use overlay::{Address, PeerId};
+
+use crate::sim::state::State;
+
+/// The longest time that a job takes to stop.
+pub(crate) const STOPPING: Duration = Duration::from_millis(700);
+
+/// How much of the log a disk keeps. It counts one byte for each entry.
+pub(crate) const KEEP_ENTRIES: u64 = 24;
+
+/// A job that runs under a guard of the lease.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Job {
+    pub(crate) ballot: Ballot<PeerId>,
+    /// Its fencing token, which differs from the ballot only under a mutation.
+    pub(crate) token: Ballot<PeerId>,
+    pub(crate) until: Instant,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Application {
+    /// What the group was last told about the founders' addresses.
+    pub(crate) listed: Option<Vec<(Address, Option<PeerId>)>>,
+    pub(crate) job: Option<Job>,
+    pub(crate) state: State,
+    /// The key of each claim that has no verdict yet.
+    pub(crate) claims: BTreeMap<u64, RunKey>,
+    /// The guests by which its page judges tokens, and the users among them that it serves.
+    pub(crate) guests: Arc<Guests>,
+    pub(crate) seated: BTreeSet<PeerId>,
+}

@@ -1,0 +1,184 @@
+//! The hosts, and the process that runs on each.
+
+mod application;
+mod process;
+
+use std::time::Duration;
+
+use group::{Memory, Name, Now, Settings};
+use member::{Limit, Member, Setup};
+use overlay::{Address, Incarnation, PeerId, PeerInfo, Peering};
+
+pub(super) use self::application::{Application, Job, KEEP_ENTRIES, STOPPING};
+pub(super) use self::process::Process;
+use super::disks::{Contents, Disks};
+use super::ids::{HostId, Pid};
+use super::mutations::{Mutation, Mutations};
+use super::plan::Start;
+use super::scheduler::Scheduler;
+use super::timing::{HEARTBEAT, TIMEOUT};
+
+/// How long a process tries to become a member.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The id of the secret that all members share.
+const SECRET: chat::SecretTag = [1; 5];
+
+#[derive(Debug, Default)]
+pub(crate) struct Processes {
+    hosts: Vec<Host>,
+    /// The number of processes started so far.
+    runs: u32,
+    /// How much of the log new processes keep in memory.
+    memory: Memory,
+    /// The hosts that every process lists, if the voters are fixed.
+    founders: Option<Vec<HostId>>,
+}
+
+#[derive(Debug, Default)]
+struct Host {
+    process: Option<Box<Process>>,
+    is_off: bool,
+    /// The number of processes started here.
+    runs: u32,
+    /// The identity of the last of them.
+    last: Option<(PeerId, Incarnation)>,
+}
+
+impl Processes {
+    pub(super) fn add_host(&mut self) -> HostId {
+        self.hosts.push(Host::default());
+        HostId::at(self.hosts.len() - 1)
+    }
+
+    pub(super) fn set_memory(&mut self, memory: Memory) {
+        self.memory = memory;
+    }
+
+    pub(super) fn set_founders(&mut self, founders: Vec<HostId>) {
+        self.founders = Some(founders);
+    }
+
+    pub(super) fn set_powered(&mut self, host: HostId, is_powered: bool) {
+        self.hosts[host.index()].is_off = !is_powered;
+    }
+
+    /// Creates a process on a free host, from its disk if it has one.
+    pub(super) fn spawn(
+        &mut self,
+        scheduler: &mut Scheduler,
+        disks: &mut Disks,
+        mutations: &Mutations,
+        start: &Start,
+        (id, incarnation): (PeerId, Incarnation),
+        address: Address,
+    ) {
+        let disk = disks.mount(scheduler, id);
+        // A peer without a disk never returns, and its incarnation says so.
+        let incarnation = if disk.is_some() { incarnation } else { Incarnation::only(id) };
+        let name: Name = start.name.clone().unwrap_or_else(|| start.host.to_string()).parse().expect("a valid name");
+        let me = PeerInfo { id, incarnation, name: name.to_string(), address, priority: start.priority };
+        let settings = Settings {
+            disk: disk.map(Contents::restored),
+            me: me.clone(),
+            name,
+            seeds: start.via.iter().map(|host| host.address()).collect(),
+            join_timeout: JOIN_TIMEOUT,
+            heartbeat: HEARTBEAT,
+            timeout: TIMEOUT,
+            seed: scheduler.random(),
+            memory: self.memory,
+        };
+        let now = scheduler.skewed(0);
+        let mut peering = Peering::new(&me, TIMEOUT, scheduler.random()).with_probes();
+        settings.seeds.iter().for_each(|seed| peering.add_seed(seed.clone(), now.instant));
+        let member = self.new_member(settings, disk, mutations, now);
+        let state = disk.map(|disk| disk.saved.clone()).unwrap_or_default();
+        let application = Application { state, ..Application::default() };
+        self.runs += 1;
+        let pid = Pid { host: start.host, run: self.runs };
+        let host = &mut self.hosts[start.host.index()];
+        (host.runs, host.last) = (host.runs + 1, Some((id, incarnation)));
+        host.process = Some(Box::new(Process::new(pid, me, peering, member, application)));
+    }
+
+    /// Takes a process off its host, to run it or because it exits.
+    pub(super) fn take(&mut self, host: HostId) -> Option<Box<Process>> {
+        self.hosts.get_mut(host.index())?.process.take()
+    }
+
+    pub(super) fn put_back(&mut self, process: Box<Process>) {
+        let host = process.pid.host;
+        self.hosts[host.index()].process = Some(process);
+    }
+
+    pub(super) fn get_mut(&mut self, host: HostId) -> Option<&mut Process> {
+        self.hosts.get_mut(host.index())?.process.as_deref_mut()
+    }
+
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Process> {
+        self.hosts.iter_mut().filter_map(|host| host.process.as_deref_mut())
+    }
+
+    pub(super) fn get(&self, host: HostId) -> Option<&Process> {
+        self.hosts.get(host.index())?.process.as_deref()
+    }
+
+    /// Returns a process unless it has exited.
+    pub(super) fn find(&self, pid: Pid) -> Option<&Process> {
+        self.get(pid.host).filter(|process| process.pid == pid)
+    }
+
+    pub(super) fn is_awake(&self, pid: Pid) -> bool {
+        self.find(pid).is_some_and(|process| !process.is_paused())
+    }
+
+    /// Returns the processes in the order of their hosts.
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Process> {
+        self.hosts.iter().filter_map(|host| host.process.as_deref())
+    }
+
+    pub(super) fn hosts(&self) -> impl ExactSizeIterator<Item = HostId> + use<> {
+        (0..self.hosts.len()).map(HostId::at)
+    }
+
+    pub(super) fn is_powered(&self, host: HostId) -> bool {
+        !self.hosts[host.index()].is_off
+    }
+
+    /// Returns the identity of the last process started on a host.
+    pub(super) fn last_identity(&self, host: HostId) -> Option<(PeerId, Incarnation)> {
+        self.hosts[host.index()].last
+    }
+
+    /// Returns the trace's name for the last process started on a host: `p3`, then `p3'2`.
+    pub(super) fn label(&self, host: HostId) -> String {
+        let runs = self.hosts[host.index()].runs;
+        if runs > 1 { format!("{host}'{runs}") } else { host.to_string() }
+    }
+
+    pub(super) fn founders(&self) -> Option<&[HostId]> {
+        self.founders.as_deref()
+    }
+
+    fn new_member(&self, settings: Settings, disk: Option<&Contents>, mutations: &Mutations, now: Now) -> Member {
+        let mut setup = Setup::default();
+        if let Some(disk) = disk {
+            (setup.recovered, setup.records, setup.log_base) = (Some(disk.recovered()), disk.records(), disk.log.base);
+        }
+        if let Some((founders, disk)) = self.founders.as_ref().zip(disk) {
+            (setup.snapshot, setup.keep) = (Some(disk.saved.snapshot()), Some(Limit::Bytes(KEEP_ENTRIES)));
+            if !settings.seeds.is_empty() && !mutations.has(&Mutation::ForgottenCharter) {
+                setup.service.voters = founders.len().try_into().ok();
+                setup.service.stopping = if mutations.has(&Mutation::NoStopping) { Duration::ZERO } else { STOPPING };
+                setup.service.charter.clone_from(&disk.charter);
+            }
+        }
+        let mut member = Member::new(settings, setup, now);
+        member.handle_secrets(vec![SECRET], now);
+        if self.founders.is_some() {
+            member.request_guard();
+        }
+        member
+    }
+}
