@@ -3,9 +3,12 @@
 
     scripts/public_api.py RELEASED CURRENT
 
-Both folders hold rustdoc's JSON for the same crates, from the same compiler. Each API becomes a set of facts, such as
-"this path is a function with this signature", and every released fact must still hold. Parameter, field and return
-types count, and re-exports are followed between the crates.
+Both folders hold rustdoc's JSON from the same compiler. Each API becomes a set of facts, such as "this path is a
+function with this signature", and every released fact must still hold. Parameter, field and return types count, as do
+trait implementations, including those of auto traits.
+
+Facts are about public paths, not definitions. An item may move to another module or crate if a re-export keeps its
+path, provided that CURRENT describes that crate too.
 
 The check is strict: it also reports a signature that became more general. It cannot see whether the future of an
 `async fn` is `Send`, which `node/tests` checks.
@@ -13,6 +16,7 @@ The check is strict: it also reports a signature that became more general. It ca
 
 import json
 import sys
+from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -52,22 +56,32 @@ class Item:
         """Returns the path at which an item is defined, which may be private."""
         return "::".join(self.crate["paths"].get(str(item_id), {}).get("path", []))
 
+    def definition(self, item_id: int) -> tuple[str, str]:
+        """Returns the kind and origin of an item, which identify it in every crate."""
+        return self.crate["paths"].get(str(item_id), {}).get("kind", ""), self.origin(item_id)
+
 
 class Api:
     """The public items of several crates."""
 
-    def __init__(self, folder: Path, released: "Api | None" = None) -> None:
-        crates = [json.loads(file.read_text()) for file in sorted(folder.glob("*.json"))]
-        if not crates:
-            sys.exit(f"{folder} has no rustdoc JSON")
-        items = (Item(crate, data) for crate in crates for data in crate["index"].values())
-        self.defined = {origin: item for item in items if (origin := item.origin(item.data["id"]))}
+    def __init__(self, crates: list[Json], released: "Api | None" = None) -> None:
+        items = [Item(crate, data) for crate in crates for data in crate["index"].values()]
+        # A module and a function can have the same path.
+        self.defined = {item.definition(item.data["id"]): item for item in items if item.origin(item.data["id"])}
+        # Rustdoc lists with an item only the implementations in its own crate, and the item may have left that.
+        self.implementations: dict[str, list[Item]] = defaultdict(list)
+        for block in items:
+            if block.kind == "impl" and not block.body["is_synthetic"]:
+                for mentioned in set(ids_in([block.body["trait"], block.body["for"]])):
+                    self.implementations[block.origin(mentioned)].append(block)
         roots = (Item(crate, crate["index"][str(crate["root"])]) for crate in crates)
         self.exports = [export for root in roots for export in self.walk(root.data["name"], root)]
         # A type goes by a public path that the release had, so moving its definition changes no signature.
         known = {path for path, _ in (released or self).exports}
         by_path = sorted(self.exports, key=lambda export: export[0], reverse=True)
-        self.names = {item.origin(item.data["id"]): path for path, item in by_path if path in known}
+        # One that signatures mention without a public path goes by its name alone.
+        self.names = {origin: origin.rpartition("::")[2] for _, origin in self.defined}
+        self.names |= {item.origin(item.data["id"]): path for path, item in by_path if path in known}
 
     def walk(self, path: str, item: Item) -> Iterator[tuple[str, Item]]:
         """Yields an item and, for a module, everything that it exports."""
@@ -77,7 +91,7 @@ class Api:
         for child in item.children(item.body["items"]):
             if child.kind == "use":
                 local = child.children([child.body["id"]])
-                target = local[0] if local else self.defined.get(child.origin(child.body["id"]), child)
+                target = local[0] if local else self.defined.get(child.definition(child.body["id"]), child)
                 yield from self.walk(path if child.body["is_glob"] else f"{path}::{child.body['name']}", target)
             elif child.data["name"]:
                 yield from self.walk(f"{path}::{child.data['name']}", child)
@@ -118,7 +132,8 @@ class Api:
                 yield path, f"{item.kind} {self.render(item, body)}"
         if item.kind in ("struct", "enum", "trait"):
             yield path, f"{item.kind} {self.render(item, body['generics'])}"
-            for block in item.children(body.get("impls") or body.get("implementations", [])):
+            own = item.children(body.get("impls", []))
+            for block in own + self.implementations[item.origin(item.data["id"])]:
                 yield from self.implementation(path, block)
 
     def members(self, path: str, members: list[Item]) -> Iterator[Fact]:
@@ -161,17 +176,36 @@ class Api:
         return " ".join(f"{key}<{text}>" for key, text in parts if text)
 
 
+def load(folder: Path) -> list[Json]:
+    """Reads the crates that a folder describes."""
+    crates = [json.loads(file.read_text()) for file in sorted(folder.glob("*.json"))]
+    if not crates:
+        sys.exit(f"{folder} has no rustdoc JSON")
+    return crates
+
+
+def ids_in(value: Json) -> Iterator[int]:
+    """Yields the id of every item that a type mentions."""
+    if isinstance(value, dict):
+        if "id" in value:
+            yield value["id"]
+        value = list(value.values())
+    if isinstance(value, list):
+        for part in value:
+            yield from ids_in(part)
+
+
 def names(items: list[Item]) -> list[str]:
     return sorted(item.data["name"] for item in items)
 
 
 def main(released_folder: str, current_folder: str) -> int:
-    released = Api(Path(released_folder))
+    released = Api(load(Path(released_folder)))
     facts = released.facts()
-    broken = sorted(facts - Api(Path(current_folder), released).facts())
+    broken = sorted(facts - Api(load(Path(current_folder)), released).facts())
+    print(f"{len(broken)} of {len(facts)} facts about {len(released.exports)} public paths are broken")
     for path, fact in broken:
         print(f"{path} is no longer: {fact}")
-    print(f"{len(broken)} of {len(facts)} facts about {len(released.exports)} public paths are broken")
     return 1 if broken else 0
 
 

@@ -5,6 +5,8 @@
 
 Next to the directory goes the release's own account of it: its history and its proposals. A folder whose name ends
 in "-group" gets the directories of three voters that were killed together instead.
+
+This records what releases up to 0.1.0 store. Later ones need record_features.py.
 """
 
 import json

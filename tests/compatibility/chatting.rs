@@ -1,15 +1,17 @@
-//! The chat's features in a group that a member of the release leads.
+//! The chat's features in a group that a member of 0.1.0 leads, which knows none of them.
 
 use std::fs;
 
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, eventually_within, history, place_of, until_voters};
-use mesh_tests::{Cluster, PATIENCE};
+use mesh_tests::{Cluster, Event, PATIENCE};
 use serde_json::json;
+
+use crate::release::V0_1_0;
 
 #[test]
 fn the_release_reads_plain_text_and_current_members_get_the_rest_from_each_other() {
-    let ([released, _], home, mut mesh) = (crate::versions(), tempfile::tempdir().unwrap(), Cluster::empty());
+    let (released, home, mut mesh) = (V0_1_0.node(), tempfile::tempdir().unwrap(), Cluster::empty());
     mesh.start(mesh.launch("old").using(&released).with("--priority", 9)).ready();
     for name in ["alice", "bob"] {
         mesh.start(mesh.through_first(name).with("--web", 0)).ready();
@@ -48,15 +50,20 @@ fn the_release_reads_plain_text_and_current_members_get_the_rest_from_each_other
 
 #[test]
 fn a_retraction_reaches_a_member_that_gets_its_snapshot_from_the_release() {
-    let ([released, _], mut mesh) = (crate::versions(), Cluster::empty());
+    let (released, mut mesh) = (V0_1_0.node(), Cluster::empty());
     mesh.start(mesh.launch("old").using(&released).with("--priority", 9)).ready();
     mesh.start(mesh.through_first("alice")).ready();
     until_voters(&mesh, 2);
     let alice = mesh.peer("alice");
     // Together these are more than a member keeps in memory.
     for batch in 0..130 {
+        // Searching all earlier events for each batch would take longer than sending it.
+        let earlier = alice.count(|_| true);
         (0..900).for_each(|_| alice.tell(json!({"do": "say", "text": "x"})));
-        place_of(alice, &alice.say(&batch.to_string()));
+        alice.tell(json!({"do": "say", "text": batch.to_string(), "ref": batch}));
+        let reply = alice.wait_after(earlier, 6 * PATIENCE, "the reply", |event| event["ref"] == batch);
+        let is_confirmed = |event: &Event| event.is("confirmed") && event["id"] == reply["message"];
+        alice.wait_after(earlier, 6 * PATIENCE, "its confirmation", is_confirmed);
     }
     let password = alice.say("hunter2");
     place_of(alice, &alice.say("oops"));

@@ -1,18 +1,23 @@
-//! Flags, environment variables and exit codes.
+//! Flags and exit codes.
 
-use mesh_tests::places::until_voters;
+use std::fs;
+
+use mesh_tests::places::{place_of, until_voters};
 use mesh_tests::{Cluster, Outcome, help, ports, program};
 
 use crate::recording::assert_compatible;
+use crate::release::{V0_1_0, V0_1_1};
 
 #[test]
 fn every_command_keeps_its_flags() {
-    assert_compatible(|version, recording| help::usages(version).into_iter().for_each(|usage| recording.note(usage)));
+    assert_compatible(V0_1_0, |version, recording| {
+        help::usages(version).into_iter().for_each(|usage| recording.note(usage))
+    });
 }
 
 #[test]
 fn members_keep_their_exit_codes() {
-    assert_compatible(|version, recording| {
+    assert_compatible(V0_1_0, |version, recording| {
         let directory = tempfile::tempdir().unwrap();
         let data = directory.path().display();
         let mut mesh = Cluster::empty();
@@ -43,7 +48,7 @@ fn members_keep_their_exit_codes() {
 
 #[test]
 fn shell_commands_keep_their_exit_codes() {
-    assert_compatible(|version, recording| {
+    assert_compatible(V0_1_0, |version, recording| {
         let directory = tempfile::tempdir().unwrap();
         let socket = |name: &str| directory.path().join(name);
         let mut mesh = Cluster::empty();
@@ -67,5 +72,73 @@ fn shell_commands_keep_their_exit_codes() {
         mesh.peer("bob").wait("the lost quorum", |event| event.is("quorum") && event["held"] == false);
         run("bob", "leader --check --json");
         recording.note(format!("removed: exit {removed}"));
+    });
+}
+
+#[test]
+fn members_keep_the_exit_codes_of_their_later_options() {
+    assert_compatible(V0_1_1, |version, recording| {
+        let (home, mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+        let alice = || mesh.launch("alice").using(version);
+        let stored = |folder: &str| alice().with("--data-dir", home.path().join(folder).display());
+        for (case, launch) in [
+            ("one voter", stored("fixed").with("--voters", 1)),
+            ("remembered voters", stored("fixed")),
+            ("other voters", stored("fixed").with("--voters", 3)),
+            ("keep a size", stored("fixed").with("--voters", 1).with("--keep", "1MiB").with("--stop-after", "500ms")),
+            ("keep an age", stored("fixed").with("--voters", 1).with("--keep", "30d").with("--stop-after", 60)),
+            ("keep too little", stored("fixed").with("--voters", 1).with("--keep", "1KiB")),
+            ("no voters", stored("free").with("--file-quota", "2GB").with("--tag", "a.b/c-d_e=f g")),
+            ("voters too late", stored("free").with("--voters", 1)),
+            ("even voters", stored("even").with("--voters", 2)),
+            ("voters without a disk", alice().with("--voters", 1)),
+            ("keep without voters", alice().with("--keep", "30d")),
+            ("tag without a value", alice().with("--tag", "role")),
+            ("behind a proxy", alice().with("--web", 0).with("--web-url", "https://example.org/chat/")),
+            ("shared logs", alice().with("--log-dir", home.path().join("logs").display()).with("--log-mode", 640)),
+        ] {
+            recording.note(format!("{case}: exit {}", launch.run().code));
+        }
+    });
+}
+
+#[test]
+fn later_shell_commands_keep_their_exit_codes() {
+    assert_compatible(V0_1_1, |version, recording| {
+        let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+        let [socket, data, notes] = ["control", "data", "notes"].map(|name| home.path().join(name));
+        fs::write(notes, "notes").unwrap();
+        let launch = mesh.launch("alice").using(version).with("--voters", 1).with("--web", 0);
+        let alice = mesh.start(launch.with("--data-dir", data.display()).with("--control", socket.display()));
+        alice.wait("the lease", |event| event.is("lease") && event["held"] == true);
+        let said = alice.say("hi");
+        let index = place_of(alice, &said);
+        let mut run = |label: &str, words: &str| {
+            let mut command = program::clean(version);
+            command.args(words.split(' ')).env("FOLKMOOT_CONTROL", &socket).current_dir(&home);
+            let outcome = Outcome::of(words, &mut command);
+            recording.note(format!("{label}: exit {}, silent: {}", outcome.code, outcome.stdout.is_empty()));
+            outcome.stdout.concat()
+        };
+        let file = run("send", "send notes");
+        run("fetch", &format!("fetch {file} --output copy"));
+        run("fetch over other content", &format!("fetch {file} --output data/mark"));
+        run("reply", &format!("say --reply-to {index} yes"));
+        run("retract", &format!("retract {said}"));
+        let commands = "send missing,say --stdin,msg --keep nobody hi,waiting,web,web new,step-down,export,\
+                        export --format html --since 2h --until 2100-01-01,export --format jsonl,export --format pdf,\
+                        backup copy.db,backup copy.db --from data,backup other.db --from data,\
+                        completions bash,completions zsh,completions fish,completions nonsense,\
+                        run --once a -- false,run --once a -- echo again,run --once b -- ./missing,\
+                        run --once b -- ./notes,run --once b -- echo ran,run -- true,secret new key,secret add key,\
+                        secret promote key,secret id key,secret words key,secret drop key nonsense";
+        commands.split(',').for_each(|words| drop(run(words, words)));
+        // Whether a disk counts as slow depends on the machine, so this member has none.
+        let mut other = Cluster::empty();
+        other.start(other.launch("carol").using(version).with("--control", home.path().join("carol").display()));
+        other.agree();
+        run("doctor", "doctor --control carol");
+        let job = "run --on-leader --voters 1 --name bob --port 0 --data-dir bob --control bob.sock --restart never --";
+        ["true", "false", "./missing"].iter().for_each(|command| drop(run(command, &format!("{job} {command}"))));
     });
 }

@@ -1,11 +1,17 @@
 //! The commands, replies, errors and events of `--json`.
 
-use mesh_tests::places::{place_of, until_voters};
-use mesh_tests::{Cluster, Peer};
+use std::fs;
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+
+use mesh_tests::places::{eventually, place_of, until_voters};
+use mesh_tests::{Cluster, PATIENCE};
 use node::{Secret, SecretFile, Secrets};
 use serde_json::{Value, json};
 
-use crate::recording::{Recording, assert_compatible};
+use crate::recording::assert_compatible;
+use crate::release::{V0_1_0, V0_1_1};
 
 /// Commands whose outcome depends on no id, valid ones first.
 const COMMANDS: &str = r#"
@@ -22,7 +28,7 @@ const COMMANDS: &str = r#"
 
 #[test]
 fn replies_and_events_keep_their_fields_and_codes() {
-    assert_compatible(|version, recording| {
+    assert_compatible(V0_1_0, |version, recording| {
         let directory = tempfile::tempdir().unwrap();
         let secret = SecretFile::create(directory.path().join("secret"), Secrets::new(Secret::random())).unwrap();
         let mut mesh = Cluster::empty();
@@ -34,30 +40,30 @@ fn replies_and_events_keep_their_fields_and_codes() {
         until_voters(&mesh, 3);
         mesh.all_linked();
         let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| mesh.peer(name));
-        let said = ask(recording, alice, "say", json!({"do": "say", "text": "hi"}));
+        let said = recording.ask(alice, "say", json!({"do": "say", "text": "hi"}));
         place_of(alice, said["message"].as_str().unwrap());
-        let proposal = &ask(recording, alice, "propose", json!({"do": "propose", "text": "tea?"}))["proposal"];
+        let proposal = &recording.ask(alice, "propose", json!({"do": "propose", "text": "tea?"}))["proposal"];
         for (voter, vote) in [(bob, "consent"), (carol, "reject")] {
             voter.wait("the proposal", |event| event.is("proposal"));
-            ask(recording, voter, vote, json!({"do": vote, "proposal": proposal}));
+            recording.ask(voter, vote, json!({"do": vote, "proposal": proposal}));
         }
         alice.wait("the outcome", |event| event["state"] == "rejected");
         for command in serde_json::Deserializer::from_str(COMMANDS).into_iter::<Value>().map(Result::unwrap) {
-            ask(recording, alice, &command.to_string(), command);
+            recording.ask(alice, &command.to_string(), command);
         }
-        ask(recording, alice, "too long", json!({"do": "say", "text": "x".repeat(65_536)}));
-        ask(recording, alice, "remove", json!({"do": "remove", "name": "carol"}));
+        recording.ask(alice, "too long", json!({"do": "say", "text": "x".repeat(65_536)}));
+        recording.ask(alice, "remove", json!({"do": "remove", "name": "carol"}));
         recording.note(format!("removed: {}", carol.wait("bye", |event| event.is("bye"))["reason"]));
         carol.process().exit_code();
-        ask(recording, alice, "allow", json!({"do": "allow", "id": carol.id()}));
+        recording.ask(alice, "allow", json!({"do": "allow", "id": carol.id()}));
         until_voters(&mesh, 2);
         alice.kill();
         let lost = bob.wait("the crash", |event| event.is("left") && event["name"] == "zoe");
         let quorum = bob.wait("the lost quorum", |event| event.is("quorum") && event["missing"] == json!(["zoe"]));
         let leader = bob.wait("the failover", |event| event.is("leader") && event["me"] == true);
         recording.note(format!("killed: {}", lost["reason"]));
-        ask(recording, bob, "wrong takeover", json!({"do": "takeover", "lost": ["nobody"]}));
-        ask(recording, bob, "takeover", json!({"do": "takeover", "lost": ["zoe"]}));
+        recording.ask(bob, "wrong takeover", json!({"do": "takeover", "lost": ["nobody"]}));
+        recording.ask(bob, "takeover", json!({"do": "takeover", "lost": ["zoe"]}));
         bob.tell(json!({"do": "leave"}));
         let kinds = ["ready", "joined", "message", "confirmed", "proposal", "private", "renamed", "bye"];
         for event in kinds.map(|kind| bob.wait(kind, |event| event.is(kind))).iter().chain([&lost, &quorum, &leader]) {
@@ -66,10 +72,116 @@ fn replies_and_events_keep_their_fields_and_codes() {
     });
 }
 
-fn ask(recording: &mut Recording, peer: &Peer, label: &str, command: Value) -> Value {
-    let mut answer = peer.ask(command).fields().clone();
-    // The harness has matched the reference, whose value depends on how often it polled.
-    answer["ref"].take();
-    recording.shape(label, &answer);
-    answer
+/// Like [`COMMANDS`], for what 0.1.1 added.
+const LATER_COMMANDS: &str = r##"
+    {"do":"waiting"} {"do":"web","new":true} {"do":"history"} {"do":"history","from":1,"limit":1}
+    {"do":"history","before":1000,"last":1} {"do":"search","words":"hi","before":1000}
+    {"do":"reply","message":"#1000","text":"hi"} {"do":"retract","message":"#1000"} {"do":"say","text":"hi","to":"bob"}
+    {"do":"say","text":"hi","key":"short"} {"do":"msg","to":"nobody","text":"psst","keep":true}
+    {"do":"send","path":"/dev/null/missing"} {"do":"step-down","name":"alice"} {"do":"step-down","name":"nobody"}
+    {"do":"lead"} {"do":"once","key":"backup"} {"do":"finish","code":0}
+"##;
+
+#[test]
+fn replies_files_and_waiting_messages_keep_their_fields_and_codes() {
+    assert_compatible(V0_1_1, |version, recording| {
+        let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+        let (file, copy) = (home.path().join("notes.txt"), home.path().join("copy"));
+        fs::write(&file, "notes").unwrap();
+        for name in ["alice", "bob", "carol"] {
+            mesh.start(mesh.through_first(name).using(version).with("--web", 0)).ready();
+        }
+        until_voters(&mesh, 3);
+        mesh.all_linked();
+        let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| mesh.peer(name));
+        let (question, password) = (alice.say("hi @bob"), alice.say("hunter2"));
+        place_of(bob, &password);
+        recording.shape("mention", bob.hears("hi @bob").fields());
+        recording.ask(bob, "reply", json!({"do": "reply", "message": question, "text": "yes"}));
+        recording.shape("replied", alice.hears("yes").fields());
+        recording.ask(alice, "keyed", json!({"do": "say", "text": "once", "key": "ab".repeat(16)}));
+        recording.shape("keyed message", bob.hears("once").fields());
+        recording.ask(bob, "foreign retraction", json!({"do": "retract", "message": password}));
+        recording.ask(alice, "retract", json!({"do": "retract", "message": password}));
+        recording.shape("retracted", bob.wait("the retraction", |event| event.is("retracted")).fields());
+        recording.ask(alice, "one message", json!({"do": "history", "message": question}));
+
+        let sent = recording.ask(alice, "send", json!({"do": "send", "path": file}));
+        place_of(alice, sent["message"].as_str().unwrap());
+        recording.shape("file", bob.hears("file: notes.txt (5 B)").fields());
+        recording.ask(bob, "fetch", json!({"do": "fetch", "file": sent["file"]["id"], "output": copy}));
+        recording.ask(
+            bob,
+            "unknown file",
+            json!({"do": "fetch", "file": "0".repeat(64), "output": home.path().join("no")}),
+        );
+        recording.ask(bob, "follower steps down", json!({"do": "step-down"}));
+
+        carol.tell(json!({"do": "leave"}));
+        alice.wait("carol leaves", |event| event.is("left"));
+        recording.ask(alice, "keep", json!({"do": "msg", "to": "carol", "text": "psst", "keep": true}));
+        for command in serde_json::Deserializer::from_str(LATER_COMMANDS).into_iter::<Value>().map(Result::unwrap) {
+            recording.ask(alice, &command.to_string(), command);
+        }
+        recording.note(format!("findings: {}", alice.ask(json!({"do": "doctor"}))["findings"].is_array()));
+        mesh.start(mesh.through_first("carol").using(version)).ready();
+        let alice = mesh.peer("alice");
+        recording.shape("kept", alice.wait("the delivery", |event| event["state"] == "delivered").fields());
+        recording.ask(alice, "step-down", json!({"do": "step-down", "name": "bob"}));
+    });
+}
+
+#[test]
+fn leases_claims_and_tags_keep_their_fields_and_codes() {
+    assert_compatible(V0_1_1, |version, recording| {
+        let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+        let socket = home.path().join("control");
+        let launch = mesh.launch("alice").using(version).with("--voters", 1).with("--tag", "role=test");
+        let alice = mesh
+            .start(launch.with("--data-dir", home.path().join("data").display()).with("--control", socket.display()));
+        recording.shape("lease", alice.wait("the lease", |event| event.is("lease") && event["held"] == true).fields());
+        for command in ["status", "members", "leader"] {
+            recording.ask(alice, command, json!({"do": command}));
+        }
+        let mut guard = Control::connect(&socket);
+        recording.shape("lead", &guard.ask(json!({"do": "lead"})));
+        recording.shape("guard", &guard.read());
+
+        let claim = |key: &str| json!({"do": "once", "key": key});
+        let (mut runner, mut rival) = (Control::connect(&socket), Control::connect(&socket));
+        recording.shape("won", &runner.ask(claim("backup")));
+        recording.shape("running", &rival.ask(claim("backup")));
+        recording.shape("finish", &runner.ask(json!({"do": "finish", "code": 3})));
+        recording.shape("finished", &rival.ask(claim("backup")));
+        recording.shape("finish without a claim", &rival.ask(json!({"do": "finish", "code": 0})));
+        recording.shape("empty key", &rival.ask(claim("")));
+        runner.ask(claim("report"));
+        recording.shape("withdraw", &runner.ask(json!({"do": "finish", "withdraw": true})));
+        recording.shape("won again", &runner.ask(claim("report")));
+        drop(runner);
+        eventually("the run is lost", || Control::connect(&socket).ask(claim("report"))["state"] == "lost");
+        recording.shape("lost", &rival.ask(claim("report")));
+    });
+}
+
+/// A connection to a control socket.
+struct Control(BufReader<UnixStream>);
+
+impl Control {
+    fn connect(socket: &Path) -> Self {
+        let stream = UnixStream::connect(socket).unwrap();
+        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        Self(BufReader::new(stream))
+    }
+
+    fn ask(&mut self, command: Value) -> Value {
+        writeln!(self.0.get_mut(), "{command}").unwrap();
+        self.read()
+    }
+
+    fn read(&mut self) -> Value {
+        let mut line = String::new();
+        self.0.read_line(&mut line).unwrap();
+        serde_json::from_str(&line).unwrap()
+    }
 }

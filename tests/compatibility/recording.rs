@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use mesh_tests::{Peer, program};
 use serde_json::{Value, json};
+
+use crate::release::Release;
 
 /// The fields whose text is the same in every run. Of other text, only the format counts.
 const LITERAL: [&str; 9] = ["code", "event", "from", "name", "ref", "state", "text", "to", "via"];
@@ -14,22 +17,36 @@ const MEASURED: [&str; 1] = ["rtt_us"];
 #[derive(Default)]
 pub(crate) struct Recording(BTreeSet<String>);
 
-/// Plays a scenario with both versions. The current one may add facts, but must not lose or change any.
-pub(crate) fn assert_compatible(scenario: fn(&Path, &mut Recording)) {
-    let [released, current] = crate::versions().map(|version| {
+/// Plays a scenario with the current program, and with every release from `first` on. The current one may add facts,
+/// but must not lose or change any.
+pub(crate) fn assert_compatible(first: Release, scenario: fn(&Path, &mut Recording)) {
+    let record = |version: &Path| {
         let mut recording = Recording::default();
-        scenario(&version, &mut recording);
+        scenario(version, &mut recording);
         recording.0
-    });
-    assert!(released.len() > 10, "too little was recorded: {released:#?}");
-    let lost: Vec<_> = released.difference(&current).collect();
-    let added: Vec<_> = current.difference(&released).collect();
-    assert!(lost.is_empty(), "only in the release: {lost:#?}\nonly in this version: {added:#?}");
+    };
+    let current = record(program::node());
+    for release in first.and_later() {
+        let released = record(&release.node());
+        assert!(released.len() > 10, "too little was recorded: {released:#?}");
+        let lost: Vec<_> = released.difference(&current).collect();
+        let added: Vec<_> = current.difference(&released).collect();
+        assert!(lost.is_empty(), "only in {release:?}: {lost:#?}\nonly in this version: {added:#?}");
+    }
 }
 
 impl Recording {
     pub(crate) fn note(&mut self, fact: String) {
         self.0.insert(fact);
+    }
+
+    /// Gives a command to a member, and notes the shape of its answer.
+    pub(crate) fn ask(&mut self, peer: &Peer, label: &str, command: Value) -> Value {
+        let mut answer = peer.ask(command).fields().clone();
+        // The harness has matched the reference, whose value depends on how often it polled.
+        answer["ref"].take();
+        self.shape(label, &answer);
+        answer
     }
 
     /// Notes the path and type of everything in a JSON value.

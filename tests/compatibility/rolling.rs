@@ -3,10 +3,12 @@
 use std::path::Path;
 
 use mesh_tests::places::{eventually, history, place_of, until_nobody_misses, until_voters};
-use mesh_tests::{Cluster, Launch};
+use mesh_tests::{Cluster, Launch, program};
 use rustix::process::Signal;
 use serde_json::json;
 use tempfile::TempDir;
+
+use crate::release::V0_1_0;
 
 /// The members, from the lowest priority to the highest.
 const NAMES: [&str; 3] = ["carol", "bob", "alice"];
@@ -27,9 +29,12 @@ fn killed_members_come_back_as_the_other_version() {
 }
 
 fn roll(order: [&str; 3], stop: Signal) {
-    let [released, current] = crate::versions();
-    let mut group = Group::start(&released);
-    for version in [&current, &released] {
+    V0_1_0.and_later().for_each(|release| roll_from(&release.node(), order, stop));
+}
+
+fn roll_from(released: &Path, order: [&str; 3], stop: Signal) {
+    let mut group = Group::start(released);
+    for version in [program::node(), released] {
         for name in order {
             group.restart(name, version, stop);
         }

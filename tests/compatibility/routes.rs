@@ -1,16 +1,18 @@
 //! The HTTP routes of `--web`, and the metrics.
 
-use mesh_tests::Cluster;
-use mesh_tests::http::{Visitor, exchange};
+use mesh_tests::http::{Answer, Visitor, exchange};
 use mesh_tests::places::{eventually, place_of, until_voters};
+use mesh_tests::{Cluster, Process, ports};
+use serde_json::{Value, json};
 
 use crate::recording::{Recording, assert_compatible};
+use crate::release::{V0_1_0, V0_1_1};
 
 const PATHS: [&str; 9] = ["/", "/page.js", "/page.css", "/health", "/ready", "/leader", "/follower", "/metrics", "/do"];
 
 #[test]
 fn routes_keep_their_statuses_and_content() {
-    assert_compatible(|version, recording| {
+    assert_compatible(V0_1_0, |version, recording| {
         let directory = tempfile::tempdir().unwrap();
         let mut mesh = Cluster::empty();
         for name in ["alice", "bob"] {
@@ -43,15 +45,84 @@ fn routes_keep_their_statuses_and_content() {
     });
 }
 
+#[test]
+fn the_routes_of_files_and_guests_keep_their_statuses_and_content() {
+    assert_compatible(V0_1_1, |version, recording| {
+        let mut mesh = Cluster::empty();
+        let alice = mesh.start(mesh.launch("alice").using(version).with("--web", 0));
+        let owner = Visitor::owner(alice);
+        let (dora, port) = (owner.user("dora"), owner.port());
+        let mut stream = dora.follow("");
+        for kind in ["you", "pages"] {
+            recording.shape(kind, &stream.until(kind, |event| event["event"] == kind).1);
+        }
+        let upload = |token: &str, query: &str, rest: &str| {
+            let head = format!("PUT /files{query} HTTP/1.1\r\nHost: localhost:{port}\r\nConnection: close\r\n");
+            exchange(port, format!("{head}Authorization: Bearer {token}\r\n{rest}").as_bytes())
+        };
+        let content = "Content-Length: 5\r\n\r\nnotes";
+        let sent = note_answer(recording, "upload", &upload(dora.token(), "?name=notes.txt", content));
+        let file = format!("/files/{}", sent["file"]["id"].as_str().unwrap());
+        assert_eq!(dora.get(&file).body, "notes");
+        for (case, answer) in [
+            ("nameless upload", upload(dora.token(), "", content)),
+            ("upload without a length", upload(dora.token(), "?name=a", "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n")),
+            ("oversized upload", upload(dora.token(), "?name=a", "Content-Length: 1000000000\r\n\r\n")),
+            ("upload by a stranger", upload("nonsense", "?name=a", content)),
+            ("download", dora.get(&file)),
+            ("unknown file", dora.get(&format!("/files/{}", "0".repeat(64)))),
+            ("alive", dora.get(&format!("/alive/{}", alice.id()))),
+            ("not alive", dora.get("/alive/00000000-0000-8000-8000-000000000001")),
+            (
+                "options",
+                exchange(port, format!("OPTIONS /health HTTP/1.0\r\nHost: localhost:{port}\r\n\r\n").as_bytes()),
+            ),
+        ] {
+            note_answer(recording, case, &answer);
+        }
+        for (case, command) in [
+            ("send", json!({"do": "send", "path": "/dev/null"})),
+            ("seen", json!({"do": "seen", "message": sent["message"]})),
+            ("type", json!({"do": "type", "line": "hi", "key": "ab".repeat(16), "reply_to": sent["message"]})),
+            ("retract", json!({"do": "retract", "message": sent["message"]})),
+        ] {
+            recording.shape(case, &dora.act(&command.to_string()));
+        }
+        note_answer(recording, "retracted file", &dora.get(&file));
+        let bob = mesh.start(mesh.through_first("bob").using(version).with("--web", 0));
+        eventually("bob knows dora", || dora.at(bob).get(&file).status != 401);
+        eventually("dora moves to bob", || dora.at(bob).try_follow("").is_ok());
+        recording.shape("moved", &stream.until("moved", |event| event["event"] == "moved").1);
+        owner.act(r#"{"do":"web","new":true}"#);
+        note_answer(recording, "revoked guest", &dora.get("/events"));
+    });
+}
+
+#[test]
+fn a_member_that_waits_for_its_founders_keeps_its_statuses() {
+    assert_compatible(V0_1_1, |version, recording| {
+        let (directory, mesh, web) = (tempfile::tempdir().unwrap(), Cluster::empty(), ports::free());
+        let founders = [(); 3].map(|()| ports::free());
+        let launch = mesh.launch("alice").using(version).port(founders[0]).with("--voters", 3).with("--web", web);
+        let launch = founders.iter().fold(launch, |launch, port| launch.leader(format!("127.0.0.1:{port}")));
+        let alice = Process::start_unread("alice", &mut launch.with("--data-dir", directory.path().display()).json());
+        alice.complaint("that it waits", |line| line.contains("waiting for"));
+        anonymous(recording, "alice", web);
+    });
+}
+
+/// Notes the status and content type of an answer, and the shape of its JSON, which it returns.
+fn note_answer(recording: &mut Recording, label: &str, answer: &Answer) -> Value {
+    let kind = answer.head.lines().find(|line| line.starts_with("content-type"));
+    recording.note(format!("{label}: {} {kind:?}", answer.status));
+    serde_json::from_str(&answer.body).inspect(|body| recording.shape(label, body)).unwrap_or_default()
+}
+
 fn anonymous(recording: &mut Recording, member: &str, port: u16) {
     let requests = PATHS.iter().flat_map(|path| ["GET", "HEAD", "POST"].map(|method| format!("{method} {path}")));
     for request in requests.chain(["GET /events".into(), "GET /nonsense".into()]) {
         let answer = exchange(port, format!("{request} HTTP/1.0\r\nHost: localhost:{port}\r\n\r\n").as_bytes());
-        let kind = answer.head.lines().find(|line| line.starts_with("content-type"));
-        recording.note(format!("{member} {request}: {} {kind:?}", answer.status));
-        if let Ok(body) = serde_json::from_str(&answer.body) {
-            recording.shape(&format!("{member} {request}"), &body);
-        }
+        note_answer(recording, &format!("{member} {request}"), &answer);
     }
 }
 

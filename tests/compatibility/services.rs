@@ -1,11 +1,13 @@
-//! The release can neither join a group with fixed voters nor open its data, and harms neither by trying.
+//! Release 0.1.0 can neither join a group with fixed voters nor open its data, and harms neither by trying.
 
 use mesh_tests::Cluster;
 use mesh_tests::places::{history, place_of};
 
+use crate::release::V0_1_0;
+
 #[test]
 fn the_release_is_kept_out_of_a_group_with_fixed_voters() {
-    let ([released, _], directory, mut mesh) = (crate::versions(), tempfile::tempdir().unwrap(), Cluster::empty());
+    let (released, directory, mut mesh) = (V0_1_0.node(), tempfile::tempdir().unwrap(), Cluster::empty());
     let founder = mesh.launch("alice").with("--data-dir", directory.path().display());
     let alice = mesh.start(founder.clone().with("--voters", 1));
     place_of(alice, &alice.say("kept"));

@@ -9,6 +9,7 @@ mod joining;
 mod leaving;
 mod meeting;
 mod recovering;
+mod released_features;
 mod released_stores;
 mod taking_over;
 mod talking;

@@ -1,7 +1,7 @@
 //! The data directories in `tests/stores`, which the releases wrote under `scripts/record_store.py`, open whole.
 
-use std::fs::{self, Permissions};
-use std::os::unix::fs::PermissionsExt as _;
+use std::fs::{self, DirBuilder, Permissions};
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::Path;
 
 use mesh_tests::places::{eventually, history, place_of};
@@ -41,14 +41,25 @@ fn a_killed_group_of_687c3bb_names_who_is_missing_and_goes_on_once_all_are_back(
     }
 }
 
-fn copy_of(recorded: &Path) -> std::io::Result<tempfile::TempDir> {
+/// Copies a recorded folder, and makes its files private again: git does not keep their permissions.
+pub(super) fn copy_of(recorded: &Path) -> std::io::Result<tempfile::TempDir> {
     let directory = tempfile::tempdir()?;
-    for file in fs::read_dir(recorded)? {
-        let (from, to) = file.map(|file| (file.path(), directory.path().join(file.file_name())))?;
-        fs::copy(from, &to)?;
-        fs::set_permissions(to, Permissions::from_mode(0o600))?;
-    }
+    copy_into(recorded, directory.path())?;
     Ok(directory)
+}
+
+fn copy_into(recorded: &Path, folder: &Path) -> std::io::Result<()> {
+    for file in fs::read_dir(recorded)? {
+        let (from, to) = file.map(|file| (file.path(), folder.join(file.file_name())))?;
+        if from.is_dir() {
+            DirBuilder::new().mode(0o700).create(&to)?;
+            copy_into(&from, &to)?;
+        } else {
+            fs::copy(from, &to)?;
+            fs::set_permissions(to, Permissions::from_mode(0o600))?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the member's id under the release, and its id now.
@@ -72,7 +83,7 @@ fn opens_whole(release: &str) -> std::io::Result<(Value, String)> {
 }
 
 /// Checks that two lists have the same objects, apart from fields added since the release.
-fn assert_has(actual: &Value, expected: &Value) {
+pub(super) fn assert_has(actual: &Value, expected: &Value) {
     let [actual, expected] = [actual, expected].map(|list| list.as_array().expect("it is a list"));
     assert_eq!(actual.len(), expected.len());
     for (actual, expected) in actual.iter().zip(expected) {

@@ -1,0 +1,208 @@
+#!/usr/bin/env python3
+"""Records data directories of a release with everything that members store since 0.1.1.
+
+    scripts/record_features.py target/releases/COMMIT/bin tests/stores/COMMIT
+
+The first folder holds the release's `node` and `kv`. The second gets:
+
+    chat/     a group without --voters: its history, a retraction, files, guests, waiting messages and a backup
+    voters/   the same under --voters 1, with once-keys and without the backup
+    state/    examples/kv, after a snapshot has replaced the entries of a value and of a once-key
+
+Each has the release's own account in expected.json. A waiting message expires after a week, so the member that sends
+them runs in the year 2100, which needs Debian's `faketime`.
+"""
+
+import json
+import os
+import shutil
+import socket
+import sqlite3
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import Any
+
+from record_store import TEXTS, ask
+
+Json = Any
+Member = subprocess.Popen[str]
+
+# Stores remember addresses. No test listens on these ports, so a recorded member disturbs none when it dials them.
+PORTS = {"alice": 9401, "bob": 9402, "carol": 9403}
+
+FUTURE = ["faketime", "--exclude-monotonic", "2100-01-01"]
+
+# More than two chunks, no two of them alike. The tests have a copy of this formula.
+REPORT = "".join(f"line {number:059}\n" for number in range(2100))
+
+# What a member makes anew at each start.
+TRANSIENT = ["lock", "search.db*", "*-shm", "*-wal"]
+
+
+class Group:
+    """Members whose data directories lie in the current directory."""
+
+    def __init__(self, programs: Path, *options: str) -> None:
+        self.node = str(programs / "node")
+        self.options = options
+
+    @contextmanager
+    def member(self, name: str, *options: str, in_future: bool = False) -> Iterator[Member]:
+        """Runs a member, which leaves at the end of the block."""
+        command = [self.node, "--json", "--name", name, "--port", str(PORTS[name]), "--control", f"{name}.sock"]
+        command = [*(FUTURE if in_future else []), *command, *options]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8") as member:
+            yield member
+            member.communicate()
+        if member.returncode:
+            sys.exit(f"{name} exited with {member.returncode}")
+
+    @contextmanager
+    def alice(self, *, in_future: bool = False) -> Iterator[Member]:
+        with self.member("alice", "--data-dir=alice", "--web=0", *self.options, in_future=in_future) as alice:
+            until("alice holds the lease", lambda: ask(alice, do="leader")["lease"])
+            yield alice
+
+    def shell(self, command: str, *arguments: str) -> None:
+        subprocess.run([self.node, command, "--control=alice.sock", *arguments], check=False)
+
+    def run_once(self, key: str, code: int) -> None:
+        self.shell("run", "--once", key, "--", "sh", "-c", f"exit {code}")
+
+
+def record_chat(group: Group) -> Json:
+    with group.alice() as alice:
+        expected = {"id": ask(alice, do="status")["id"], **write_history(alice), **admit_guests(alice)}
+        if group.options:
+            group.run_once("nightly", 3)
+        seed = f"--leader=127.0.0.1:{PORTS['alice']}"
+        # Bob is known by his identity, and carol only by her name.
+        for name, *options in [("bob", seed, "--data-dir=bob", "--file-quota=0"), ("carol", seed)]:
+            with group.member(name, *options) as member:
+                ask(member, do="propose", text=f"proposal of {name}")
+        until("alice votes alone", lambda: ask(alice, do="status")["voters"] == 1)
+    with group.alice(in_future=True) as alice:
+        for name in ["bob", "carol"]:
+            ask(alice, do="msg", to=name, text=f"welcome back, {name}", keep=True)
+        expected["waiting"] = ask(alice, do="waiting")["messages"]
+        expected["history"] = ask(alice, do="history", last=100)["entries"]
+        expected["proposals"] = ask(alice, do="proposals")["proposals"]
+        if not group.options:
+            Path("backup").mkdir()
+            group.shell("backup", "backup/history.db")
+    return expected
+
+
+def write_history(alice: Member) -> Json:
+    """Sends messages, a reply, and two files. One message and one file are retracted."""
+    first, *_ = [ask(alice, do="say", text=text)["message"] for text in TEXTS]
+    ask(alice, do="say", text="a reply", reply_to=first, key="0123456789abcdef" * 2)
+    password = ask(alice, do="say", text="hunter2")["message"]
+    sent = {}
+    for name, content in [("report.txt", REPORT), ("mistake.txt", "not for this group")]:
+        Path(name).write_text(content)
+        sent[name] = ask(alice, do="send", path=name)
+    for message in [password, sent["mistake.txt"]["message"]]:
+        ask(alice, do="retract", message=message)
+    return {"file": sent["report.txt"]["file"]["id"], "retracted_file": sent["mistake.txt"]["file"]["id"]}
+
+
+def admit_guests(alice: Member) -> Json:
+    """Lets three guests join. One loses her URL, one is removed, and dora stays."""
+    address, old_url = ask(alice, do="web")["link"].split("#")
+
+    def act(token: str, **command: object) -> Json:
+        headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+        request = urllib.request.Request(f"{address}do", json.dumps(command).encode(), headers)
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as answer:
+            return json.load(answer)
+
+    fay = act(old_url, do="join", name="fay")["token"]
+    url = ask(alice, do="web", new=True)["link"].split("#")[1]
+    dora, eve = (act(url, do="join", name=name)["token"] for name in ["dora", "eve"])
+    act(dora, do="say", text="hello from a guest")
+    ask(alice, do="remove", name="eve")
+    return {"tokens": {"url": url, "dora": dora}, "revoked_tokens": {"url": old_url, "eve": eve, "fay": fay}}
+
+
+def record_state(programs: Path) -> Json:
+    group = Group(programs, "--voters=1")
+    with group.alice():
+        group.run_once("nightly", 3)
+    address = f"127.0.0.1:{PORTS['alice']}"
+    command = [str(programs / "kv"), "alice", "alice", address, "127.0.0.1:0", address]
+    values = {"first": "only-in-the-snapshot", "last": "only-in-the-log"}
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=os.environ | {"KV_KEEP_MIB": "1"}) as kv:
+        try:
+            assert kv.stdout
+            port = int(kv.stdout.readline().rpartition(":")[2])
+            write(port, "first", values["first"])
+            while logged(values["first"]):
+                write(port, "filler", "x" * 8000)
+                # Retention looks at the log four times a second. Outpacing it would only make the file larger.
+                time.sleep(0.03)
+            write(port, "last", values["last"])
+        finally:
+            kv.kill()
+    return {"values": values}
+
+
+def write(port: int, key: str, value: str) -> None:
+    with socket.create_connection(("127.0.0.1", port)) as client:
+        client.sendall(f"set {key} {value}\n".encode())
+        if (answer := client.makefile().readline()) != "ok\n":
+            sys.exit(f"kv answered {answer!r}")
+
+
+def logged(text: str) -> bool:
+    with closing(sqlite3.connect("file:alice/history.db?mode=ro", uri=True)) as database:
+        return bool(database.execute("SELECT 1 FROM entries WHERE instr(entry, ?)", [text.encode()]).fetchone())
+
+
+def until(what: str, is_so: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 30
+    while not is_so():
+        if time.monotonic() > deadline:
+            sys.exit(f"not so within 30 s: {what}")
+        time.sleep(0.05)
+
+
+def keep(expected: Json, folder: Path) -> None:
+    """Copies the data directories out of the current directory, and checks that they say nothing of this machine."""
+    for database in Path().glob("*/history.db"):
+        if database.with_name("history.db-wal").exists():
+            with closing(sqlite3.connect(database)) as connection:
+                connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+        shutil.copytree(database.parent, folder / database.parent, ignore=shutil.ignore_patterns(*TRANSIENT))
+    (folder / "expected.json").write_text(json.dumps(expected, indent=1) + "\n")
+    for file in filter(Path.is_file, folder.rglob("*")):
+        for trace in [Path.cwd().name, str(folder.parent), socket.gethostname()]:
+            # Keys and hashes contain a shorter text by chance.
+            if len(trace) > 3 and trace.encode() in file.read_bytes():
+                sys.exit(f"{file} contains `{trace}`: delete the recording")
+
+
+def main(programs: Path, folder: Path) -> None:
+    folder.mkdir(parents=True)
+    recordings: dict[str, Callable[[], Json]] = {
+        "chat": lambda: record_chat(Group(programs)),
+        "voters": lambda: record_chat(Group(programs, "--voters=1")),
+        "state": lambda: record_state(programs),
+    }
+    for name, record in recordings.items():
+        with tempfile.TemporaryDirectory() as scratch:
+            os.chdir(scratch)
+            keep(record(), folder / name)
+            os.chdir(folder)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    main(*(Path(argument).resolve() for argument in sys.argv[1:]))

@@ -1,0 +1,135 @@
+//! The Debian package keeps the settings of its unit, and the program runs under a released unit and settings file.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::net::UnixDatagram;
+use std::path::Path;
+
+use mesh_tests::http::exchange;
+use mesh_tests::places::eventually;
+use mesh_tests::{Outcome, PATIENCE, Process, ports, program, unique_group};
+use node::{Secret, SecretFile, Secrets};
+
+use crate::release::V0_1_1;
+
+const UNIT: &str = "packaging/folkmoot@.service";
+const SETTINGS: &str = "packaging/example.env";
+const CONFFILES: &str = "packaging/debian/conffiles";
+
+/// The directives that only describe the unit.
+const PROSE: [&str; 2] = ["Description", "Documentation"];
+
+/// The directives for which a further line adds to the earlier ones, and takes nothing from the member.
+const LISTS: [&str; 5] = ["After", "Environment", "EnvironmentFile", "RestrictAddressFamilies", "Wants"];
+
+/// The directives that a unit may gain, because they only grant. Any other, such as a further restriction, could stop
+/// an installation that works.
+const GRANTS: [&str; 1] = ["ReadWritePaths"];
+
+/// The values of each directive, in order, by its section and name.
+type Unit = BTreeMap<(String, String), Vec<String>>;
+
+fn read_unit(path: &Path) -> Unit {
+    let (mut unit, mut section) = (Unit::new(), "");
+    let text = fs::read_to_string(path).unwrap();
+    for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        match line.split_once('=') {
+            Some((name, _)) if PROSE.contains(&name) => {}
+            Some((name, value)) => unit.entry((section.into(), name.into())).or_default().push(value.into()),
+            None => section = line,
+        }
+    }
+    unit
+}
+
+/// Returns the variables that a settings file sets or suggests.
+fn variables_in(path: &Path) -> Vec<String> {
+    let text = fs::read_to_string(path).unwrap();
+    let names = text.lines().filter_map(|line| Some(line.trim_start_matches('#').split_once('=')?.0));
+    names.filter(|name| name.starts_with("FOLKMOOT_")).map(String::from).collect()
+}
+
+#[test]
+fn the_unit_keeps_its_settings() {
+    let current = read_unit(&program::root().join(UNIT));
+    for release in V0_1_1.and_later() {
+        let released = read_unit(&release.path(UNIT));
+        for (directive, values) in &released {
+            let now = current.get(directive).map_or(&[][..], Vec::as_slice);
+            let has_grown = LISTS.contains(&&*directive.1) && values.iter().all(|value| now.contains(value));
+            assert!(now == values || has_grown, "{directive:?} was {values:?}, and is {now:?}");
+        }
+        for directive in current.keys().filter(|directive| !released.contains_key(directive)) {
+            assert!(GRANTS.contains(&&*directive.1), "{directive:?} is new: list it in GRANTS if it breaks nothing");
+        }
+    }
+}
+
+#[test]
+fn the_settings_file_keeps_its_place_and_its_variables() {
+    let conffiles = fs::read_to_string(program::root().join(CONFFILES)).unwrap();
+    let variables = variables_in(&program::root().join(SETTINGS));
+    for release in V0_1_1.and_later() {
+        for path in fs::read_to_string(release.path(CONFFILES)).unwrap().lines() {
+            assert!(conffiles.lines().any(|line| line == path), "{path} is no longer a conffile");
+        }
+        for variable in variables_in(&release.path(SETTINGS)) {
+            assert!(variables.contains(&variable), "{variable} is no longer in {SETTINGS}");
+        }
+    }
+}
+
+/// This plays systemd's part, with a temporary directory for the root. `tests/packages` checks the sandbox.
+#[test]
+fn the_program_runs_under_the_released_unit_and_settings() {
+    for release in V0_1_1.and_later() {
+        let (root, group, unit) = (tempfile::tempdir().unwrap(), unique_group(), read_unit(&release.path(UNIT)));
+        let service = |name: &str| &unit[&("[Service]".into(), name.into())];
+        let inside = |path: &str| root.path().join(path.replace("%i", &group));
+        fs::create_dir_all(inside("var/lib").join(service("StateDirectory")[0].replace("%i", &group))).unwrap();
+        fs::create_dir_all(inside("run").join(service("RuntimeDirectory")[0].replace("%i", &group))).unwrap();
+        let mut command = program::clean(program::node());
+        command.args(service("ExecStart")[0].split(' ').skip(1));
+        for (variable, value) in service("Environment").iter().filter_map(|line| line.split_once('=')) {
+            let value = value.replace("%i", &group).replace("%l", "alpha");
+            command.env(variable, value.strip_prefix('/').map_or(value.clone().into(), inside));
+        }
+
+        let (port, web) = (ports::free(), ports::free());
+        let secret = SecretFile::create(inside("secret"), Secrets::new(Secret::random())).unwrap();
+        let values = BTreeMap::from([
+            ("FOLKMOOT_BIND", "127.0.0.1".to_owned()),
+            ("FOLKMOOT_SECRET_FILE", secret.path().display().to_string()),
+            ("FOLKMOOT_LEADER", format!("127.0.0.1:{port}")),
+            ("FOLKMOOT_VOTERS", "1".to_owned()),
+            ("FOLKMOOT_WEB", web.to_string()),
+        ]);
+        command.envs(variables_in(&release.path(SETTINGS)).iter().map(|variable| (variable, &values[&**variable])));
+        let systemd = UnixDatagram::bind(inside("notify")).unwrap();
+        command.env("FOLKMOOT_PORT", port.to_string()).env("NOTIFY_SOCKET", inside("notify"));
+        let member = Process::start_unread("alpha", command.env("WATCHDOG_USEC", "1000000"));
+        member.close_stdin();
+        ["READY=1", "WATCHDOG=1"].iter().for_each(|state| until_notified(&systemd, state));
+
+        let leads = format!("GET /leader HTTP/1.0\r\nHost: localhost:{web}\r\n\r\n");
+        eventually("alpha leads", || exchange(web, leads.as_bytes()).status == 200);
+        let mut ask = program::clean(program::node());
+        let status =
+            Outcome::of("status", ask.args(["status", "--json", "--control"]).arg(inside("run/folkmoot/%i/control")));
+        let status: serde_json::Value = serde_json::from_str(&status.stdout.concat()).expect("the socket answers");
+        assert!(status["name"] == "alpha" && status["group"] == group && status["fixed_voters"] == 1, "{status}");
+        assert!(status["secrets"][0].is_object() && inside("var/lib/folkmoot/%i/history.db").exists(), "{status}");
+        assert!(!member.stderr().concat().contains("FOLKMOOT_"), "a variable is ignored");
+        member.signal(rustix::process::Signal::TERM);
+        assert_eq!(member.exit_code(), 0);
+    }
+}
+
+fn until_notified(systemd: &UnixDatagram, state: &str) {
+    systemd.set_read_timeout(Some(PATIENCE)).unwrap();
+    eventually(state, || {
+        let mut message = [0; 1024];
+        let length = systemd.recv(&mut message).unwrap_or_else(|error| panic!("no {state}: {error}"));
+        String::from_utf8_lossy(&message[..length]).lines().any(|line| line == state)
+    });
+}

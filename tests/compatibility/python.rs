@@ -1,0 +1,41 @@
+//! The released Python client passes its released tests with the current program. `scripts/python_api.py` compares the
+//! clients themselves.
+
+use std::os::unix::fs::symlink;
+use std::path::Path;
+use std::process::Command;
+
+use mesh_tests::{PATIENCE, Process, program};
+
+use crate::release::V0_1_1;
+
+/// Runs every test but the one that compares the version of the wheel with that of the program inside it.
+const RUN_TESTS: &str = r#"
+import unittest, test_client
+del test_client.ClientTest.test_the_package_carries_its_own_version_of_the_program
+unittest.main(test_client, verbosity=2)
+"#;
+
+#[test]
+fn the_released_client_passes_its_tests_with_the_current_program() {
+    for release in V0_1_1.and_later() {
+        // One test starts Python with an empty environment, so the client has to be installed.
+        let home = tempfile::tempdir().unwrap();
+        run(Command::new("python3").args(["-m", "venv", "--without-pip"]).arg(home.path()));
+        let python = || program::clean(home.path().join("bin/python"));
+        let packages = run(python().args(["-c", "import site; print(site.getsitepackages()[0])"]));
+        let packages = Path::new(&packages);
+        symlink(release.path("clients/python/src/folkmoot"), packages.join("folkmoot")).unwrap();
+        // This is where the client looks after `pip install --target`.
+        std::fs::create_dir(packages.join("bin")).unwrap();
+        symlink(program::node(), packages.join("bin/folkmoot")).unwrap();
+        run(python().args(["-B", "-c", RUN_TESTS]).current_dir(release.path("clients/python/tests")));
+    }
+}
+
+/// Runs a command that must succeed, and returns its output.
+fn run(command: &mut Command) -> String {
+    let process = Process::start("python", command, Default::default(), |_| ());
+    assert_eq!(process.exit_code_within(18 * PATIENCE), 0);
+    process.stdout().concat()
+}

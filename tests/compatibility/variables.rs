@@ -1,0 +1,59 @@
+//! The environment variables that the program reads, and those that it gives to a job.
+
+use std::fs;
+
+use mesh_tests::{Outcome, help, program, unique_group};
+
+use crate::recording::assert_compatible;
+use crate::release::{V0_1_0, V0_1_1};
+
+/// A value that no option accepts shows that the variable is read.
+#[test]
+fn every_member_option_keeps_its_variable() {
+    assert_compatible(V0_1_0, |version, recording| {
+        let home = tempfile::tempdir().unwrap();
+        // It is no number, name or address, and as a path it leads through a file.
+        fs::write(home.path().join("file"), "").unwrap();
+        let unusable = "file/not usable\n";
+        for usage in help::usages(version) {
+            let Some(option) = usage.strip_prefix("--").and_then(|rest| rest.split([' ', '[']).next()) else {
+                continue;
+            };
+            let variable = format!("FOLKMOOT_{}", option.to_uppercase().replace('-', "_"));
+            let mut command = program::clean(version);
+            command.envs([("FOLKMOOT_NAME", "alice"), ("FOLKMOOT_PORT", "0"), ("FOLKMOOT_JSON", "1")]);
+            let outcome = Outcome::of(&variable, command.env(&variable, unusable).current_dir(&home));
+            recording.note(format!("{variable}: exit {}", outcome.code));
+        }
+    });
+}
+
+#[test]
+fn variables_configure_a_member_and_its_job_finds_it() {
+    const JOB: &str = r#"
+        echo "${#FOLKMOOT_FENCE} $FOLKMOOT_NAME $FOLKMOOT_GROUP"
+        test -S "$FOLKMOOT_CONTROL" && "$0" members --json && "$0" status --json"#;
+    assert_compatible(V0_1_1, |version, recording| {
+        let (home, group) = (tempfile::tempdir().unwrap(), unique_group());
+        let mut command = program::clean(version);
+        command.args(["run", "--on-leader", "--name", "alice", "--", "sh", "-c", JOB]).arg(version).current_dir(&home);
+        command.env("FOLKMOOT_GROUP", &group).envs([
+            ("FOLKMOOT_NAME", "overridden"),
+            ("FOLKMOOT_PORT", "0"),
+            ("FOLKMOOT_VOTERS", "1"),
+            ("FOLKMOOT_DATA_DIR", "data"),
+            ("FOLKMOOT_PRIORITY", "7"),
+            ("FOLKMOOT_TAG", "a=1,b=2"),
+            ("FOLKMOOT_DISCOVER", "off"),
+            ("FOLKMOOT_TIMEOUT", ""),
+        ]);
+        let outcome = Outcome::of("the job", &mut command);
+        let [variables, members, status] = &outcome.stdout[..] else { panic!("{outcome:?}") };
+        let [members, status] = [members, status].map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap());
+        recording.shape("members", &members);
+        let alice = &members["members"][0];
+        recording.note(variables.replace(&group, "GROUP"));
+        recording.note(format!("{} {} {}", alice["priority"], alice["tags"], status["fixed_voters"]));
+        recording.note(format!("the data directory exists: {}", home.path().join("data").exists()));
+    });
+}
