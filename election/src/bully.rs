@@ -12,7 +12,7 @@ use crate::preemption::Preemption;
 use crate::state::{Deferring, Probing, Round, State, Then};
 use crate::turn::Turn;
 use crate::view::View;
-use crate::{Config, Epoch, Event, Message, Rank, Reason, Transmit};
+use crate::{Config, Epoch, Event, Message, Rank, Reason, Transmit, Willingness};
 
 /// One peer's part in the election.
 ///
@@ -158,6 +158,11 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         self.step(now, |this| this.view.set_caught_up(caught_up));
     }
 
+    /// Notes how far this peer wants the lead. That never makes a leader yield: see [`hand_over`](Self::hand_over).
+    pub fn handle_willingness(&mut self, willingness: Willingness, now: Instant) {
+        self.step(now, |this| this.view.set_willingness(willingness));
+    }
+
     /// Yields the lead to a peer that the application has chosen. If that one does not take over, this peer claims
     /// again.
     pub fn hand_over(&mut self, to: P, now: Instant) {
@@ -236,7 +241,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     /// The wait runs on while the peers settle who leads: this peer may outrank the next leader just as well.
     fn watch_rank(&mut self, now: Instant) {
         self.hold.abstains &= !self.is_leader();
-        if self.is_leader() || !self.view.is_ready() || self.hold.abstains {
+        if self.is_leader() || !self.view.may_preempt() || self.hold.abstains {
             return self.hold.stop();
         }
         let State::Following(following) = self.leadership.state() else { return };

@@ -23,7 +23,8 @@
 //!
 //! A member of **higher rank** than the leader does not take the lead at once. It catches up with the history and waits
 //! for a while, longer after each recent fall. Then it asks, and the leader yields to it. A leader that **leaves**, or
-//! whose disk hangs, yields by itself. A peer that cannot lead passes its turn on.
+//! whose disk hangs, yields by itself. A peer that cannot lead passes its turn on, and so does one that is not
+//! [willing](Willingness).
 //!
 //! So each stable component soon follows its highest-ranked member that is fit and caught up. This takes
 //! `timeout + heartbeat + 3 * answer_timeout + hold`, and nothing changes afterwards. An election costs n - 1 messages,
@@ -94,6 +95,7 @@ mod rank;
 mod state;
 mod turn;
 mod view;
+mod willingness;
 
 pub use crate::deprecated::*;
 pub use bully::Bully;
@@ -102,3 +104,4 @@ pub use epoch::Epoch;
 pub use event::{Event, Reason, Transmit};
 pub use message::Message;
 pub use rank::Rank;
+pub use willingness::Willingness;

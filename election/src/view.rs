@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::time::Instant;
 
-use crate::Rank;
 use crate::config::WEIGHT_WINDOW;
+use crate::{Rank, Willingness};
 
 /// The members with their ranks, and the reachable peers. A reachable member is a candidate.
 ///
@@ -18,6 +18,7 @@ pub(crate) struct View<P> {
     fit: bool,
     caught_up: bool,
     leaving: bool,
+    willingness: Willingness,
     members: BTreeMap<P, Member<P>>,
     contacts: BTreeMap<P, Contact>,
 }
@@ -41,7 +42,8 @@ struct Contact {
 impl<P: Copy + Ord + Debug> View<P> {
     pub(crate) fn new(me: P) -> Self {
         let (members, contacts) = (BTreeMap::new(), BTreeMap::new());
-        Self { me, rank: None, fit: true, caught_up: false, leaving: false, members, contacts }
+        let willingness = Willingness::default();
+        Self { me, rank: None, fit: true, caught_up: false, leaving: false, willingness, members, contacts }
     }
 
     pub(crate) fn me(&self) -> P {
@@ -67,6 +69,10 @@ impl<P: Copy + Ord + Debug> View<P> {
         self.caught_up = caught_up;
     }
 
+    pub(crate) fn set_willingness(&mut self, willingness: Willingness) {
+        self.willingness = willingness;
+    }
+
     /// Notes that this peer leaves.
     pub(crate) fn leave(&mut self) {
         self.leaving = true;
@@ -77,9 +83,14 @@ impl<P: Copy + Ord + Debug> View<P> {
         self.fit && !self.leaving
     }
 
-    /// Returns true if this peer may lead and has caught up with the history.
+    /// Returns true if this peer may lead, has caught up with the history, and takes its turn.
     pub(crate) fn is_ready(&self) -> bool {
-        self.may_lead() && self.caught_up
+        self.may_lead() && self.caught_up && self.willingness != Willingness::Passes
+    }
+
+    /// Returns true if this peer may ask a leader of lower rank to yield.
+    pub(crate) fn may_preempt(&self) -> bool {
+        self.is_ready() && self.willingness == Willingness::Preempts
     }
 
     /// Replaces the roster, which may name this peer too. Returns the candidates that this adds.

@@ -23,6 +23,11 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         matches!(self.leadership.state(), State::Leading(_))
     }
 
+    /// Returns false while this peer's disk does not keep up, and once it has begun to leave.
+    pub fn may_lead(&self) -> bool {
+        self.view.may_lead()
+    }
+
     /// Returns the newest epoch that this peer has followed or led. It never goes back.
     pub fn epoch(&self) -> Option<Epoch<P>> {
         self.leadership.epoch()
