@@ -13,6 +13,7 @@ use crate::name::Name;
 use crate::private_line::PrivateLine;
 use crate::service::Tags;
 use crate::service::bootstrap::Stance;
+use crate::service::level::Levels;
 
 /// The first byte of a frame that holds an [`Envelope`].
 pub(crate) const ENVELOPE: u8 = 2;
@@ -54,6 +55,8 @@ pub(crate) enum Envelope {
     Barrier(u64),
     /// Tag 12, urgent, in answer: the number and the index.
     BarrierAt(u64, u64),
+    /// Tag 13, urgent, before each stance, in answer to a hello, and whenever it changes.
+    Levels(Levels),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -94,6 +97,7 @@ impl Envelope {
             Self::Appointment => encode(&(ENVELOPE, 10_u16)),
             Self::Barrier(number) => encode(&(ENVELOPE, 11_u16, number)),
             Self::BarrierAt(number, index) => encode(&(ENVELOPE, 12_u16, number, index)),
+            Self::Levels(levels) => encode(&(ENVELOPE, 13_u16, levels)),
         }
     }
 
@@ -113,13 +117,14 @@ impl Envelope {
             [0, 10] => Ok(Self::Appointment),
             [0, 11, content @ ..] => decode(content).map(Self::Barrier),
             [0, 12, content @ ..] => decode(content).map(|(number, index)| Self::BarrierAt(number, index)),
+            [0, 13, content @ ..] => decode(content).map(Self::Levels),
             _ => Err(DecodeError::FrameKind(ENVELOPE)),
         }
     }
 
     pub(crate) fn is_urgent(&self) -> bool {
         let is_of_the_lead = matches!(self, Self::Renewal(_) | Self::Grant(..) | Self::Appointment);
-        is_of_the_lead || matches!(self, Self::Stance(..) | Self::Barrier(_) | Self::BarrierAt(..))
+        is_of_the_lead || matches!(self, Self::Stance(..) | Self::Levels(_) | Self::Barrier(_) | Self::BarrierAt(..))
     }
 }
 
@@ -132,10 +137,10 @@ pub(crate) mod tests {
 
     use super::*;
     use crate::lease::Outstanding;
-    use crate::service::Charter;
+    use crate::service::{Charter, Level};
 
     /// One envelope of each tag, with its bytes.
-    pub(crate) fn golden() -> [(Envelope, String); 14] {
+    pub(crate) fn golden() -> [(Envelope, String); 15] {
         let (uuid, id) = (Uuid::from_bytes([7; 16]), "07".repeat(16));
         let mut state = DiskState::default();
         state.has_history = true;
@@ -158,6 +163,7 @@ pub(crate) mod tests {
             (Envelope::Stance(Stance::Bound(charter), false), format!("02000800000003{one}{id}0100")),
             (Envelope::Tags(tags), format!("020009{one}{one}61{one}62")),
             (Envelope::Appointment, "02000a".into()),
+            (Envelope::Levels(Levels { understood: Level::TWO, bound: Level::ONE }), "02000d00020001".into()),
             (Envelope::Barrier(1), format!("02000b{one}")),
             (Envelope::BarrierAt(1, 2), format!("02000c{one}{two}")),
             (Envelope::Private("a".parse().unwrap(), line), format!("020007{one}61{id}{two}{id}{id}{zero}{one}62")),

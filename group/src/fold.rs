@@ -14,7 +14,8 @@ use crate::body::Body;
 use crate::leaders::{self, Leaders};
 use crate::lease::Record;
 use crate::proposals::{self, Proposals};
-use crate::service::once::{self, Runs};
+use crate::service::level::{self, Level, SNAPSHOT_MARK};
+use crate::service::once::{self, Keys, Run, RunKey, Runs};
 use crate::text;
 
 /// The state at some place of the log, with enough of it to go back as far as the log can.
@@ -41,6 +42,9 @@ struct State {
     leaders: Leaders,
     #[serde(skip)]
     runs: Runs,
+    /// What takes the place of `runs` at level 2.
+    #[serde(skip)]
+    keys: Option<Keys>,
 }
 
 /// The part of a log entry that concerns the state.
@@ -48,22 +52,36 @@ enum Step {
     Proposals(proposals::Step),
     Leaders(leaders::Note),
     Runs(MessageId, once::Step),
+    Level,
 }
 
 impl State {
-    /// Applies one step. Returns the proposal that changed, if any.
-    fn apply(&mut self, step: Step) -> Option<MessageId> {
+    /// Applies the step at an index. Returns the proposal that changed, if any.
+    fn apply(&mut self, index: u64, step: Step) -> Option<MessageId> {
         match step {
             Step::Proposals(step) => self.proposals.apply(&step),
             Step::Leaders(note) => {
                 self.leaders.apply(note);
                 None
             }
+            // A takeover may have lost the note that raised the level, and kept such a step.
+            Step::Runs(id, step) if self.keys.is_some() || step.needs_level_2() => {
+                self.raise_level().apply(index, id, step);
+                None
+            }
             Step::Runs(id, step) => {
                 self.runs.apply(id, step);
                 None
             }
+            Step::Level => {
+                self.raise_level();
+                None
+            }
         }
+    }
+
+    fn raise_level(&mut self) -> &mut Keys {
+        self.keys.get_or_insert_with(|| Keys::inherit(std::mem::take(&mut self.runs)))
     }
 
     /// Reads the state of a snapshot. Those of earlier versions have proposals alone.
@@ -86,8 +104,17 @@ impl Fold {
         &self.state.leaders
     }
 
-    pub(crate) fn runs(&self) -> &Runs {
-        &self.state.runs
+    pub(crate) fn level(&self) -> Level {
+        if self.state.keys.is_some() { Level::TWO } else { Level::ONE }
+    }
+
+    pub(crate) fn run(&self, key: RunKey) -> Option<&Run> {
+        self.state.keys.as_ref().map_or_else(|| self.state.runs.get(key), |keys| keys.get(key))
+    }
+
+    /// Returns true if the run of a key is known to have begun, or `None` at level 1, which does not record that.
+    pub(crate) fn has_begun(&self, key: RunKey) -> Option<bool> {
+        self.state.keys.as_ref().map(|keys| keys.has_begun(key))
     }
 
     /// Applies the next decided entries, from the place `index` on. Returns the proposals that changed.
@@ -109,7 +136,7 @@ impl Fold {
         for (place, entry) in piece.places(index) {
             if let Some(step) = step_of(&entry) {
                 self.since.push_back((place.number(), entry));
-                changed.extend(self.state.apply(step));
+                changed.extend(self.state.apply(place.number(), step));
             }
         }
         changed
@@ -131,8 +158,8 @@ impl Fold {
             return Vec::new();
         }
         let before = std::mem::replace(&mut self.state, self.base.clone());
-        for step in self.since.iter().filter_map(|(_, entry)| step_of(entry)) {
-            self.state.apply(step);
+        for (index, step) in self.since.iter().filter_map(|(index, entry)| Some((*index, step_of(entry)?))) {
+            self.state.apply(index, step);
         }
         let views = self.proposals().views().into_iter();
         views.filter(|view| before.proposals.view(view.id).as_ref() != Some(view)).map(|view| view.id).collect()
@@ -141,7 +168,9 @@ impl Fold {
     /// Restores the state that a snapshot kept for a place. Returns the proposals that changed.
     pub(crate) fn restore(&mut self, index: u64, kept: &[u8]) -> Vec<MessageId> {
         (self.base, self.lease) = (State::default(), Record::UnknownThrough(index));
-        if let Ok((state, lease, runs)) = overlay::decode(kept) {
+        if let Some(Ok((state, lease, keys))) = kept.strip_prefix(&SNAPSHOT_MARK).map(overlay::decode) {
+            (self.base, self.lease) = (State { keys: Some(keys), ..state }, lease);
+        } else if let Ok((state, lease, runs)) = overlay::decode(kept) {
             (self.base, self.lease) = (State { runs, ..state }, lease);
         } else if !kept.is_empty() {
             match State::read(kept) {
@@ -158,17 +187,18 @@ impl Fold {
     pub(crate) fn trim(&mut self, base: u64) {
         while self.since.front().is_some_and(|(place, _)| *place <= base) {
             let entry = self.since.pop_front();
-            if let Some(step) = entry.and_then(|(_, entry)| step_of(&entry)) {
-                self.base.apply(step);
+            if let Some((index, step)) = entry.and_then(|(index, entry)| Some((index, step_of(&entry)?))) {
+                self.base.apply(index, step);
             }
         }
     }
 
     /// Returns the state for a snapshot.
     pub(crate) fn kept(&self) -> Bytes {
-        let encoded = match self.has_fixed_voters {
-            true => overlay::encode(&(&self.state, self.lease, &self.state.runs)),
-            false => overlay::encode(&self.state),
+        let encoded = match &self.state.keys {
+            Some(keys) => overlay::encode(&(SNAPSHOT_MARK, &self.state, self.lease, keys)),
+            None if self.has_fixed_voters => overlay::encode(&(&self.state, self.lease, &self.state.runs)),
+            None => overlay::encode(&self.state),
         };
         encoded.map(Bytes::from).unwrap_or_else(|error| {
             error!(%error, "the state is longer than its bounds allow");
@@ -196,6 +226,7 @@ fn step_of(entry: &Entry<PeerId>) -> Option<Step> {
             overlay::decode(body).ok().map(|note| Step::Proposals(proposals::Step::Note(note)))
         }
         Entry::Note { tag: leaders::NOTE, body } => overlay::decode(body).ok().map(Step::Leaders),
+        Entry::Note { tag: level::NOTE, .. } => Some(Step::Level),
         _ => None,
     }
 }

@@ -19,10 +19,12 @@ mod requests;
 mod retention;
 mod services;
 mod settings;
+mod steering;
 mod takeover;
 #[cfg(test)]
 mod tests;
 mod timeline;
+mod upgrade;
 mod users;
 mod voting;
 
@@ -97,7 +99,7 @@ impl Group {
     /// Notes that a peer is reachable. `direct` is true if the two have a link of their own.
     pub fn handle_reachable(&mut self, peer: PeerInfo, direct: bool, now: Now) {
         self.step(now, |engine| {
-            if engine.gate.bootstrap.accepts(peer.id) {
+            if engine.gate.accepts(peer.id) {
                 engine.add_peer(peer, direct);
             } else {
                 engine.gate.block(peer, direct, &mut engine.cx);

@@ -17,8 +17,11 @@ pub(crate) use self::leasing::{Action, Leasing, Wish};
 /// The tag of a note that holds an [`Outstanding`].
 pub(crate) const NOTE: u16 = 3;
 
-/// The longest lease. A leader that knows nothing about earlier leases waits this long.
+/// The longest lease below level 2. A leader that knows nothing about earlier leases waits this long.
 pub(crate) const MAX_LEASE: Duration = Duration::from_secs(5);
+
+/// The same from level 2 on.
+pub(crate) const MAX_LONG_LEASE: Duration = Duration::from_secs(60);
 
 /// The lease that the first entry of a history stands for. So a founder with the default timeout needs no note.
 pub(crate) const FOUNDERS_LEASE: Duration = Duration::from_secs(1);

@@ -5,21 +5,26 @@
 
 pub(crate) mod bootstrap;
 mod charter;
+pub(crate) mod level;
 mod obstacle;
 pub(crate) mod once;
 mod position;
+mod readiness;
 mod tags;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+pub use election::Willingness;
 use overlay::PeerId;
 use thiserror::Error;
 
 pub use self::charter::{Charter, VoterCount, VoterCountError};
+pub use self::level::{Level, UpgradeError};
 pub use self::obstacle::Obstacle;
-pub use self::once::{Run, RunKey, RunKeyError, RunState};
+pub use self::once::{ClaimTime, Run, RunKey, RunKeyError, RunState};
 pub use self::position::{Excerpt, Next, Position, Progress};
+pub use self::readiness::Unready;
 pub use self::tags::{Tag, TagError, Tags};
 use crate::error::Ended;
 use crate::name::Name;
@@ -40,6 +45,8 @@ pub struct Service {
     pub stopping: Duration,
     /// What this member tells the others about itself.
     pub tags: Tags,
+    /// The highest level that any write to the disk has [needed](Level::needed_for).
+    pub level: Level,
 }
 
 /// An action for the driver: see [`Group::poll_duty`](crate::Group::poll_duty).
@@ -50,6 +57,8 @@ pub enum Duty {
     Store(Charter),
     /// From now on exactly these peers get no links, because they have another history.
     Refuse(BTreeSet<PeerId>),
+    /// From now on peers that do not understand level 2 get no new links.
+    RefuseOlder,
 }
 
 /// The reasons why the lead did not move.
@@ -68,8 +77,11 @@ pub enum StepDownError {
     /// There is nobody to take over.
     #[error("no other member is in reach, so this one goes on leading")]
     Alone,
+    /// The successor may not lead at the moment, for this reason.
+    #[error("{0} cannot take over, because {1}")]
+    Barred(Name, String),
     /// The successor did not take over in time.
-    #[error("nobody took over, so this member goes on leading: `doctor` may say why")]
+    #[error("nobody took over, so the lead stays where it is: `doctor` may say why")]
     Declined,
     /// The member has left.
     #[error(transparent)]

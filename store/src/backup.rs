@@ -7,6 +7,7 @@ use std::fs;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
+use group::service::Level;
 use rusqlite::types::Value;
 use rusqlite::{Connection, params_from_iter};
 use thiserror::Error;
@@ -115,6 +116,9 @@ fn reading<T>(directory: &Path, read: impl FnOnce(&Connection) -> columns::Resul
 fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, u64)) -> columns::Result<u64> {
     let Log { bounds: LogBounds { base, mut decided, .. }, regime, .. } = columns::log(source)?;
     charter::read(source)?.iter().try_for_each(|founders| charter::write(target, founders))?;
+    if charter::level(source)? > Level::ONE {
+        charter::raise_level(target)?;
+    }
     for snapshot in columns::snapshots(source, regime)? {
         decided = decided.max(snapshot.index);
         columns::write_snapshot(target, &snapshot)?;

@@ -1,10 +1,10 @@
-//! The charter of a group with fixed voters. Storing it raises the version of the tables.
+//! The charter and the level of a group with fixed voters. Storing either raises the version of the tables.
 
-use group::service::Charter;
+use group::service::{Charter, Level};
 use rusqlite::{Connection, params};
 
 use super::columns::{self, Sum, Unread};
-use super::schema::{self, CHARTERED};
+use super::schema::{self, CHARTERED, LEVEL_2};
 
 pub(super) fn write(connection: &Connection, charter: &Charter) -> rusqlite::Result<()> {
     if schema::version(connection)? < CHARTERED.0 {
@@ -25,4 +25,16 @@ pub(super) fn read(connection: &Connection) -> columns::Result<Option<Charter>> 
     let (bytes, sum) = row.ok_or_else(|| Unread::Damaged("its charter is lost".into()))?;
     Sum::new().bytes(&bytes).check(sum, || "the charter".into())?;
     overlay::decode(&bytes).map(Some).map_err(|_| Unread::Damaged("its charter is not valid".into()))
+}
+
+/// Makes version 0.1.1 refuse the store, in the transaction that writes what it would misread.
+pub(super) fn raise_level(connection: &Connection) -> rusqlite::Result<()> {
+    if schema::version(connection)? == CHARTERED.0 {
+        connection.pragma_update(None, "user_version", LEVEL_2)?;
+    }
+    Ok(())
+}
+
+pub(super) fn level(connection: &Connection) -> rusqlite::Result<Level> {
+    Ok(if schema::version(connection)? < LEVEL_2 { Level::ONE } else { Level::TWO })
 }

@@ -2,7 +2,7 @@
 
 use chat::Record;
 use group::Name;
-use group::service::Charter;
+use group::service::{Charter, Level};
 use history::{Op, Snapshot};
 use overlay::{Incarnation, PeerId};
 use rusqlite::{Connection, Result, Transaction, TransactionBehavior, params};
@@ -147,6 +147,9 @@ fn apply(
             displaced.save(transaction, kept, before.decided)?;
         }
         apply_op(transaction, op, log, policy)?;
+        if Level::needed_for(op) > Level::ONE {
+            charter::raise_level(transaction)?;
+        }
         if let Op::Append { entries, .. } = op {
             displaced.watch(entries, log.bounds.last);
         }

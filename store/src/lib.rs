@@ -82,7 +82,7 @@ use std::time::Instant;
 use async_channel::Receiver;
 use chat::{Annotation, Record};
 use futures::FutureExt as _;
-use group::service::Charter;
+use group::service::{Charter, Level};
 use group::{HistoryError, Line, Name, Page, Recovered};
 use history::{Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Say, Session};
 use overlay::PeerId;
@@ -118,6 +118,7 @@ pub struct Store {
     queue: Arc<Queue>,
     recovered: Recovered,
     charter: Option<Charter>,
+    level: Level,
     reader: Worker<Reader>,
     searcher: Worker<Searcher>,
     ending: Arc<AtomicBool>,
@@ -162,7 +163,7 @@ impl Store {
     }
 
     fn begin(directory: &Path) -> Result<Opened, Unusable> {
-        let Unlocked { files, lock, database, mark, found, recovered, charter } = open::open(directory)?;
+        let Unlocked { files, lock, database, mark, found, recovered, charter, level } = open::open(directory)?;
         let footing = Footing::new(&files);
         let no_thread = |_| Unusable::Short(Shortage::Threads);
         let connect = || schema::connect_to_read(&files.history());
@@ -203,6 +204,7 @@ impl Store {
             queue,
             recovered,
             charter,
+            level,
             ending,
             ended,
             #[cfg(test)]
@@ -232,6 +234,11 @@ impl Store {
     /// Returns what the store held when it was opened, beside what is in [`Found`].
     pub fn recovered(&self) -> &Recovered {
         &self.recovered
+    }
+
+    /// Returns the highest level that the store's log had reached when it was opened, decided or not.
+    pub fn level(&self) -> Level {
+        self.level
     }
 
     /// Returns the charter that the store held when it was opened.

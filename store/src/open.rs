@@ -7,7 +7,7 @@ use std::time::SystemTime;
 
 use bytes::Bytes;
 use group::Recovered;
-use group::service::Charter;
+use group::service::{Charter, Level};
 use history::{Durable, Entries, Say, Write, hand_over};
 use overlay::{Address, Incarnation, PeerId};
 use rusqlite::config::DbConfig;
@@ -57,6 +57,7 @@ pub(super) struct Unlocked {
     pub(super) found: Found,
     pub(super) recovered: Recovered,
     pub(super) charter: Option<Charter>,
+    pub(super) level: Level,
 }
 
 /// Locks and checks a directory. Creates the directory and its files if they are missing.
@@ -73,11 +74,12 @@ pub(super) fn open(directory: &Path) -> Result<Unlocked, Unusable> {
     let (mut database, found) = load(&files).map_err(|trouble| trouble.explain(&files))?;
     let recovered = recovered(&database).map_err(|trouble| trouble.explain(&files))?;
     let charter = charter::read(&database.connection).map_err(|error| Trouble::from(error).explain(&files))?;
+    let level = charter::level(&database.connection).map_err(|error| Trouble::from(error).explain(&files))?;
     database.policy.keeps_snapshots = charter.is_some();
     let mark = HighWaterFile::open(&files.mark())?;
     mark.write(HighWater { id: found.identity.id(), commits: database.log.commits })?;
     sync_directory(directory)?;
-    Ok(Unlocked { files, lock, database, mark, found, recovered, charter })
+    Ok(Unlocked { files, lock, database, mark, found, recovered, charter, level })
 }
 
 /// Returns true if there is a database. Deletes an empty file, which SQLite would take for a new one.
@@ -257,7 +259,7 @@ fn is_new(connection: &Connection, version: i64) -> Result<bool, Trouble> {
     let tables: i64 = connection.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0))?;
     match (schema::application_id(connection)?, version, tables) {
         (0, 0, 0) => Ok(true),
-        (schema::APPLICATION_ID, version, _) if (0..=schema::CHARTERED.0).contains(&version) => Ok(false),
+        (schema::APPLICATION_ID, version, _) if (0..=schema::LEVEL_2).contains(&version) => Ok(false),
         (schema::APPLICATION_ID, version, _) => Err(Trouble::Unusable(Unusable::Newer(version))),
         _ => Err(Trouble::Unusable(Unusable::Foreign)),
     }

@@ -27,6 +27,9 @@ pub(super) const STEPS: &[&str] = &[
 /// The version of a store with a charter, and the step to it. Other stores keep the version of the last of [`STEPS`].
 pub(super) const CHARTERED: (i64, &str) = (5, include_str!("schema/5.sql"));
 
+/// The version of a store whose log has reached level 2. Its tables are those of [`CHARTERED`].
+pub(super) const LEVEL_2: i64 = 6;
+
 /// The tables that need no new version.
 pub(super) const ADDITIONS: &str = include_str!("schema/additions.sql");
 

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::time::Instant;
 
 use futures::{AsyncReadExt, AsyncWriteExt};
-use overlay::{DialError, DialFailure, PROTOCOL_VERSION, PeerId, Refusal};
+use overlay::{DialError, DialFailure, LEVEL_2_VERSION, PROTOCOL_VERSION, PeerId, Refusal};
 use secure::{
     ANSWER_BYTES, Certificate, Cipher, Dialler, FirstFlight, HandshakeError, PREAMBLE_BYTES, PlainRefusal, Preamble,
     PreambleError, Secret, Secrets, last_flight_length,
@@ -38,10 +38,15 @@ pub(crate) async fn first_flight(
     local: &LocalPeer,
     door: &Mutex<Door>,
 ) -> Result<FirstFlight, DialError> {
-    let preamble = match Preamble::read(&read(stream).await?, PROTOCOL_VERSION) {
+    let from = stream.peer_addr().ok().map(|from| from.ip());
+    let preamble = match local.versions.read(&read(stream).await?, from) {
         Ok(preamble) => preamble,
         Err(PreambleError::Version(theirs)) => {
-            turn_away(stream, &PlainRefusal::Version.to_bytes(PROTOCOL_VERSION)).await;
+            if theirs == PROTOCOL_VERSION && from.is_some_and(|from| local.versions.suspect(from)) {
+                let versions = local.versions.clone();
+                runtime::spawn(async move { versions.warn_of_suspect().await });
+            }
+            turn_away(stream, &PlainRefusal::Version.to_bytes(local.versions.own())).await;
             return Err(DialError::Version(theirs));
         }
         Err(error) => {
@@ -184,14 +189,32 @@ pub(crate) async fn hand_out(mut wire: Wire, local: &LocalPeer, secret: &Secret)
     }
 }
 
-/// Makes the three flights of the dialler.
+/// Makes the three flights of the dialler, on a second connection if the acceptor's group is at level 2.
 async fn dial(
+    stream: TcpStream,
+    local: &LocalPeer,
+    secrets: &Secrets,
+    expected: Option<PeerId>,
+) -> Result<Wire, DialError> {
+    let to = stream.peer_addr();
+    match dial_with(local.versions.own(), stream, local, secrets, expected).await {
+        Err(DialError::Version(LEVEL_2_VERSION)) => {
+            let stream = TcpStream::connect(to.map_err(broken)?).await.map_err(broken)?;
+            runtime::prepare(&stream);
+            dial_with(LEVEL_2_VERSION, stream, local, secrets, expected).await
+        }
+        outcome => outcome,
+    }
+}
+
+async fn dial_with(
+    version: u16,
     mut stream: TcpStream,
     local: &LocalPeer,
     secrets: &Secrets,
     expected: Option<PeerId>,
 ) -> Result<Wire, DialError> {
-    let preamble = Preamble { version: PROTOCOL_VERSION, cipher: Cipher::fastest() };
+    let preamble = Preamble { version, cipher: Cipher::fastest() };
     let (dialler, first) = Dialler::start(preamble, &local.group, secrets.first(), &local.run_key);
     stream.write_all(&first).await.map_err(broken)?;
     let start: [u8; PREAMBLE_BYTES] = read(&mut stream).await.map_err(|error| match error {

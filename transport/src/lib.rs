@@ -74,6 +74,7 @@ mod strangers;
 mod supervisor;
 mod tcp;
 mod tickets;
+mod versions;
 mod wire;
 
 pub use crate::addresses::interface_addresses;

@@ -1,6 +1,7 @@
 //! This peer, as it proves itself to others.
 
 use std::cmp::Ordering;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use overlay::{Address, DialError, MAX_PEER_NAME_BYTES, PeerId, PeerInfo, Refusal};
@@ -8,6 +9,7 @@ use secure::{Certificate, RunKey, Secret, SecretId, Secrets};
 
 use crate::config::Config;
 use crate::control::{Hello, Refused};
+use crate::versions::Versions;
 
 /// The identity of one run of this peer.
 #[derive(Debug)]
@@ -16,6 +18,7 @@ pub(crate) struct LocalPeer {
     pub(crate) info: PeerInfo,
     pub(crate) run_key: RunKey,
     pub(crate) certificate: Certificate,
+    pub(crate) versions: Arc<Versions>,
 }
 
 impl LocalPeer {
@@ -26,7 +29,7 @@ impl LocalPeer {
         let certificate = identity.certify(group, *incarnation, &run_key);
         let info =
             PeerInfo { id: identity.id(), incarnation: *incarnation, name: name.clone(), address, priority: *priority };
-        Self { group: group.clone(), info, run_key, certificate }
+        Self { group: group.clone(), info, run_key, certificate, versions: Arc::default() }
     }
 
     /// Returns the introduction of this peer.

@@ -219,6 +219,11 @@ impl Mesh {
         self.shared.end_unwelcome_links();
     }
 
+    /// From now on makes no new links with releases that do not understand level 2: see [`overlay::LEVEL_2_VERSION`].
+    pub fn refuse_older(&self) {
+        self.shared.local.versions.refuse_older();
+    }
+
     /// Returns the peer to which a seed last led.
     pub fn found_at(&self, seed: &Address) -> Option<PeerId> {
         self.shared.decide(|peering, _| peering.found_at(seed))

@@ -30,7 +30,7 @@ use super::users::Users;
 use super::voting::Voting;
 use crate::extension;
 use crate::message::Message;
-use crate::service::Service;
+use crate::service::{Level, Service};
 
 /// The parts of one member, the lowest first.
 #[derive(Clone, Debug)]
@@ -132,7 +132,11 @@ impl Engine {
             }
             self.advance_departure(false);
         }
-        self.cx.outbox.pop()
+        let output = self.cx.outbox.pop();
+        if let Some(Output::Write(write)) = &output {
+            write.ops.iter().for_each(|op| self.gate.upgrade.bind(Level::needed_for(op)));
+        }
+        output
     }
 
     pub(super) fn leave(&mut self) {
@@ -192,8 +196,10 @@ impl Engine {
         while let Some((peer, is_direct)) = self.gate.poll_unblocked(&mut self.cx) {
             self.add_peer(peer, is_direct);
         }
-        if !was_strict && self.gate.bootstrap.is_strict() {
-            for peer in self.members.peers().reachable().collect::<Vec<_>>() {
+        let is_stricter = self.review_bound() || !was_strict && self.gate.bootstrap.is_strict();
+        if is_stricter {
+            let unproved = self.members.peers().reachable().filter(|peer| !was_strict || !self.gate.accepts(*peer));
+            for peer in unproved.collect::<Vec<_>>() {
                 let info = self.members.peers().info(peer).cloned();
                 self.remove_peer(peer, Unreachable::Silent);
                 if let Some(info) = info {
@@ -202,6 +208,15 @@ impl Engine {
             }
         }
         self.gate.allows_join(&mut self.membership, &mut self.cx)
+    }
+
+    /// Binds this member to the level of its log or of its fellow founders. Returns true if that is a higher one.
+    fn review_bound(&mut self) -> bool {
+        let (Gate { bootstrap, upgrade, .. }, peers) = (&mut self.gate, self.members.peers());
+        let Some(charter) = bootstrap.stance().sealed() else { return false };
+        upgrade.bind(self.voting.fold().level());
+        upgrade.review_founding(self.members.me().id, charter.founders(), |peer| peers.reaches(peer));
+        self.gate.poll_bound(peers.reachable(), &mut self.cx.outbox)
     }
 
     // Event routing.
@@ -231,11 +246,15 @@ impl Engine {
 
     /// Updates the ballot and the lease from the log, and completes a handover that is ready. Call `drain` first.
     fn update_leadership(&mut self, is_leaving: bool) {
+        let level = self.voting.fold().level();
+        self.gate.upgrade.put_note(level, self.members.partners().iter().copied(), &mut self.cx);
+        self.layers.leasing.handle_level(level);
         if let Some(cause) = self.layers.update_leadership(self.voting.lease(), is_leaving, &self.members, &mut self.cx)
         {
             cause.hand_over(&mut self.membership, &mut self.members, &mut self.cx);
             self.drain();
         }
+        self.layers.update_willingness(&mut self.members, self.cx.now.instant);
     }
 
     /// Takes the next step of the join protocol. Returns true if this peer founds one.

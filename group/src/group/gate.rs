@@ -1,4 +1,5 @@
-//! With fixed voters, hides a peer from the other parts until it shows the same initial configuration ([`Charter`]).
+//! With fixed voters, hides a peer from the other parts until it shows the same initial configuration ([`Charter`]),
+//! and understands the level to which this member is bound.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
@@ -10,6 +11,7 @@ use super::context::Context;
 use super::membership::Membership;
 use super::outbox::Outbox;
 use super::settings::Settings;
+use super::upgrade::Upgrade;
 use crate::envelope::Envelope;
 use crate::message::Message;
 use crate::service::bootstrap::{Bootstrap, Stance};
@@ -24,12 +26,16 @@ const MAX_UNANSWERED: u32 = 6;
 /// How long a peer with another history gets no link. Then it is asked again, in case it was misjudged.
 const REFUSAL: Duration = Duration::from_secs(30);
 
+/// How long an older peer that already had a link gets none. After that the handshake refuses it, which it can report.
+const OLDER_REFUSAL: Duration = Duration::from_secs(1);
+
 /// The most peers that are refused at once. Further ones keep their links, and still get no further.
 const MAX_REFUSED: usize = 1_024;
 
 #[derive(Clone, Debug)]
 pub(super) struct Gate {
     pub(super) bootstrap: Bootstrap,
+    pub(super) upgrade: Upgrade,
     /// The reachable peers that the other parts do not see.
     blocked: BTreeMap<PeerId, BlockedPeer>,
     /// The peers with another history, each with the end of its refusal.
@@ -59,9 +65,11 @@ impl Gate {
             _ => Stance::Unfixed,
         };
         let (blocked, foreign, has_new_foreigner, ask_at, duties) = Default::default();
+        let level = service.map(|service| service.level).unwrap_or_default();
+        let upgrade = Upgrade::new(level, matches!(stance, Stance::Blank(_)));
         let bootstrap = Bootstrap::new(settings.me.id, stance);
         let stopping = service.map(|service| service.stopping).unwrap_or_default();
-        Self { bootstrap, blocked, foreign, has_new_foreigner, ask_at, duties, stopping }
+        Self { bootstrap, upgrade, blocked, foreign, has_new_foreigner, ask_at, duties, stopping }
     }
 
     pub(super) fn charter(&self) -> Option<&Charter> {
@@ -71,6 +79,21 @@ impl Gate {
     /// Returns true while this member requires fixed voters and has no sealed initial configuration.
     pub(super) fn is_closed(&self) -> bool {
         self.bootstrap.is_strict() && self.charter().is_none()
+    }
+
+    /// Returns true if the other parts may see a peer.
+    pub(super) fn accepts(&self, peer: PeerId) -> bool {
+        self.bootstrap.accepts(peer) && self.upgrade.accepts(peer)
+    }
+
+    /// Acts on a higher level to which this member is bound, and tells the `admitted` peers. Returns true if there is one.
+    pub(super) fn poll_bound(&mut self, admitted: impl Iterator<Item = PeerId>, outbox: &mut Outbox) -> bool {
+        let has_risen = self.upgrade.poll_bound();
+        if has_risen {
+            self.duties.push_back(Duty::RefuseOlder);
+            self.send_levels(admitted.collect(), outbox);
+        }
+        has_risen
     }
 
     pub(super) fn is_blocked(&self, peer: PeerId) -> bool {
@@ -91,6 +114,7 @@ impl Gate {
     /// Returns true if the other parts have never heard of this peer's arrival.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId) -> bool {
         self.bootstrap.handle_unreachable(peer);
+        self.upgrade.handle_unreachable(peer);
         self.blocked.remove(&peer).is_some()
     }
 
@@ -98,7 +122,13 @@ impl Gate {
     pub(super) fn handle_bootstrap_state(&mut self, from: &PeerInfo, stance: Stance, asks: bool, cx: &mut Context) {
         self.send_state(asks.then_some(from.id).into_iter().collect(), false, &mut cx.outbox);
         if self.bootstrap.is_foreign(&stance) {
-            self.refuse(from, cx.now.instant);
+            let why = "has another history or version 0.1.0, which a group with --voters refuses";
+            self.refuse(from, why, REFUSAL, cx.now.instant);
+        } else if !self.upgrade.accepts(from.id)
+            && self.blocked.get(&from.id).is_some_and(|it| it.asked >= MAX_UNANSWERED)
+        {
+            let why = "runs version 0.1.1, which a group at level 2 refuses: upgrade it";
+            self.refuse(from, why, OLDER_REFUSAL, cx.now.instant);
         }
         self.bootstrap.handle_report(from.id, stance);
     }
@@ -134,7 +164,7 @@ impl Gate {
             self.blocked.values_mut().for_each(|peer| peer.asked = peer.asked.saturating_add(1));
             self.send_state(self.blocked.keys().copied().collect(), true, outbox);
         }
-        let accepted = self.blocked.keys().copied().find(|peer| self.bootstrap.accepts(*peer))?;
+        let accepted = self.blocked.keys().copied().find(|peer| self.accepts(*peer))?;
         self.blocked.remove(&accepted).map(|peer| (peer.info, peer.is_direct))
     }
 
@@ -176,17 +206,22 @@ impl Gate {
         foreign.map(|addresses| (Obstacle::Foreign(addresses), true)).or_else(|| self.bootstrap.obstacle())
     }
 
-    fn refuse(&mut self, peer: &PeerInfo, now: Instant) {
-        if self.foreign.len() < MAX_REFUSED && self.foreign.insert(peer.id, now + REFUSAL).is_none() {
-            let (name, address) = (crate::text::quote(&peer.name), &peer.address);
-            warn!("{name} at {address} has another history or version 0.1.0, which a group with --voters refuses");
+    fn refuse(&mut self, peer: &PeerInfo, why: &str, time: Duration, now: Instant) {
+        if self.foreign.len() < MAX_REFUSED && self.foreign.insert(peer.id, now + time).is_none() {
+            warn!("{} at {} {why}", crate::text::quote(&peer.name), peer.address);
+            self.blocked.entry(peer.id).and_modify(|peer| peer.asked = 0);
             // The link ends a moment later, so that the peer hears why.
             self.has_new_foreigner = true;
             self.ask_at = Some(now + ASK_INTERVAL);
         }
     }
 
+    pub(super) fn send_levels(&self, to: Vec<PeerId>, outbox: &mut Outbox) {
+        outbox.multicast(to, Message::Envelope(Envelope::Levels(self.upgrade.own())));
+    }
+
     fn send_state(&self, to: Vec<PeerId>, asks: bool, outbox: &mut Outbox) {
+        self.send_levels(to.clone(), outbox);
         outbox.multicast(to, Message::Envelope(Envelope::Stance(self.bootstrap.stance().clone(), asks)));
     }
 }

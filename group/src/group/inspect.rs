@@ -175,6 +175,11 @@ impl Group {
         if peer == self.me().id { Some(VERSION) } else { theirs() }
     }
 
+    /// Returns the last known name of a peer, or else a stand-in made from its id.
+    pub fn name_of(&self, peer: PeerId) -> Name {
+        if peer == self.me().id { self.name().clone() } else { self.engine.members.peers().name_of(peer) }
+    }
+
     /// Returns the names of the members and voters, for a disk to keep.
     pub fn names(&self) -> Vec<(PeerId, Name)> {
         let peers = self.history().log().voters().into_iter().chain(self.roster().map(|member| member.rank.peer));

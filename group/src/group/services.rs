@@ -1,6 +1,7 @@
 //! The inputs and views of a member that serves [services](crate::service).
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use history::{Ballot, MessageId};
 use overlay::{Address, PeerId};
@@ -9,8 +10,11 @@ use super::engine::Engine;
 use super::layers::Cause;
 use super::{Group, Now, Settings, membership};
 use crate::error::BacklogFull;
+use crate::name::Name;
 use crate::service::once::Step;
-use crate::service::{Charter, Duty, Obstacle, Run, RunKey, RunState, Service, StepDownError, Tags};
+use crate::service::{
+    Charter, ClaimTime, Duty, Level, Obstacle, Run, RunKey, RunState, Service, StepDownError, Tags, UpgradeError,
+};
 
 impl Group {
     /// Creates a member that can take part in a group with fixed voters. Its driver must also serve
@@ -51,6 +55,46 @@ impl Group {
     /// Returns what keeps this peer from becoming a member, if it has to do with fixed voters.
     pub fn obstacle(&self) -> Option<Obstacle> {
         self.engine.gate.obstacle().map(|(obstacle, _)| obstacle).filter(|_| !self.is_member())
+    }
+
+    // Levels.
+
+    /// Returns the level of the confirmed log. A group without fixed voters stays at the first.
+    pub fn level(&self) -> Level {
+        self.engine.voting.fold().level()
+    }
+
+    /// Returns true if a reachable peer of a group with fixed voters runs version 0.1.1.
+    pub fn is_older(&self, peer: PeerId) -> bool {
+        self.charter().is_some() && peer != self.me().id && self.engine.gate.upgrade.is_older(peer)
+    }
+
+    /// Begins to raise the group to the latest level, from which there is no way back. [`level`](Self::level) follows.
+    ///
+    /// # Errors
+    ///
+    /// A member that could never return is present, or may be among the absent voters.
+    pub fn upgrade(&mut self, now: Now) -> Result<(), UpgradeError> {
+        self.check_upgrade(now.instant)?;
+        self.step(now, |engine| engine.gate.upgrade.bind(Level::LATEST));
+        Ok(())
+    }
+
+    /// Checks whether [`upgrade`](Self::upgrade) would begin.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`upgrade`](Self::upgrade).
+    pub fn check_upgrade(&self, now: Instant) -> Result<(), UpgradeError> {
+        self.charter().ok_or(UpgradeError::NeedsVoters)?;
+        let peers = self.engine.members.peers();
+        let older: Vec<Name> = peers.reachable().filter(|id| self.is_older(*id)).map(|id| peers.name_of(id)).collect();
+        match self.missing_voters() {
+            _ if self.level() == Level::LATEST => Ok(()),
+            _ if !older.is_empty() => Err(UpgradeError::Older(older)),
+            absent if !absent.is_empty() => Err(UpgradeError::Absent(absent)),
+            _ => self.readiness(now).map_err(|_| UpgradeError::Behind),
+        }
     }
 
     // The lease.
@@ -110,6 +154,29 @@ impl Group {
         self.put(&Step::Claim { key, runner: self.name().clone(), at: now.wall }, now)
     }
 
+    /// Like [`claim`](Self::claim), at level 2. Only such claims let old keys expire there.
+    ///
+    /// # Errors
+    ///
+    /// The backlog of unconfirmed messages is full.
+    pub fn claim_at(&mut self, key: RunKey, time: ClaimTime, now: Now) -> Result<MessageId, BacklogFull> {
+        self.put(&Step::TimedClaim { key, runner: self.name().clone(), at: now.wall, time }, now)
+    }
+
+    /// Records that the caller of [`claim_at`](Self::claim_at) knows that it has won.
+    ///
+    /// # Errors
+    ///
+    /// The backlog of unconfirmed messages is full.
+    pub fn begin_run(&mut self, (key, claim): (RunKey, MessageId), now: Now) -> Result<MessageId, BacklogFull> {
+        self.put(&Step::Begin { key, claim }, now)
+    }
+
+    /// Returns true if the run of a key is known to have begun, or `None` at level 1, which does not record that.
+    pub fn has_begun(&self, key: RunKey) -> Option<bool> {
+        self.engine.voting.fold().has_begun(key)
+    }
+
     /// Records the end of a claim's run. Without a state the run never began, and the key is free again.
     ///
     /// # Errors
@@ -126,7 +193,7 @@ impl Group {
 
     /// Returns the run of a key. It counts as lost while the process that claimed it is not on the roster.
     pub fn run(&self, key: RunKey) -> Option<Run> {
-        let run = self.engine.voting.runs().get(key)?.clone();
+        let run = self.engine.voting.fold().run(key)?.clone();
         let session =
             |member: super::Listed<'_>| history::Author::new(member.rank.peer.uuid(), member.incarnation.0).session();
         let is_gone = run.state == RunState::Running && self.roster().map(session).all(|of| of != run.claim.session);

@@ -14,8 +14,8 @@ use overlay::PeerId;
 
 use super::ledger::Ledger;
 use super::rounds::Rounds;
-use super::{FOUNDERS_LEASE, Lease, MAX_LEASE, Outstanding, Record, Renewal};
-use crate::service::MAX_STOPPING;
+use super::{FOUNDERS_LEASE, Lease, MAX_LEASE, MAX_LONG_LEASE, Outstanding, Record, Renewal};
+use crate::service::{Level, MAX_STOPPING};
 
 /// A successor waits longer by one part in this many, since clocks run at different rates.
 const DRIFT: u32 = 50;
@@ -28,7 +28,9 @@ const REPEAT_AFTER: u64 = 100;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Leasing {
-    length: Duration,
+    timeout: Duration,
+    /// The longest lease that any member may have at the group's level.
+    limit: Duration,
     stopping: Duration,
     /// The name under which this member notes its leases.
     holder: PeerId,
@@ -48,6 +50,8 @@ pub(crate) struct Leasing {
 struct Term {
     ballot: Ballot<PeerId>,
     established: Instant,
+    /// The length of the leases that renewals give. It grows only once a note that covers it is confirmed.
+    length: Duration,
     /// The earlier leases and the end of the wait for them, once the inherited log is decided.
     earlier: Option<(Outstanding, Instant)>,
     /// This leader's last note, and the length of the log with it. At first, that of the inherited log.
@@ -86,16 +90,20 @@ pub(crate) enum Action {
 
 impl Leasing {
     pub(crate) fn new(me: PeerId, heartbeat: Duration, timeout: Duration) -> Self {
-        let length = timeout.min(MAX_LEASE);
         let (stopping, has_fixed_voters, term, heard, guarded, changes_at) = Default::default();
-        let interval = heartbeat.min(length / 4);
-        Self { length, stopping, holder: me, interval, has_fixed_voters, term, heard, guarded, changes_at }
+        let (limit, interval) = (MAX_LEASE, heartbeat.min(timeout.min(MAX_LEASE) / 4));
+        Self { timeout, limit, stopping, holder: me, interval, has_fixed_voters, term, heard, guarded, changes_at }
     }
 
     /// Takes the rules of a group with fixed voters. Leases belong to a `run` there, because the job of a member that
     /// was killed may still be stopping when that member is back.
     pub(crate) fn fix_voters(&mut self, run: PeerId, stopping: Duration) {
         (self.has_fixed_voters, self.holder, self.stopping) = (true, run, stopping.min(MAX_STOPPING));
+    }
+
+    /// Takes the level of the decided entries, before each [`review`](Self::review).
+    pub(crate) fn handle_level(&mut self, level: Level) {
+        self.limit = if level < Level::TWO { MAX_LEASE } else { MAX_LONG_LEASE };
     }
 
     pub(crate) fn lease(&self, log: &impl Ledger, now: Instant) -> Option<Lease> {
@@ -156,14 +164,18 @@ impl Leasing {
         self.follow(record, log, now);
         let term = self.term.as_mut()?;
         let (earlier, begins) = term.earlier?;
+        let length = self.timeout.min(self.limit).max(term.length);
         let own = match releases && self.guarded.is_none() {
             true => Outstanding::default(),
-            false => Outstanding { length: self.length + self.stopping, holder: Some(self.holder) },
+            false => Outstanding { length: length + self.stopping, holder: Some(self.holder) },
         };
         let is_sole = begins <= now || earlier.length.is_zero();
         let wanted = if is_sole { own } else { Outstanding { length: own.length.max(earlier.length), holder: None } };
-        let is_ready = || term.noted.1 <= log.decided() && term.noted.0 == Some(wanted) && is_fenced();
-        term.is_confirmed = !releases && (term.is_confirmed || is_ready());
+        let is_noted = term.noted.1 <= log.decided() && term.noted.0 == Some(wanted);
+        term.is_confirmed = !releases && (term.is_confirmed || is_noted && is_fenced());
+        if is_noted && !releases {
+            term.length = length;
+        }
 
         let until = term.rounds.until.filter(|until| now < *until);
         let is_free = self.guarded.is_none_or(|(ballot, _)| ballot == term.ballot);
@@ -219,8 +231,9 @@ impl Leasing {
         now: Instant,
     ) -> Option<Renewal> {
         self.handle_lapse(now);
-        let Term { ballot, rounds, .. } = self.term.as_mut().filter(|term| log.established() == Some(term.ballot))?;
-        rounds.begin(self.length, voters, log, now);
+        let Term { ballot, length, rounds, .. } =
+            self.term.as_mut().filter(|term| log.established() == Some(term.ballot))?;
+        rounds.begin(*length, voters, log, now);
         let noted = if let Record::Noted(note) = record { Some((log.decided(), note)) } else { None };
         Some(Renewal { ballot: *ballot, round: rounds.last, noted })
     }
@@ -271,6 +284,7 @@ impl Leasing {
             self.term = log.established().map(|ballot| Term {
                 ballot,
                 established: now,
+                length: self.timeout.min(MAX_LEASE),
                 earlier: None,
                 noted: (None, log.accepted_len()),
                 is_confirmed: false,
@@ -305,7 +319,7 @@ impl Leasing {
 
     /// Returns the leases that a new leader inherits, and how long it waits for them.
     fn earlier(&self, record: Record, log: &impl Ledger) -> (Outstanding, Duration) {
-        let longest = if self.has_fixed_voters { MAX_LEASE + MAX_STOPPING } else { MAX_LEASE };
+        let longest = if self.has_fixed_voters { self.limit + MAX_STOPPING } else { MAX_LEASE };
         let earlier = match (record, self.heard) {
             (Record::Never, _) if self.has_fixed_voters => return Default::default(),
             (Record::Never, _) => {

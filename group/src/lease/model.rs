@@ -14,13 +14,18 @@ use uuid::Uuid;
 
 use super::ledger::Ledger;
 use super::{Action, Leasing, Outstanding, Record, Renewal, Wish};
+use crate::service::Level;
 
 const LENGTH: Duration = Duration::from_secs(5);
 const STOPPING: Duration = Duration::from_secs(2);
 
+/// The members' timeout, which the lease follows only at level 2.
+const TIMEOUT: Duration = Duration::from_secs(20);
+
 const EXCLUSIVE_JOB: &str = "no two jobs run at once";
 const GROWING_TOKENS: &str = "fencing tokens grow";
 const MOVED: &str = "a second job runs";
+const LONG: &str = "an upgrade in mid-term makes the lease longer";
 const RELEASED: &str = "a release spares the successor the wait for the lease";
 
 struct Leases {
@@ -37,7 +42,7 @@ struct Leases {
 struct Budget {
     elections: u8,
     rounds: u8,
-    /// Crashes and releases.
+    /// Crashes, releases and upgrades.
     upsets: u8,
 }
 
@@ -90,6 +95,8 @@ enum Step {
     DropGuard(usize),
     Release(usize),
     Crash(usize),
+    /// A leader learns that the level has risen.
+    Upgrade(usize),
     /// Time passes until the next deadline.
     Wait,
 }
@@ -103,7 +110,7 @@ fn regime() -> Regime<PeerId> {
 }
 
 fn leasing(member: usize, run: u8) -> Leasing {
-    let mut leasing = Leasing::new(id(member), LENGTH, LENGTH);
+    let mut leasing = Leasing::new(id(member), LENGTH, TIMEOUT);
     leasing.fix_voters(id(member + 3 * usize::from(run)), STOPPING);
     leasing
 }
@@ -231,7 +238,7 @@ impl Model for Leases {
                 steps.push(Step::Grant { leader, voter: other });
             }
             steps.extend(
-                [Step::Choose, Step::Renew, Step::Hear, Step::DropGuard, Step::Release, Step::Crash]
+                [Step::Choose, Step::Renew, Step::Hear, Step::DropGuard, Step::Release, Step::Crash, Step::Upgrade]
                     .map(|step| step(leader)),
             );
         }
@@ -287,6 +294,10 @@ impl Model for Leases {
                 budget.upsets = budget.upsets.checked_sub(1).filter(|_| members[at].view.established.is_some())?;
                 members[at].releases = true;
             }
+            Step::Upgrade(at) => {
+                budget.upsets = budget.upsets.checked_sub(1).filter(|_| members[at].view.established.is_some())?;
+                members[at].leasing.handle_level(Level::TWO);
+            }
             Step::Crash(at) => {
                 budget.upsets = budget.upsets.checked_sub(1).filter(|_| members[at].view.established.is_some())?;
                 let member = &mut members[at];
@@ -307,6 +318,7 @@ impl Model for Leases {
                 state.jobs.is_sorted_by(|earlier, later| earlier.1 < later.1)
             }),
             Property::<Self>::sometimes(MOVED, |_, state| state.jobs.len() > 1),
+            Property::<Self>::sometimes(LONG, |_, state| state.jobs.iter().any(|job| state.now + TIMEOUT < job.2)),
             Property::<Self>::sometimes(RELEASED, |_, state| state.jobs.len() > 1 && state.now < LENGTH),
         ]
     }

@@ -1,6 +1,8 @@
 //! Jobs that run at most once: the first claim of a key in the log names its runner.
 
-use std::collections::BTreeMap;
+mod level1;
+mod level2;
+
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -10,6 +12,8 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
+pub(crate) use self::level1::Runs;
+pub(crate) use self::level2::Keys;
 use crate::name::Name;
 use crate::timestamp::Timestamp;
 
@@ -27,9 +31,6 @@ const MAX_AGE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The age below which a key does not make room for another: a late claim of it may still come.
 const MIN_AGE: Duration = Duration::from_secs(60 * 60);
-
-/// The most that one claim advances the time, so that a single wrong clock expires no keys.
-const MAX_STEP: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The name of a job that runs once. Only its hash is stored.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -76,7 +77,25 @@ pub enum RunState {
     Lost,
 }
 
-/// An entry of the log about a key.
+/// What the voters' clocks said just before a claim. Unless several are wrong, the true time lies between the two.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ClaimTime {
+    early: Timestamp,
+    late: Timestamp,
+    /// The length of the confirmed log when the clocks were asked.
+    asked_at: u64,
+}
+
+impl ClaimTime {
+    /// Takes the median of the voters' answers, or the middle two. Returns `None` if there are none.
+    pub fn new(mut answers: Vec<Timestamp>, asked_at: u64) -> Option<Self> {
+        answers.sort_unstable();
+        let early = answers[answers.len().checked_sub(1)? / 2];
+        Some(Self { early, late: answers[answers.len() / 2], asked_at })
+    }
+}
+
+/// An entry of the log about a key. Level 1 has only the first two.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Step {
     Claim {
@@ -90,9 +109,24 @@ pub(crate) enum Step {
         claim: MessageId,
         state: Option<RunState>,
     },
+    TimedClaim {
+        key: RunKey,
+        runner: Name,
+        at: Timestamp,
+        time: ClaimTime,
+    },
+    /// The caller of a timed claim knows that it has won. Until then its member may still withdraw it for lack of time.
+    Begin {
+        key: RunKey,
+        claim: MessageId,
+    },
 }
 
 impl Step {
+    pub(crate) fn needs_level_2(&self) -> bool {
+        matches!(self, Self::TimedClaim { .. } | Self::Begin { .. })
+    }
+
     pub(crate) fn is_step(body: &[u8]) -> bool {
         body.starts_with(&IN_HISTORY)
     }
@@ -103,87 +137,5 @@ impl Step {
 
     pub(crate) fn to_body(&self) -> Bytes {
         overlay::encode(&(IN_HISTORY, self)).expect("a key and a name fit a message").into()
-    }
-}
-
-/// The keys on record, which follow from the log alone.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Runs {
-    /// Each run with the group's time at its claim, in milliseconds since the first claim.
-    runs: BTreeMap<RunKey, (u64, Run)>,
-    /// The group's time, and the wall clock that it was last read from.
-    clock: Option<(u64, Timestamp)>,
-}
-
-impl Runs {
-    pub(crate) fn apply(&mut self, id: MessageId, step: Step) {
-        match step {
-            Step::Claim { key, runner, at } => {
-                let now = self.advance(at);
-                let age = |since: u64| Duration::from_millis(now - since);
-                self.runs.retain(|_, (since, _)| age(*since) < MAX_AGE);
-                if self.runs.contains_key(&key) {
-                    return;
-                }
-                if self.runs.len() >= MAX_KEYS {
-                    let oldest = self.runs.iter().map(|(key, (since, _))| (*since, *key)).min();
-                    let Some((_, oldest)) = oldest.filter(|(since, _)| MIN_AGE <= age(*since)) else { return };
-                    self.runs.remove(&oldest);
-                }
-                self.runs.insert(key, (now, Run { claim: id, runner, since: at, state: RunState::Running }));
-            }
-            Step::End { key, claim, state } => match (self.runs.get_mut(&key), state) {
-                (Some((_, run)), Some(state)) if run.claim == claim => run.state = state,
-                (Some((_, run)), None) if run.claim == claim => _ = self.runs.remove(&key),
-                _ => {}
-            },
-        }
-    }
-
-    pub(crate) fn get(&self, key: RunKey) -> Option<&Run> {
-        self.runs.get(&key).map(|(_, run)| run)
-    }
-
-    /// Returns the group's time after a claim made at `wall`. It never goes back.
-    fn advance(&mut self, wall: Timestamp) -> u64 {
-        let (time, last) = self.clock.unwrap_or((0, wall));
-        let step = wall.as_millis().saturating_sub(last.as_millis()).min(MAX_STEP.as_millis() as u64);
-        self.clock = Some((time + step, Timestamp::from_millis(last.as_millis() + step)));
-        time + step
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use history::Session;
-    use uuid::Uuid;
-
-    use super::*;
-
-    /// Claims a key at a time, and returns true if the claim won.
-    fn claim(runs: &mut Runs, key: &str, number: u64, at: Duration) -> bool {
-        let (key, id) = (key.parse().unwrap(), MessageId { session: Session::new(Uuid::nil()), number });
-        let at = Timestamp::from_millis(at.as_millis() as u64);
-        runs.apply(id, Step::Claim { key, runner: "😀".repeat(32).parse().unwrap(), at });
-        runs.get(key).is_some_and(|run| run.claim == id)
-    }
-
-    #[test]
-    fn a_full_record_refuses_new_keys_until_its_oldest_is_an_hour_old() {
-        let mut runs = Runs::default();
-        assert!((0..MAX_KEYS as u64).all(|n| claim(&mut runs, &n.to_string(), n, Duration::from_millis(n))));
-        assert!(overlay::encode(&runs).unwrap().len() < 210 * 1024, "it fits a snapshot beside the proposals");
-        assert!(!claim(&mut runs, "late", 2000, MIN_AGE / 2));
-        assert!(claim(&mut runs, "late", 2001, MIN_AGE));
-        assert!(!claim(&mut runs, "1", 2002, MIN_AGE), "only the oldest made room");
-    }
-
-    #[test]
-    fn keys_expire_with_time_but_not_through_one_wrong_clock() {
-        let mut runs = Runs::default();
-        assert!(claim(&mut runs, "backup", 0, Duration::ZERO));
-        assert!(!claim(&mut runs, "backup", 1, MAX_AGE * 100));
-        assert!((2..30).all(|day| !claim(&mut runs, "backup", day.into(), MAX_STEP * day)));
-        assert!(claim(&mut runs, "backup", 30, MAX_AGE));
     }
 }

@@ -16,7 +16,9 @@ impl Engine {
         let mut casts = Vec::new();
         for frame in frames {
             match message::read_frame(frame) {
-                Ok(Incoming::Message(message)) if matches!(*message, Message::Envelope(Envelope::Stance(..))) => {
+                Ok(Incoming::Message(message))
+                    if matches!(*message, Message::Envelope(Envelope::Stance(..) | Envelope::Levels(_))) =>
+                {
                     self.handle_bootstrap_state(from, *message);
                 }
                 _ if self.gate.is_blocked(from) => self.gate.handle_other(from, &mut self.cx),
@@ -42,11 +44,15 @@ impl Engine {
 
     fn handle_bootstrap_state(&mut self, from: PeerId, message: Message) {
         let peer = self.gate.blocked_peer(from).or(self.members.peers().info(from)).cloned();
-        if let (Some(peer), Message::Envelope(Envelope::Stance(stance, asks))) = (peer, message) {
-            self.update_gate();
-            self.gate.handle_bootstrap_state(&peer, stance, asks, &mut self.cx);
-            // The peer's next messages may be in the same read.
-            self.update_gate();
+        match (peer, message) {
+            (Some(peer), Message::Envelope(Envelope::Stance(stance, asks))) => {
+                self.update_gate();
+                self.gate.handle_bootstrap_state(&peer, stance, asks, &mut self.cx);
+                // The peer's next messages may be in the same read.
+                self.update_gate();
+            }
+            (Some(_), Message::Envelope(Envelope::Levels(levels))) => self.gate.upgrade.handle_report(from, levels),
+            _ => {}
         }
     }
 
@@ -95,7 +101,7 @@ impl Engine {
                 if !membership.is_member() => {}
             Message::Pool(message) => cx.timeline.history_mut().handle_pool_message(from, message, now),
             Message::Log(message) => {
-                self.layers.observe(from, &message, cx);
+                self.layers.observe(from, &message, members, cx);
                 cx.timeline.history_mut().handle_log_message(from, *message, now);
             }
             Message::Compact(accept) => cx.timeline.history_mut().handle_compact(from, *accept, now),
@@ -111,7 +117,13 @@ impl Engine {
             Message::PrivateAck(id) => self.direct.handle_ack(from, id, &mut cx.outbox),
             Message::Request(id, request) => self.serve(from, id, &request),
             Message::Response(id, response) => self.requests.handle_response(from, id, response, cx),
-            Message::Envelope(envelope) => self.layers.handle_envelope(from, envelope, members, cx),
+            Message::Envelope(envelope) => {
+                // Hellos are repeated, so this repairs a report that a relay has lost.
+                if matches!(envelope, Envelope::Hello(_)) && self.gate.charter().is_some() {
+                    self.gate.send_levels(vec![from], &mut cx.outbox);
+                }
+                self.layers.handle_envelope(from, envelope, members, cx);
+            }
             Message::Claims(claims) => self.apply_claims(from, claims),
             Message::Decisions(decisions) => {
                 members.learn_decisions(&decisions);

@@ -12,6 +12,9 @@ pub(crate) struct SavedState {
     installs: u64,
     /// The index to which the last of those skipped.
     install_index: u64,
+    /// True if others in the group have a state machine.
+    is_expected: bool,
+    is_restoring: bool,
 }
 
 impl SavedState {
@@ -19,20 +22,40 @@ impl SavedState {
         (self.index, self.is_complete) = (Some(index), is_complete);
     }
 
+    /// Returns true the first time.
+    pub(crate) fn handle_expected(&mut self) -> bool {
+        !std::mem::replace(&mut self.is_expected, true)
+    }
+
+    /// Returns true while the state waits for a peer's snapshot.
+    pub(crate) fn is_restoring(&self) -> bool {
+        self.is_restoring
+    }
+
+    /// Returns true if the group has a state machine, and this member has none.
+    pub(crate) fn is_lacking(&self) -> bool {
+        self.is_expected && self.index.is_none()
+    }
+
     /// Returns true if the application still needs the entry at this index.
     pub(crate) fn needs(&self, index: u64) -> bool {
         self.index.is_some_and(|saved| saved < index)
     }
 
-    /// Tells the log whether the state can be rebuilt from the disk, or must be restored from a peer.
+    /// Tells the log whether the state can be rebuilt from the disk, or must be restored from a peer. A member that
+    /// lacks the group's state machine could never pass the state on, so it takes no seat, although it keeps one that it has.
     pub(super) fn update_log(&mut self, cx: &mut Context) {
         if self.index.is_some() {
             let log = cx.timeline.history().log();
             if self.installs != log.leaps() {
                 (self.installs, self.install_index) = (log.leaps(), log.first_in_memory() - 1);
             }
-            let is_restoring = self.needs(self.install_index) || !self.is_complete;
-            cx.timeline.history_mut().handle_restoring(is_restoring, cx.now.instant);
+            self.is_restoring = self.needs(self.install_index) || !self.is_complete;
+            cx.timeline.history_mut().handle_restoring(self.is_restoring, cx.now.instant);
+        } else if self.is_expected {
+            let log = cx.timeline.history().log();
+            let is_spare = !log.voters().contains(&log.me());
+            cx.timeline.history_mut().handle_restoring(is_spare, cx.now.instant);
         }
     }
 }

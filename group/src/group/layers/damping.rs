@@ -18,7 +18,7 @@ const FORGET_AFTER: Duration = Duration::from_secs(600);
 const MAX_DAMPED: usize = 4_096;
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Damping(BTreeMap<String, Run>);
+pub(crate) struct Damping(BTreeMap<String, Run>);
 
 /// The latest run under a name.
 #[derive(Clone, Debug)]
@@ -50,7 +50,7 @@ impl Damping {
     }
 
     /// Returns true if a peer must wait: 4 s after its second crash, and twice as long after each further one.
-    pub(super) fn holds_back(&self, peer: PeerId, now: Instant) -> bool {
+    pub(crate) fn holds_back(&self, peer: PeerId, now: Instant) -> bool {
         let wait = |crashes| Duration::from_secs(2_u64.saturating_pow(crashes)).min(MAX_DAMPING);
         self.0.values().any(|run| run.of.0 == peer && run.crashes > 1 && now < run.began + wait(run.crashes))
     }

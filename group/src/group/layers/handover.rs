@@ -18,6 +18,8 @@ pub(crate) enum Cause {
     Outranked(PeerId, election::Message<PeerId>),
     /// The application steps down in favour of a member. True if it chose that one itself.
     StepDown(PeerId, bool),
+    /// Another member can do the work, and this one cannot. Unlike a step down, this gives up no claim by rank.
+    Deferred(PeerId),
     Leave,
 }
 
@@ -32,6 +34,7 @@ impl Cause {
                 }
                 members.election_mut().step_down(heir, cx.now.instant);
             }
+            Self::Deferred(heir) => members.election_mut().hand_over(heir, cx.now.instant),
             Self::Leave => _ = membership.leave(members, cx),
         }
     }
@@ -46,16 +49,21 @@ pub(crate) struct Handover {
 }
 
 impl Handover {
-    /// Begins a handover. A request to yield never replaces another cause, and nothing replaces a departure.
+    /// Begins a handover. Only a person's wish replaces another cause, and nothing replaces a departure.
     pub(crate) fn begin(&mut self, cause: Cause, until: Instant) {
         match (&self.pending, &cause) {
-            (Some((Cause::Leave, _)), _) | (Some(_), Cause::Outranked(..)) => {}
+            (Some((Cause::Leave, _)), _) | (Some(_), Cause::Outranked(..) | Cause::Deferred(_)) => {}
             _ => self.pending = Some((cause, until)),
         }
     }
 
     pub(crate) fn is_pending(&self) -> bool {
         self.pending.is_some()
+    }
+
+    /// Returns true if a person has chosen this member, which leads or is about to.
+    pub(crate) fn is_appointed(&self) -> bool {
+        self.appointed.is_some()
     }
 
     pub(super) fn handle_appointment(&mut self, from: PeerId, members: &Members) {
@@ -65,8 +73,10 @@ impl Handover {
     }
 
     pub(super) fn handle_unreachable(&mut self, peer: PeerId) {
-        self.pending
-            .take_if(|(cause, _)| matches!(cause, Cause::Outranked(to, _) | Cause::StepDown(to, _) if *to == peer));
+        self.pending.take_if(|(cause, _)| match cause {
+            Cause::Outranked(to, _) | Cause::StepDown(to, _) | Cause::Deferred(to) => *to == peer,
+            Cause::Leave => false,
+        });
         self.appointed.iter_mut().for_each(|(_, passed_over)| _ = passed_over.remove(&peer));
     }
 

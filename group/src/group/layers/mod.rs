@@ -3,6 +3,7 @@
 mod barriers;
 mod damping;
 mod handover;
+mod lag;
 mod pre_vote;
 mod recovery;
 mod survey;
@@ -10,6 +11,7 @@ mod versions;
 
 use std::time::{Duration, Instant};
 
+use election::Willingness;
 use history::{Ballot, LogMessage};
 use overlay::{PeerId, PeerInfo, Unreachable};
 
@@ -17,6 +19,7 @@ use self::barriers::Barriers;
 use self::damping::Damping;
 pub(super) use self::handover::Cause;
 use self::handover::Handover;
+use self::lag::Lag;
 use self::pre_vote::PreVote;
 pub use self::recovery::Recovered;
 use self::recovery::Recovery;
@@ -39,9 +42,15 @@ pub(super) struct Layers {
     pub(super) leasing: Leasing,
     pub(super) survey: Survey,
     pub(super) pre_vote: PreVote,
-    damping: Damping,
+    pub(super) damping: Damping,
     pub(super) handover: Handover,
     pub(super) barriers: Barriers,
+    pub(super) lag: Lag,
+    /// How far the application wants this member to lead, and what the election was last told.
+    pub(super) willingness: Willingness,
+    told: Willingness,
+    /// True while this member may lead the log, but must not do a leader's work.
+    pub(super) withholds_lease: bool,
     /// The time that an answer may take: the timeout, or more over slow links.
     pub(super) patience: Duration,
     /// The configured timeout, which is the patience over fast links.
@@ -53,7 +62,22 @@ impl Layers {
         let (versions, recovery, mut survey, pre_vote, damping, handover): (_, _, Survey, _, _, _) = Default::default();
         let (leasing, barriers) = (Leasing::new(me.id, heartbeat, timeout), Barriers::new(seed, timeout));
         survey.handle_tags(me.id, tags);
-        Self { versions, recovery, leasing, survey, damping, handover, barriers, patience: timeout, timeout, pre_vote }
+        Self {
+            versions,
+            recovery,
+            leasing,
+            survey,
+            pre_vote,
+            damping,
+            handover,
+            barriers,
+            lag: Lag::default(),
+            willingness: Willingness::default(),
+            told: Willingness::default(),
+            withholds_lease: false,
+            patience: timeout,
+            timeout,
+        }
     }
 
     /// Sends the hello, and what follows it.
@@ -107,20 +131,36 @@ impl Layers {
             }
             Envelope::Condition(condition) => self.survey.handle(from, condition, members, cx),
             Envelope::Tags(tags) => self.survey.handle_tags(from, tags),
-            Envelope::Appointment => self.handover.handle_appointment(from, members),
+            Envelope::Appointment => {
+                self.handover.handle_appointment(from, members);
+                self.update_willingness(members, cx.now.instant);
+            }
             Envelope::Barrier(number) => self.barriers.handle_request(from, number),
             Envelope::BarrierAt(number, index) => self.barriers.handle_answer(number, index),
             // The engine gives these to other parts.
-            Envelope::Private(..) | Envelope::Stance(..) => {}
+            Envelope::Private(..) | Envelope::Stance(..) | Envelope::Levels(_) => {}
         }
     }
 
     /// Looks at a message on its way to the log.
-    pub(super) fn observe(&mut self, from: PeerId, message: &LogMessage<PeerId>, cx: &Context) {
-        if let LogMessage::Accepted { ballot, .. } = message
-            && !self.versions.supports(from, NETWORKS)
-        {
-            self.leasing.handle_base_vote(from, *ballot, cx.timeline.history().log());
+    pub(super) fn observe(&mut self, from: PeerId, message: &LogMessage<PeerId>, members: &Members, cx: &Context) {
+        match message {
+            LogMessage::Accepted { ballot, .. } if !self.versions.supports(from, NETWORKS) => {
+                self.leasing.handle_base_vote(from, *ballot, cx.timeline.history().log());
+            }
+            LogMessage::Beat(beat) if members.election().leader() == Some(from) => {
+                self.lag.handle_beat(beat.ballot, beat.decided, cx.now.instant);
+            }
+            _ => {}
+        }
+    }
+
+    /// Tells the election how far this member wants to lead. One that a person has appointed takes its turn in any case.
+    pub(super) fn update_willingness(&mut self, members: &mut Members, now: Instant) {
+        let least = if self.handover.is_appointed() { Willingness::FillsVacancy } else { Willingness::Passes };
+        let willingness = self.willingness.max(least);
+        if std::mem::replace(&mut self.told, willingness) != willingness {
+            members.election_mut().handle_willingness(willingness, now);
         }
     }
 
@@ -164,6 +204,7 @@ impl Layers {
         members: &Members,
         cx: &mut Context,
     ) -> Option<Cause> {
+        self.lag.review(cx.timeline.history().log(), cx.now.instant);
         self.pre_vote.review(self.patience / 2, members, cx);
         self.review_lease(record, is_leaving, members, cx);
         if self.leasing.is_new() {
@@ -187,7 +228,8 @@ impl Layers {
     }
 
     fn review_lease(&mut self, record: Record, is_leaving: bool, members: &Members, cx: &mut Context) {
-        let wish = Wish { releases: is_leaving || self.handover.is_pending(), has_quorum: cx.timeline.has_quorum() };
+        let releases = is_leaving || self.withholds_lease || self.handover.is_pending();
+        let wish = Wish { releases, has_quorum: cx.timeline.has_quorum() };
         let (log, now) = (cx.timeline.history().log(), cx.now.instant);
         let (len, is_fenced) = (log.accepted_len() + 1, || cx.timeline.fence(members.meets_strangers()).is_some());
         match self.leasing.review(record, wish, is_fenced, log, now) {

@@ -24,7 +24,6 @@ use crate::leaders::Leaders;
 use crate::lease::Record;
 use crate::name::Name;
 use crate::proposals::{Open, Proposal, ProposalState};
-use crate::service::once::Runs;
 
 /// The longest wait for the confirmation of a proposal or a vote. After it the author hears that there is no quorum.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
@@ -87,9 +86,9 @@ impl Voting {
         self.fold.lease
     }
 
-    /// Returns the keys of the jobs that run once.
-    pub(super) fn runs(&self) -> &Runs {
-        self.fold.runs()
+    /// Returns the state that follows from the decided entries.
+    pub(super) fn fold(&self) -> &Fold {
+        &self.fold
     }
 
     /// Lets snapshots hold what only a group with fixed voters can read.

@@ -1,0 +1,95 @@
+//! The means by which a layer that knows the members' work steers the lead, and what it needs to know for that.
+
+use std::time::{Duration, Instant};
+
+use election::Willingness;
+use overlay::PeerId;
+
+use super::engine::Engine;
+use super::layers::Cause;
+use super::{Group, Now};
+use crate::service::Unready;
+
+impl Group {
+    /// Says how far this member wants the lead, and whether it may hold the lease if it has it. A leader without the
+    /// lease still confirms entries. Returns true if that is news.
+    pub fn steer(&mut self, willingness: Willingness, may_work: bool, now: Now) -> bool {
+        let layers = &mut self.engine.layers;
+        let is_news = (layers.willingness, layers.withholds_lease) != (willingness, !may_work);
+        if is_news {
+            (layers.willingness, layers.withholds_lease) = (willingness, !may_work);
+            self.step(now, |_| {});
+        }
+        is_news
+    }
+
+    /// Begins to hand the lead over, if this member has it. Unlike after [`step_down`](Self::step_down), it may take the
+    /// lead back by its rank.
+    pub fn hand_over(&mut self, heir: PeerId, now: Now) {
+        self.step(now, |engine| engine.layers.begin_handover(Cause::Deferred(heir), now.instant));
+    }
+
+    /// Like [`step_down`](Self::step_down) without a name, but to a successor that the caller has worked out.
+    pub fn step_aside(&mut self, heir: PeerId, now: Now) {
+        self.step(now, |engine| engine.layers.begin_handover(Cause::StepDown(heir, false), now.instant));
+    }
+
+    /// Notes that another member has a state machine. Unless this one has one too, it takes no voter's seat from now on.
+    /// Returns true if that is news.
+    pub fn expect_state(&mut self, now: Now) -> bool {
+        let is_news = self.engine.saved.handle_expected();
+        if is_news {
+            self.step(now, |_| {});
+        }
+        is_news
+    }
+
+    /// Returns true if a person has chosen this member to lead.
+    pub fn is_appointed(&self) -> bool {
+        self.engine.layers.handover.is_appointed()
+    }
+
+    /// Returns true if a peer has crashed several times lately, and has not been running for long.
+    pub fn is_crash_looping(&self, peer: PeerId, now: Instant) -> bool {
+        self.engine.layers.damping.holds_back(peer, now)
+    }
+
+    /// Returns the time that an answer may take: the timeout, or more over slow links.
+    pub fn patience(&self) -> Duration {
+        self.engine.layers.patience
+    }
+
+    /// Returns false while this member's disk does not keep up, and once it has begun to leave.
+    pub fn is_fit(&self) -> bool {
+        self.engine.members.election().may_lead()
+    }
+
+    /// Returns true if this member lacks entries that its leader has confirmed, or the state that they lead to.
+    pub fn is_behind(&self, now: Instant) -> bool {
+        let Engine { members, layers, saved, .. } = &self.engine;
+        let follows = members.election().leader().is_some() && !self.believes_to_lead();
+        follows && layers.lag.is_behind(layers.patience, now) || saved.is_restoring()
+    }
+
+    /// Checks that a rollout may go on to the next host. Without fixed voters a leader and a quorum are enough.
+    ///
+    /// # Errors
+    ///
+    /// The first reason why it may not.
+    pub fn readiness(&self, now: Instant) -> Result<(), Unready> {
+        let (Engine { layers, saved, .. }, log) = (&self.engine, self.history().log());
+        let is_seated = log.config().is_some_and(|(_, config)| config.voters.contains(&log.me()));
+        let is_spare = !is_seated && log.disk_state().has_history && !saved.is_lacking();
+        let is_current = layers.lag.is_current(log, layers.patience, now) && log.config().is_some();
+        let require = |holds: bool, otherwise| if holds { Ok(()) } else { Err(otherwise) };
+        require(self.leader().is_some(), Unready::NoLeader)?;
+        require(self.has_quorum(), Unready::NoQuorum)?;
+        if self.charter().is_some() {
+            require(!log.disk_state().has_failed, Unready::Disk)?;
+            require(is_current, Unready::Behind)?;
+            require(!saved.is_restoring(), Unready::Restoring)?;
+            require(!is_spare || log.missing_voters().is_empty(), Unready::Unseated)?;
+        }
+        Ok(())
+    }
+}

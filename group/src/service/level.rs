@@ -1,0 +1,102 @@
+//! The level of a group with fixed voters: the rules by which its members read the log, like etcd's cluster version.
+//!
+//! A note in the log raises the level. A member is *bound* to it from the moment that it asks for that note or stores it,
+//! decided or not, and refuses older peers from then on. Every leader that meets a bound member appends the note if its
+//! log lacks it, so an upgrade that has begun always completes.
+
+use std::fmt;
+
+use history::{Entry, Op, Piece};
+use overlay::PeerId;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use crate::error::Ended;
+use crate::name::Name;
+
+/// The tag of the note that raises a group to level 2. Its body is empty.
+pub(crate) const NOTE: u16 = 4;
+
+/// The beginning of a snapshot's state from level 2 on. At level 1 these bytes count the proposals.
+pub(crate) const SNAPSHOT_MARK: [u8; 8] = [0xff; 8];
+
+/// A group's level. It never goes down.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Level(u16);
+
+impl Level {
+    /// The rules of version 0.1.1, whose members can take part.
+    pub const ONE: Self = Self(1);
+
+    /// Once-keys age by the voters' clocks, and the lease follows the timeout up to a minute.
+    pub const TWO: Self = Self(2);
+
+    /// The highest level that this version understands.
+    pub const LATEST: Self = Self::TWO;
+
+    /// Returns the level that a program must understand to read a disk after this change.
+    pub fn needed_for(op: &Op<PeerId>) -> Self {
+        let raises = |piece: &Piece<PeerId>| match piece {
+            Piece::Other(entry) => matches!(**entry, Entry::Note { tag: NOTE, .. }),
+            Piece::Lines(_) => false,
+        };
+        match op {
+            Op::Append { entries, .. } if entries.pieces().any(raises) => Self::TWO,
+            Op::Snapshot(snapshot) | Op::Restart(snapshot) if snapshot.state.starts_with(&SNAPSHOT_MARK) => Self::TWO,
+            _ => Self::ONE,
+        }
+    }
+
+    /// Returns the number.
+    pub fn get(self) -> u16 {
+        self.0
+    }
+}
+
+impl Default for Level {
+    fn default() -> Self {
+        Self::ONE
+    }
+}
+
+impl fmt::Display for Level {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// What a member tells the others about levels, ahead of its stance. Version 0.1.1 tells nothing.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Levels {
+    pub(crate) understood: Level,
+    pub(crate) bound: Level,
+}
+
+/// The reasons why a group's level was not raised. Only after `Unconfirmed` has anything changed.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
+pub enum UpgradeError {
+    /// The group has no fixed voters, and so no level.
+    #[error("only a group with --voters has a level, so there is nothing to upgrade")]
+    NeedsVoters,
+    /// These voters are absent, and may run an older version.
+    #[error("every voter must be present, because an older one could never return: bring back or replace {}", list(.0))]
+    Absent(Vec<Name>),
+    /// These members run an older version.
+    #[error("every member must run version 0.1.2 or later: upgrade or stop {}", list(.0))]
+    Older(Vec<Name>),
+    /// This member does not know the voters yet, or has no leader.
+    #[error("this member has not caught up with its group yet: try again")]
+    Behind,
+    /// The upgrade has begun, and completes once there is a quorum.
+    #[error("the upgrade has begun, but no quorum has confirmed it yet: `status` shows the level once it has")]
+    Unconfirmed,
+    /// The member has left.
+    #[error(transparent)]
+    Ended(#[from] Ended),
+}
+
+fn list(names: &[Name]) -> String {
+    names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
+}

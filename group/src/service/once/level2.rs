@@ -1,0 +1,239 @@
+//! The keys on record at level 2, which age by the voters' clocks.
+//!
+//! Each claim brings an early and a late time. Keys are born at the late one and expire by the early one, so a single
+//! wrong clock can only make a key live longer. Nothing else is remembered about time, so nothing stays wrong once the
+//! clocks are right: a key that was born in the future is born again.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use history::MessageId;
+use serde::{Deserialize, Serialize};
+
+use super::{ClaimTime, MAX_AGE, MAX_KEYS, MIN_AGE, Run, RunKey, RunState, Runs, Step};
+use crate::timestamp::Timestamp;
+
+/// The room for keys in a snapshot, beside the proposals. It holds [`MAX_KEYS`] with the longest names, and over twice as
+/// many with usual ones. The rest is for new keys while those of unknown age cannot make room.
+const MAX_BYTES: usize = 210 * 1024;
+
+/// The most bytes of an encoded key without its runner's name.
+const KEY_BYTES: usize = 80;
+
+/// The birth of a key that the next timed claim dates.
+const UNBORN: Timestamp = Timestamp::from_millis(u64::MAX);
+
+/// The keys on record, which follow from the log alone.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Keys(BTreeMap<RunKey, Key>);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Key {
+    run: Run,
+    /// The index of its claim. A key from level 1 has a smaller number that keeps the order.
+    index: u64,
+    born: Timestamp,
+    /// True if it may be much older than it seems.
+    is_reborn: bool,
+    has_begun: bool,
+}
+
+impl Key {
+    fn undated(run: Run, index: u64) -> Self {
+        Self { run, index, born: UNBORN, is_reborn: true, has_begun: true }
+    }
+
+    fn age(&self, now: Timestamp) -> Duration {
+        Duration::from_millis(now.as_millis().saturating_sub(self.born.as_millis()))
+    }
+
+    fn bytes(&self) -> usize {
+        KEY_BYTES + self.run.runner.as_str().len()
+    }
+}
+
+impl Keys {
+    /// Takes over the keys of level 1. Their ages there may be far too great, so they count for nothing.
+    pub(crate) fn inherit(runs: Runs) -> Self {
+        Self(runs.into_oldest_first().zip(0..).map(|((key, run), index)| (key, Key::undated(run, index))).collect())
+    }
+
+    /// Applies the entry at an index.
+    pub(crate) fn apply(&mut self, index: u64, id: MessageId, step: Step) {
+        let run = |runner, since| Run { claim: id, runner, since, state: RunState::Running };
+        match step {
+            // It was on its way when the level rose.
+            Step::Claim { key, runner, at } => self.insert(key, Key::undated(run(runner, at), index)),
+            Step::TimedClaim { key, runner, at, time } => {
+                self.pass_time(time);
+                if !self.0.contains_key(&key) && self.make_room(time) {
+                    let run = run(runner, at);
+                    self.insert(key, Key { run, index, born: time.late, is_reborn: false, has_begun: false });
+                }
+            }
+            Step::Begin { key, claim } => {
+                if let Some(held) = self.held_by(key, claim) {
+                    held.has_begun = true;
+                }
+            }
+            Step::End { key, claim, state } => match (self.held_by(key, claim), state) {
+                (Some(held), Some(state)) => (held.run.state, held.has_begun) = (state, true),
+                (Some(_), None) => _ = self.0.remove(&key),
+                (None, _) => {}
+            },
+        }
+    }
+
+    pub(crate) fn get(&self, key: RunKey) -> Option<&Run> {
+        self.0.get(&key).map(|key| &key.run)
+    }
+
+    pub(crate) fn has_begun(&self, key: RunKey) -> bool {
+        self.0.get(&key).is_some_and(|key| key.has_begun)
+    }
+
+    /// Dates the keys that seem to come from the future, and forgets the expired ones. A claim can land long after its
+    /// clocks were asked, so it says nothing about the keys that were claimed meanwhile.
+    fn pass_time(&mut self, ClaimTime { early, late, asked_at }: ClaimTime) {
+        for key in self.0.values_mut().filter(|key| late < key.born && key.index <= asked_at) {
+            (key.born, key.is_reborn) = (late, true);
+        }
+        self.0.retain(|_, key| key.age(early) < MAX_AGE);
+    }
+
+    /// Forgets the oldest keys beyond the limit, as far as they are old enough. Returns false if the last hour alone has
+    /// filled the record.
+    fn make_room(&mut self, ClaimTime { early, late, .. }: ClaimTime) -> bool {
+        while self.0.len() >= MAX_KEYS {
+            let oldest = self.0.iter().min_by_key(|(_, key)| key.index);
+            let Some((&oldest, _)) = oldest.filter(|(_, key)| MIN_AGE <= key.age(early)) else { break };
+            self.0.remove(&oldest);
+        }
+        self.0.values().filter(|key| !key.is_reborn && key.age(late) < MIN_AGE).count() < MAX_KEYS
+    }
+
+    fn insert(&mut self, name: RunKey, key: Key) {
+        if self.0.values().map(Key::bytes).sum::<usize>() + key.bytes() <= MAX_BYTES {
+            self.0.entry(name).or_insert(key);
+        }
+    }
+
+    fn held_by(&mut self, key: RunKey, claim: MessageId) -> Option<&mut Key> {
+        self.0.get_mut(&key).filter(|key| key.run.claim == claim)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use history::Session;
+    use uuid::Uuid;
+
+    use super::*;
+
+    const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+    const NOW: Duration = Duration::from_secs(20_000 * DAY.as_secs());
+    const NEXT_YEAR: Duration = Duration::from_secs(20_365 * DAY.as_secs());
+
+    /// A record, with the length of its log and the name of all runners.
+    struct Record(Keys, u64, String);
+
+    fn id(number: u64) -> MessageId {
+        MessageId { session: Session::new(Uuid::nil()), number }
+    }
+
+    fn at(time: Duration) -> Timestamp {
+        Timestamp::from_millis(time.as_millis() as u64)
+    }
+
+    impl Record {
+        fn new() -> Self {
+            Self(Keys::default(), 0, "alice".into())
+        }
+
+        /// Claims a key with the answers of these clocks. Returns true if the claim wins.
+        fn claim(&mut self, key: impl ToString, clocks: &[Duration]) -> bool {
+            self.claim_asked_at(self.1, key, clocks)
+        }
+
+        fn claim_asked_at(&mut self, asked_at: u64, key: impl ToString, clocks: &[Duration]) -> bool {
+            let time = ClaimTime::new(clocks.iter().copied().map(at).collect(), asked_at).unwrap();
+            let (key, runner) = (key.to_string().parse().unwrap(), self.2.parse().unwrap());
+            self.1 += 1;
+            self.0.apply(self.1, id(self.1), Step::TimedClaim { key, runner, at: time.late, time });
+            self.0.get(key).is_some_and(|run| run.claim == id(self.1))
+        }
+    }
+
+    #[test]
+    fn a_key_lives_thirty_days_however_long_the_pause_before_it() {
+        let mut record = Record::new();
+        assert!(record.claim("first", &[NOW]));
+        assert!((0..40).all(|key| record.claim(key, &[NOW + DAY * 92])));
+        assert!((0..40).all(|key| !record.claim(key, &[NOW + DAY * 121])));
+        assert!(record.claim(0, &[NOW + DAY * 122]));
+    }
+
+    #[test]
+    fn one_wrong_clock_expires_nothing_whether_two_or_three_answer() {
+        for wrong in [NEXT_YEAR, Duration::ZERO] {
+            for clocks in [&[NOW, wrong][..], &[NOW, NOW, wrong]] {
+                let mut record = Record::new();
+                assert!(record.claim("before", &[NOW]) && record.claim("during", clocks));
+                for clocks in [clocks, &[NOW + DAY]] {
+                    assert!(!record.claim("before", clocks) && !record.claim("during", clocks));
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_full_record_refuses_new_keys_until_its_oldest_is_an_hour_old() {
+        let mut record = Record(Keys::default(), 0, "😀".repeat(32));
+        assert!((0..MAX_KEYS).all(|key| record.claim(key, &[NOW])));
+        assert!(!record.claim("late", &[NOW + MIN_AGE / 2]));
+        assert!(record.claim("late", &[NOW + MIN_AGE]));
+        assert!(!record.claim(1, &[NOW + MIN_AGE]), "only the oldest made room");
+    }
+
+    #[test]
+    fn claims_win_at_once_when_the_clocks_of_a_full_record_are_corrected() {
+        let mut record = Record::new();
+        assert!((0..MAX_KEYS).all(|key| record.claim(key, &[NEXT_YEAR])));
+        assert!((MAX_KEYS..2 * MAX_KEYS).all(|key| record.claim(key, &[NOW])));
+        assert!(!record.claim(0, &[NOW]));
+        assert!(record.claim(0, &[NOW + MAX_AGE]), "they expire in 30 days, not in a year");
+    }
+
+    #[test]
+    fn a_claim_that_lands_months_late_ages_no_newer_key() {
+        let mut record = Record::new();
+        assert!(record.claim("new", &[NOW + DAY * 60]));
+        assert!(record.claim_asked_at(0, "stale", &[NOW]));
+        assert!(!record.claim("new", &[NOW + DAY * 61]));
+    }
+
+    #[test]
+    fn a_full_record_of_level_1_keeps_its_keys_and_takes_new_ones() {
+        let (mut runs, mut record) = (Runs::default(), Record::new());
+        for number in 0..MAX_KEYS as u64 {
+            let (key, runner) = (number.to_string().parse().unwrap(), record.2.parse().unwrap());
+            runs.apply(id(number), Step::Claim { key, runner, at: at(NOW + Duration::from_secs(60 * number)) });
+        }
+        (record.0, record.1) = (Keys::inherit(runs), MAX_KEYS as u64);
+        assert!(record.claim("new", &[NEXT_YEAR]));
+        assert!((0..MAX_KEYS).all(|key| !record.claim(key, &[NEXT_YEAR])));
+        assert!(record.claim("later", &[NEXT_YEAR + MIN_AGE]));
+        assert!(!record.claim(2, &[NEXT_YEAR + MIN_AGE]) && record.claim(0, &[NEXT_YEAR + MIN_AGE]));
+    }
+
+    #[test]
+    fn the_record_fits_a_snapshot_however_many_keys_are_reborn() {
+        for runner in ["a".into(), "😀".repeat(32)] {
+            let mut record = Record(Keys::default(), 0, runner);
+            let won = (0..3_000).filter(|key| record.claim(key, &[NEXT_YEAR - Duration::from_secs(*key)])).count();
+            record.0.0.values_mut().for_each(|key| key.run.state = RunState::Finished(1));
+            assert!((MAX_KEYS..3_000).contains(&won), "{won}");
+            assert!(overlay::encode(&record.0).unwrap().len() <= MAX_BYTES);
+        }
+    }
+}

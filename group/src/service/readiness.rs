@@ -1,0 +1,28 @@
+//! Whether a rollout may go on to the next host.
+
+use thiserror::Error;
+
+/// The reasons why a member is not ready. Once all members are, any one of three voters can stop without costing the
+/// quorum.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
+pub enum Unready {
+    /// It knows no leader.
+    #[error("there is no leader")]
+    NoLeader,
+    /// Too many voters are missing.
+    #[error("there is no quorum")]
+    NoQuorum,
+    /// Its disk has failed or hangs.
+    #[error("this member's disk does not work")]
+    Disk,
+    /// It lacks confirmed entries, or has not heard lately how many there are.
+    #[error("this member is catching up")]
+    Behind,
+    /// Its state machine waits for another member's snapshot.
+    #[error("this member is fetching the state")]
+    Restoring,
+    /// A voter is missing, and this member has not taken its seat yet.
+    #[error("this member is about to replace a missing voter")]
+    Unseated,
+}
