@@ -16,8 +16,8 @@ pub(crate) struct Guards {
 }
 
 impl Guards {
-    pub(crate) fn request(&mut self) {
-        self.is_requested = true;
+    pub(crate) fn set_requested(&mut self, is_requested: bool) {
+        self.is_requested = is_requested;
     }
 
     pub(crate) fn handle_dropped(&mut self, ballot: Ballot<PeerId>, group: &mut Group, outbox: &mut Outbox, now: Now) {
@@ -56,6 +56,25 @@ impl Guards {
         group.handle_guards(lease.ballot, true, now);
         outbox.push_back(Output::Guard(lease));
         true
+    }
+
+    pub(crate) fn is_requested(&self) -> bool {
+        self.is_requested
+    }
+
+    /// Returns the ballot of the lease as the application knows it.
+    pub(crate) fn lease(&self) -> Option<Ballot<PeerId>> {
+        self.lease.map(|lease| lease.ballot)
+    }
+
+    /// Returns true if the application has a guard of that lease.
+    pub(crate) fn is_held(&self) -> bool {
+        self.lease().is_some_and(|ballot| self.count(ballot) > 0)
+    }
+
+    /// Returns true if it has any guard, even of a lease that has ended.
+    pub(crate) fn are_out(&self) -> bool {
+        self.issued.is_some()
     }
 
     fn count(&self, ballot: Ballot<PeerId>) -> usize {

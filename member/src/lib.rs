@@ -6,14 +6,17 @@
 
 mod chat_layer;
 mod claims;
+mod envelope;
 mod guards;
 mod member;
 mod output;
 mod retention;
 pub mod state;
 mod task;
+pub mod work;
 
-pub use crate::claims::{CONFIRM_TIMEOUT, ClaimError, Verdict};
+pub use crate::claims::{ClaimError, Verdict, confirm_timeout};
+pub use crate::envelope::{TAG_CLOCK, TAG_WORK};
 pub use crate::member::{Member, Setup};
 pub use crate::output::Output;
 pub use crate::retention::Limit;

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use chat::{Annotation, Chat, KeepError, Kept, Record, SecretTag};
-use group::service::{RunKey, RunState, Service};
+use group::service::{RunKey, RunState, Service, StepDownError};
 use group::{Group, Now, Recovered, SayError, Settings};
 use history::{Ballot, MessageId};
 use overlay::PeerId;
@@ -15,6 +15,7 @@ use crate::guards::Guards;
 use crate::output::{Outbox, Output};
 use crate::retention::{Limit, Retention};
 use crate::state::{Outcome, Replica, Requests, Snapshot};
+use crate::work::{CheckRun, Failure, Work, WorkSetup, WorkStatus};
 
 /// What a member starts from, beside the group's [`Settings`].
 #[derive(Clone, Debug, Default)]
@@ -32,9 +33,11 @@ pub struct Setup {
     pub snapshot: Option<Snapshot>,
     /// How much of the log to keep. `None` keeps it all.
     pub keep: Option<Limit>,
+    /// The member's job and checks.
+    pub work: WorkSetup,
 }
 
-/// One member: a [`Group`] with the chat, the lease's guards, claims, replicated state and retention above it.
+/// One member: a [`Group`] with the chat, its work, the lease's guards, claims, replicated state and retention above it.
 ///
 /// # Driving it
 ///
@@ -48,6 +51,7 @@ pub struct Setup {
 pub struct Member {
     group: Group,
     chat: ChatLayer,
+    work: Work,
     guards: Guards,
     claims: Claims,
     requests: Requests,
@@ -60,15 +64,16 @@ impl Member {
     /// Creates a member, which begins to join or found its group.
     pub fn new(settings: Settings, setup: Setup, now: Now) -> Self {
         let (chat, seed) = (Chat::new(settings.me.id, setup.records, now.instant), settings.seed);
+        let work = Work::new(setup.work, seed, setup.snapshot.is_some(), setup.service.stopping, now.instant);
         let mut group = Group::with_service(settings, setup.service, now);
         group.enable_extensions();
         if let Some(recovered) = setup.recovered {
             group.recover(recovered, now);
         }
         let replica = setup.snapshot.map(|saved| Replica::new(saved, setup.log_base, seed, &mut group, now));
-        let (guards, claims, requests, outbox) = Default::default();
+        let (claims, (guards, requests, outbox)) = (Claims::new(seed), Default::default());
         let retention = setup.keep.map(Retention::new);
-        Self { group, chat: ChatLayer::new(chat), guards, claims, requests, replica, retention, outbox }
+        Self { group, chat: ChatLayer::new(chat), work, guards, claims, requests, replica, retention, outbox }
     }
 
     /// Returns the next thing to do.
@@ -80,10 +85,12 @@ impl Member {
     /// 1. **The group, one output at a time.** The chat takes its envelopes and acts first, so a message never overtakes
     ///    its own annotation or retraction. The later steps see a group that has handled all its log's events.
     /// 2. **Waiting messages** go to those who are back.
-    /// 3. **Guards** follow the lease, before anything that may take long.
-    /// 4. **The state machine** gets its next task, and then its reads and writes go on.
-    /// 5. **Claims:** the ends of runs are appended, and callers get their verdicts.
-    /// 6. **Retention**, the group's duties and its reads of displaced messages, which only ask for the disk.
+    /// 3. **Work:** the member judges its fitness, announces it, and steers the lead. One that must not work has given
+    ///    up the lease by the next step.
+    /// 4. **Guards** follow the lease, before anything that may take long.
+    /// 5. **The state machine** gets its next task, and then its reads and writes go on.
+    /// 6. **Claims** go on, callers get their verdicts, and the news of runs is appended.
+    /// 7. **Retention**, the group's duties and its reads of displaced messages, which only ask for the disk.
     pub fn poll_output(&mut self, now: Now) -> Option<Output> {
         while self.outbox.is_empty() && self.step(now) {}
         self.outbox.pop_front()
@@ -94,6 +101,7 @@ impl Member {
         let dues = [
             self.group.poll_timeout(),
             self.chat().poll_timeout(),
+            self.work.poll_timeout(),
             self.claims.poll_timeout(),
             self.requests.poll_timeout(),
             self.replica.as_ref().and_then(Replica::poll_timeout),
@@ -178,19 +186,62 @@ impl Member {
 
     /// Asks for an [`Output::Guard`] as soon as this member holds the lease.
     pub fn request_guard(&mut self) {
-        self.guards.request();
+        self.guards.set_requested(true);
     }
 
-    /// Notes that the application has dropped one guard of the lease with this ballot.
-    pub fn handle_guard_dropped(&mut self, ballot: Ballot<PeerId>, now: Now) {
+    /// Notes that nobody waits for a guard any longer.
+    pub fn cancel_guard(&mut self) {
+        self.guards.set_requested(false);
+    }
+
+    /// Notes that the application has dropped one guard of the lease with this ballot, and whether its work has failed.
+    pub fn handle_guard_dropped(&mut self, ballot: Ballot<PeerId>, failure: Option<Failure>, now: Now) {
+        let is_current = self.group.lease(now.instant).is_some_and(|lease| lease.ballot == ballot);
+        self.work.handle_guard_dropped(is_current, failure, now.instant);
         self.guards.handle_dropped(ballot, &mut self.group, &mut self.outbox, now);
     }
 
-    /// Claims a key. [`Output::Claimed`] follows within [`CONFIRM_TIMEOUT`](crate::CONFIRM_TIMEOUT).
+    /// Takes the result of an [`Output::Check`], with a few words about a failure, which all members get to see.
+    pub fn handle_check(&mut self, run: CheckRun, result: Result<(), String>, now: Now) {
+        self.work.handle_check(run, result, now.instant);
+    }
+
+    /// Bars this member from work for a reason that no check shows, or lifts that.
+    pub fn set_obstruction(&mut self, reason: Option<String>) {
+        self.work.set_obstruction(reason);
+    }
+
+    /// Like [`Group::step_down`], but with fixed voters it prefers an heir that can work. There any member can name the
+    /// heir, whose rest then ends.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Group::step_down`], or the heir must not work.
+    pub fn step_down(&mut self, heir: Option<&str>, now: Now) -> Result<(), StepDownError> {
+        self.work.step_down(heir, &mut self.group, &mut self.outbox, now)
+    }
+
+    /// Leaves the group, as [`Group::leave`] does. The others remember how its work has gone.
+    pub fn leave(&mut self, now: Now) {
+        self.work.leave(&self.guards, &self.group, &mut self.outbox, now.instant);
+        self.group.leave(now);
+    }
+
+    /// Claims a key. [`Output::Claimed`] follows within the [`confirm_timeout`](crate::confirm_timeout).
     pub fn claim(&mut self, request: u64, key: RunKey, now: Now) {
-        if let Err(error) = self.claims.claim(request, key, &mut self.group, now) {
+        if let Err(error) = self.claims.claim(request, key, &self.group, now.instant) {
             self.outbox.push_back(Output::Claimed(request, Err(error)));
         }
+    }
+
+    /// Records that the caller of a claim knows that it has won. Later claims of the key wait for this.
+    pub fn begin_run(&mut self, claim: u64) {
+        self.claims.begin(claim, &self.group);
+    }
+
+    /// Like [`end_run`](Self::end_run), for the [winning](crate::Verdict::Won) claim of an earlier run of this member.
+    pub fn end_earlier_run(&mut self, claim: (RunKey, MessageId), state: RunState, request: u64) {
+        self.claims.report_end(claim, Some(state), Some(request));
     }
 
     /// Records how the run of a claim has ended; without a state it never began, and the key is free again. If there is a
@@ -229,6 +280,16 @@ impl Member {
         &self.group
     }
 
+    /// Returns who does the group's work, or why nobody does.
+    pub fn work(&self, now: Instant) -> WorkStatus {
+        self.work.status(&self.group, now)
+    }
+
+    /// Returns true while the leader, here or elsewhere, waits for its work to stop before it hands over.
+    pub fn is_leader_releasing(&self) -> bool {
+        self.work.is_leader_releasing(&self.group)
+    }
+
     /// Returns the chat.
     pub fn chat(&self) -> &Chat {
         self.chat.get()
@@ -236,10 +297,12 @@ impl Member {
 
     /// Runs the first step of the polling order that has work. Returns true if another step may have some by now.
     fn step(&mut self, now: Now) -> bool {
-        let Self { group, chat, guards, claims, requests, replica, retention, outbox } = self;
+        let Self { group, chat, work, guards, claims, requests, replica, retention, outbox } = self;
         let output = group.poll_output();
         while let Some(extension) = group.poll_extension() {
-            let is_taken = replica.as_mut().is_some_and(|replica| replica.handle_extension(&extension));
+            let is_taken = work.handle_extension(&extension, outbox, now.instant)
+                || claims.handle_extension(&extension, outbox, now)
+                || replica.as_mut().is_some_and(|replica| replica.handle_extension(&extension));
             if !is_taken {
                 chat.handle_extension(extension, outbox, now.instant);
             }
@@ -256,14 +319,13 @@ impl Member {
         }
         let has_worked = !outbox.is_empty()
             || chat.poll(group, outbox, now)
+            || work.poll(guards, group, outbox, now)
             || guards.poll(group, outbox, now)
             || replica.as_mut().is_some_and(|replica| replica.poll(group, outbox, now))
             || requests.poll(group, outbox, now)
-            || claims.append_end(group, now);
+            || claims.poll(group, outbox, now);
         if !has_worked {
             let output = None
-                .or_else(|| claims.poll_verdict(group, now.instant).map(|(id, verdict)| Output::Claimed(id, verdict)))
-                .or_else(|| claims.poll_ended(group).map(Output::RunEnded))
                 .or_else(|| retention.as_mut()?.poll(now.instant).then_some(Output::MeasureLog))
                 .or_else(|| group.poll_duty().map(Output::Duty))
                 .or_else(|| group.poll_displaced().map(Output::ReadDisplaced));

@@ -13,6 +13,7 @@ use overlay::PeerId;
 
 use crate::claims::{ClaimError, Verdict};
 use crate::task::Task;
+use crate::work::CheckRun;
 
 pub(crate) type Outbox = VecDeque<Output>;
 
@@ -51,6 +52,8 @@ pub enum Output {
     /// The new end of all guards, or `None` to end them now. If they have lapsed meanwhile, which their holders may have
     /// seen, leave them so and call [`group::Group::forfeit_lease`].
     ExtendGuards(Option<Instant>),
+    /// A check to run: see [`Member::handle_check`](crate::Member::handle_check).
+    Check(CheckRun),
     /// The outcome of a [claim](crate::Member::claim).
     Claimed(u64, Result<Verdict, ClaimError>),
     /// The group has confirmed the [end of a run](crate::Member::end_run).

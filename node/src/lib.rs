@@ -79,7 +79,8 @@ pub use crate::status::reports::{Details, Disk, Report};
 pub use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 pub use crate::transfer::files::{Download, FileError};
 pub use ::group::service::{
-    Obstacle, Run, RunKey, RunKeyError, RunState, StepDownError, Tag, TagError, Tags, VoterCountError,
+    Level, Obstacle, Run, RunKey, RunKeyError, RunState, StepDownError, Tag, TagError, Tags, Unready, UpgradeError,
+    VoterCountError,
 };
 pub use ::group::{
     AllowError, AppendError, BacklogFull, ByeReason, CalcError, CastError, Delivery, Ended, Entry, Event,
@@ -94,6 +95,7 @@ pub use chat::{
 };
 pub use history::{Index, MessageId};
 pub use member::ClaimError;
+pub use member::work::{MemberWork, WorkState, WorkStatus};
 pub use overlay::{Address, PeerId};
 pub use secure::{Secret, SecretId, Secrets};
 pub use store::{Aside, Displaced, Keep, OpenError, Shortage, Syncs, Unusable, backup, file_id, lock};
@@ -105,13 +107,14 @@ pub mod fuzz {
     pub use crate::admission::input::fuzz as input;
     pub use crate::gateway::fuzz::gateway;
 
-    /// Reads any bytes as a snapshot of state, and as a tag.
+    /// Reads any bytes as a snapshot of state, as a candidacy for work, and as a tag.
     ///
     /// # Panics
     ///
     /// An accepted tag could break the line that shows it.
     pub fn services(bytes: &[u8]) {
         store::state::fuzz(bytes);
+        member::work::fuzz(bytes);
         let mut tags = crate::Tags::default();
         let _ = String::from_utf8_lossy(bytes).parse().and_then(|tag| tags.insert(tag));
         assert!(!tags.to_string().contains(char::is_control));

@@ -7,17 +7,22 @@ use futures::channel::oneshot;
 use futures::task::AtomicWaker;
 use group::service::RunState;
 use history::{Ballot, MessageId};
+use member::work::Failure;
 use overlay::{PeerId, Unreachable};
 
-/// Their queue has no bound of its own: each user, guard and claim ends once, and each private message has one outcome.
+/// Their queue has no bound of its own: each user, guard, wait and claim ends once, and each private message has one outcome.
 #[derive(Debug)]
 pub(crate) enum Notice {
     /// The end of a user, its reason, and the caller that waits for it.
     Gone { id: PeerId, why: Unreachable, caller: Option<oneshot::Sender<()>> },
     /// The outcome of a private message from this peer. `taken` is true if the program accepted it.
     Handed { sender: PeerId, id: MessageId, taken: bool },
-    /// A guard of the lease with this ballot is dropped.
-    GuardDropped(Ballot<PeerId>),
+    /// A guard of the lease with this ballot is dropped, perhaps because its work has failed.
+    GuardDropped(Ballot<PeerId>, Option<Failure>),
+    /// A caller no longer waits for a guard.
+    WaitEnded,
+    /// The holder of a claim knows that it has won.
+    TurnBegun(u64),
     /// The holder of a claim has dropped it. The state is that of its run, if it had begun.
     TurnDropped { claim: u64, state: Option<RunState> },
 }

@@ -124,6 +124,8 @@ async fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
             },
             event = events.next() => match event {
                 Some(node::Event::Leader(Some(leader))) => println!("{} leads", leader.name),
+                Some(node::Event::Disk { trouble: Some(trouble) }) => eprintln!("kv: the disk takes no writes: {trouble}"),
+                Some(node::Event::Disk { trouble: None }) => eprintln!("kv: the disk takes writes again"),
                 Some(_) => {}
                 None => return Err("this member is no longer in its group".into()),
             },

@@ -1,21 +1,37 @@
 //! This member's claims of keys that run once, from the request to the recorded end of the run.
+//!
+//! A claim that times out is withdrawn, but may still be confirmed, ahead of its withdrawal. So a claim that finds its key
+//! taken has not lost yet. It waits until the other run has begun, and tries again if the key becomes free instead.
+
+mod clocks;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
-use group::service::{Run, RunKey, RunState};
-use group::{BacklogFull, Ended, Group, Now};
+use group::extension::Extension;
+use group::service::{Level, Run, RunKey, RunState};
+use group::{BacklogFull, Ended, Group, Name, Now};
 use history::MessageId;
 use thiserror::Error;
 
-/// The longest wait for the confirmation of a claim, or of the end of a run.
-pub const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
+use self::clocks::{Message, Survey};
+use crate::envelope::{self, TAG_CLOCK};
+use crate::output::{Outbox, Output};
+
+/// The least wait for the confirmation of a claim, or of the end of a run.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The longest wait for another claim's withdrawal at level 1, whose log does not say when a run has begun.
+const LINGER: Duration = Duration::from_secs(1);
+
+/// The number of confirmed claims that leave a key free, after which the record must be full.
+const MAX_ATTEMPTS: u8 = 3;
 
 /// The log's verdict on a claim.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// The caller is the only runner.
-    Won,
+    /// The caller is the only runner, by the claim with this id.
+    Won(MessageId),
     /// Another caller was first, at this or another member.
     Taken(Run),
 }
@@ -28,8 +44,11 @@ pub enum ClaimError {
     #[error("running once needs a group with fixed voters: start every member with --voters N and --data-dir")]
     NeedsVoters,
     /// The claim was not confirmed in time.
-    #[error("no quorum confirmed the claim within {} s, so nothing was run", CONFIRM_TIMEOUT.as_secs())]
+    #[error("no quorum confirmed the claim in time, so nothing was run")]
     NoQuorum,
+    /// The claim of this member was first, but it has neither begun its run nor withdrawn.
+    #[error("{0} claimed the key first, but has not said whether it runs it, so nothing was run here")]
+    Undecided(Name),
     /// The group remembers as many keys as it can, and all are recent.
     #[error("the group has had too many keys within the last hour, so nothing was run")]
     Full,
@@ -42,71 +61,191 @@ pub enum ClaimError {
 }
 
 /// A key, and the entry that claims it.
-type Claim = (RunKey, MessageId);
+pub(crate) type Claim = (RunKey, MessageId);
 
-/// The group confirms a member's entries in their order, so only the front of each queue needs a look.
+/// Returns the longest wait for a confirmation: long enough to notice that the leader hangs, and to elect another.
+pub fn confirm_timeout(group: &Group) -> Duration {
+    CONFIRM_TIMEOUT.max(group.patience() * 3)
+}
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Claims {
-    /// The claims that have won or may still win, by the number of their request.
-    open: BTreeMap<u64, Claim>,
-    /// The requests that wait for a verdict, each with its deadline.
-    unconfirmed: VecDeque<(Instant, u64, Claim)>,
-    /// The ends that wait for room in the backlog.
-    unsent_ends: VecDeque<(Claim, Option<RunState>, Option<u64>)>,
-    /// The requests that wait until the entry of an end is confirmed.
+    /// The requests that wait for a verdict.
+    pending: BTreeMap<u64, Pending>,
+    /// The claims that have won, and whose runs have not ended.
+    won: BTreeMap<u64, Claim>,
+    /// The news of runs that waits for room in the backlog.
+    unsent: VecDeque<(Claim, News)>,
+    /// The requests that wait until the entry of an end is confirmed. The group confirms them in this order.
     unconfirmed_ends: VecDeque<(u64, MessageId)>,
+    /// The number of the last survey.
+    surveys: u64,
+}
+
+#[derive(Clone, Debug)]
+struct Pending {
+    key: RunKey,
+    stage: Stage,
+    attempts: u8,
+    /// `None` once the caller has given up.
+    deadline: Option<Instant>,
+}
+
+#[derive(Clone, Debug)]
+enum Stage {
+    New,
+    Dating(Survey),
+    Confirming(MessageId),
+    /// Another claim was first, as this member has known since this time.
+    Watching(Instant),
+}
+
+#[derive(Clone, Copy, Debug)]
+enum News {
+    Begun,
+    /// How it has ended, and the request that waits for the confirmation.
+    Ended(Option<RunState>, Option<u64>),
 }
 
 impl Claims {
-    pub(crate) fn claim(&mut self, request: u64, key: RunKey, group: &mut Group, now: Now) -> Result<(), ClaimError> {
+    /// `seed` keeps an answer to an earlier run from fitting.
+    pub(crate) fn new(seed: u64) -> Self {
+        Self { surveys: seed >> 1, ..Self::default() }
+    }
+
+    pub(crate) fn claim(&mut self, request: u64, key: RunKey, group: &Group, now: Instant) -> Result<(), ClaimError> {
         group.charter().ok_or(ClaimError::NeedsVoters)?;
-        let claim = (key, group.claim(key, now)?);
-        self.open.insert(request, claim);
-        self.unconfirmed.push_back((now.instant + CONFIRM_TIMEOUT, request, claim));
+        let deadline = Some(now + confirm_timeout(group));
+        self.pending.insert(request, Pending { key, stage: Stage::New, attempts: 0, deadline });
         Ok(())
     }
 
+    pub(crate) fn begin(&mut self, claim: u64, group: &Group) {
+        let claim = self.won.get(&claim).filter(|_| group.level() >= Level::TWO);
+        self.unsent.extend(claim.map(|claim| (*claim, News::Begun)));
+    }
+
     pub(crate) fn end(&mut self, claim: u64, state: Option<RunState>, request: Option<u64>) {
-        self.unsent_ends.extend(self.open.remove(&claim).map(|claim| (claim, state, request)));
+        self.pending.entry(claim).and_modify(|pending| pending.deadline = None);
+        if let Some(claim) = self.won.remove(&claim) {
+            self.report_end(claim, state, request);
+        }
+    }
+
+    pub(crate) fn report_end(&mut self, claim: Claim, state: Option<RunState>, request: Option<u64>) {
+        self.unsent.push_back((claim, News::Ended(state, request)));
+    }
+
+    /// Returns true if the input concerns nobody else.
+    pub(crate) fn handle_extension(&mut self, extension: &Extension, outbox: &mut Outbox, now: Now) -> bool {
+        match envelope::read(extension, TAG_CLOCK) {
+            Some((from, Message::Ask(number))) => {
+                envelope::send(vec![from], TAG_CLOCK, &Message::Time(number, now.wall), outbox);
+            }
+            Some((from, Message::Time(number, time))) => {
+                for pending in self.pending.values_mut() {
+                    if let Stage::Dating(survey) = &mut pending.stage {
+                        survey.handle_answer(from, number, time);
+                    }
+                }
+            }
+            None => return false,
+        }
+        true
+    }
+
+    /// Takes each claim as far as it can go, and appends the news of runs. Returns true if anything has happened.
+    pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+        let unconfirmed = group.unconfirmed();
+        let mut pending = std::mem::take(&mut self.pending);
+        pending.retain(|request, pending| {
+            let Some(verdict) = self.advance(pending, group, outbox, now).transpose() else { return true };
+            if let Ok(Verdict::Won(id)) = verdict {
+                self.won.insert(*request, (pending.key, id));
+            }
+            outbox.push_back(Output::Claimed(*request, verdict));
+            false
+        });
+        self.pending = pending;
+        while self.append_news(group, now) {}
+        while let Some((request, _)) = self.unconfirmed_ends.front().filter(|(_, id)| group.has_confirmed(*id)) {
+            outbox.push_back(Output::RunEnded(*request));
+            self.unconfirmed_ends.pop_front();
+        }
+        !outbox.is_empty() || group.unconfirmed() != unconfirmed
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        self.unconfirmed.front().map(|(deadline, ..)| *deadline)
+        let dues = self.pending.values().flat_map(|pending| match &pending.stage {
+            Stage::Dating(survey) => [pending.deadline, survey.poll_timeout()],
+            _ => [pending.deadline, None],
+        });
+        dues.flatten().min()
     }
 
-    /// Returns the next request whose claim is confirmed or has timed out, with its outcome.
-    pub(crate) fn poll_verdict(&mut self, group: &Group, now: Instant) -> Option<(u64, Result<Verdict, ClaimError>)> {
-        let &(deadline, request, (key, id)) = self.unconfirmed.front()?;
-        let verdict = if group.has_confirmed(id) {
-            let run = group.run(key).ok_or(ClaimError::Full);
-            run.map(|run| if run.claim == id { Verdict::Won } else { Verdict::Taken(run) })
-        } else if deadline <= now {
-            // The claim may still be confirmed, and must not hold the key then.
-            self.end(request, None, None);
-            Err(ClaimError::NoQuorum)
-        } else {
-            return None;
-        };
-        if verdict != Ok(Verdict::Won) {
-            self.open.remove(&request);
+    /// Returns the verdict on a claim, once there is one.
+    fn advance(
+        &mut self,
+        pending: &mut Pending,
+        group: &mut Group,
+        outbox: &mut Outbox,
+        now: Now,
+    ) -> Result<Option<Verdict>, ClaimError> {
+        let (key, is_late) = (pending.key, pending.deadline.is_none_or(|deadline| deadline <= now.instant));
+        loop {
+            pending.stage = match &mut pending.stage {
+                Stage::Confirming(id) if is_late && (pending.deadline.is_none() || !group.has_confirmed(*id)) => {
+                    // The claim may still be confirmed, and must not hold the key then.
+                    self.report_end((key, *id), None, None);
+                    return Err(ClaimError::NoQuorum);
+                }
+                Stage::New | Stage::Dating(_) if is_late => return Err(ClaimError::NoQuorum),
+                Stage::New if group.level() < Level::TWO => Stage::Confirming(group.claim(key, now)?),
+                Stage::New => {
+                    self.surveys += 1;
+                    Stage::Dating(Survey::new(self.surveys, group))
+                }
+                Stage::Dating(survey) => match survey.poll(group, outbox, now) {
+                    Some(time) => Stage::Confirming(group.claim_at(key, time, now)?),
+                    None => return Ok(None),
+                },
+                Stage::Confirming(id) if !group.has_confirmed(*id) => return Ok(None),
+                Stage::Confirming(id) => match group.run(key) {
+                    Some(run) if run.claim == *id => return Ok(Some(Verdict::Won(*id))),
+                    Some(_) => Stage::Watching(now.instant),
+                    None if pending.attempts + 1 == MAX_ATTEMPTS => return Err(ClaimError::Full),
+                    None => {
+                        pending.attempts += 1;
+                        Stage::New
+                    }
+                },
+                Stage::Watching(since) => match group.run(key) {
+                    Some(run) if is_settled(&run, key, *since, group, now) => return Ok(Some(Verdict::Taken(run))),
+                    Some(run) if is_late => return Err(ClaimError::Undecided(run.runner)),
+                    Some(_) => return Ok(None),
+                    None => Stage::New,
+                },
+            };
         }
-        self.unconfirmed.pop_front();
-        Some((request, verdict))
     }
 
-    /// Returns the next request whose end of a run is confirmed.
-    pub(crate) fn poll_ended(&mut self, group: &Group) -> Option<u64> {
-        let (request, _) = *self.unconfirmed_ends.front().filter(|(_, id)| group.has_confirmed(*id))?;
-        self.unconfirmed_ends.pop_front();
-        Some(request)
-    }
-
-    /// Appends the next end of a run, if the backlog has room. Returns true if it did.
-    pub(crate) fn append_end(&mut self, group: &mut Group, now: Now) -> bool {
-        let Some(&(claim, state, request)) = self.unsent_ends.front() else { return false };
-        let Ok(id) = group.end_run(claim, state, now) else { return false };
-        self.unsent_ends.pop_front();
+    /// Appends the next news of a run, if the backlog has room. Returns true if it did.
+    fn append_news(&mut self, group: &mut Group, now: Now) -> bool {
+        let Some(&(claim, news)) = self.unsent.front() else { return false };
+        let (appended, request) = match news {
+            News::Begun => (group.begin_run(claim, now), None),
+            News::Ended(state, request) => (group.end_run(claim, state, now), request),
+        };
+        let Ok(id) = appended else { return false };
+        self.unsent.pop_front();
         self.unconfirmed_ends.extend(request.map(|request| (request, id)));
         true
     }
+}
+
+/// Returns true if another claim's run will not be withdrawn for lack of time. At level 1 that is a guess: a withdrawal
+/// would be among the unconfirmed entries.
+fn is_settled(run: &Run, key: RunKey, watched_since: Instant, group: &Group, now: Now) -> bool {
+    let guess = || group.unconfirmed() == 0 || watched_since + LINGER <= now.instant;
+    run.state != RunState::Running || group.has_begun(key).unwrap_or_else(guess)
 }

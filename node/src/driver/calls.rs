@@ -68,14 +68,27 @@ impl Context<'_> {
     }
 
     pub(crate) fn findings(&self) -> Vec<Finding> {
-        monitor::findings(self.member.group(), self.outputs.mesh())
+        monitor::findings(self.member, self.outputs.mesh(), self.now)
     }
 
     pub(crate) fn details(&self) -> Details {
         let version = |member: Member| Some((member.name, self.member.group().version_of(member.id)?.to_owned()));
         let versions = self.member.group().members().into_iter().filter_map(version).collect();
-        let fixed_voters = self.member.group().history().log().fixed_voters();
-        Details { versions, disk: self.outputs.storage.as_ref().map(Storage::details), fixed_voters }
+        let (group, log) = (self.member.group(), self.member.group().history().log());
+        let names = |mut voters: Vec<PeerId>| {
+            voters.sort_by_key(|voter| group.name_of(*voter));
+            voters.into_iter().map(|voter| group.name_of(voter)).collect()
+        };
+        let mut failed = log.missing_voters();
+        failed.retain(|voter| group.conditions().get(voter).is_some_and(|condition| condition.has_slow_disk));
+        Details {
+            versions,
+            disk: self.outputs.storage.as_ref().map(Storage::details),
+            fixed_voters: log.fixed_voters(),
+            level: group.charter().map(|_| group.level()),
+            voter_names: names(log.voters()),
+            failed_voters: names(failed),
+        }
     }
 
     /// Looks up messages, hidden ones included. The caller waits for the disk or the search, and the driver does not.

@@ -40,6 +40,8 @@ pub(super) enum Input {
     Machine(machine::Input),
     /// The outcome of a request that this member carried out as the leader.
     Served(PeerId, u64, group::Done),
+    /// The result of a health check.
+    Checked(member::work::CheckRun, Result<(), String>),
     /// No input, but something may be due or possible that was not before.
     Wake,
     /// The end of the application's handle.

@@ -1,4 +1,4 @@
-//! The parts beside the driver that serve the member's upper layers: transfers, guests, guards and the state machine.
+//! The parts beside the driver that serve the member's upper layers: transfers, guests, guards, checks and the state machine.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -6,6 +6,7 @@ use chat::Guests;
 use group::extension::Extension;
 use member::Output;
 
+use crate::services::checks::Checks;
 use crate::services::leading::Guards;
 use crate::services::machine;
 use crate::transfer::exchange::Exchange;
@@ -23,6 +24,7 @@ pub(crate) struct Shared {
 pub(crate) struct Layers {
     pub(crate) shared: Shared,
     pub(crate) guards: Guards,
+    pub(crate) checks: Checks,
     pub(crate) machine: Option<machine::Link>,
 }
 

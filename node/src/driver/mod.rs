@@ -171,10 +171,17 @@ impl Driver {
                 }
             }
             Input::Notice(Notice::Handed { sender, id, taken }) => member.group_mut().handle_handed(sender, id, taken),
-            Input::Notice(Notice::GuardDropped(ballot)) => member.handle_guard_dropped(ballot, now),
+            Input::Notice(Notice::GuardDropped(ballot, failure)) => member.handle_guard_dropped(ballot, failure, now),
+            Input::Notice(Notice::WaitEnded) => {
+                if !outputs.layers.guards.is_awaited() {
+                    member.cancel_guard();
+                }
+            }
+            Input::Checked(run, result) => member.handle_check(run, result, now),
+            Input::Notice(Notice::TurnBegun(claim)) => member.begin_run(claim),
             Input::Notice(Notice::TurnDropped { claim, state }) => member.end_run(claim, state, None),
             Input::Served(from, id, done) => member.group_mut().handle_done(from, id, done, now),
-            Input::HandleDropped => member.group_mut().leave(now),
+            Input::HandleDropped => member.leave(now),
             Input::Wake => {}
         }
     }
@@ -301,6 +308,11 @@ impl Driver {
             Output::ExtendGuards(until) if !self.outputs.layers.guards.extend(until) => group.forfeit_lease(now),
             // A member without a disk has nowhere to put it.
             Output::Duty(Duty::Store(_)) => group.handle_stored(now),
+            Output::Check(run) => {
+                if let Some(result) = self.outputs.layers.checks.run(run) {
+                    self.inputs.add(result.map(move |result| Input::Checked(run, result)));
+                }
+            }
             Output::Group(group::Output::Execute(task)) => {
                 self.inputs.add(self.handlers.run(task).map(|(from, id, done)| Input::Served(from, id, done)));
             }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use group::service::Level;
 use group::{Condition, Group, Listed, Now};
 use member::Member;
 use overlay::{Address, DialError, LinkHealth, PeerId, Refusal};
@@ -12,6 +13,7 @@ use tracing::warn;
 use transport::Mesh;
 
 use crate::status::diagnosis::{Finding, Host, diagnose};
+use crate::status::work;
 use crate::storage::Storage;
 
 /// The least time between two samples. They happen when the driver wakes anyway.
@@ -38,6 +40,8 @@ pub(crate) struct Monitor {
     other_versions: BTreeSet<Address>,
     /// The seed addresses that lead to this member itself.
     own_addresses: BTreeSet<Address>,
+    /// The last error of each seed address, from before this peer was a member.
+    seed_errors: BTreeMap<Address, DialError>,
 }
 
 impl Monitor {
@@ -62,12 +66,16 @@ impl Monitor {
         }
         if self.next_diagnosis <= Some(now.instant) {
             self.next_diagnosis = Some(now.instant + WARN_INTERVAL);
-            self.warn(findings(group, mesh).iter().filter(|finding| finding.is_warning_for(group.name())));
+            let (findings, me) = (findings(member, mesh, now), member.group().name());
+            self.warn(findings.iter().filter(|finding| finding.is_warning_for(me)));
         }
     }
 
     /// Notes the seeds that lead to this member, and warns once about each at which another protocol answers.
     pub(super) fn handle_seed_failed(&mut self, address: &Address, error: &DialError, is_member: bool) {
+        if !is_member {
+            self.seed_errors.insert(address.clone(), error.clone());
+        }
         match error {
             DialError::Refused(Refusal::Oneself) | DialError::OnlyOneself => {
                 _ = self.own_addresses.insert(address.clone())
@@ -81,6 +89,10 @@ impl Monitor {
 
     pub(crate) fn is_own(&self, address: &Address) -> bool {
         self.own_addresses.contains(address)
+    }
+
+    pub(crate) fn seed_error(&self, address: &Address) -> Option<&DialError> {
+        self.seed_errors.get(address)
     }
 
     fn is_slow(&mut self, syncs: &Syncs) -> bool {
@@ -132,7 +144,8 @@ fn condition(group: &Group, mesh: &Mesh, timeout: Duration) -> Condition {
 }
 
 /// Diagnoses the part of the group that this member reaches.
-pub(super) fn findings(group: &Group, mesh: &Mesh) -> Vec<Finding> {
+pub(super) fn findings(member: &Member, mesh: &Mesh, now: Now) -> Vec<Finding> {
+    let group = member.group();
     let (mut edges, indispensable) = (mesh.edges(), group.history().log().indispensable_voters());
     let host = |Listed { rank, name, address, .. }: Listed<'_>| {
         let host = Host {
@@ -145,5 +158,10 @@ pub(super) fn findings(group: &Group, mesh: &Mesh) -> Vec<Finding> {
         };
         Some((rank.peer, host))
     };
-    diagnose(&group.roster().filter_map(host).collect(), (!group.has_quorum()).then(|| group.missing_voters()))
+    let missing = (!group.has_quorum()).then(|| group.missing_voters());
+    let can_upgrade = group.level() < Level::LATEST && group.check_upgrade(now.instant).is_ok();
+    let mut findings = diagnose(&group.roster().filter_map(host).collect(), missing);
+    findings.extend(work::diagnose(&member.work(now.instant), can_upgrade));
+    findings.sort_by_key(|finding| finding.kind.urgency());
+    findings
 }

@@ -91,6 +91,7 @@ impl Outputs {
         match self.layers.carry_out(output)? {
             Output::Group(output) => return self.carry_out_for_group(output).map(Output::Group),
             Output::Duty(Duty::Refuse(peers)) => self.mesh.set_foreign(peers),
+            Output::Duty(Duty::RefuseOlder) => self.mesh.refuse_older(),
             Output::Annotated(message, annotation) => self.readers.push(Update::Annotated(message, annotation)),
             Output::Moving(event) => self.readers.push(Update::Moving(event)),
             Output::Lease(ballot, held) => self.readers.push(Update::Lease { fence: Fence(ballot), held }),

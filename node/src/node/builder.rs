@@ -1,5 +1,6 @@
 //! The settings that came after [`Config`] was frozen.
 
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use transport::runtime;
 use super::Node;
 use super::start::{StartMachine, start};
 use crate::events::Events;
+use crate::services::checks::Check;
 use crate::services::machine::{self, Replicated, StateMachine};
 use crate::settings::config::Config;
 use crate::settings::error::{BuildError, StartError};
@@ -55,7 +57,7 @@ impl Builder {
 
     /// Calls a function whenever the start waits for another reason. It must not block.
     pub fn on_obstacle(mut self, listener: impl Fn(&Obstacle) + Send + Sync + 'static) -> Self {
-        self.extras.on_obstacle = Some(Listener(Arc::new(listener)));
+        self.extras.on_obstacle = Some(Listener(Arc::new(move |obstacle, _| listener(obstacle))));
         self
     }
 
@@ -64,6 +66,33 @@ impl Builder {
     pub fn stop_after(mut self, time: Duration) -> Self {
         self.extras.stopping = time;
         self.extras.needs_voters.get_or_insert("a stopping time");
+        self
+    }
+
+    /// Lets this member work only while a check of its host passes. Until its first success, and after three failures in a
+    /// row, the member holds no lease and leaves the lead to others. It needs [`voters`](Self::voters).
+    ///
+    /// The check runs on a thread of its own every [`check_interval`](Self::check_interval), and fails if it takes longer
+    /// than that. All members get to see its error.
+    pub fn host_check<E: Display>(mut self, check: impl Fn() -> Result<(), E> + Send + Sync + 'static) -> Self {
+        self.extras.checks.host = Some(Check::new(move |_| check().map_err(|error| error.to_string())));
+        self.extras.needs_voters.get_or_insert("a host check");
+        self
+    }
+
+    /// Checks the running work, like [`host_check`](Self::host_check) but only while a [guard](Node::leading) is held. After
+    /// three failures in a row the guard is lost, and the member rests. Failures count only after a first success, or after
+    /// a minute.
+    pub fn job_check<E: Display>(mut self, check: impl Fn() -> Result<(), E> + Send + Sync + 'static) -> Self {
+        self.extras.checks.job = Some(Check::new(move |_| check().map_err(|error| error.to_string())));
+        self.extras.needs_voters.get_or_insert("a job check");
+        self
+    }
+
+    /// Sets the time between the starts of two checks, and so the limit of each: from 10 ms to an hour, by default 2 s.
+    pub fn check_interval(mut self, interval: Duration) -> Self {
+        self.extras.check_interval = Some(interval);
+        self.extras.needs_voters.get_or_insert("a check interval");
         self
     }
 

@@ -3,7 +3,8 @@
 use futures::channel::oneshot;
 use group::Ended;
 use group::service::{Run, RunKey, RunState};
-use member::{CONFIRM_TIMEOUT, ClaimError, Verdict};
+use history::MessageId;
+use member::{ClaimError, Verdict, confirm_timeout};
 use transport::runtime;
 
 use super::Node;
@@ -27,48 +28,92 @@ pub struct Turn {
     node: Node,
     /// The number of the claim's request, until its end is on its way.
     claim: Option<u64>,
+    id: Option<MessageId>,
     has_begun: bool,
 }
 
 impl Node {
     /// Claims a key. Of all callers at all members, the log names one. The group remembers a key for 30 days, or until
-    /// 1,000 later ones push it out, which takes at least an hour.
+    /// 1,000 later ones push it out, which takes at least an hour. At [level](crate::Level) 1 a wrong clock or a long
+    /// pause between claims can shorten that.
     ///
     /// # Errors
     ///
     /// See [`ClaimError`].
     pub async fn claim(&self, key: RunKey) -> Result<Claim, ClaimError> {
+        let mut claim = self.claim_without_beginning(key).await?;
+        if let Claim::Won(turn) = &mut claim {
+            turn.begin();
+        }
+        Ok(claim)
+    }
+
+    /// Like [`claim`](Self::claim), but the turn is withdrawn if it is dropped before [`Turn::begin`].
+    pub(crate) async fn claim_without_beginning(&self, key: RunKey) -> Result<Claim, ClaimError> {
         let (node, (reply, verdict)) = (self.clone(), oneshot::channel::<Result<Verdict, ClaimError>>());
         let claimed = self.call(move |cx| {
             let claim = cx.outputs.replies.add(reply);
             cx.member.claim(claim, key, cx.now);
             // Dropped before it has begun, the turn withdraws the claim.
-            Turn { node, claim: Some(claim), has_begun: false }
+            Turn { node, claim: Some(claim), id: None, has_begun: false }
         });
         let mut turn = claimed.await?;
         match verdict.await.map_err(|_| Ended)?? {
             Verdict::Taken(run) => return Ok(Claim::Taken(run)),
-            Verdict::Won => turn.has_begun = true,
+            Verdict::Won(id) => turn.id = Some(id),
         }
         Ok(Claim::Won(turn))
+    }
+
+    /// Records the exit code of a run whose [`Turn`] is gone, because its member has restarted meanwhile. `claim` is the
+    /// turn's [id](Turn::id). Returns true if the group has confirmed that in time, and the key still belongs to that claim.
+    pub async fn finish_run(&self, key: RunKey, claim: MessageId, code: u8) -> bool {
+        let state = RunState::Finished(code);
+        let is_confirmed =
+            self.confirm_end(move |member, request| member.end_earlier_run((key, claim), state, request));
+        is_confirmed.await
+            && self.call(move |cx| cx.member.group().run(key).map(|run| run.claim)).await == Ok(Some(claim))
+    }
+
+    /// Gives the member the end of a run with the number of a request. Returns true if that is confirmed in time.
+    async fn confirm_end(&self, end: impl FnOnce(&mut member::Member, u64) + Send + 'static) -> bool {
+        let (reply, confirmed) = oneshot::channel::<()>();
+        let begin = move |cx: Context<'_>| {
+            end(cx.member, cx.outputs.replies.add(reply));
+            confirm_timeout(cx.member.group())
+        };
+        let Ok(limit) = self.call(begin).await else { return false };
+        runtime::timeout(limit, confirmed).await == Some(Ok(()))
     }
 }
 
 impl Turn {
-    /// Records that the work has ended with an exit code. Returns true if the group has confirmed that within 5 s.
+    /// Returns the id of the claim that won, for [`Node::finish_run`].
+    pub fn id(&self) -> MessageId {
+        self.id.expect("a caller gets only turns that have won")
+    }
+
+    /// Notes that the runner knows that it has won, so the key stays taken whatever becomes of the run.
+    pub(crate) fn begin(&mut self) {
+        if let Some(claim) = self.claim.filter(|_| !std::mem::replace(&mut self.has_begun, true)) {
+            self.node.users.notices.send(Notice::TurnBegun(claim));
+        }
+    }
+
+    /// Records that the work has ended with an exit code. Returns true if the group has confirmed that within 5 s, or
+    /// three timeouts if that is longer.
     pub async fn finish(self, code: u8) -> bool {
         self.end(Some(RunState::Finished(code))).await
     }
 
-    /// Frees the key, because the work could not begin. Returns true if the group has confirmed that within 5 s.
+    /// Frees the key, because the work could not begin. Returns true if the group has confirmed that in the same time.
     pub async fn withdraw(self) -> bool {
         self.end(None).await
     }
 
     async fn end(mut self, state: Option<RunState>) -> bool {
         let Some(claim) = self.claim.take() else { return false };
-        let end = move |cx: Context<'_>, reply| cx.member.end_run(claim, state, Some(cx.outputs.replies.add(reply)));
-        runtime::timeout(CONFIRM_TIMEOUT, self.node.ask(end)).await == Some(Ok(()))
+        self.node.confirm_end(move |member, request| member.end_run(claim, state, Some(request))).await
     }
 }
 

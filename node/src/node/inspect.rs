@@ -1,6 +1,8 @@
 //! What a member reports about itself and its group.
 
+use group::service::Unready;
 use group::{Ended, Name};
+use member::work::WorkStatus;
 
 use super::Node;
 use crate::services::handlers::Fence;
@@ -25,6 +27,24 @@ impl Node {
     /// This member has left.
     pub async fn details(&self) -> Result<Details, Ended> {
         self.call(|cx| cx.details()).await
+    }
+
+    /// Returns who does the group's work, or why nobody does, and the state of each member.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn work(&self) -> Result<WorkStatus, Ended> {
+        self.call(|cx| cx.member.work(cx.now.instant)).await
+    }
+
+    /// Returns why a rollout must not go on to the next host yet, or `None` if this member is ready.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn unready(&self) -> Result<Option<Unready>, Ended> {
+        self.call(|cx| cx.member.group().readiness(cx.now.instant).err()).await
     }
 
     /// Returns the fencing token if this member holds the leader's lease at this moment. No two members of one history

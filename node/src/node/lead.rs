@@ -1,15 +1,17 @@
-//! The lead as services use it: the guard of the lease, stepping down, and the tags by which clients find the leader.
+//! The lead as services use it: the guard of the lease, stepping down, tags, and the level of the group.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use group::service::{StepDownError, Tags};
-use group::{Ended, Leader};
+use group::service::{Level, StepDownError, Tags, UpgradeError};
+use group::{Ended, Leader, Name};
+use member::confirm_timeout;
 use overlay::PeerId;
 use transport::runtime;
 
 use super::Node;
-use crate::services::leading::Leading;
+use crate::driver::Context;
+use crate::services::leading::{Leading, Wait};
 
 /// The pause between two looks at a handover.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
@@ -23,6 +25,9 @@ impl Node {
     ///
     /// In a group with [fixed voters](crate::Builder::voters), no two members have a valid guard at once, provided that
     /// their clocks drift by less than 2 %. Any other group can found a second history, which has a leader of its own.
+    ///
+    /// A member that holds or waits for a guard has *work*. With fixed voters the lead goes to the highest-ranked member
+    /// that has work and can do it: see [`Leading::fail`] and [`Builder::host_check`](crate::Builder::host_check).
     ///
     /// ```no_run
     /// # async fn serve(node: node::Node) -> Result<(), node::Ended> {
@@ -38,37 +43,43 @@ impl Node {
     ///
     /// This member has left.
     pub async fn leading(&self) -> Result<Leading, Ended> {
+        let _wait = Wait(self.users.notices.clone());
         self.ask(|cx, reply| {
             cx.outputs.layers.guards.await_next(reply);
-            cx.member.request_guard();
+            if cx.outputs.layers.guards.is_awaited() {
+                cx.member.request_guard();
+            }
         })
         .await
     }
 
-    /// Hands the lead over to the member called `heir`, or to the highest-ranked other one, and returns the new leader.
+    /// Hands the lead over to the member called `heir`, or to the best other one, and returns the new leader.
     /// It first waits until the [guards](Self::leading) are dropped or have expired.
     ///
-    /// This member leads again only when the lead falls vacant. A named heir keeps the lead against all present members.
+    /// This member leads again only when the lead falls vacant. A named heir keeps the lead against all present members,
+    /// as long as it can do the work. With fixed voters any member can name the heir, whose rest then ends.
     ///
     /// # Errors
     ///
-    /// This member does not lead, there is no such successor, or nobody took over.
+    /// This member does not lead, there is no such successor or it must not work, or nobody took over.
     pub async fn step_down(&self, heir: Option<&str>) -> Result<Leader, StepDownError> {
-        let heir = heir.map(str::to_owned);
-        self.call(move |cx| cx.member.group_mut().step_down(heir.as_deref(), cx.now)).await??;
-        while self.call(|cx| cx.member.group().is_releasing()).await? {
+        let (name, key) = (heir.map(str::to_owned), heir.map(Name::key_of));
+        let begin = move |cx: Context<'_>| {
+            cx.member.step_down(name.as_deref(), cx.now).map(|()| cx.member.group().leader().map(|leader| leader.id))
+        };
+        let former = self.call(begin).await??;
+        let mut deadline = Instant::now() + SUCCESSION_TIMEOUT;
+        loop {
+            let look = |cx: Context<'_>| (cx.member.is_leader_releasing(), cx.member.group().recorded_leader());
+            match self.call(look).await? {
+                (true, _) => deadline = Instant::now() + SUCCESSION_TIMEOUT,
+                (_, Some(leader)) if Some(leader.id) != former || Some(leader.name.key()) == key => return Ok(leader),
+                (_, Some(leader)) if leader.me => return Err(StepDownError::Declined),
+                _ if deadline <= Instant::now() => return Err(StepDownError::Declined),
+                _ => {}
+            }
             runtime::sleep(LOOK_INTERVAL).await;
         }
-        let elected = async {
-            loop {
-                match self.leader().await? {
-                    Some(leader) => return Ok::<_, Ended>(leader),
-                    None => runtime::sleep(LOOK_INTERVAL).await,
-                }
-            }
-        };
-        let leader = runtime::timeout(SUCCESSION_TIMEOUT, elected).await.transpose()?;
-        leader.filter(|leader| !leader.me).ok_or(StepDownError::Declined)
     }
 
     /// Returns the tags of this member and of those in reach, as far as they have any.
@@ -80,20 +91,45 @@ impl Node {
         self.call(|cx| cx.member.group().tags().clone()).await
     }
 
-    /// Returns the name of another member that leads without being a voter.
+    /// Bars this member from work for a reason that no check shows, or lifts that.
     #[cfg(feature = "cli")]
-    pub(crate) async fn leading_outsider(&self) -> Result<Option<group::Name>, Ended> {
-        self.call(|cx| {
-            let is_outsider =
-                |leader: &&Leader| !leader.me && !cx.member.group().history().log().voters().contains(&leader.id);
-            cx.member.group().leader().filter(is_outsider).map(|leader| leader.name.clone())
+    pub(crate) async fn set_obstruction(&self, reason: Option<String>) -> Result<(), Ended> {
+        self.call(|cx| cx.member.set_obstruction(reason)).await
+    }
+
+    /// Ends the lease of a guard that is still valid, so that the next one has a greater token.
+    #[cfg(feature = "cli")]
+    pub(crate) async fn forfeit(&self, guard: Leading) -> Result<(), Ended> {
+        self.call(move |cx| {
+            if guard.is_valid() {
+                cx.member.group_mut().forfeit_lease(cx.now);
+            }
         })
         .await
     }
 
+    /// Raises a group with fixed voters to the latest [`Level`], and returns that. There is no way back: from then on
+    /// version 0.1.1 can neither join the group nor open its data directories.
+    ///
+    /// # Errors
+    ///
+    /// See [`UpgradeError`].
+    pub async fn upgrade(&self) -> Result<Level, UpgradeError> {
+        let begin =
+            |cx: Context<'_>| cx.member.group_mut().upgrade(cx.now).map(|()| confirm_timeout(cx.member.group()));
+        let deadline = Instant::now() + self.call(begin).await??;
+        while self.call(|cx| cx.member.group().level()).await? < Level::LATEST {
+            if deadline <= Instant::now() {
+                return Err(UpgradeError::Unconfirmed);
+            }
+            runtime::sleep(LOOK_INTERVAL).await;
+        }
+        Ok(Level::LATEST)
+    }
+
     /// Returns true if the voters are fixed, and those in reach are a majority only with the member of this name.
     #[cfg(feature = "cli")]
-    pub(crate) async fn needs_vote_of(&self, name: group::Name) -> Result<bool, Ended> {
+    pub(crate) async fn needs_vote_of(&self, name: Name) -> Result<bool, Ended> {
         self.call(move |cx| {
             let (log, members) = (cx.member.group().history().log(), cx.member.group().members());
             let stays = |voter| members.iter().any(|member| member.id == voter && member.name.key() != name.key());

@@ -411,7 +411,7 @@ impl Node {
         let _ = self
             .ask(move |cx, reply| {
                 cx.outputs.replies.await_end(reply);
-                cx.member.group_mut().leave(cx.now);
+                cx.member.leave(cx.now);
             })
             .await;
     }

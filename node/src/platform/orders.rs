@@ -17,6 +17,8 @@ pub(crate) enum Order {
         program: OsString,
         arguments: Vec<OsString>,
         variables: Vec<(String, OsString)>,
+        /// The fencing token, which the command gets as a variable too.
+        token: String,
         until: Duration,
         stop_after: Duration,
     },
@@ -24,15 +26,32 @@ pub(crate) enum Order {
     Stop,
 }
 
-/// Each start is answered by `Failed`, or by `Ended` after perhaps `Started`.
+/// Each start is answered by `Failed`, or by `Ended` after perhaps `Started` and `Stopping`.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Report {
     /// The command runs with this process id.
     Started(u32),
     /// The command could not be started, with this error number.
     Failed(i32),
-    /// No process of the command is left. `is_own` is true if it ended before anybody stopped it.
-    Ended { code: u8, is_own: bool },
+    /// What is left of the command is being stopped, and will be killed at this time.
+    Stopping(Duration),
+    /// No process of the command is left.
+    Ended { code: u8, cause: Cause },
+}
+
+/// Why a command has ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Cause {
+    /// Its member said so, or its deadline passed.
+    Stopped,
+    /// It ended by itself.
+    Exited,
+    /// It ended by itself, and left processes behind in its process group.
+    LeftChildren,
+    /// It ended by itself, and left processes behind outside of that group.
+    LeftDaemon,
+    /// The system suspended it, because it used the terminal from the background.
+    UsedTerminal,
 }
 
 /// One end of the connection.

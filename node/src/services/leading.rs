@@ -1,12 +1,15 @@
 //! The guard of the leader's lease.
 
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::fmt::Display;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use async_channel::{Receiver, Sender};
 use futures::channel::oneshot;
 use group::Lease;
+use member::work::Failure;
 use transport::{clock, runtime};
 
 use crate::notice::{Notice, Notices};
@@ -28,8 +31,12 @@ pub struct Leading(Arc<Guard>);
 struct Guard {
     fence: Fence,
     term: Arc<Term>,
+    failure: OnceLock<Failure>,
     notices: Notices,
 }
+
+/// A caller's wait for a guard. The driver learns when it ends, since a member that waits counts as having work.
+pub(crate) struct Wait(pub(crate) Notices);
 
 /// What all guards of one lease share.
 #[derive(Debug)]
@@ -69,6 +76,18 @@ impl Leading {
         while self.nap().await {}
     }
 
+    /// Drops the guard because the work has failed, for a reason that all members get to see. After three quick failures in
+    /// a row this member rests, and another gets the work. A panic that drops a guard counts as well.
+    ///
+    /// It takes effect once all clones are gone. A guard that is simply dropped counts as a success.
+    pub fn fail(self, reason: impl Display) {
+        self.end_with(Failure::Transient(format!("its work failed ({reason})")));
+    }
+
+    pub(crate) fn end_with(self, failure: Failure) {
+        self.0.failure.get_or_init(|| failure);
+    }
+
     /// Returns the end of the lease as an [uptime](clock::uptime), for another process. It errs on the early side.
     #[cfg(feature = "cli")]
     pub(crate) fn deadline(&self) -> Duration {
@@ -95,7 +114,14 @@ impl Term {
 
 impl Drop for Guard {
     fn drop(&mut self) {
-        self.notices.send(Notice::GuardDropped(self.fence.0));
+        let panic = || thread::panicking().then(|| Failure::Transient("its work panicked".into()));
+        self.notices.send(Notice::GuardDropped(self.fence.0, self.failure.take().or_else(panic)));
+    }
+}
+
+impl Drop for Wait {
+    fn drop(&mut self) {
+        self.0.send(Notice::WaitEnded);
     }
 }
 
@@ -105,8 +131,13 @@ impl Guards {
     }
 
     pub(crate) fn await_next(&mut self, caller: oneshot::Sender<Leading>) {
-        self.waiting.retain(|caller| !caller.is_canceled());
         self.waiting.push(caller);
+    }
+
+    /// Forgets the callers that have given up. Returns true if any is left.
+    pub(crate) fn is_awaited(&mut self) -> bool {
+        self.waiting.retain(|caller| !caller.is_canceled());
+        !self.waiting.is_empty()
     }
 
     /// Gives one guard to all callers that wait.
@@ -115,7 +146,8 @@ impl Guards {
             let (open, ended) = async_channel::bounded(1);
             (Arc::new(Term { until: Mutex::new(lease.until), ended }), open)
         });
-        let guard = Arc::new(Guard { fence: Fence(lease.ballot), term: term.clone(), notices: self.notices.clone() });
+        let (fence, notices) = (Fence(lease.ballot), self.notices.clone());
+        let guard = Arc::new(Guard { fence, term: term.clone(), failure: OnceLock::new(), notices });
         self.waiting.drain(..).for_each(|caller| _ = caller.send(Leading(guard.clone())));
     }
 

@@ -106,6 +106,9 @@ pub enum BuildError {
     /// A state machine that cannot be restored.
     #[error("cannot restore the state from {path}: {1}", path = .0.display())]
     State(PathBuf, #[source] io::Error),
+    /// A time between checks that is too short or too long.
+    #[error("--check-interval is from 10ms to 1h")]
+    CheckInterval,
 }
 
 impl StartError {

@@ -1,6 +1,7 @@
 //! The settings beside [`Config`], and the checks that they fit it and the data directory.
 
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,12 +9,16 @@ use group::service::{MAX_STOPPING, Obstacle, Tag};
 use member::{Limit, Setup};
 use store::Keep;
 
+use crate::services::checks::Checks;
 use crate::settings::config::Config;
 use crate::settings::error::BuildError;
 use crate::storage::Saved;
 
 /// The least size and age that may be kept.
 const MIN_KEEP: (u64, Duration) = (1 << 20, Duration::from_secs(1));
+
+/// The limits of the time between two checks.
+const CHECK_INTERVALS: RangeInclusive<Duration> = Duration::from_millis(10)..=Duration::from_secs(3_600);
 
 /// See [`Builder`](crate::Builder).
 #[derive(Clone, Debug, Default)]
@@ -24,13 +29,20 @@ pub(crate) struct Extras {
     pub(crate) stopping: Duration,
     pub(crate) keep: Option<Keep>,
     pub(crate) tags: Vec<Tag>,
+    pub(crate) checks: Checks,
+    pub(crate) check_interval: Option<Duration>,
+    /// The file name of the job of `folkmoot run`.
+    pub(crate) program: Option<String>,
     /// The feature that needs fixed voters, if any, for the error without them.
     pub(crate) needs_voters: Option<&'static str>,
     pub(crate) on_obstacle: Option<Listener>,
 }
 
+/// A function that gets each obstacle, and a description with its causes.
 #[derive(Clone)]
-pub(crate) struct Listener(pub(crate) Arc<dyn Fn(&Obstacle) + Send + Sync>);
+pub(crate) struct Listener(pub(crate) Arc<Listen>);
+
+type Listen = dyn Fn(&Obstacle, &str) + Send + Sync;
 
 impl Extras {
     /// Returns the member's part of the settings, after the checks that need no disk.
@@ -45,7 +57,11 @@ impl Extras {
             Some(_) => return Err(BuildError::Keep),
             None => None,
         };
+        (setup.work.has_host_check, setup.work.has_job_check) = (self.checks.host.is_some(), self.checks.job.is_some());
+        setup.work.check_interval = self.check_interval.unwrap_or(setup.work.check_interval);
+        setup.work.program.clone_from(&self.program);
         match self.voters {
+            _ if !CHECK_INTERVALS.contains(&setup.work.check_interval) => Err(BuildError::CheckInterval),
             _ if self.stopping > MAX_STOPPING => Err(BuildError::Stopping),
             Some(_) if config.data_dir.is_none() => Err(BuildError::NoDataDir),
             _ => Ok(setup),
@@ -66,9 +82,9 @@ impl Extras {
         }
     }
 
-    pub(crate) fn report(&self, obstacle: &Obstacle) {
-        tracing::warn!("{}", group::text::escape(&obstacle.to_string()));
-        self.on_obstacle.iter().for_each(|listener| (listener.0)(obstacle));
+    pub(crate) fn report(&self, obstacle: &Obstacle, description: &str) {
+        tracing::warn!("{}", group::text::escape(description));
+        self.on_obstacle.iter().for_each(|listener| (listener.0)(obstacle, description));
     }
 }
 

@@ -21,7 +21,7 @@ pub struct Finding {
     pub remedy: &'static str,
 }
 
-/// The kinds of findings, the most serious first.
+/// The kinds of findings. Those up to `MixedTimeouts` stand in the order of their seriousness.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -50,9 +50,25 @@ pub enum FindingKind {
     MixedVersions,
     /// Members have different timeouts.
     MixedTimeouts,
+    /// Work is expected, and has run nowhere for a while.
+    WorkStalled,
+    /// A member must not work: its host check fails, or its last job cannot be stopped.
+    Barred,
+    /// A member's work has failed, so that others go first.
+    Resting,
+    /// Members have different jobs.
+    MixedCommands,
+    /// The group could be raised to a higher level.
+    OldLevel,
 }
 
 impl FindingKind {
+    /// Returns a key that sorts the most serious kinds first.
+    pub(crate) fn urgency(self) -> impl Ord {
+        let is_about_work = matches!(self, Self::WorkStalled | Self::Barred | Self::Resting | Self::MixedCommands);
+        (self != Self::NoQuorum, !is_about_work, self)
+    }
+
     fn remedy(self) -> &'static str {
         match self {
             Self::NoQuorum => "bring the missing voters back, or type @takeover if they are gone for good",
@@ -68,6 +84,13 @@ impl FindingKind {
             Self::SlowDisk => "check its free space and its load, or move its --data-dir to a local SSD",
             Self::MixedVersions => "upgrade the older members, one at a time",
             Self::MixedTimeouts => "restart the members one at a time with the same --timeout",
+            Self::WorkStalled => "repair or restart a member that has the work; `status` shows the state of each",
+            Self::Barred => "repair that host, whose log may say more; it takes its turn again by itself",
+            Self::Resting => {
+                "see that member's log; it tries again by itself, or at once after `step-down` with its name"
+            }
+            Self::MixedCommands => "give all members the same command, or run each job in a --group of its own",
+            Self::OldLevel => "run `folkmoot upgrade`, once you no longer need a way back to version 0.1.1",
         }
     }
 }
@@ -76,9 +99,11 @@ impl Finding {
     /// Returns true if the member `me` should warn of this without being asked.
     pub(crate) fn is_warning_for(&self, me: &Name) -> bool {
         match self.kind {
-            FindingKind::SinglePointOfFailure => true,
+            FindingKind::SinglePointOfFailure | FindingKind::WorkStalled | FindingKind::MixedCommands => true,
             FindingKind::MtuBlackHole | FindingKind::TimeoutTooShort => self.members.contains(me),
-            FindingKind::AddressLost | FindingKind::Undialable => self.members.first() == Some(me),
+            FindingKind::AddressLost | FindingKind::Undialable | FindingKind::Barred | FindingKind::Resting => {
+                self.members.first() == Some(me)
+            }
             _ => false,
         }
     }
@@ -152,7 +177,7 @@ pub(crate) fn diagnose(hosts: &Hosts, missing: Option<Vec<Name>>) -> Vec<Finding
     all
 }
 
-fn finding(kind: FindingKind, members: Vec<Name>, problem: String) -> Finding {
+pub(super) fn finding(kind: FindingKind, members: Vec<Name>, problem: String) -> Finding {
     Finding { kind, members, problem, remedy: kind.remedy() }
 }
 
@@ -160,7 +185,7 @@ fn names<'a>(hosts: impl IntoIterator<Item = &'a Host>) -> Vec<Name> {
     hosts.into_iter().map(|host| host.name.clone()).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-fn list(names: &[Name]) -> String {
+pub(super) fn list(names: &[Name]) -> String {
     names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
 }
 

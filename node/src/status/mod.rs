@@ -2,6 +2,7 @@
 
 pub(crate) mod diagnosis;
 pub(crate) mod reports;
+pub(crate) mod work;
 
 use std::time::Duration;
 

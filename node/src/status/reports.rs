@@ -5,6 +5,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use group::Name;
+use group::service::Level;
 use history::Index;
 use serde::Serialize;
 use store::Displaced;
@@ -51,6 +52,13 @@ pub struct Details {
     /// The number of voters, if the group was founded with a fixed one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fixed_voters: Option<usize>,
+    /// The level of such a group.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub level: Option<Level>,
+    /// The names of the voters, missing ones included.
+    pub voter_names: Vec<Name>,
+    /// The missing voters that are in reach, but whose disks take no writes.
+    pub failed_voters: Vec<Name>,
 }
 
 /// The state of a data directory.

@@ -1,7 +1,7 @@
 //! What a member finds in its data directory when it starts.
 
 use chat::Record;
-use group::service::Charter;
+use group::service::{Charter, Level};
 use group::{Recovered, Restored, extension};
 use history::{Entry, Index, MAX_MESSAGE_BYTES, Say};
 use overlay::{Address, Incarnation, PeerId};
@@ -26,6 +26,7 @@ pub(crate) struct Saved {
     pub(crate) recovered: Recovered,
     pub(crate) records: Vec<Record>,
     pub(crate) charter: Option<Charter>,
+    pub(crate) level: Level,
     /// The index after which the disk has all entries.
     pub(crate) log_base: u64,
 }
@@ -40,8 +41,19 @@ impl Saved {
         let (own, peers): (Vec<_>, Vec<_>) = addresses.into_iter().partition(|(peer, _)| *peer == identity.id());
         let address = own.into_iter().map(|(_, address)| address).next();
         let restored = Restored { log: durable, pool, recent, epoch, register };
-        let (recovered, charter) = (store.recovered().clone(), store.charter().cloned());
-        Ok(Self { identity, incarnation, address, peers, restored, recovered, records, charter, log_base: first })
+        let (recovered, charter, level) = (store.recovered().clone(), store.charter().cloned(), store.level());
+        Ok(Self {
+            identity,
+            incarnation,
+            address,
+            peers,
+            restored,
+            recovered,
+            records,
+            charter,
+            level,
+            log_base: first,
+        })
     }
 }
 

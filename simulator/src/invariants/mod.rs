@@ -42,7 +42,11 @@
 //! | final revocation | a process that has refused a token never admits it again | [`revocations`] |
 //! | shared guests | at rest all members admit the same tokens, including all that nobody revoked | [`revocations`] |
 //! | waiting message | it goes to its recipient alone, is never lost with a disk, and waits only while they are away | [`mailbox`] |
-//! | single runner | one claim of a key wins, unless it withdraws | [`claims`] |
+//! | running work, staying work | work runs on a member that can do it, and stays there unless that is outranked | [`work`] |
+//! | visible work | every member says where work runs, or why it has stalled | [`work`] |
+//! | safe rollout | a member is ready only when it could vote | [`work`] |
+//! | single runner | one claim of a key wins in 30 days, unless it withdraws | [`claims`] |
+//! | honest verdicts | at level 2 nobody is told of a running key whose claim has not won | [`claims`] |
 //! | recorded runs | at rest a key is held only by a claim that won, with the real end of its run | [`claims`] |
 //! | timely answers | every request is answered within 5 s | [`requests`] |
 //! | quiescence | at rest little is sent, and nobody is busy with its timers | [`rest`] |
@@ -88,6 +92,7 @@ pub mod salvaged;
 pub mod services;
 pub mod spread;
 pub mod tables;
+pub mod work;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

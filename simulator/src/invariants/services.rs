@@ -17,6 +17,8 @@ pub struct Services {
     foundation: Option<Regime<PeerId>>,
     /// The token of the latest job, and the time until which it may run.
     job: Option<(Ballot<PeerId>, Instant)>,
+    /// True if that job has failed, so that it may start again under the same lease.
+    may_restart: bool,
     /// The confirmed entries of the application, by index and history.
     entries: BTreeMap<(u64, Option<Regime<PeerId>>), MessageId>,
     /// The history and the index of the last entry that any member has confirmed.
@@ -91,11 +93,12 @@ impl Services {
     /// It does not.
     pub fn note_job(&mut self, token: Ballot<PeerId>, until: Instant, now: Instant) -> Verdict {
         self.jobs += 1;
+        let may_restart = std::mem::take(&mut self.may_restart);
         match self.job.replace((token, until)) {
             Some((_, ends)) if now < ends => {
                 Err(format!("exclusive job: a job begins {:?} before the last ends", ends - now))
             }
-            Some((earlier, _)) if token <= earlier => {
+            Some((earlier, _)) if token < earlier || token == earlier && !may_restart => {
                 Err(format!("growing tokens: the token {token:?} follows {earlier:?}"))
             }
             _ => Ok(()),
@@ -136,6 +139,13 @@ impl Services {
     /// Notes that a job may run longer, or has ended earlier.
     pub fn note_end(&mut self, token: Ballot<PeerId>, until: Instant) {
         self.job.iter_mut().filter(|(of, _)| *of == token).for_each(|job| job.1 = until);
+    }
+
+    /// Notes that a job has ended by itself.
+    pub fn note_failure(&mut self, token: Ballot<PeerId>, now: Instant) {
+        if let Some((_, until)) = self.job.as_mut().filter(|(of, _)| *of == token) {
+            (*until, self.may_restart) = (now.min(*until), true);
+        }
     }
 
     /// Notes an entry that some member has reported as confirmed.

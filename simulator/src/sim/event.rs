@@ -1,12 +1,13 @@
 //! The events that wait in the scheduler's queue.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use group::Done;
 use group::service::RunState;
 use history::{Ballot, DisplacedRead, Entries, Read, Say};
 use member::state::{Outcome, Task};
+use member::work::CheckRun;
 use overlay::{Class, Connection, DialFailure, DialId, Incarnation, PeerId};
 
 use super::ids::{LinkEnd, Pid};
@@ -70,6 +71,12 @@ pub(crate) enum Input {
     Done(PeerId, u64, Done),
     /// The application drops a guard of this ballot.
     GuardDropped(Ballot<PeerId>),
+    /// The job that began at this time fails, if it still runs.
+    JobFails(Instant),
+    /// The pause after a failure is over.
+    Rerun,
+    /// A check has ended, and true if it has passed.
+    Checked(CheckRun, bool),
     /// The run of a claim ends.
     RunEnded(u64, Option<RunState>),
     /// The state machine gets round to a task.

@@ -21,13 +21,16 @@ pub(crate) struct Scheduler {
     now: Instant,
     queue: Queue<Event>,
     random: SmallRng,
+    /// The time that wall clocks have skipped, all of them and rightly so.
+    skipped: Duration,
 }
 
 impl Scheduler {
     pub(super) fn new(seed: u64) -> Self {
         // An `Instant` can only come from the real clock. The extra day leaves room to subtract right after boot.
         let start = Instant::now() + Duration::from_secs(86_400);
-        Self { seed, start, now: start, queue: Queue::default(), random: SmallRng::seed_from_u64(seed) }
+        let (queue, random) = (Queue::default(), SmallRng::seed_from_u64(seed));
+        Self { seed, start, now: start, queue, random, skipped: Duration::ZERO }
     }
 
     pub(super) fn at(&mut self, when: Instant, event: Event) {
@@ -51,6 +54,11 @@ impl Scheduler {
         let picked = pick(event)?;
         self.queue.pop_until(self.now);
         Some(picked)
+    }
+
+    /// Lets time pass for wall clocks alone, which is how a quiet month looks to a group.
+    pub(super) fn skip(&mut self, time: Duration) {
+        self.skipped += time;
     }
 
     pub(super) fn random<T>(&mut self) -> T
@@ -85,7 +93,7 @@ impl Scheduler {
 
     /// Returns the time as seen by a process whose wall clock is off by `skew_ms`.
     pub(super) fn skewed(&self, skew_ms: i64) -> Now {
-        let elapsed = u64::try_from(self.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let elapsed = u64::try_from((self.elapsed() + self.skipped).as_millis()).unwrap_or(u64::MAX);
         let wall = Timestamp::from_millis((WALL_AT_START + elapsed).saturating_add_signed(skew_ms));
         Now { instant: self.now, wall }
     }

@@ -7,3 +7,4 @@ mod mutations;
 mod random;
 mod schedules;
 mod services;
+mod work;

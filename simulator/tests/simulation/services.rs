@@ -12,13 +12,13 @@ use rand::{RngExt as _, SeedableRng as _};
 use simulator::invariants::Invariants;
 use simulator::sim::{HostId, Identity, Mutation, Rule, Verdict, World};
 
-const SECOND: Duration = Duration::from_secs(1);
-const STEP: Duration = Duration::from_millis(50);
+pub(crate) const SECOND: Duration = Duration::from_secs(1);
+pub(crate) const STEP: Duration = Duration::from_millis(50);
 
 /// The longest time for a group to recover, including the hold of a member that fell often.
 const RECOVERY: Duration = Duration::from_secs(120);
 
-fn world(seed: u64, voters: usize) -> (World, Vec<HostId>) {
+pub(crate) fn world(seed: u64, voters: usize) -> (World, Vec<HostId>) {
     let mut world = World::new(seed);
     world.fail_quietly();
     world.set_memory(Memory { entries: 8, snapshot: 8 });
@@ -55,7 +55,7 @@ fn leader(world: &World, hosts: &[HostId]) -> Option<HostId> {
 }
 
 /// Ends all faults, starts whoever is not running, and waits until the group is whole.
-fn recover(world: &mut World, hosts: &[HostId]) {
+pub(crate) fn recover(world: &mut World, hosts: &[HostId]) {
     world.peace();
     for _ in 0..RECOVERY.as_secs() {
         hosts.iter().for_each(|host| world.serve(*host, Identity::Kept, 0));
@@ -83,7 +83,7 @@ fn go_on_with_a_majority(world: &mut World, hosts: &[HostId], dice: &mut SmallRn
     world.fail("fixed quorum: a majority does not go on");
 }
 
-fn write(world: &mut World, host: HostId, entries: usize) {
+pub(crate) fn write(world: &mut World, host: HostId, entries: usize) {
     for _ in 0..entries {
         world.append(host);
         world.run(STEP / 5);
@@ -183,17 +183,17 @@ fn play_disaster(seed: u64) {
 }
 
 /// Returns the story of a failure.
-fn story<T>(run: impl FnOnce() -> T) -> Result<T, String> {
+pub(crate) fn story<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     catch_unwind(AssertUnwindSafe(run))
         .map_err(|panic| panic.downcast().map_or("it panicked as printed above".into(), |story| *story))
 }
 
-fn last_line(story: &str) -> &str {
+pub(crate) fn last_line(story: &str) -> &str {
     story.trim_end().lines().last().unwrap_or_default()
 }
 
 /// Plays all seeds, and fails with the story of the first that fails.
-fn play_all<T: Send>(seeds: &[u64], play: fn(u64) -> T) -> Vec<T> {
+pub(crate) fn play_all<T: Send>(seeds: &[u64], play: fn(u64) -> T) -> Vec<T> {
     let outcomes = testkit::play(seeds, |seed| story(|| play(seed)));
     let failures: Vec<_> = outcomes.iter().filter_map(|outcome| outcome.as_ref().err()).collect();
     let all: Vec<_> = failures.iter().map(|story| last_line(story)).collect();
@@ -216,7 +216,7 @@ fn services_go_on_after_a_takeover() {
 }
 
 /// Plays a story to three voters, whose first runs the job. It must pass as it is, and break `rule` with the mutation.
-fn trips(rule: &str, mutation: Mutation, tale: impl Fn(&mut World, &[HostId])) {
+pub(crate) fn trips(rule: &str, mutation: Mutation, tale: impl Fn(&mut World, &[HostId])) {
     let play = |mutation: Option<Mutation>| {
         let (mut world, mut hosts) = world(1, 3);
         recover(&mut world, &hosts);

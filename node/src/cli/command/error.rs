@@ -6,7 +6,7 @@ use crate::text::{self, TextError};
 use crate::{
     AllowError, CalcError, ClaimError, Ended, FileError, Full, HistoryError, InviteOnceError, KeepError, LeaderError,
     MsgError, Name, NameRefusal, PostError, ProposeError, RemoveError, RemoveRefusal, SayError, StepDownError,
-    TakeoverError, UserRefusal, VoteError,
+    TakeoverError, UpgradeError, UserRefusal, VoteError,
 };
 
 /// The reasons why a command failed.
@@ -63,6 +63,10 @@ pub(crate) enum CommandError {
     StepDown(#[from] StepDownError),
     #[error(transparent)]
     Claim(#[from] ClaimError),
+    #[error(transparent)]
+    Upgrade(#[from] UpgradeError),
+    #[error("{0} connections hold a guard or a run already, or wait for one: try again when some have ended")]
+    TooManyHolders(usize),
     #[error("nobody was removed: {0}")]
     Remove(#[from] RemoveError),
     #[error(transparent)]
@@ -110,6 +114,7 @@ impl CommandError {
             Self::Busy(_)
             | Self::Unread
             | Self::Crowded(_)
+            | Self::TooManyHolders(_)
             | Self::Unanswered
             | Self::History(HistoryError::Short(_)) => "busy",
             Self::Say(SayError::Text(error))
@@ -159,14 +164,9 @@ impl CommandError {
             Self::History(HistoryError::Gone(_)) => "gone",
             Self::NeededVoter(_) => "not_removable",
             Self::TooFewDisks(_) => "too_few_disks",
-            Self::StepDown(StepDownError::NotLeader(_)) => "not_leader",
-            Self::StepDown(StepDownError::Unknown(_)) => "unknown_member",
-            Self::StepDown(StepDownError::Ended(_)) | Self::Claim(ClaimError::Ended(_)) => "left",
-            Self::StepDown(_) => "no_successor",
-            Self::Claim(ClaimError::NeedsVoters) => "no_voters",
-            Self::Claim(ClaimError::NoQuorum) => "no_quorum",
-            Self::Claim(ClaimError::BacklogFull(_)) => "backlog_full",
-            Self::Claim(_) => "quota",
+            Self::StepDown(error) => step_down_code(error),
+            Self::Claim(error) => claim_code(error),
+            Self::Upgrade(error) => upgrade_code(error),
             Self::Takeover(TakeoverError::Held) => "quorum_held",
             Self::Takeover(TakeoverError::NotLeader(_)) => "not_leader",
             Self::Takeover(TakeoverError::Others(_)) => "wrong_lost",
@@ -182,5 +182,33 @@ impl CommandError {
             | Self::Vote(VoteError::Ended(_))
             | Self::Takeover(TakeoverError::Ended(_)) => "left",
         }
+    }
+}
+
+fn step_down_code(error: &StepDownError) -> &'static str {
+    match error {
+        StepDownError::NotLeader(_) => "not_leader",
+        StepDownError::Unknown(_) => "unknown_member",
+        StepDownError::Ended(_) => "left",
+        _ => "no_successor",
+    }
+}
+
+fn claim_code(error: &ClaimError) -> &'static str {
+    match error {
+        ClaimError::NeedsVoters => "no_voters",
+        ClaimError::NoQuorum | ClaimError::Undecided(_) => "no_quorum",
+        ClaimError::BacklogFull(_) => "backlog_full",
+        ClaimError::Ended(_) => "left",
+        _ => "quota",
+    }
+}
+
+fn upgrade_code(error: &UpgradeError) -> &'static str {
+    match error {
+        UpgradeError::NeedsVoters => "no_voters",
+        UpgradeError::Unconfirmed => "no_quorum",
+        UpgradeError::Ended(_) => "left",
+        _ => "not_upgradable",
     }
 }

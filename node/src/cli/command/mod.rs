@@ -70,6 +70,7 @@ pub(crate) enum Command {
     StepDown {
         heir: Option<String>,
     },
+    Upgrade,
     Held(Held),
     History(Query),
     Find(MessageId),
@@ -114,12 +115,16 @@ pub(crate) enum Command {
 }
 
 /// A command about something that a connection holds until it ends. Only the control socket carries these out.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Held {
     Lead,
+    /// The end of the work under a guard, with the reason if it has failed.
+    Release(Option<String>),
     Once(RunKey),
     /// The exit code of a run, or `None` if it never began.
     Finish(Option<u8>),
+    /// The exit code of a run that another connection has won, with its key and claim.
+    FinishEarlier(RunKey, MessageId, u8),
 }
 
 /// What a command means for a user who takes part through this member.
@@ -148,7 +153,7 @@ impl Command {
                 (Question, true)
             }
             Self::Invite { .. } | Self::Takeover { .. } | Self::Doctor | Self::Held(_) => (MembersOnly, false),
-            Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } => (MembersOnly, true),
+            Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } | Self::Upgrade => (MembersOnly, true),
             Self::Send { .. } | Self::Fetch { .. } | Self::NewWeb | Self::StepDown { .. } => (MembersOnly, true),
         }
     }
@@ -221,6 +226,7 @@ impl Command {
                 Reply::Leader { leader, fence, lease: node.lease().await?.is_some(), tags }
             }
             Self::StepDown { heir } => Reply::SteppedDown { leader: node.step_down(heir.as_deref()).await? },
+            Self::Upgrade => Reply::Upgraded { level: node.upgrade().await? },
             Self::Held(_) => return Err(CommandError::Invalid("only the control socket takes this command".into())),
             Self::Leaders => Reply::Leaders { leaders: node.leaders().await? },
             Self::History(query) => messages::history(node, query).await?,
@@ -250,6 +256,7 @@ impl Command {
             Self::Status => Reply::Status {
                 group: node.group().to_owned(),
                 status: node.status().await?.into(),
+                work: node.work().await?.into(),
                 details: Some(node.details().await?),
             },
             Self::Doctor => Reply::Diagnosis { findings: node.diagnose().await? },

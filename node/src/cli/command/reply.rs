@@ -10,8 +10,8 @@ use super::text::{format, history, notices, phrases, proposals};
 use crate::cli::display::qr;
 use crate::text::{self, escape};
 use crate::{
-    Address, Attachment, Details, Fence, Finding, Index, Kept, KeptState, Leader, MessageId, Name, Node, PeerId, Posts,
-    Proposal, ProposalState, Status, Tags, Timestamp,
+    Address, Attachment, Details, Fence, Finding, Index, Kept, KeptState, Leader, Level, MessageId, Name, Node, PeerId,
+    Posts, Proposal, ProposalState, Status, Tags, Timestamp, WorkStatus,
 };
 
 /// The outcome of a command.
@@ -84,6 +84,9 @@ pub(crate) enum Reply {
     SteppedDown {
         leader: Leader,
     },
+    Upgraded {
+        level: Level,
+    },
     Leaders {
         leaders: Vec<Leader>,
     },
@@ -140,6 +143,7 @@ pub(crate) enum Reply {
         group: String,
         #[serde(flatten)]
         status: Box<Status>,
+        work: Box<WorkStatus>,
         /// Guests of the page do not get these.
         #[serde(flatten)]
         details: Option<Details>,
@@ -193,6 +197,9 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Leader { leader, tags, .. }) if tags.is_empty() => format::leader(leader.as_ref(), now),
         Ok(Reply::Leader { leader, tags, .. }) => format!("{}\n{tags}", format::leader(leader.as_ref(), now)),
         Ok(Reply::SteppedDown { leader }) => format!("{} leads now", leader.name),
+        Ok(Reply::Upgraded { level }) => {
+            format!("the group is at level {level}, and there is no way back to version 0.1.1")
+        }
         Ok(Reply::Leaders { leaders }) => format::leaders(leaders),
         Ok(Reply::History { posts: page, .. }) => return Some(history::last(history::rows(page), page.more)),
         Ok(Reply::Found(page)) => return Some(history::found(history::rows(page), page.more)),
@@ -217,7 +224,9 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         }
         Ok(Reply::Allowed { peer }) => format!("{peer} may join again"),
         Ok(Reply::TakenOver { lost }) => format!("going on without {}", lost.join(", ")),
-        Ok(Reply::Status { group, status, details }) => format::status(status, details.as_ref(), group, node.gateway()),
+        Ok(Reply::Status { group, status, work, details }) => {
+            format::status(status, work, details.as_ref(), group, node.gateway())
+        }
         Err(error @ CommandError::NoProposal(_)) => return complaint(format!("{error}: @proposals lists them")),
         Err(error @ (CommandError::Takeover(_) | CommandError::TooFewDisks(_))) => {
             return complaint(format!("nothing was taken over: {error}"));

@@ -83,10 +83,12 @@ pub(crate) static COMMANDS: &[Definition] = &[
         .in_shell(&[], "Show who leads, and why"),
     define("leaders", "", "the last 20 leaders, and why each of them led", |_| Ok(Command::Leaders))
         .in_shell(&[], "Show the last leaders, and why each of them led"),
-    define("step-down", "[NAME]", "hands your lead over, to that member or to the next in rank", |given| {
+    define("step-down", "[NAME]", "hands the lead to that member, or yours to the next that can work", |given| {
         Ok(Command::StepDown { heir: given.name_if_any("name")? })
     })
-    .in_shell(&["name"], "Hand the lead over, to NAME or to the next in rank"),
+    .in_shell(&["name"], "Hand the lead over, to NAME or to the next that can work"),
+    define("upgrade", "", "raises a group with fixed voters to level 2, for good", |_| Ok(Command::Upgrade))
+        .in_shell(&[], "Raise the group to level 2; there is no way back to version 0.1.1"),
     define("history", "[N]", "the last N lines (20) with their places and times; · marks one without a place", history)
         .in_shell(&["last"], "Show the last N lines [default: 20]"),
     define("search", "WORDS", "the last 20 lines that have all the words", |given| {
@@ -137,8 +139,10 @@ pub(crate) static COMMANDS: &[Definition] = &[
         Ok(Command::Status)
     })
     .in_shell(&[], "Show its links, its leader, and whether there is a quorum"),
-    define("doctor", "", "faults and risks in the group's network, each with its remedy", |_| Ok(Command::Doctor))
-        .in_shell(&[], "Check the group's network, and exit with 1 if there are findings"),
+    define("doctor", "", "faults and risks in the group's network and work, each with its remedy", |_| {
+        Ok(Command::Doctor)
+    })
+    .in_shell(&[], "Check the group's network and work, and exit with 1 if there are findings"),
     define(
         "web",
         "[new]",
@@ -151,6 +155,9 @@ pub(crate) static COMMANDS: &[Definition] = &[
     define("lead", "", "waits for the lease, and guards it while the connection lasts", |_| {
         Ok(Command::Held(Held::Lead))
     }),
+    define("release", "", "drops this connection's guard, and says whether the work has failed", |given| {
+        Ok(Command::Held(Held::Release(given.option("failed")?)))
+    }),
     define("once", "KEY", "claims a key, unless somebody in the group has had it", |given| {
         Ok(Command::Held(Held::Once(parse(&given.text("key")?, "a key")?)))
     }),
@@ -159,7 +166,11 @@ pub(crate) static COMMANDS: &[Definition] = &[
             return Ok(Command::Held(Held::Finish(None)));
         }
         let code = given.number("code")?.and_then(|code| code.try_into().ok());
-        Ok(Command::Held(Held::Finish(Some(code.ok_or("the field \"code\" is a number from 0 to 255")?))))
+        let code = code.ok_or("the field \"code\" is a number from 0 to 255")?;
+        Ok(Command::Held(match given.option("claim")? {
+            Some(claim) => Held::FinishEarlier(parse(&given.text("key")?, "a key")?, parse(&claim, "a claim")?, code),
+            None => Held::Finish(Some(code)),
+        }))
     }),
     define("leave", "", "leaves the group and ends the program", |_| Ok(Command::Leave)),
 ];

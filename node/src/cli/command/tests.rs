@@ -144,7 +144,7 @@ fn a_status_has_every_link_and_null_for_what_is_not_measured() {
         shown("relayed", json!("eve"), Value::Null),
     ];
     has(
-        Reply::Status { group: "ops".into(), status: status.into(), details: None },
+        Reply::Status { group: "ops".into(), status: status.into(), work: Box::default(), details: None },
         json!({
             "group": "ops", "id": ID, "name": "carol", "address": "localhost:8000", "fence": null,
             "links": links, "leader": null, "epoch": 4, "members": 3, "confirmed": 7, "unconfirmed": 2, "voters": 3, "quorum": false,

@@ -38,7 +38,8 @@ static OWN: [Form; 3] = [
 ];
 
 /// The commands of programs for which a person types something else, or nothing.
-const REPLACED: [&str; 8] = ["say", "invite", "takeover", "events", "leave", "lead", "once", "finish"];
+const REPLACED: [&str; 10] =
+    ["say", "invite", "takeover", "events", "leave", "upgrade", "lead", "release", "once", "finish"];
 
 /// Returns the forms of all commands that a person can type, without their sign.
 pub(crate) fn forms() -> impl Iterator<Item = &'static Form> {

@@ -11,7 +11,7 @@ use futures::{AsyncBufReadExt as _, AsyncWriteExt as _, FutureExt as _, StreamEx
 use serde_json::json;
 use transport::runtime::{self, UnixStream};
 
-use super::held::Holdings;
+use super::held::{Holders, Holdings};
 use crate::cli::command::json::{EventLines, Object, Request, line};
 use crate::cli::command::{Command, Held};
 use crate::cli::display::announcement::{self, Reporter};
@@ -31,6 +31,7 @@ pub(super) struct Client<'a> {
     /// The events, if the client wants them.
     events: Option<(Updates, Form)>,
     holdings: Holdings,
+    holders: &'a Holders,
     /// True while the answer is that to `lead`, which may take for ever. The end of the input cancels it.
     awaits_lead: bool,
     unread: Vec<u8>,
@@ -55,7 +56,7 @@ enum Happening {
 }
 
 impl<'a> Client<'a> {
-    pub(super) fn new(stream: &'a UnixStream, node: &'a Node) -> Self {
+    pub(super) fn new(stream: &'a UnixStream, node: &'a Node, holders: &'a Holders) -> Self {
         let (input, answer) = (BufReader::new(stream), Fuse::terminated());
         Self {
             node,
@@ -65,6 +66,7 @@ impl<'a> Client<'a> {
             answer,
             events: None,
             holdings: Holdings::default(),
+            holders,
             awaits_lead: false,
             unread: Vec::new(),
         }
@@ -76,9 +78,22 @@ impl<'a> Client<'a> {
     ///
     /// The connection is broken, or the client does not read.
     pub(super) async fn run(mut self, closed: &Receiver<Infallible>) -> io::Result<()> {
+        let served = self.serve(closed).await;
+        let Self { stream, holdings, answer, .. } = self;
+        drop(answer);
+        holdings.close(stream).await;
+        served
+    }
+
+    async fn serve(&mut self, closed: &Receiver<Infallible>) -> io::Result<()> {
         loop {
             match self.next(closed).await? {
-                Happening::Written(written) => drop(self.unread.drain(..written)),
+                Happening::Written(written) => {
+                    self.unread.drain(..written);
+                    if self.unread.is_empty() {
+                        self.holdings.handle_written();
+                    }
+                }
                 Happening::Answer(line) => {
                     // The client first hears what happened before the answer.
                     self.show(None);
@@ -104,7 +119,7 @@ impl<'a> Client<'a> {
                 return Err(io::Error::other("it does not read"));
             }
         }
-        self.stream.write_all(&self.unread).await
+        self.stream.write_all(&self.unread).await.map(|()| self.holdings.handle_written())
     }
 
     /// Waits for the next thing to do. The client first gets its answer, and only then may the rest go on.
@@ -139,7 +154,8 @@ impl<'a> Client<'a> {
     async fn begin(&mut self, request: Request) {
         self.awaits_lead = request.command == Ok(Command::Held(Held::Lead));
         if let Ok(Command::Held(command)) = request.command {
-            self.answer = self.holdings.clone().answer(command, request.wishes, self.node).boxed_local().fuse();
+            self.answer =
+                self.holdings.clone().answer(command, request.wishes, self.node, self.holders).boxed_local().fuse();
         } else if request.command == Ok(Command::Events) {
             let events = follow(self.node, request.wishes.shown).await;
             // The events begin behind the answer.

@@ -2,13 +2,27 @@
 
 use std::cell::RefCell;
 use std::rc::Rc;
+use std::time::Duration;
 
 use futures::future::pending;
+use member::work::Failure;
 use serde_json::json;
+use transport::runtime::{UnixStream, sleep};
 
 use crate::cli::command::json::{Object, Wishes, answer, error, line};
 use crate::cli::command::{CommandError, Held};
+use crate::platform::socket::has_peer_exited;
 use crate::{Claim, Leading, Node, Run, RunKey, RunState, Turn};
+
+/// The most clients that hold something or wait for it. They stay for long, and must leave room for questions.
+pub(super) const MAX_HOLDERS: usize = 256;
+
+/// The time from the end of a process's connections to its exit.
+const EXIT_TIME: Duration = Duration::from_millis(50);
+
+/// Counts the clients that hold something, each of which has a clone.
+#[derive(Clone, Default)]
+pub(super) struct Holders(Rc<()>);
 
 /// The holdings of one client. Clones share them.
 #[derive(Clone, Default)]
@@ -20,16 +34,25 @@ struct Inner {
     guard: Option<Leading>,
     has_told_loss: bool,
     turn: Option<Turn>,
+    counted: Option<Holders>,
 }
 
 impl Holdings {
     /// Carries out a command, and returns the line with its answer.
-    pub(super) async fn answer(self, command: Held, wishes: Wishes, node: &Node) -> String {
+    pub(super) async fn answer(self, command: Held, wishes: Wishes, node: &Node, holders: &Holders) -> String {
+        let confirmed = |confirmed| answer("reply", &wishes, json!({ "confirmed": confirmed }));
         let answered = match command {
+            Held::Lead | Held::Once(_) if !self.count_among(holders) => Err(CommandError::TooManyHolders(MAX_HOLDERS)),
             Held::Lead => self.lead(&wishes, node).await,
+            Held::Release(failure) => self.release(failure).map(|()| answer("reply", &wishes, json!({}))),
             Held::Once(key) => self.claim(key, &wishes, node).await,
-            Held::Finish(code) => self.finish(code, &wishes).await,
+            Held::Finish(code) => self.finish(code).await.map(confirmed),
+            Held::FinishEarlier(key, claim, code) => Ok(confirmed(node.finish_run(key, claim, code).await)),
         };
+        let mut inner = self.0.borrow_mut();
+        if inner.guard.is_none() && inner.turn.is_none() {
+            inner.counted = None;
+        }
         answered.unwrap_or_else(|failed| error(&wishes, failed.code(), &failed))
     }
 
@@ -39,6 +62,40 @@ impl Holdings {
         let Some(guard) = guard else { return pending().await };
         self.0.borrow_mut().has_told_loss = !guard.nap().await;
         line("guard", fields(&guard, !self.0.borrow().has_told_loss))
+    }
+
+    /// Notes that the client has got all its answers. A turn of which it never hears is withdrawn.
+    pub(super) fn handle_written(&self) {
+        self.0.borrow_mut().turn.iter_mut().for_each(Turn::begin);
+    }
+
+    /// Drops everything at the end of the connection. The work has failed if its process has ended under a valid guard.
+    pub(super) async fn close(self, stream: &UnixStream) {
+        let Some(guard) = self.0.take().guard.filter(Leading::is_valid) else { return };
+        if !has_peer_exited(stream) {
+            sleep(EXIT_TIME).await;
+        }
+        if has_peer_exited(stream) {
+            guard.end_with(Failure::Vanished);
+        }
+    }
+
+    /// Returns false if there is no room for another holder.
+    fn count_among(&self, holders: &Holders) -> bool {
+        let counted = &mut self.0.borrow_mut().counted;
+        if Rc::strong_count(&holders.0) <= MAX_HOLDERS {
+            counted.get_or_insert_with(|| holders.clone());
+        }
+        counted.is_some()
+    }
+
+    fn release(&self, failure: Option<String>) -> Result<(), CommandError> {
+        let guard = self.0.borrow_mut().guard.take();
+        let guard = guard.ok_or_else(|| CommandError::Invalid("this connection has no guard".into()))?;
+        if let Some(reason) = failure {
+            guard.fail(reason);
+        }
+        Ok(())
     }
 
     async fn lead(&self, wishes: &Wishes, node: &Node) -> Result<String, CommandError> {
@@ -54,10 +111,10 @@ impl Holdings {
         if self.0.borrow().turn.is_some() {
             return Err(CommandError::Invalid("this connection has a run already: finish that first".into()));
         }
-        Ok(match node.claim(key).await? {
+        Ok(match node.claim_without_beginning(key).await? {
             Claim::Won(turn) => {
-                self.0.borrow_mut().turn = Some(turn);
-                answer("reply", wishes, json!({ "won": true }))
+                let claim = self.0.borrow_mut().turn.insert(turn).id().to_string();
+                answer("reply", wishes, json!({ "won": true, "claim": claim }))
             }
             Claim::Taken(Run { runner, since, state, .. }) => {
                 let (state, code) = match state {
@@ -75,14 +132,13 @@ impl Holdings {
         })
     }
 
-    async fn finish(&self, code: Option<u8>, wishes: &Wishes) -> Result<String, CommandError> {
+    async fn finish(&self, code: Option<u8>) -> Result<bool, CommandError> {
         let turn = self.0.borrow_mut().turn.take();
         let turn = turn.ok_or_else(|| CommandError::Invalid("this connection has won no run".into()))?;
-        let confirmed = match code {
+        Ok(match code {
             Some(code) => turn.finish(code).await,
             None => turn.withdraw().await,
-        };
-        Ok(answer("reply", wishes, json!({ "confirmed": confirmed })))
+        })
     }
 }
 

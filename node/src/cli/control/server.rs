@@ -11,12 +11,13 @@ use futures::{AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased}
 use transport::runtime::{UnixListener, UnixStream, sleep_until};
 
 use super::client::Client;
+use super::held::{Holders, MAX_HOLDERS};
 use crate::Node;
 use crate::cli::command::json::{Wishes, error};
 use crate::platform::socket::Socket;
 
-/// The most clients at once. They are programs of one user, who has few.
-const MAX_CLIENTS: usize = 32;
+/// The most clients at once. Those that hold a guard or a run leave room for questions.
+const MAX_CLIENTS: usize = MAX_HOLDERS + 64;
 
 /// The time between checks that the socket's file still exists.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -28,6 +29,7 @@ pub(super) async fn serve(
     node: Node,
     closed: Receiver<Infallible>,
 ) {
+    let holders = Holders::default();
     let mut clients = FuturesUnordered::new();
     let mut closing = pin!(closed.recv().fuse());
     let (mut check_at, mut is_lost) = (Instant::now() + CHECK_INTERVAL, false);
@@ -39,7 +41,7 @@ pub(super) async fn serve(
             accepted = transport::next_connection("a command", || listener.accept()).fuse() => Some(accepted),
         };
         match accepted {
-            Some((stream, _)) if clients.len() < MAX_CLIENTS => clients.push(attend(stream, &node, &closed)),
+            Some((stream, _)) if clients.len() < MAX_CLIENTS => clients.push(attend(stream, &node, &holders, &closed)),
             Some((mut stream, _)) => {
                 let full = format!("{MAX_CLIENTS} programs ask this member already: end some of them");
                 // A new connection has room for one line.
@@ -78,7 +80,7 @@ fn restore(socket: &Weak<Mutex<Socket>>, is_lost: &mut bool) -> Option<UnixListe
     restored.ok()?
 }
 
-async fn attend(stream: UnixStream, node: &Node, closed: &Receiver<Infallible>) {
-    let outcome = Client::new(&stream, node).run(closed).await;
+async fn attend(stream: UnixStream, node: &Node, holders: &Holders, closed: &Receiver<Infallible>) {
+    let outcome = Client::new(&stream, node, holders).run(closed).await;
     tracing::debug!(?outcome, "a client of the control socket is gone");
 }

@@ -1,65 +1,76 @@
-//! What follows the end of a job (pure).
+//! What the end of a job means, and what follows it (pure).
 
 use std::time::Duration;
 
+use member::work::Failure;
+
 use crate::cli::options::Restart;
+use crate::platform::orders::Cause;
 
-/// The pause before a job starts again.
-pub(super) const RESTART_PAUSE: Duration = Duration::from_secs(1);
+/// A command that leaves a daemon behind within this time has only started that, and has done no work of its own.
+const START_UP: Duration = Duration::from_secs(10);
 
-/// The number of failures in a row after which another member gets a turn.
-const MAX_FAILURES: u32 = 3;
+/// The exit code of a command that used the terminal, as a shell reports SIGTTIN.
+const USED_TERMINAL: u8 = 128 + 21;
 
-/// A failure after a run of this length begins a new row.
-const STEADY: Duration = Duration::from_secs(60);
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Next {
-    Exit,
-    Restart,
-    StepDown,
+/// The end of a run that nobody stopped.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Ending {
+    /// What the group is told, unless the run succeeded.
+    pub(super) failure: Option<Failure>,
+    /// What the operator is told beyond the exit code, with the remedy.
+    pub(super) advice: Option<&'static str>,
+    /// The code with which the member exits, unless the command starts again.
+    pub(super) exit: Option<u8>,
 }
 
-#[derive(Debug)]
-pub(super) struct Restarts {
-    rule: Restart,
-    failures: u32,
-}
-
-impl Restarts {
-    pub(super) fn new(rule: Restart) -> Self {
-        Self { rule, failures: 0 }
+impl Ending {
+    pub(super) fn of(code: u8, cause: Cause, ran: Duration, rule: Restart) -> Self {
+        let reason = match cause {
+            Cause::UsedTerminal => Some("its job waited for the terminal".into()),
+            _ if code != 0 => Some(format!("its job ended with {code}")),
+            Cause::LeftDaemon if ran < START_UP => Some("its job put itself in the background".into()),
+            _ => None,
+        };
+        let advice = match cause {
+            Cause::UsedTerminal => Some(
+                "the command was stopped, because it used the terminal, probably to ask for a password: give it what it \
+                 needs in a file or a variable",
+            ),
+            Cause::LeftDaemon | Cause::LeftChildren if code == 0 => Some(
+                "the command ended and left processes behind, which were stopped: keep it in the foreground, as with \
+                 nginx -g 'daemon off;'",
+            ),
+            _ => None,
+        };
+        let code = if cause == Cause::UsedTerminal { USED_TERMINAL } else { code };
+        Self { advice, ..Self::new(reason, code, rule) }
     }
 
-    /// Takes the exit code of a job that ended by itself, and the length of its run.
-    pub(super) fn handle_end(&mut self, code: u8, ran: Duration) -> Next {
-        let before = if ran < STEADY { self.failures % MAX_FAILURES } else { 0 };
-        self.failures = if code == 0 { 0 } else { before + 1 };
-        match (self.rule, self.failures) {
-            (Restart::Never, _) | (Restart::OnFailure, 0) => Next::Exit,
-            (_, MAX_FAILURES) => Next::StepDown,
-            _ => Next::Restart,
-        }
+    /// Takes the reason for a failure, if any.
+    pub(super) fn new(reason: Option<String>, code: u8, rule: Restart) -> Self {
+        let exits = rule == Restart::Never || rule == Restart::OnFailure && reason.is_none();
+        // A member that exits cannot count further failures, and its service manager will start it again.
+        let failure = reason.map(if exits { Failure::Fatal } else { Failure::Transient });
+        Self { failure, advice: None, exit: exits.then_some(code) }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Next::{Exit, Restart as Again, StepDown};
     use super::*;
 
-    fn after(rule: Restart, ends: &[(u8, u64)]) -> Vec<Next> {
-        let mut restarts = Restarts::new(rule);
-        ends.iter().map(|(code, ran)| restarts.handle_end(*code, Duration::from_secs(*ran))).collect()
-    }
-
     #[test]
-    fn only_quick_failures_in_a_row_give_up_the_lead() {
-        assert_eq!(after(Restart::Never, &[(1, 0)]), [Exit]);
-        assert_eq!(
-            after(Restart::OnFailure, &[(1, 0), (1, 0), (1, 0), (1, 0), (0, 0)]),
-            [Again, Again, StepDown, Again, Exit]
-        );
-        assert_eq!(after(Restart::Always, &[(1, 0), (1, 0), (0, 0), (1, 0), (1, 0), (1, 60)]), [Again; 6]);
+    fn only_the_rule_never_lets_a_failure_take_the_member_along() {
+        let after = |code, cause, rule| {
+            let Ending { failure, exit, .. } = Ending::of(code, cause, Duration::ZERO, rule);
+            (failure.map(|failure| matches!(failure, Failure::Fatal(_))), exit)
+        };
+        assert_eq!(after(3, Cause::Exited, Restart::Never), (Some(true), Some(3)));
+        assert_eq!(after(3, Cause::Exited, Restart::OnFailure), (Some(false), None));
+        assert_eq!(after(0, Cause::LeftChildren, Restart::OnFailure), (None, Some(0)));
+        assert_eq!(after(0, Cause::LeftDaemon, Restart::OnFailure), (Some(false), None));
+        assert_eq!(after(0, Cause::UsedTerminal, Restart::Never), (Some(true), Some(USED_TERMINAL)));
+        assert_eq!(after(0, Cause::Exited, Restart::Always), (None, None));
     }
 }

@@ -144,9 +144,10 @@ impl Arguments {
         let discovery = self.network.apply(&mut config)?;
         let page = self.page.settings(config.advertise.as_ref(), config.data_dir.as_deref())?;
         let builder = Node::builder(config).file_quota(self.file_quota).unattended(mode == Mode::Headless);
+        let checks = self.service.checks();
         let (builder, control) = (self.service.apply(builder), self.control.unwrap_or_default());
         let mut wanted =
-            Wanted { builder, admission: Admission::Open, allow_file: None, control, page, discovery, runs_job: false };
+            Wanted { builder, admission: Admission::Open, allow_file: None, control, page, discovery, checks };
         let (invitation, new_secret_file) = self.admission.apply(pasted, &mut wanted)?;
         let warnings = self.gateway.apply(&mut wanted.builder.config)?.into_iter().collect();
         let Self { log_dir, log_mode, name, no_color, verbose: verbosity, .. } = self;

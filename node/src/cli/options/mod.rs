@@ -17,7 +17,7 @@ mod values;
 
 use std::env;
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use secure::{Invitation, is_confidential};
@@ -260,8 +260,9 @@ fn parse_run(
     if matches!(options.mode, Mode::Json { .. }) {
         return Err(refuse("the command keeps stdout, so leave out --json and use `folkmoot events --json`"));
     }
-    let Wanted { builder: Builder { extras, .. }, runs_job, .. } = &mut options.wanted;
-    (options.mode, *runs_job) = (Mode::Headless, true);
+    let (extras, program) = (&mut options.wanted.builder.extras, Path::new(&command.program));
+    options.mode = Mode::Headless;
+    extras.program = Some(program.file_name().unwrap_or_default().to_string_lossy().into());
     (extras.is_unattended, extras.needs_voters) = (true, Some("run --on-leader"));
     Ok(Parsed::Job(options, Job { command, restart: restart.unwrap_or_default(), stop_after }))
 }

@@ -27,7 +27,10 @@ OPTIONS:
                       gets FOLKMOOT_FENCE, FOLKMOOT_NAME, FOLKMOOT_GROUP and
                       FOLKMOOT_CONTROL. `folkmoot --help` has the other options
     --restart <WHEN>  What follows the end of CMD: never (leave the group),
-                      on-failure or always [default: never]
+                      on-failure (best for a service) or always. After three
+                      quick failures another member tries [default: never]
+    --host-check <C>  Lead only while this shell command succeeds
+    --job-check <C>   Move CMD to another member if this one keeps failing
     --stop-after <S>  The time from SIGTERM to SIGKILL [default: 2]
     --once <KEY>      Ask the member on this machine, and run CMD unless
                       somebody in the group has had this key. Choose the member

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use structopt::StructOpt;
 
-use super::values::{keep, stopping_time, voters};
+use super::values::{check_command, keep, seconds, stopping_time, voters};
+use crate::cli::settings::CheckCommands;
 use crate::{Builder, Keep, Tag};
 
 // A doc comment here would replace the description of the whole program.
@@ -25,18 +26,41 @@ pub(super) struct ServiceOptions {
     #[structopt(long, value_name = "S", parse(try_from_str = stopping_time))]
     pub(super) stop_after: Option<Duration>,
 
+    /// A shell command that says whether this member may lead and work. Three failures in a row bar it, until one success.
+    /// It needs --voters
+    #[structopt(long, value_name = "CMD", parse(try_from_str = check_command))]
+    host_check: Option<String>,
+
+    /// A shell command that says whether the running job is well. Three failures in a row move the job. They count after a
+    /// first success, or after a minute. It needs --voters
+    #[structopt(long, value_name = "CMD", parse(try_from_str = check_command))]
+    job_check: Option<String>,
+
+    /// The time between two checks, after which one that still runs is killed, in seconds [default: 2]
+    #[structopt(long, value_name = "S", parse(try_from_str = seconds))]
+    check_interval: Option<Duration>,
+
     /// Something that `members` and `leader` show about this member, such as http=10.0.0.5:80; may be repeated
     #[structopt(name = "tag", long, value_name = "KEY=VALUE", number_of_values = 1)]
     tags: Vec<Tag>,
 }
 
 impl ServiceOptions {
+    pub(super) fn checks(&self) -> CheckCommands {
+        CheckCommands { host: self.host_check.clone(), job: self.job_check.clone() }
+    }
+
     pub(super) fn apply(self, builder: Builder) -> Builder {
         let mut builder = self.tags.into_iter().fold(builder.voters(self.voters).keep(self.keep), Builder::tag);
-        if let Some(time) = self.stop_after {
-            builder = builder.stop_after(time);
-            builder.extras.needs_voters = Some("--stop-after");
-        }
+        (builder.extras.stopping, builder.extras.check_interval) =
+            (self.stop_after.unwrap_or_default(), self.check_interval);
+        let needing_voters = [
+            self.host_check.map(|_| "--host-check"),
+            self.job_check.map(|_| "--job-check"),
+            self.check_interval.map(|_| "--check-interval"),
+            self.stop_after.map(|_| "--stop-after"),
+        ];
+        builder.extras.needs_voters = needing_voters.into_iter().flatten().next().or(builder.extras.needs_voters);
         builder
     }
 }

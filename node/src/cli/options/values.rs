@@ -131,6 +131,11 @@ pub(super) fn stopping_time(text: &str) -> Result<Duration, String> {
     seconds_up_to(MAX_STOPPING.as_secs_f64(), text)
 }
 
+/// Refuses an empty command, which would always pass. It is usually a variable that was not set.
+pub(super) fn check_command(text: &str) -> Result<String, String> {
+    (!text.trim().is_empty()).then(|| text.into()).ok_or_else(|| "the command of a check is empty".into())
+}
+
 fn seconds_up_to(most: f64, text: &str) -> Result<Duration, String> {
     let bare = text.parse().ok().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
     bare.or_else(|| duration(text)).filter(|time| time.as_secs_f64() <= most).ok_or_else(|| {

@@ -119,6 +119,9 @@ pub(crate) enum Failure {
     /// A supervisor that ended before its member.
     #[error("the supervisor of the command has ended, so the command was stopped: start this again")]
     Supervisor,
+    /// A job whose processes survive SIGKILL.
+    #[error("cannot stop the command, which may still be running: end it by hand")]
+    Unstoppable,
     /// An address on which the program cannot serve a page.
     #[error("the page {error}: {remedy}", error = .0, remedy = .0.remedy("--web", "--web-bind"))]
     Page(ListenError),
@@ -194,6 +197,7 @@ impl Failure {
             | Self::Short(_)
             | Self::System { .. }
             | Self::Supervisor
+            | Self::Unstoppable
             | Self::Fault => 1,
             Self::Start(StartError::Interrupted | StartError::IdInUse) => 1,
             Self::Arguments(_) | Self::Logs(_) | Self::Start(StartError::Config(_)) => 2,
@@ -261,6 +265,9 @@ pub(crate) enum AskError {
     /// An error of the member's own, with its code.
     #[error("{message}")]
     Refused { code: String, message: String },
+    /// A member that refused a question whose answer is an exit code.
+    #[error("{0}")]
+    Unanswered(String),
     /// A private message that may be lost. The field says so.
     #[error("{0}")]
     Undelivered(String),
@@ -283,6 +290,7 @@ impl AskError {
             Self::Refused { .. } | Self::Undelivered(_) => 1,
             Self::Several(_) => 2,
             Self::Unserved { .. } | Self::OfOtherUser { .. } | Self::Nobody | Self::NoDirectory | Self::Silent(_) => 4,
+            Self::Unanswered(_) => 4,
         }
     }
 }

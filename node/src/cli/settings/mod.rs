@@ -26,10 +26,16 @@ pub(crate) struct Wanted {
     pub(crate) control: Place,
     /// The settings of its page, if it has one.
     pub(crate) page: Option<PageSettings>,
-    /// True for `run --on-leader`.
-    pub(crate) runs_job: bool,
+    pub(crate) checks: CheckCommands,
     /// The search on the local network, if the person wants it.
     pub(crate) discovery: Option<discovery::Settings>,
+}
+
+/// The shell commands of a member's checks.
+#[derive(Clone, Debug)]
+pub(crate) struct CheckCommands {
+    pub(crate) host: Option<String>,
+    pub(crate) job: Option<String>,
 }
 
 /// The source of a member's secrets.

@@ -46,8 +46,12 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
     };
     (command["do"], command["shown"]) = (json!(name), json!(!json));
     let mut member = find(&target)?;
-    // A handover waits for the leader's work to stop.
-    let answer = if name == "step-down" { member.ask_at_length(&command, |_| {})? } else { member.ask(&command)? };
+    // A handover waits for the leader's work to stop, and an upgrade for a quorum.
+    let answer = if ["step-down", "upgrade"].contains(&name) {
+        member.ask_at_length(&command, |_| {})?
+    } else {
+        member.ask(&command)?
+    };
     let reply = answer.reply();
     let line = match name {
         "events" => return reply.map_err(Failure::from).and_then(|_| follow(member, json)),
@@ -60,7 +64,10 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
     if json {
         print(&line)?;
     }
-    let reply = reply?;
+    // The usual exit code of a refusal would say that another member leads.
+    let is_misleading = |error: &AskError| checks && error.exit_code() == FOLLOWS;
+    let reply =
+        reply.map_err(|error| if is_misleading(&error) { AskError::Unanswered(error.to_string()) } else { error })?;
     match reply["shown"].as_str() {
         _ if checks => return Ok(check(&reply)),
         shown if reply["delivered"] == false && reply["state"] != "waiting" => {

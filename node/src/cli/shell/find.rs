@@ -95,10 +95,29 @@ impl Member {
     /// The member does not answer in time.
     pub(super) fn ask(&mut self, command: &Value) -> Result<Answer, AskError> {
         let sent = self.0.get_mut().write_all(format!("{command}\n").as_bytes());
+        self.answer(sent)
+    }
+
+    fn answer(&mut self, sent: io::Result<()>) -> Result<Answer, AskError> {
         // A member that has no room hangs up at once, and its line says so.
         let line = self.line()?.ok_or_else(|| sent.err().unwrap_or_else(|| io::ErrorKind::UnexpectedEof.into()))?;
         let fields = serde_json::from_str(&line).map_err(io::Error::from)?;
         Ok(Answer { line, fields })
+    }
+
+    /// Like [`ask`](Self::ask), for a command that may take as long as an election. It gives up only if the member at
+    /// `target` no longer answers other questions either.
+    ///
+    /// # Errors
+    ///
+    /// The member has ended or is stopped.
+    pub(super) fn ask_patiently(&mut self, command: &Value, target: &Target) -> Result<Answer, AskError> {
+        let mut answer = self.ask(command);
+        while matches!(&answer, Err(AskError::Silent(error)) if error.kind() == io::ErrorKind::WouldBlock) {
+            find(target)?.who()?;
+            answer = self.answer(Ok(()));
+        }
+        answer
     }
 
     /// Sends a command with a `ref`, and waits for its answer however long that takes. `watch` gets the events before it.

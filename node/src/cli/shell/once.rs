@@ -1,15 +1,23 @@
 //! `folkmoot run --once`: a command that one member of the group runs for each key.
 
-use std::process::Command;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
 use super::find::find;
 use crate::cli::options::Once;
 use crate::cli::process::exit::Failure;
+use crate::cli::settings::place::Target;
 use crate::cli::stdio::stderr;
 use crate::platform::job;
 use crate::text::escape;
+
+/// The longest wait for a member that has gone while the command ran. A restart by an upgrade takes less.
+const RESTART_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The pause between two attempts to reach it.
+const RETRY: Duration = Duration::from_millis(250);
 
 /// Claims the key, and runs the command if the claim is the first. Returns the command's exit code, or else 0.
 ///
@@ -21,17 +29,33 @@ pub(crate) fn run(Once { key, target, command }: Once) -> Result<u8, Failure> {
     let failed = |source| Failure::Command { program: command.program.clone(), source };
     job::find(&command.program).map_err(failed)?;
     let mut member = find(&target)?;
-    let claim = member.ask(&json!({ "do": "once", "key": key }))?.reply()?;
+    let claim = member.ask_patiently(&json!({ "do": "once", "key": key }), &target)?.reply()?;
     if claim["won"] != true {
         stderr::write(&escape(&format!("`{key}` is not run here: {}", describe(&claim))));
         return Ok(0);
     }
-    let ended = job::run_to_end(Command::new(&command.program).args(&command.arguments)).map_err(failed);
+    let ended = job::run_to_end(&command.program, &command.arguments).map_err(failed);
     let finish = json!({ "do": "finish", "code": ended.as_ref().ok(), "withdraw": ended.is_err() });
-    if !member.ask(&finish).is_ok_and(|answer| answer.fields["confirmed"] == true) && ended.is_ok() {
-        stderr::write("the command has ended, but the group has not confirmed that yet; nobody will repeat it");
+    let is_confirmed = member.ask_patiently(&finish, &target).map(|answer| answer.fields["confirmed"] == true);
+    if let Ok(code) = ended {
+        let again = json!({ "do": "finish", "code": code, "key": key, "claim": claim["claim"] });
+        if !is_confirmed.unwrap_or_else(|_| claim["claim"].is_string() && report_again(&again, &target)) {
+            stderr::write("the command has ended, but the group has not confirmed that yet; nobody will repeat it");
+        }
     }
     ended
+}
+
+/// Reports the end of a run to the member that has replaced the one which claimed it. Returns true if that is confirmed.
+fn report_again(finish: &Value, target: &Target) -> bool {
+    let deadline = Instant::now() + RESTART_TIMEOUT;
+    loop {
+        match find(target).and_then(|mut member| member.ask_patiently(finish, target)?.reply()) {
+            Ok(reply) => return reply["confirmed"] == true,
+            Err(_) if deadline <= Instant::now() => return false,
+            Err(_) => thread::sleep(RETRY),
+        }
+    }
 }
 
 /// Says who has a key, and what has become of the run.

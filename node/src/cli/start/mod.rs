@@ -1,5 +1,6 @@
 //! The start of a member, and the notices about its port.
 
+mod checks;
 pub(crate) mod watchdog;
 
 use std::net::SocketAddr;
@@ -20,12 +21,15 @@ use crate::cli::settings::place::{self, Place};
 use crate::cli::settings::{Admission, USUAL_PORT, Wanted};
 use crate::cli::web::Page;
 use crate::platform::process::{hangups, report_ready};
+use crate::settings::extras::Listener;
 use crate::text::escape;
 use crate::{BuildError, Builder, Config, Events, Node, StartError, runtime};
 
 /// Starts a member with the secrets that it was given, and with its control socket and its page.
 pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
-    let Wanted { mut builder, admission, allow_file, control: place, page, runs_job, discovery } = wanted;
+    let Wanted { mut builder, admission, allow_file, control: place, page, checks, discovery } = wanted;
+    let runs_job = builder.extras.program.is_some();
+    builder.extras.checks = checks::of(checks, &builder.config, &place);
     let config = &mut builder.config;
     if config.insecure && config.has_secret() {
         warn!("--insecure does nothing beside a secret: leave it out");
@@ -76,7 +80,7 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
 
 /// Starts a member. If it has to wait for the founding of its group, `explain` runs meanwhile with the latest reason.
 async fn while_explaining<F>(
-    builder: Builder,
+    mut builder: Builder,
     explain: impl FnOnce(Arc<Mutex<String>>) -> F,
 ) -> Result<(Node, Events), BuildError>
 where
@@ -84,12 +88,12 @@ where
 {
     let (why, (tell, told)) = (Arc::<Mutex<String>>::default(), async_channel::bounded(1));
     let latest = why.clone();
-    let builder = builder.on_obstacle(move |obstacle| {
-        *latest.lock().unwrap_or_else(PoisonError::into_inner) = obstacle.to_string();
+    builder.extras.on_obstacle = Some(Listener(Arc::new(move |_, description| {
+        *latest.lock().unwrap_or_else(PoisonError::into_inner) = description.into();
         // The other founders may take days, which is no failure of this start.
-        report_ready(&escape(&obstacle.to_string()));
+        report_ready(&escape(description));
         let _ = tell.try_send(());
-    });
+    })));
     let explaining = async {
         if told.recv().await.is_ok() {
             join(explain(why), watchdog::feed(None)).await;

@@ -199,7 +199,12 @@ impl Commands {
             }
             (Caller::Guest(_), Command::Status) => {
                 let (group, status) = (self.node.group().to_owned(), self.latest.status().await?);
-                Ok(Reply::Status { group, status: Box::new(status.as_ref().clone()), details: None })
+                Ok(Reply::Status {
+                    group,
+                    status: Box::new(status.as_ref().clone()),
+                    work: self.node.work().await?.into(),
+                    details: None,
+                })
             }
             // Passes are checked against this view of the guests. The driver may already know the URL that replaces it.
             (Caller::Guest(_), Command::Web) => {

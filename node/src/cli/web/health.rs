@@ -2,14 +2,14 @@
 
 use serde_json::json;
 
-use crate::Status;
+use crate::{Status, Unready};
 
 /// A question about this member, with a yes or a no.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Question {
     /// Is it a member of a group?
     Health,
-    /// Can it confirm lines: is there a leader and a quorum?
+    /// Can it confirm lines: is there a leader and a quorum? The member may know further reasons against it.
     Ready,
     /// Does it lead?
     Leader,
@@ -42,9 +42,12 @@ impl Question {
 }
 
 /// Returns the facts behind the answers. They have names if the caller may know these.
-pub(super) fn facts(status: &Status, names: bool) -> String {
+pub(super) fn facts(status: &Status, unready: Option<Unready>, names: bool) -> String {
     let Status { name, leader, epoch, fence, quorum, .. } = status;
     let mut facts = json!({ "epoch": epoch, "fence": fence, "quorum": quorum });
+    if let Some(why) = unready {
+        facts["why"] = json!(why.to_string());
+    }
     if names {
         facts["name"] = json!(name);
         facts["leader"] = json!(leader.as_ref().map(|leader| &leader.name));

@@ -1,6 +1,6 @@
 //! Metrics for Prometheus. This is the only file that names prometheus_client.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::atomic::AtomicU64;
 use std::time::Instant;
@@ -15,7 +15,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use super::process;
-use crate::{Event, Link, Member, MessageId, Name, Node, PeerId, Status, Syncs, Traffic};
+use crate::{Event, Link, Member, MessageId, Name, Node, PeerId, Status, Syncs, Traffic, WorkState, WorkStatus};
 
 /// The most of this member's lines whose confirmation is timed at once. One more takes the place of the oldest: that may
 /// have been confirmed in an event that came too fast, or in a snapshot.
@@ -67,6 +67,8 @@ pub(super) struct Scrape<'a> {
     pub(super) node: &'a Node,
     pub(super) status: &'a Status,
     pub(super) members: &'a [Member],
+    pub(super) work: &'a WorkStatus,
+    pub(super) is_ready: bool,
     pub(super) streams: usize,
     /// True if the caller may know names. Otherwise ids take their place.
     pub(super) names: bool,
@@ -203,6 +205,7 @@ impl Scrape<'_> {
         let trips = status.links.iter().filter_map(trip);
         several(registry, "link_rtt_seconds", "The last round trip over a link", trips);
         self.fill_links(registry);
+        self.fill_work(registry);
         if let Some(syncs) = &status.syncs {
             let help = "Time until the data directory has a write on disk";
             registry.register_with_unit("disk_sync_duration", help, Unit::Seconds, DiskTimes(syncs.clone()));
@@ -223,6 +226,32 @@ impl Scrape<'_> {
             Some((vec![("peer", self.label(&link.name, link.id))], *bytes as f64))
         });
         several(registry, "queue_bytes", "Bytes that wait for a member", queued);
+    }
+
+    fn fill_work(&self, registry: &mut Registry) {
+        let Self { work, status, .. } = self;
+        let mut one = |name, help, value| number(registry, name, help, value);
+        one("ready", "1 if /ready answers yes", f64::from(self.is_ready));
+        one("work_expected", "1 if some member has work, or had some until it failed", f64::from(work.expected));
+        one("work_running", "1 if work runs on some member", f64::from(work.at.is_some()));
+        one("work_here", "1 if work runs on this member", f64::from(work.at.as_ref() == Some(&status.name)));
+        one("work_stalled", "1 if expected work has run nowhere for 15 s", f64::from(work.stalled));
+        one("work_down_seconds", "The time for which expected work has run nowhere", work.down_s as f64);
+        let programs: BTreeSet<_> = work.members.iter().filter_map(|member| member.program.as_ref()).collect();
+        one("work_commands", "Different commands among the members' jobs", programs.len() as f64);
+        let since = work.since.map(|since| (Vec::new(), since.as_millis() as f64 / 1000.0));
+        several(registry, "work_start_time_seconds", "When the running work began, since 1970", since);
+        let id = |name: &Name| self.members.iter().find(|member| member.name == *name).map(|member| member.id);
+        let labelled = work.members.iter().filter_map(|it| Some((("peer", self.label(&it.name, id(&it.name)?)), it)));
+        let states = labelled.clone().flat_map(|(peer, member)| {
+            let each = move |state: &WorkState| {
+                (vec![peer.clone(), ("state", state.as_str().to_owned())], f64::from(member.state == *state))
+            };
+            WorkState::ALL.iter().map(each)
+        });
+        several(registry, "work_member_state", "1 for the state of each member in reach", states);
+        let restarts = labelled.map(|(peer, member)| (vec![peer], member.restarts.into()));
+        sums(registry, "work_restarts", "Failures of each member's work", restarts);
     }
 
     fn label(&self, name: &Name, id: PeerId) -> String {

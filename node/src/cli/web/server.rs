@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use futures::future::try_join3;
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
 use hyper::header::{HeaderMap, IF_NONE_MATCH};
@@ -192,15 +193,27 @@ impl Server {
         let Some(status) = self.status().await else { return answer::refusal(GONE) };
         let has_lease =
             question == Question::Leader && status.fence.is_some() && self.node.lease().await == Ok(status.fence);
-        let code = if question.answer(&status, has_lease) { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-        answer::json(code, facts(&status, names()), None)
+        let unready = if question == Question::Ready { self.node.unready().await } else { Ok(None) };
+        let Ok(unready) = unready else { return answer::refusal(GONE) };
+        let is_yes = question.answer(&status, has_lease) && unready.is_none();
+        let code = if is_yes { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+        answer::json(code, facts(&status, unready, names()), None)
     }
 
     async fn measure(&self, names: impl Fn() -> bool) -> Response<Content> {
         let Some(status) = self.status().await else { return answer::refusal(GONE) };
-        let Ok(members) = self.node.present().await else { return answer::refusal(GONE) };
+        let asked = try_join3(self.node.present(), self.node.work(), self.node.unready()).await;
+        let Ok((members, work, unready)) = asked else { return answer::refusal(GONE) };
         let (streams, names) = (self.streams.sum(), names());
-        let scrape = Scrape { node: &self.node, status: &status, members: &members, streams, names };
+        let scrape = Scrape {
+            node: &self.node,
+            status: &status,
+            members: &members,
+            work: &work,
+            is_ready: unready.is_none(),
+            streams,
+            names,
+        };
         let text = self.metrics.borrow_mut().text(&scrape, Instant::now());
         answer::text(StatusCode::OK, Metrics::KIND, text, None)
     }

@@ -30,7 +30,7 @@ pub(crate) async fn follow(
     addresses: &[Address],
     may_found: bool,
     (mesh, driver): (&Mesh, &Handle),
-    report: &(dyn Fn(&Obstacle) + Send + Sync),
+    report: &(dyn Fn(&Obstacle, &str) + Send + Sync),
 ) -> Infallible {
     let mut machines: BTreeMap<_, Vec<SocketAddr>> = addresses.iter().map(|at| (at.clone(), Vec::new())).collect();
     let mut extra = ExtraSeeds(mesh, BTreeSet::new());
@@ -45,17 +45,30 @@ pub(crate) async fn follow(
         let looked = driver.call(move |cx| {
             let listed = machines.iter().flat_map(|(name, at)| listed(name, at, &cx)).collect();
             cx.member.group_mut().handle_listed(listed, cx.now);
-            cx.member.group().obstacle()
+            cx.member.group().obstacle().map(|obstacle| (explain(&obstacle, &machines, &cx), obstacle))
         });
         let Ok(obstacle) = looked.await else { return pending().await };
         if obstacle != seen.0 {
             seen = (obstacle, Instant::now());
         } else if obstacle != reported && REPORT_AFTER <= seen.1.elapsed() {
-            obstacle.iter().for_each(report);
+            obstacle.iter().for_each(|(text, obstacle)| report(obstacle, text));
             reported = obstacle;
         }
         runtime::sleep(SAMPLE_INTERVAL).await;
     }
+}
+
+/// Describes an obstacle. For absent founders it adds where their names lead, and what has become of the last dial.
+fn explain(obstacle: &Obstacle, machines: &BTreeMap<Address, Vec<SocketAddr>>, cx: &Context<'_>) -> String {
+    let Obstacle::Absent(absent) = obstacle else { return obstacle.to_string() };
+    let cause = |(name, sockets): (&Address, &Vec<SocketAddr>)| {
+        let error = cx.monitor.seed_error(name).filter(|_| absent.contains(name))?;
+        let sockets: Vec<_> = sockets.iter().map(SocketAddr::to_string).filter(|at| at != name.as_str()).collect();
+        let resolved =
+            if sockets.is_empty() { String::new() } else { format!(", which is {} here", sockets.join(" or ")) };
+        Some(format!("; {name}{resolved}: {error}"))
+    };
+    obstacle.to_string() + &machines.iter().filter_map(cause).collect::<String>()
 }
 
 /// Looks up a name. If that fails, the earlier answer stands.

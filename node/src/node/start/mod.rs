@@ -102,7 +102,8 @@ async fn start_holding(
     let (me, exchange, stored_files) = (mesh.me().clone(), Arc::new(Exchange::new(mesh.clone())), blobs.list());
     let shared = Shared { files: Files::start(me.id, blobs, exchange.clone()), exchange, guests: Arc::default() };
     let ((users, user_inputs), (requests, machine_inputs)) = (users(me.id), async_channel::bounded(CALL_QUEUE));
-    let mut layers = Layers { shared: shared.clone(), guards: Guards::new(users.notices.clone()), machine: None };
+    let (guards, checks) = (Guards::new(users.notices.clone()), extras.checks.clone());
+    let mut layers = Layers { shared: shared.clone(), guards, checks, machine: None };
     let machine = OptionFuture::from(machine.map(|start| start(requests, shared.exchange.clone()))).await;
     (layers.machine, setup.snapshot) = machine.transpose()?.unzip();
 
@@ -123,7 +124,7 @@ async fn start_holding(
     let outputs = Outputs::new((mesh.clone(), casts.clone()), storage, layers, readers, Replies::new(started));
     runtime::spawn(Driver::new(member, inputs, outputs, config.clone()).run(gateway_end));
 
-    let (handle, report) = (Handle(calls.downgrade()), |obstacle: &_| extras.report(obstacle));
+    let (handle, report) = (Handle(calls.downgrade()), |obstacle: &_, why: &_| extras.report(obstacle, why));
     let Either::Left((admitted, _)) =
         select(admitted, pin!(founding::follow(&config.leaders, may_found, (&mesh, &handle), &report))).await;
     let admitted_with = admitted.unwrap_or(Err(StartError::Interrupted.into()))?;
@@ -164,10 +165,11 @@ fn start_gateway(
 /// Creates the member from what its disk has kept, and dials everybody whom it knows of.
 fn new_member(config: &Config, mesh: &Mesh, seeds: Vec<Address>, mut setup: Setup, saved: Option<Saved>) -> Member {
     let (mut disk, mut remembered) = (None, Vec::new());
-    if let Some(Saved { peers, restored, recovered, records, charter, log_base, .. }) = saved {
+    if let Some(Saved { peers, restored, recovered, records, charter, level, log_base, .. }) = saved {
         (disk, remembered) = (Some(restored), [recovered.absent.clone(), peers].concat());
         (setup.recovered, setup.records, setup.service.charter, setup.log_base) =
             (Some(recovered), records, charter, log_base);
+        setup.service.level = level;
     }
     let Config { join_timeout, heartbeat, timeout, .. } = *config;
     let (me, name, seed, memory) = (mesh.me().clone(), config.name.clone(), rand::random(), Memory::default());

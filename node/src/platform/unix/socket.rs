@@ -27,6 +27,23 @@ pub(crate) fn connect(path: &Path) -> io::Result<UnixStream> {
     UnixStream::connect(path)
 }
 
+/// Returns true if the process at the other end is known to have exited. Only Linux tells.
+#[cfg(target_os = "linux")]
+pub(crate) fn has_peer_exited(stream: &runtime::UnixStream) -> bool {
+    use nix::sys::socket::{getsockopt, sockopt::PeerCredentials};
+    // A process in another namespace has the id 0 here.
+    let peer = getsockopt(stream, PeerCredentials).ok().and_then(|peer| rustix::process::Pid::from_raw(peer.pid()));
+    let Some(peer) = peer else { return false };
+    let is_zombie = |stat: String| stat.rsplit_once(") ").is_some_and(|(_, fields)| fields.starts_with('Z'));
+    rustix::process::test_kill_process(peer) == Err(rustix::io::Errno::SRCH)
+        || fs::read_to_string(format!("/proc/{}/stat", peer.as_raw_nonzero())).is_ok_and(is_zombie)
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn has_peer_exited(_: &runtime::UnixStream) -> bool {
+    false
+}
+
 /// A listening socket of which only this user can make use. Its file goes when this is dropped.
 #[derive(Debug)]
 pub(crate) struct Socket {

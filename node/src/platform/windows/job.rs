@@ -1,14 +1,16 @@
 //! The refusal of `folkmoot run`, whose promises rest on process groups and the control socket.
 
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::io;
-use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::socket::UnixStream;
 
 fn refusal() -> io::Error {
-    io::Error::new(io::ErrorKind::Unsupported, "jobs need Linux or macOS, so run this on another member of the group")
+    io::Error::new(
+        io::ErrorKind::Unsupported,
+        "jobs and checks need Linux or macOS, so run this on another member of the group",
+    )
 }
 
 pub(crate) fn find(_: &OsStr) -> io::Result<()> {
@@ -25,6 +27,14 @@ pub(crate) fn supervise() -> Option<io::Result<()>> {
 
 pub(crate) async fn stop_orphans(_: Option<u32>, _: Duration) {}
 
-pub(crate) fn run_to_end(_: &mut Command) -> io::Result<u8> {
+pub(crate) fn kill_group(_: u32) {}
+
+pub(crate) fn run_check(_: &str, _: &[(&str, String)], _: Instant) -> io::Result<(Option<u8>, Vec<u8>)> {
+    Err(refusal())
+}
+
+pub(crate) fn kill_checks() {}
+
+pub(crate) fn run_to_end(_: &OsStr, _: &[OsString]) -> io::Result<u8> {
     Err(refusal())
 }

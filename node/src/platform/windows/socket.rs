@@ -40,3 +40,7 @@ impl Socket {
         match *self {}
     }
 }
+
+pub(crate) fn has_peer_exited(_: &transport::runtime::UnixStream) -> bool {
+    false
+}

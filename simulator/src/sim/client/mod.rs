@@ -197,14 +197,14 @@ impl<'a, 'b> Client<'a, 'b> {
     pub(super) fn leave(&mut self) {
         if !self.driver.process.is_paused() {
             self.driver.log(format_args!("{} is told to leave", self.driver.host()));
-            self.driver.step(Group::leave);
+            self.driver.step_member(member::Member::leave);
         }
     }
 
-    pub(super) fn step_down(&mut self) {
+    pub(super) fn step_down(&mut self, heir: Option<String>) {
         if !self.driver.process.is_paused() {
-            self.driver.log(format_args!("{} is told to step down", self.driver.host()));
-            self.driver.step(|group, now| drop(group.step_down(None, now)));
+            self.driver.log(format_args!("{} is told to step down for {heir:?}", self.driver.host()));
+            self.driver.step_member(|member, now| drop(member.step_down(heir.as_deref(), now)));
         }
     }
 

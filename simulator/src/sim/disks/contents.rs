@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use chat::Record;
 use election::Epoch;
-use group::service::Charter;
+use group::service::{Charter, Level};
 use group::{Group, Name, Recovered, Register, Restored};
 use history::{
     Batch, DisplacedRead, Durable, Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op, Read,
@@ -59,6 +59,8 @@ pub(crate) struct Contents {
     register: Register,
     names: Vec<(PeerId, Name)>,
     pub(crate) charter: Option<Charter>,
+    /// The highest level that a write has needed.
+    pub(crate) level: Level,
     /// The application's latest snapshot.
     pub(crate) saved: State,
     /// The log's snapshots, at which it can be trimmed.
@@ -100,6 +102,7 @@ impl Contents {
     pub(super) fn perform(&mut self, job: Job) -> Option<Input> {
         match job {
             Job::Write(write) => {
+                self.level = write.ops.iter().map(Level::needed_for).fold(self.level, Level::max);
                 write.ops.iter().for_each(|op| self.apply(op));
                 return Some(Input::Written(write.ticket));
             }

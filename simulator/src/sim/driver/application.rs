@@ -4,12 +4,10 @@
 
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use chat::{Guests, Person};
-use group::Lease;
 use group::service::RunState;
-use history::Ballot;
 use member::state::{Outcome, Task};
 use member::{ClaimError, Verdict};
 
@@ -19,7 +17,7 @@ use crate::sim::disks::{self, Contents};
 use crate::sim::event::Input;
 use crate::sim::ids::HostId;
 use crate::sim::mutations::Mutation;
-use crate::sim::processes::{Job, KEEP_ENTRIES, STOPPING};
+use crate::sim::processes::KEEP_ENTRIES;
 use crate::sim::state::State;
 
 /// How long the state machine takes for a task, and the disk for a measurement.
@@ -56,54 +54,21 @@ impl Driver<'_> {
         }
     }
 
-    // The job.
-
-    /// Starts the job. If it runs already, the guard belongs to another caller, who soon drops it.
-    pub(super) fn handle_guard(&mut self, Lease { ballot, until, .. }: Lease) {
-        if self.process.application.job.is_some() {
-            let holds = self.scheduler.between(Duration::ZERO..STOPPING);
-            return self.input_after(holds, Input::GuardDropped(ballot));
-        }
-        let (now, by_clock) = (self.now(), self.mutations.has(&Mutation::ClockFence));
-        let token = if by_clock { Ballot { round: now.wall.as_millis(), ..ballot } } else { ballot };
-        self.process.application.job = Some(Job { ballot, token, until });
-        self.log(format_args!("{} runs the job", self.host()));
-        let is_alone = self.invariants().services.note_job(token, until + STOPPING, now.instant);
-        self.check(is_alone);
-        if self.scheduler.chance(0.5) {
-            self.process.member_mut().request_guard();
-        }
-    }
-
-    /// Extends or stops the job. It asks for the next guard at once, even while the last job is still stopping.
-    pub(super) fn extend_guards(&mut self, to: Option<Instant>) {
-        let (now, Some(job)) = (self.scheduler.now(), self.process.application.job) else { return };
-        match to {
-            Some(_) if job.until <= now => self.call(|group, now| group.forfeit_lease(now)),
-            Some(until) => {
-                self.process.application.job = Some(Job { until, ..job });
-                self.invariants().services.note_end(job.token, until + STOPPING);
-            }
-            None => {
-                let ends = job.until.min(now) + self.scheduler.between(Duration::ZERO..STOPPING);
-                self.process.application.job = None;
-                self.invariants().services.note_end(job.token, ends);
-                self.input_after(ends.saturating_duration_since(now), Input::GuardDropped(job.ballot));
-                self.process.member_mut().request_guard();
-            }
-        }
-    }
-
     // Keys that run once.
 
     /// Runs the key of a claim that has won. Some runs are lost, and some never begin.
     pub(super) fn handle_verdict(&mut self, claim: u64, verdict: &Result<Verdict, ClaimError>) {
         let Some(key) = self.process.application.claims.remove(&claim) else { self.fail("answers a claim twice") };
-        self.invariants().claims.taken += u64::from(matches!(verdict, Ok(Verdict::Taken(_))));
-        if *verdict == Ok(Verdict::Won) {
-            let history = self.group().history().log().regime();
-            let is_first = self.invariants().claims.note_won(history, key, claim);
+        if let Ok(Verdict::Taken(run)) = verdict {
+            let level = self.group().level();
+            let is_true = self.invariants().claims.note_taken(run, level);
+            self.check(is_true);
+        }
+        if let Ok(Verdict::Won(id)) = *verdict {
+            let (history, now) = (self.group().history().log().regime(), self.scheduler.skewed(0).wall);
+            let is_first = self.invariants().claims.note_won(history, key, (claim, id), now);
             self.check(is_first);
+            self.process.member_mut().begin_run(claim);
             let ends = [None, Some(RunState::Lost), Some(RunState::Finished(claim as u8))];
             let (end, takes) = (ends[usize::from(self.scheduler.random::<u8>()) % 3], self.scheduler.between(RUN_TIME));
             self.input_after(takes, Input::RunEnded(claim, end));

@@ -3,6 +3,7 @@
 //! A driver can change only its own process. It affects the others through the network and the scheduler.
 
 mod application;
+mod job;
 mod outputs;
 mod transport;
 
@@ -60,7 +61,15 @@ impl Driver<'_> {
             Input::Read(read, entries) => self.step(|group, now| group.handle_read(read, entries, now)),
             Input::Done(from, id, done) => self.step(|group, now| group.handle_done(from, id, done, now)),
             Input::Stored => self.step(Group::handle_stored),
-            Input::GuardDropped(ballot) => self.step_member(|member, now| member.handle_guard_dropped(ballot, now)),
+            Input::GuardDropped(ballot) => {
+                self.step_member(|member, now| member.handle_guard_dropped(ballot, None, now))
+            }
+            Input::JobFails(began) => self.fail_job(began),
+            Input::Rerun => self.follow_workload(),
+            Input::Checked(run, has_passed) => {
+                let result = if has_passed { Ok(()) } else { Err("simulated".into()) };
+                self.step_member(|member, now| member.handle_check(run, result, now));
+            }
             Input::RunEnded(claim, state) => {
                 self.invariants().claims.note_ended(claim, state);
                 self.step_member(|member, _| member.end_run(claim, state, None));

@@ -25,6 +25,8 @@ impl Driver<'_> {
             Output::Send(to, tag, content) => return self.send_envelope(&to, tag, &content),
             Output::Duty(Duty::Store(charter)) => return self.submit(Job::Charter(charter)),
             Output::Duty(Duty::Refuse(peers)) => return self.process.peering.set_foreign(peers, self.scheduler.now()),
+            Output::Duty(Duty::RefuseOlder) => return,
+            Output::Check(run) => return self.begin_check(run),
             Output::ReadDisplaced(read) => return self.submit(Job::ReadDisplaced(read)),
             Output::Store(records) if has_disk => return self.submit(Job::Records(records)),
             Output::Store(_) | Output::Extension(_) => return,

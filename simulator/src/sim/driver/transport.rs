@@ -20,6 +20,9 @@ use crate::sim::processes::Process;
 /// Link-state messages of more bytes than this travel as bulk.
 const LARGEST_URGENT: usize = 16 << 10;
 
+/// The tag of the envelope by which members show that they understand level 2.
+const TAG_LEVELS: u16 = 13;
+
 impl Driver<'_> {
     // Sending.
 
@@ -33,12 +36,18 @@ impl Driver<'_> {
         }
         self.observer.trace().echo_message(outgoing);
         let bytes = outgoing.to_frame().unwrap_or_else(|error| self.fail(&format!("{kind} cannot be sent: {error}")));
+        let kind = if bytes.starts_with(&group::extension::header(TAG_LEVELS)) { "Levels" } else { kind };
         self.send_frame(to, Frame { kind, class, bytes: bytes.into() });
     }
 
     /// Sends an envelope of a layer above the group.
     pub(super) fn send_envelope(&mut self, to: &[PeerId], tag: u16, content: &[u8]) {
-        let kind = if tag == chat::TAG_CHAT { "Chat" } else { "Offer" };
+        let kind = match tag {
+            chat::TAG_CHAT => "Chat",
+            member::TAG_WORK => "Candidacy",
+            member::TAG_CLOCK => "Clock",
+            _ => "Offer",
+        };
         let bytes = [&group::extension::header(tag)[..], content].concat().into();
         self.send_frame(to, Frame { kind, class: Class::Bulk, bytes });
     }

@@ -35,6 +35,10 @@ pub enum Mutation {
     NoStopping,
     /// Fencing tokens come from the wall clock.
     ClockFence,
+    /// A member is not told that its work has failed.
+    UnreportedFailure,
+    /// A member counts as ready as soon as it has a leader and a quorum.
+    EagerReadiness,
     /// A state machine goes on behind a gap in the log.
     SkippedGap,
     /// The log is cut whether or not the state is saved.

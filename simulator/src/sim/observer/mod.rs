@@ -80,9 +80,9 @@ impl Observer {
             let disks = reached.chain([process.info.id]).filter_map(|id| disks.contents(id));
             salvaged::check_skip(&skip, disks.flat_map(|disk| disk.displaced()))?;
         }
-        let Application { guests, job, .. } = &process.application;
+        let Application { guests, job, wants_guard, .. } = &process.application;
         self.invariants.revocations.note_judged(run, |token| guests.admit(token).is_some())?;
-        if others.founders().is_some() {
+        if others.founders().is_some() && *wants_guard {
             Services::check_guard(job.map(|job| (job.ballot, job.until)), group.lease(now))?;
         }
         self.invariants.look(&Look { run, group, overlay: &process.overlay }, now)

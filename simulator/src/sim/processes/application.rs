@@ -24,6 +24,7 @@ pub(crate) struct Job {
     /// Its fencing token, which differs from the ballot only under a mutation.
     pub(crate) token: Ballot<PeerId>,
     pub(crate) until: Instant,
+    pub(crate) began: Instant,
 }
 
 #[derive(Debug, Default)]
@@ -31,6 +32,8 @@ pub(crate) struct Application {
     /// What the group was last told about the founders' addresses.
     pub(crate) listed: Option<Vec<(Address, Option<PeerId>)>>,
     pub(crate) job: Option<Job>,
+    /// False while its program is dead, or pauses after a failure.
+    pub(crate) wants_guard: bool,
     pub(crate) state: State,
     /// The key of each claim that has no verdict yet.
     pub(crate) claims: BTreeMap<u64, RunKey>,

@@ -2,6 +2,7 @@
 
 mod application;
 mod process;
+mod workload;
 
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use overlay::{Address, Incarnation, PeerId, PeerInfo, Peering};
 
 pub(super) use self::application::{Application, Job, KEEP_ENTRIES, STOPPING};
 pub(super) use self::process::Process;
+pub use self::workload::{Health, Probe, Program, Workload};
 use super::disks::{Contents, Disks};
 use super::ids::{HostId, Pid};
 use super::mutations::{Mutation, Mutations};
@@ -43,6 +45,7 @@ struct Host {
     runs: u32,
     /// The identity of the last of them.
     last: Option<(PeerId, Incarnation)>,
+    workload: Workload,
 }
 
 impl Processes {
@@ -61,6 +64,14 @@ impl Processes {
 
     pub(super) fn set_powered(&mut self, host: HostId, is_powered: bool) {
         self.hosts[host.index()].is_off = !is_powered;
+    }
+
+    pub(super) fn workload_mut(&mut self, host: HostId) -> &mut Workload {
+        &mut self.hosts[host.index()].workload
+    }
+
+    pub(super) fn workload(&self, host: HostId) -> Workload {
+        self.hosts[host.index()].workload
     }
 
     /// Creates a process on a free host, from its disk if it has one.
@@ -92,9 +103,10 @@ impl Processes {
         let now = scheduler.skewed(0);
         let mut peering = Peering::new(&me, TIMEOUT, scheduler.random()).with_probes();
         settings.seeds.iter().for_each(|seed| peering.add_seed(seed.clone(), now.instant));
-        let member = self.new_member(settings, disk, mutations, now);
+        let member = self.new_member(settings, disk, self.workload(start.host), mutations, now);
+        let wants_guard = self.workload(start.host).program != Program::None;
         let state = disk.map(|disk| disk.saved.clone()).unwrap_or_default();
-        let application = Application { state, ..Application::default() };
+        let application = Application { state, wants_guard, ..Application::default() };
         self.runs += 1;
         let pid = Pid { host: start.host, run: self.runs };
         let host = &mut self.hosts[start.host.index()];
@@ -161,22 +173,33 @@ impl Processes {
         self.founders.as_deref()
     }
 
-    fn new_member(&self, settings: Settings, disk: Option<&Contents>, mutations: &Mutations, now: Now) -> Member {
+    fn new_member(
+        &self,
+        settings: Settings,
+        disk: Option<&Contents>,
+        workload: Workload,
+        mutations: &Mutations,
+        now: Now,
+    ) -> Member {
         let mut setup = Setup::default();
         if let Some(disk) = disk {
             (setup.recovered, setup.records, setup.log_base) = (Some(disk.recovered()), disk.records(), disk.log.base);
         }
         if let Some((founders, disk)) = self.founders.as_ref().zip(disk) {
-            (setup.snapshot, setup.keep) = (Some(disk.saved.snapshot()), Some(Limit::Bytes(KEEP_ENTRIES)));
+            if workload.has_state_machine {
+                (setup.snapshot, setup.keep) = (Some(disk.saved.snapshot()), Some(Limit::Bytes(KEEP_ENTRIES)));
+            }
+            setup.work = workload.setup();
             if !settings.seeds.is_empty() && !mutations.has(&Mutation::ForgottenCharter) {
                 setup.service.voters = founders.len().try_into().ok();
                 setup.service.stopping = if mutations.has(&Mutation::NoStopping) { Duration::ZERO } else { STOPPING };
                 setup.service.charter.clone_from(&disk.charter);
+                setup.service.level = disk.level;
             }
         }
         let mut member = Member::new(settings, setup, now);
         member.handle_secrets(vec![SECRET], now);
-        if self.founders.is_some() {
+        if self.founders.is_some() && workload.program != Program::None {
             member.request_guard();
         }
         member

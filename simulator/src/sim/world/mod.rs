@@ -2,6 +2,7 @@
 
 mod faults;
 mod views;
+mod work;
 mod workload;
 
 use std::fmt;

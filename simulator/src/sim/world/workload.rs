@@ -158,7 +158,12 @@ impl World {
 
     /// Tells a process to step down, if it leads.
     pub fn step_down(&mut self, host: HostId) {
-        self.command(host, |client| client.step_down());
+        self.command(host, |client| client.step_down(None));
+    }
+
+    /// Tells any process that the one on another host should lead.
+    pub fn appoint(&mut self, at: HostId, heir: HostId) {
+        self.command(at, |client| client.step_down(Some(heir.to_string())));
     }
 
     /// Declares the unreachable voters dead. Returns true if a takeover begins.

@@ -12,7 +12,8 @@ use crate::cli::command::typed;
 use crate::cli::display::announcement;
 use crate::text::escape;
 use crate::{
-    Address, Config, Details, Displaced, Event, Leader, Member, Members, Name, PeerId, Report, Row, Status, Timestamp,
+    Address, Config, Details, Displaced, Event, Leader, Member, MemberWork, Members, Name, PeerId, Report, Row, Status,
+    Timestamp, WorkState, WorkStatus,
 };
 
 /// The length of a short id, in characters.
@@ -123,7 +124,13 @@ pub(crate) fn leaders(leaders: &[Leader]) -> String {
 }
 
 /// Formats the answer to `@status`.
-pub(crate) fn status(status: &Status, details: Option<&Details>, group: &str, gateway: Option<SocketAddr>) -> String {
+pub(crate) fn status(
+    status: &Status,
+    work: &WorkStatus,
+    details: Option<&Details>,
+    group: &str,
+    gateway: Option<SocketAddr>,
+) -> String {
     let leader = match &status.leader {
         Some(leader) if leader.me => "you".to_owned(),
         Some(leader) => leader.name.to_string(),
@@ -141,8 +148,14 @@ pub(crate) fn status(status: &Status, details: Option<&Details>, group: &str, ga
     rows.push(["confirmed".to_owned(), confirmed]);
     rows.push(["waiting".to_owned(), count(status.unconfirmed as u64)]);
     let fixed = details.and_then(|details| details.fixed_voters).map(|fixed| format!(" (fixed at {fixed})"));
-    rows.push(["voters".to_owned(), status.voters.to_string() + &fixed.unwrap_or_default()]);
-    rows.push(["quorum".to_owned(), quorum(status)]);
+    let names =
+        details.filter(|details| !details.voter_names.is_empty()).map(|it| format!(": {}", list(&it.voter_names)));
+    rows.push([
+        "voters".to_owned(),
+        format!("{}{}{}", status.voters, fixed.unwrap_or_default(), names.unwrap_or_default()),
+    ]);
+    rows.push(["quorum".to_owned(), quorum(status, details.map_or(&[], |details| &details.failed_voters))]);
+    rows.extend(work_rows(work));
     rows.extend(details.into_iter().flat_map(detail_rows));
     rows.extend(secrets(status));
     rows.extend(
@@ -163,6 +176,26 @@ pub(crate) fn status(status: &Status, details: Option<&Details>, group: &str, ga
     format!("{rows}\nwho is linked to whom\n{}", table(&matrix))
 }
 
+/// Says who works or why nobody does, and lists the members' states. A group without work or checks has no such rows.
+fn work_rows(work: &WorkStatus) -> Vec<[String; 2]> {
+    if !work.expected && work.members.iter().all(|member| member.state == WorkState::Idle) {
+        return Vec::new();
+    }
+    let place = match work.at.as_ref().zip(work.since) {
+        Some((name, since)) => format!("on {name} since {since}"),
+        None if work.expected => format!("nowhere for {} s", work.down_s),
+        None => "none".into(),
+    };
+    let why = work.why.as_ref().map(|why| format!(": {}", escape(why))).unwrap_or_default();
+    let member = |MemberWork { name, state, reason, restarts, program, .. }: &MemberWork| {
+        let program = program.as_ref().map(|program| format!(", command {}", escape(program))).unwrap_or_default();
+        let restarts = if *restarts == 0 { String::new() } else { format!(", restarts {restarts}") };
+        let reason = reason.as_ref().map(|reason| format!(": {}", escape(reason))).unwrap_or_default();
+        [format!("  {name}"), format!("{}{program}{restarts}{reason}", state.as_str())]
+    };
+    [["work".into(), place + &why]].into_iter().chain(work.members.iter().map(member)).collect()
+}
+
 /// Lists who runs which version, and any trouble with the data directory.
 fn detail_rows(details: &Details) -> Vec<[String; 2]> {
     let mut by_version = BTreeMap::<_, Vec<_>>::new();
@@ -170,6 +203,7 @@ fn detail_rows(details: &Details) -> Vec<[String; 2]> {
     let versions =
         by_version.iter().map(|(version, names)| ["version".into(), format!("{version}: {}", names.join(", "))]);
     let mut rows: Vec<_> = versions.collect();
+    rows.extend(details.level.map(|level| ["level".into(), level.to_string()]));
     if let Some(disk) = &details.disk {
         rows.extend((!disk.fit).then(|| ["disk".into(), "writes fail or hang".into()]));
         let merged = (disk.displaced != Displaced::default()).then_some(Report::Merged(disk.displaced));
@@ -193,9 +227,12 @@ fn secrets(status: &Status) -> Vec<[String; 2]> {
 }
 
 /// Says if the group can confirm lines, and names the missing voters.
-fn quorum(status: &Status) -> String {
-    let missing =
-        if status.missing.is_empty() { String::new() } else { format!("{} cannot be reached", list(&status.missing)) };
+fn quorum(status: &Status, failed: &[Name]) -> String {
+    let (failed, absent): (Vec<_>, Vec<_>) = status.missing.iter().cloned().partition(|name| failed.contains(name));
+    let kinds = [(absent, "cannot be reached"), (failed, "cannot write to disk")];
+    let kinds =
+        kinds.iter().filter(|(names, _)| !names.is_empty()).map(|(names, why)| format!("{} {why}", list(names)));
+    let missing = kinds.collect::<Vec<_>>().join(", and ");
     match (status.quorum, missing.is_empty()) {
         (true, true) => "yes".into(),
         (true, false) => format!("yes, though {missing}"),

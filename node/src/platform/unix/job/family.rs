@@ -10,6 +10,7 @@ pub(super) struct Family {
     /// The command's first process, which leads its process group. Without it, only descendants are found.
     head: Option<Pid>,
     status: Option<WaitStatus>,
+    has_used_terminal: bool,
 }
 
 impl Family {
@@ -20,27 +21,45 @@ impl Family {
     }
 
     pub(super) fn of(head: Option<u32>) -> Self {
-        Self { head: head.and_then(|head| Pid::from_raw(head.try_into().ok()?)), status: None }
+        Self {
+            head: head.and_then(|head| Pid::from_raw(head.try_into().ok()?)),
+            status: None,
+            has_used_terminal: false,
+        }
     }
 
     /// Sends a signal to each process once.
     pub(super) fn signal(&self, signal: Signal) {
         // A process that has ended meanwhile needs none.
         let _ = self.head.map(|head| process::kill_process_group(head, signal));
-        let strays = descendants().into_iter().filter(|process| Some(process.group) != self.head);
-        strays.for_each(|stray| _ = process::kill_process(stray.id, signal));
+        self.strays().for_each(|stray| _ = process::kill_process(stray, signal));
+    }
+
+    /// Returns the processes that have left the command's process group.
+    pub(super) fn strays(&self) -> impl Iterator<Item = Pid> {
+        let all = descendants(process::getpid()).into_iter();
+        all.filter(|process| Some(process.group) != self.head).map(|process| process.id)
     }
 
     /// Collects the processes that have ended. Returns true if none is left.
     pub(super) fn reap(&mut self) -> bool {
         loop {
-            match process::wait(WaitOptions::NOHANG) {
+            match process::wait(WaitOptions::NOHANG | WaitOptions::UNTRACED) {
+                Ok(Some((_, status))) if status.stopped() => {
+                    let is_by_terminal = |signal| [Signal::TTIN, Signal::TTOU].map(Signal::as_raw).contains(&signal);
+                    self.has_used_terminal |= status.stopping_signal().is_some_and(is_by_terminal);
+                }
                 Ok(Some((id, status))) if Some(id) == self.head => self.status = Some(status),
                 Ok(Some(_)) | Err(Errno::INTR) => {}
                 Ok(None) => return false,
                 Err(_) => return self.head.is_none_or(|head| process::test_kill_process_group(head).is_err()),
             }
         }
+    }
+
+    /// Returns true if the system has suspended a process for using the terminal from the background.
+    pub(super) fn has_used_terminal(&self) -> bool {
+        self.has_used_terminal
     }
 
     /// Returns the exit code of the first process in the shell's form, once it has been collected.
@@ -51,17 +70,17 @@ impl Family {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Process {
-    id: Pid,
+pub(super) struct Process {
+    pub(super) id: Pid,
     parent: Pid,
     group: Pid,
 }
 
-/// Returns the descendants of this process. Without `/proc` there are none.
-fn descendants() -> Vec<Process> {
+/// Returns the descendants of a process, parents first. Without `/proc` there are none.
+pub(super) fn descendants(of: Pid) -> Vec<Process> {
     let folders = fs::read_dir("/proc").into_iter().flatten().flatten();
     let mut others: Vec<_> = folders.filter_map(|folder| parse(&fs::read(folder.path().join("stat")).ok()?)).collect();
-    let (mut found, mut parents) = (Vec::new(), vec![process::getpid()]);
+    let (mut found, mut parents) = (Vec::new(), vec![of]);
     while let Some(parent) = parents.pop() {
         for child in others.extract_if(.., |process| process.parent == parent) {
             parents.push(child.id);

@@ -14,7 +14,9 @@ use transport::clock::uptime;
 use transport::runtime::{block_on, sleep};
 
 use super::family::Family;
-use crate::platform::orders::{Line, Order, Report};
+use super::program;
+use super::sentinel::Sentinel;
+use crate::platform::orders::{Cause, Line, Order, Report};
 
 /// The longest time between two looks at the clock, whose timers stand still while the machine sleeps.
 const MAX_NAP: Duration = Duration::from_millis(250);
@@ -22,10 +24,14 @@ const MAX_NAP: Duration = Duration::from_millis(250);
 /// The time between two looks at a job that is being stopped.
 const STOPPING_NAP: Duration = Duration::from_millis(10);
 
+/// The time in which the rest of a pipeline may end after its shell, without counting as left behind.
+const LAST_CHILDREN: Duration = Duration::from_millis(100);
+
 /// Follows the orders on stdin until the member is gone.
 pub(super) fn run() -> io::Result<()> {
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::set_name(super::SUPERVISOR);
+    let mut sentinel = Sentinel::start()?;
     Family::adopt_orphans();
     let stream = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     block_on(async {
@@ -34,17 +40,24 @@ pub(super) fn run() -> io::Result<()> {
         let mut signals = Signals::new([Child, Hup, Int, Quit, Term])?;
         let mut line = Line::new(stream);
         while let Some(order) = line.heard.next().await {
-            let Order::Start { program, arguments, variables, until, stop_after } = order else { continue };
-            let mut command = Command::new(program);
-            command.args(arguments).envs(variables).stdin(Stdio::null()).process_group(0);
-            let report = match (uptime() < until).then(|| command.spawn()) {
+            let Order::Start { program, arguments, variables, token, until, stop_after } = order else { continue };
+            let prepare = |command: &mut Command| {
+                command
+                    .envs(variables.iter().cloned())
+                    .env("FOLKMOOT_FENCE", &token)
+                    .stdin(Stdio::null())
+                    .process_group(0);
+            };
+            let report = match (uptime() < until).then(|| program::spawn(&program, &arguments, prepare)) {
                 Some(Ok(child)) => {
+                    sentinel.guard(Some((child.id(), &token)));
                     line.send(&Report::Started(child.id())).await;
                     watch(Family::of(Some(child.id())), until, stop_after, &mut line, &mut signals).await
                 }
                 Some(Err(error)) => Report::Failed(error.raw_os_error().unwrap_or_default()),
-                None => Report::Ended { code: 0, is_own: false },
+                None => Report::Ended { code: 0, cause: Cause::Stopped },
             };
+            sentinel.guard(None);
             line.send(&report).await;
         }
         Ok(())
@@ -59,7 +72,7 @@ async fn watch(
     line: &mut Line<Order>,
     signals: &mut Signals,
 ) -> Report {
-    while family.code().is_none() && uptime() < until {
+    while family.code().is_none() && !family.has_used_terminal() && uptime() < until {
         select_biased! {
             order = line.heard.next() => match order {
                 Some(Order::Extend(later)) => until = later,
@@ -69,9 +82,26 @@ async fn watch(
             () = sleep(until.saturating_sub(uptime()).min(MAX_NAP)).fuse() => {}
         }
     }
-    let is_own = family.code().is_some();
-    stop(&mut family, until.min(uptime()) + stop_after).await;
-    Report::Ended { code: family.code().unwrap_or_default(), is_own }
+    let cause = cause(&mut family, until).await;
+    let kill_at = until.min(uptime()) + stop_after;
+    line.send(&Report::Stopping(kill_at)).await;
+    stop(&mut family, kill_at).await;
+    Report::Ended { code: family.code().unwrap_or_default(), cause }
+}
+
+/// Returns why a job is about to be stopped. That takes a moment if it has left processes behind, but never past `until`.
+async fn cause(family: &mut Family, until: Duration) -> Cause {
+    if family.code().is_none() {
+        return if family.has_used_terminal() { Cause::UsedTerminal } else { Cause::Stopped };
+    }
+    let until = until.min(uptime() + LAST_CHILDREN);
+    while !family.reap() {
+        if until <= uptime() {
+            return family.strays().next().map_or(Cause::LeftChildren, |_| Cause::LeftDaemon);
+        }
+        sleep(STOPPING_NAP.min(until.saturating_sub(uptime()))).await;
+    }
+    Cause::Exited
 }
 
 /// Asks all processes to end, kills them from `kill_at` on, and returns when none is left.
@@ -85,6 +115,8 @@ pub(super) async fn stop(family: &mut Family, kill_at: Duration) {
         if left.is_zero() {
             family.signal(Signal::KILL);
         }
-        sleep(left.clamp(Duration::from_millis(1), STOPPING_NAP)).await;
+        // A process that survives SIGKILL may stay for days.
+        let overdue = uptime().saturating_sub(kill_at).min(MAX_NAP);
+        sleep(left.clamp(Duration::from_millis(1), STOPPING_NAP).max(overdue)).await;
     }
 }

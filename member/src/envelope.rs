@@ -1,0 +1,30 @@
+//! The envelopes between members that this crate defines. The content of a released tag never changes, but its enum may
+//! gain variants, which older members drop.
+
+use chat::TAG_STATE_REQUEST;
+use group::extension::Extension;
+use overlay::PeerId;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::output::{Outbox, Output};
+
+/// The tag of the messages about [work](crate::work).
+pub const TAG_WORK: u16 = TAG_STATE_REQUEST + 1;
+
+/// The tag of the questions and answers about the voters' clocks.
+pub const TAG_CLOCK: u16 = TAG_STATE_REQUEST + 2;
+
+pub(crate) fn send(to: Vec<PeerId>, tag: u16, message: &impl Serialize, outbox: &mut Outbox) {
+    if !to.is_empty() {
+        outbox.push_back(Output::Send(to, tag, overlay::encode(message).expect("its texts are short")));
+    }
+}
+
+/// Returns the sender and the message, if the input is a valid envelope with this tag.
+pub(crate) fn read<T: DeserializeOwned>(extension: &Extension, wanted: u16) -> Option<(PeerId, T)> {
+    match extension {
+        Extension::Envelope(from, tag, content) if *tag == wanted => Some((*from, overlay::decode(content).ok()?)),
+        _ => None,
+    }
+}

@@ -1,0 +1,129 @@
+//! When a health check runs, and the verdict that its results add up to.
+
+use std::time::{Duration, Instant};
+
+/// The number of failures in a row that make a verdict. One success lifts it.
+const MAX_FAILURES: u8 = 3;
+
+/// The time in which a job may start up: until it has passed its check once, failures count only after this.
+pub(super) const START_PERIOD: Duration = Duration::from_secs(60);
+
+/// The kinds of check.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum CheckKind {
+    /// Whether this member may lead. It runs always.
+    Host,
+    /// Whether the running work is well. It runs only while that does.
+    Job,
+}
+
+/// One run of a check. The driver must end it, and report a failure, once its time is up.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct CheckRun {
+    /// The check to run.
+    pub kind: CheckKind,
+    /// How long it may take.
+    pub limit: Duration,
+    began: Instant,
+}
+
+/// The runs of one check, which never overlap. So a pause of the process costs one failure at most.
+#[derive(Clone, Debug)]
+pub(super) struct Check {
+    kind: CheckKind,
+    interval: Duration,
+    /// The start of the run under way, or of the next.
+    at: Instant,
+    is_running: bool,
+    counts_from: Instant,
+    has_passed: bool,
+    failures: u8,
+    /// The last failure.
+    reason: Option<String>,
+}
+
+impl Check {
+    pub(super) fn new(kind: CheckKind, interval: Duration, now: Instant) -> Self {
+        let (at, counts_from) = match kind {
+            CheckKind::Host => (now, now),
+            CheckKind::Job => (now + interval.min(START_PERIOD), now + START_PERIOD),
+        };
+        Self { kind, interval, at, is_running: false, counts_from, has_passed: false, failures: 0, reason: None }
+    }
+
+    pub(super) fn poll(&mut self, now: Instant) -> Option<CheckRun> {
+        self.poll_timeout().filter(|due| *due <= now)?;
+        (self.at, self.is_running) = (now, true);
+        Some(CheckRun { kind: self.kind, limit: self.interval, began: now })
+    }
+
+    pub(super) fn handle_result(&mut self, run: CheckRun, result: Result<(), String>, now: Instant) {
+        // The run may belong to an earlier start of the job.
+        if !self.is_running || run.began != self.at {
+            return;
+        }
+        (self.at, self.is_running) = (self.at + self.interval, false);
+        self.has_passed |= result.is_ok();
+        let counts = result.is_err() && (self.has_passed || self.counts_from <= now);
+        self.failures = if counts { self.failures.saturating_add(1) } else { 0 };
+        // A verdict keeps its first reason, so that one which varies is not announced again and again.
+        if self.failures <= MAX_FAILURES {
+            self.reason = result.err();
+        }
+    }
+
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        (!self.is_running).then_some(self.at)
+    }
+
+    pub(super) fn has_passed(&self) -> bool {
+        self.has_passed
+    }
+
+    pub(super) fn has_verdict(&self) -> bool {
+        self.failures >= MAX_FAILURES
+    }
+
+    /// Returns why the check does not count as passing, if it does not.
+    pub(super) fn objection(&self) -> Option<String> {
+        let kind = if self.kind == CheckKind::Host { "host" } else { "job" };
+        (self.has_verdict() || !self.has_passed).then(|| match &self.reason {
+            Some(reason) => format!("its {kind} check fails ({reason})"),
+            None => format!("its {kind} check has not passed yet"),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const INTERVAL: Duration = Duration::from_secs(2);
+
+    /// Runs a check with these results (`+` or `-`), and returns for each whether it objects (`x`) or not (`.`), or has a
+    /// verdict (`X`).
+    fn outcomes(kind: CheckKind, results: &str) -> String {
+        let mut check = Check::new(kind, INTERVAL, testkit::start());
+        let outcome = |result| {
+            let now = check.poll_timeout().unwrap();
+            let run = check.poll(now).unwrap();
+            assert_eq!(check.poll(now + INTERVAL * 9), None, "runs overlap");
+            check.handle_result(run, if result == '+' { Ok(()) } else { Err("no".into()) }, now);
+            if check.has_verdict() { 'X' } else { check.objection().map_or('.', |_| 'x') }
+        };
+        results.chars().map(outcome).collect()
+    }
+
+    #[test]
+    fn a_host_must_pass_once_and_then_three_failures_in_a_row_make_a_verdict() {
+        assert_eq!(outcomes(CheckKind::Host, "-+--+----+"), "x......XX.");
+    }
+
+    #[test]
+    fn a_job_that_has_never_passed_gets_a_minute() {
+        assert_eq!(outcomes(CheckKind::Job, &"-".repeat(32)), "x".repeat(31) + "X");
+        assert_eq!(outcomes(CheckKind::Job, "----+---"), "xxxx...X");
+    }
+}

@@ -1,0 +1,303 @@
+//! Work that runs on one healthy member, or else a reason that every member knows.
+//!
+//! *Work* is a job, or a program that holds or waits for a guard of the lease. Each member judges its own fitness for it
+//! from its checks and its record of failures, and announces that as its *candidacy*. With fixed voters the lead follows
+//! the candidacies. Only the lease keeps work exclusive, so a lost or stale announcement costs time and nothing else.
+
+mod candidacy;
+mod checks;
+mod own;
+mod peers;
+mod record;
+mod status;
+mod succession;
+
+use std::time::{Duration, Instant};
+
+use group::extension::Extension;
+use group::service::StepDownError;
+use group::{Group, Listed, Name, Now};
+use overlay::PeerId;
+use tracing::info;
+
+use self::candidacy::{Activity, Candidacy, Message, Tier};
+pub use self::checks::{CheckKind, CheckRun};
+use self::own::Own;
+pub use self::own::WorkSetup;
+use self::peers::{Heard, Peers, ago};
+pub use self::record::Failure;
+pub use self::status::{MemberWork, STALL_AFTER, WorkState, WorkStatus};
+use self::succession::{Candidate, Move};
+use crate::envelope::{self, TAG_WORK};
+use crate::guards::Guards;
+use crate::output::{Outbox, Output};
+
+/// The time after which an unchanged candidacy is sent again, because a relay may lose it.
+const REFRESH: Duration = Duration::from_secs(5);
+
+/// Reads any bytes as a peer's message, for a fuzzer.
+#[doc(hidden)]
+pub fn fuzz(bytes: &[u8]) {
+    if let Ok(Message::Candidacy(mut candidacy, _)) = overlay::decode(bytes).map(Message::bounded) {
+        candidacy.record.fail(Failure::Vanished);
+        MemberWork::from(&candidacy).to_string();
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Work {
+    own: Own,
+    peers: Peers,
+    /// The candidacy as it was last announced, and when.
+    announced: Option<(Candidacy, Instant)>,
+    /// The contacts that have not got it since they came into reach.
+    unaware: Vec<PeerId>,
+    /// The successor that a person has named at another member.
+    wished_heir: Option<Name>,
+    last_leader: Option<PeerId>,
+    /// The time before which a handover that has failed is not tried again.
+    retry_at: Option<Instant>,
+    /// The time since which expected work has not run.
+    down_since: Option<Instant>,
+    wake_at: Option<Instant>,
+}
+
+impl Work {
+    pub(crate) fn new(setup: WorkSetup, seed: u64, has_state_machine: bool, stopping: Duration, now: Instant) -> Self {
+        let own = Own::new(setup, seed, has_state_machine, stopping, now);
+        let (peers, announced, unaware, wished_heir, last_leader, retry_at, down_since, wake_at) = Default::default();
+        Self { own, peers, announced, unaware, wished_heir, last_leader, retry_at, down_since, wake_at }
+    }
+
+    /// Returns true if the input concerns nobody else.
+    pub(crate) fn handle_extension(&mut self, extension: &Extension, outbox: &mut Outbox, now: Instant) -> bool {
+        match extension {
+            Extension::Contact(peer) => {
+                self.peers.handle_contact(*peer);
+                self.unaware.extend(self.announced.is_some().then_some(*peer));
+            }
+            Extension::Lost(peer) => self.peers.handle_lost(*peer, now),
+            _ => {}
+        }
+        let Some((from, message)) = envelope::read::<Message>(extension, TAG_WORK) else { return false };
+        match message.bounded() {
+            Message::Candidacy(candidacy, age) => {
+                let heard = Heard { candidacy, setback_at: ago(age, now) };
+                if let Some(recall) = self.peers.handle_candidacy(from, heard, now) {
+                    envelope::send(vec![from], TAG_WORK, &recall, outbox);
+                }
+            }
+            Message::Recall(record, age) => self.own.recall(record, ago(age, now)),
+            Message::StepDown(heir) => self.wished_heir = Some(heir),
+        }
+        true
+    }
+
+    pub(crate) fn handle_guard_dropped(&mut self, is_current: bool, failure: Option<Failure>, now: Instant) {
+        self.own.handle_guard_dropped(is_current, failure, now);
+    }
+
+    pub(crate) fn handle_check(&mut self, run: CheckRun, result: Result<(), String>, now: Instant) {
+        self.own.handle_check(run, result, now);
+    }
+
+    pub(crate) fn set_obstruction(&mut self, reason: Option<String>) {
+        self.own.set_obstruction(reason);
+    }
+
+    /// Announces the last candidacy, ahead of the goodbye.
+    pub(crate) fn leave(&mut self, guards: &Guards, group: &Group, outbox: &mut Outbox, now: Instant) {
+        self.own.leave(now);
+        if self.announced.is_some() {
+            self.announce(self.own.candidacy(guards, group, now), group, outbox, now);
+        }
+    }
+
+    /// Judges this member, tells the others, and steers the lead. Returns true if that has changed anything.
+    pub(crate) fn poll(&mut self, guards: &Guards, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+        self.own.review(guards, group, now);
+        outbox.extend(self.own.poll_check(now.instant).map(Output::Check));
+        self.wake_at = self.own.next_change(now.instant);
+        let mut has_acted = false;
+        if group.charter().is_some() || self.own.has_ever_worked() {
+            let candidacy = self.own.candidacy(guards, group, now.instant);
+            has_acted = group.charter().is_some() && self.steer(&candidacy, group, outbox, now);
+            if !has_acted {
+                self.announce(candidacy, group, outbox, now.instant);
+            }
+        }
+        self.watch(group, now.instant);
+        has_acted || !outbox.is_empty()
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
+        self.wake_at
+    }
+
+    /// Begins to move the lead to the member called `heir`, or from this leader to the best other one.
+    pub(crate) fn step_down(
+        &mut self,
+        heir: Option<&str>,
+        group: &mut Group,
+        outbox: &mut Outbox,
+        now: Now,
+    ) -> Result<(), StepDownError> {
+        let leader = group.leader().filter(|leader| !group.is_older(leader.id)).map(|leader| leader.id);
+        let (Some(leader), Some(_)) = (leader, group.charter()) else { return group.step_down(heir, now) };
+        let Some(name) = heir else { return self.step_aside(group, now) };
+        let is_present = |peer| peer == group.me().id || self.peers.contacts().contains(&peer);
+        let heir = group.roster().find(|it| it.name.key() == Name::key_of(name) && is_present(it.rank.peer));
+        let Some((id, heir)) = heir.map(|heir| (heir.rank.peer, heir.name.clone())) else {
+            return Err(StepDownError::Unknown(name.into()));
+        };
+        match self.candidacy_of(id, group).map(|it| (it.tier, it.reason.clone())) {
+            Some((Tier::Barred, reason)) => return Err(StepDownError::Barred(heir, reason.unwrap_or_default())),
+            Some((Tier::Resting | Tier::Due, _)) if id == leader && id == group.me().id => self.own.end_rest(),
+            Some((tier, _)) if id == leader && !matches!(tier, Tier::Resting | Tier::Due) => {
+                return Err(StepDownError::Oneself(heir));
+            }
+            _ if leader == group.me().id => return group.step_down(Some(name), now),
+            _ => envelope::send(vec![leader], TAG_WORK, &Message::StepDown(heir), outbox),
+        }
+        Ok(())
+    }
+
+    /// Returns true while the leader is known to wait for its work to stop.
+    pub(crate) fn is_leader_releasing(&self, group: &Group) -> bool {
+        group.is_releasing() || self.leaders_candidacy(group).is_some_and(|leader| leader.is_releasing)
+    }
+
+    pub(crate) fn status(&self, group: &Group, now: Instant) -> WorkStatus {
+        let candidacies = group.roster().filter_map(|member| self.candidacy_of(member.rank.peer, group));
+        let down_for = self.down_since.map(|since| now.saturating_duration_since(since));
+        WorkStatus::new(candidacies, self.peers.absent_workers(), self.leaders_candidacy(group), down_for, group)
+    }
+
+    /// Returns true if this has given the group something to do, or has changed the candidacy.
+    fn steer(&mut self, candidacy: &Candidacy, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+        if let Some(heir) = self.wished_heir.take().filter(|_| group.believes_to_lead()) {
+            // The member that asked has checked the same, and reports if nothing comes of it.
+            let _ = self.step_down(Some(heir.as_str()), group, outbox, now);
+            return true;
+        }
+        let is_stateless = !candidacy.has_state_machine && self.peers.candidacies().any(|it| it.has_state_machine);
+        if is_stateless && group.expect_state(now) {
+            return true;
+        }
+        let Some(rank) = group.rank() else { return false };
+        self.follow_older_leader(group);
+        let (me, others) = (candidate(rank, candidacy, self.own.setback_at()), self.others(group, now.instant));
+        let may_move = group.believes_to_lead() && !group.is_releasing() && self.retry_at <= Some(now.instant);
+        match succession::lead(&me, &others) {
+            Move::TakeTurn if may_move => {
+                self.own.end_rest();
+                return true;
+            }
+            Move::HandOver(_)
+                if matches!(me.tier, Tier::Idle | Tier::Checked) && self.own.is_new_leader(now.instant) => {}
+            Move::HandOver(heir) if may_move => {
+                info!(reason = candidacy.reason, "another member can do the work, so this one hands over");
+                if matches!(me.tier, Tier::Idle | Tier::Checked) {
+                    self.own.lapse(now.instant);
+                }
+                self.retry_at = Some(now.instant + group.patience().min(own::GRACE));
+                group.hand_over(heir, now);
+                return true;
+            }
+            _ => {}
+        }
+        let is_held_back = now.instant < candidacy.record.waits(self.own.setback_at()).hold;
+        let willingness = succession::willingness(&me, is_held_back, group.leader().map(|it| it.id), &others);
+        group.steer(willingness, !matches!(me.tier, Tier::Barred | Tier::Resting | Tier::Due), now)
+    }
+
+    /// Steps down without a named heir. A job is not stopped for a successor that could only hand it back.
+    fn step_aside(&mut self, group: &mut Group, now: Now) -> Result<(), StepDownError> {
+        let others = self.others(group, now.instant);
+        let Some(heir) = succession::best_heir(&others).filter(|_| group.believes_to_lead()) else {
+            return group.step_down(None, now);
+        };
+        let has_job = self.announced.as_ref().is_some_and(|(own, _)| own.program.is_some());
+        match self.peers.get(heir.rank.peer).map(|heard| &heard.candidacy) {
+            Some(Candidacy { name, tier: Tier::Barred | Tier::Resting | Tier::Due, reason, .. }) => {
+                Err(StepDownError::Barred(name.clone(), reason.clone().unwrap_or_default()))
+            }
+            Some(Candidacy { name, tier: Tier::Idle | Tier::Checked, .. })
+                if has_job && others.iter().all(|other| other.tier != Tier::Unfit) =>
+            {
+                Err(StepDownError::Barred(name.clone(), "it has no job, and no other member can run it".into()))
+            }
+            _ => {
+                group.step_aside(heir.rank.peer, now);
+                Ok(())
+            }
+        }
+    }
+
+    fn announce(&mut self, candidacy: Candidacy, group: &Group, outbox: &mut Outbox, now: Instant) {
+        let is_due = self.announced.as_ref().is_none_or(|(last, at)| *last != candidacy || *at + REFRESH <= now);
+        let mut to = std::mem::take(&mut self.unaware);
+        if is_due {
+            self.peers.expire(&group.history().log().voters(), now);
+            to = self.peers.contacts().iter().copied().collect();
+            self.announced = Some((candidacy.clone(), now));
+        }
+        envelope::send(to, TAG_WORK, &Message::Candidacy(candidacy, now - self.own.setback_at()), outbox);
+    }
+
+    /// Keeps the time since which expected work has not run.
+    fn watch(&mut self, group: &Group, now: Instant) {
+        let is_running = self.leaders_candidacy(group).is_some_and(|it| matches!(it.activity, Activity::Running(_)));
+        if is_running {
+            self.own.handle_work_seen();
+        }
+        let mut candidacies = self.announced.iter().map(|(own, _)| own).chain(self.peers.candidacies());
+        let is_expected = candidacies.any(|it| it.expects_work) || self.peers.absent_workers().next().is_some();
+        self.down_since = (is_expected && !is_running && group.is_member()).then(|| self.down_since.unwrap_or(now));
+    }
+
+    /// A member of version 0.1.1 announces nothing. It counts as ready until it gives up the lead, unless it had to.
+    fn follow_older_leader(&mut self, group: &Group) {
+        let Some(leader) = group.leader().map(|leader| leader.id).filter(|id| Some(*id) != self.last_leader) else {
+            return;
+        };
+        self.peers.note_stepped_down(leader, false);
+        if let Some(former) = self.last_leader.replace(leader).filter(|former| group.is_older(*former)) {
+            let rank = |peer| group.roster().map(|member| member.rank).find(|rank| rank.peer == peer);
+            let can_work = self.candidacy_of(leader, group).is_none_or(|it| it.tier == Tier::Ready);
+            self.peers.note_stepped_down(former, !can_work || rank(leader) < rank(former));
+        }
+    }
+
+    fn others(&self, group: &Group, now: Instant) -> Vec<Candidate> {
+        let other = |Listed { rank, .. }: Listed<'_>| {
+            let mut other = match self.peers.get(rank.peer) {
+                Some(heard) => candidate(rank, &heard.candidacy, heard.setback_at),
+                None => {
+                    let is_ready = group.is_older(rank.peer) && !self.peers.has_stepped_down(rank.peer);
+                    let tier = if is_ready { Tier::Ready } else { Tier::Idle };
+                    Candidate { rank, tier, suspect_since: None, is_running: true }
+                }
+            };
+            other.suspect_since = other.suspect_since.or(group.is_crash_looping(rank.peer, now).then_some(now));
+            other
+        };
+        group.roster().filter(|member| self.peers.contacts().contains(&member.rank.peer)).map(other).collect()
+    }
+
+    fn candidacy_of(&self, peer: PeerId, group: &Group) -> Option<&Candidacy> {
+        if peer == group.me().id {
+            return self.announced.as_ref().map(|(own, _)| own);
+        }
+        self.peers.get(peer).map(|heard| &heard.candidacy)
+    }
+
+    fn leaders_candidacy(&self, group: &Group) -> Option<&Candidacy> {
+        self.candidacy_of(group.leader()?.id, group)
+    }
+}
+
+fn candidate(rank: election::Rank<PeerId>, candidacy: &Candidacy, setback_at: Instant) -> Candidate {
+    let (tier, is_running) = (candidacy.tier, matches!(candidacy.activity, Activity::Running(_)));
+    Candidate { rank, tier, suspect_since: candidacy.record.is_suspect().then_some(setback_at), is_running }
+}

@@ -1,0 +1,140 @@
+//! Who should lead, given everybody's fitness for the work.
+//!
+//! The election still goes by rank. Each member only tells it how far it wants the lead, and a leader that cannot work hands
+//! over. Members act on their own views, which may be stale, so a wrong leader is possible; it soon hands over in turn.
+
+use std::cmp::Reverse;
+use std::time::Instant;
+
+use election::{Rank, Willingness};
+use overlay::PeerId;
+
+use super::candidacy::Tier;
+
+/// A reachable member, or this one.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Candidate {
+    pub(super) rank: Rank<PeerId>,
+    pub(super) tier: Tier,
+    /// The time of its last setback, unless its work has succeeded since.
+    pub(super) suspect_since: Option<Instant>,
+    /// True if its work is known to run, or will never say.
+    pub(super) is_running: bool,
+}
+
+/// What a leader should do.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Move {
+    Stay,
+    /// Nobody else can work, so it cuts its rest short.
+    TakeTurn,
+    HandOver(PeerId),
+}
+
+impl Candidate {
+    /// Orders heirs. Untried members come before suspects, or two broken ones could take turns for ever.
+    fn preference(&self) -> impl Ord + use<> {
+        (self.tier, Reverse(self.suspect_since), self.rank)
+    }
+}
+
+pub(super) fn best_heir(others: &[Candidate]) -> Option<&Candidate> {
+    others.iter().max_by_key(|other| other.preference())
+}
+
+/// Returns the move of a leader. It never hands over for rank alone: a member that outranks it asks.
+pub(super) fn lead(me: &Candidate, others: &[Candidate]) -> Move {
+    let is_better = |heir: &&Candidate| match me.tier {
+        Tier::Due => (heir.tier, Reverse(heir.suspect_since)) > (me.tier, Reverse(me.suspect_since)),
+        tier => heir.tier > tier.max(Tier::Idle),
+    };
+    match best_heir(others).filter(is_better) {
+        Some(heir) => Move::HandOver(heir.rank.peer),
+        None if me.tier == Tier::Due => Move::TakeTurn,
+        None => Move::Stay,
+    }
+}
+
+/// Returns how far a member wants the lead. `is_held_back` is true for a while after it has given that up repeatedly.
+pub(super) fn willingness(
+    me: &Candidate,
+    is_held_back: bool,
+    leader: Option<PeerId>,
+    others: &[Candidate],
+) -> Willingness {
+    let is_leader = |other: &&Candidate| Some(other.rank.peer) == leader;
+    if others.iter().any(|other| me.tier < other.tier && !is_leader(&other)) {
+        return Willingness::Passes;
+    }
+    // A suspect waits for the leader's work to prove itself, or a slow failure would never reach its verdict.
+    let may_displace = |leader: &Candidate| {
+        let is_proved = leader.is_running || leader.tier < Tier::Ready;
+        leader.tier <= me.tier && !is_held_back && (me.suspect_since.is_none() || is_proved)
+    };
+    let preempts = match me.tier {
+        Tier::Idle => others.iter().all(|other| other.tier == Tier::Idle),
+        Tier::Checked | Tier::Ready => others.iter().find(is_leader).is_none_or(may_displace),
+        Tier::Barred | Tier::Unfit | Tier::Resting | Tier::Due => false,
+    };
+    if preempts { Willingness::Preempts } else { Willingness::FillsVacancy }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use election::Willingness::{FillsVacancy, Passes, Preempts};
+
+    use super::Tier::{Barred, Checked, Due, Idle, Ready, Resting};
+    use super::*;
+
+    fn id(number: u8) -> PeerId {
+        PeerId::new(uuid::Uuid::from_u128(number.into()))
+    }
+
+    /// Returns members in the order of their ranks, each with the second at which it last failed.
+    fn members<const N: usize>(each: [(Tier, Option<u64>); N]) -> Vec<Candidate> {
+        let start = testkit::start();
+        let member = |(number, (tier, failed)): (u8, (Tier, Option<u64>))| Candidate {
+            rank: Rank { priority: 0, seniority: number.into(), peer: id(number) },
+            tier,
+            suspect_since: failed.map(|at| start + Duration::from_secs(at)),
+            is_running: false,
+        };
+        (0..).zip(each).map(member).collect()
+    }
+
+    fn move_of_first<const N: usize>(each: [(Tier, Option<u64>); N]) -> Move {
+        let all = members(each);
+        lead(&all[0], &all[1..])
+    }
+
+    #[test]
+    fn a_leader_that_cannot_work_hands_over_to_an_untried_member_before_a_suspect() {
+        assert_eq!(move_of_first([(Resting, Some(9)), (Ready, Some(1)), (Ready, None)]), Move::HandOver(id(2)));
+        assert_eq!(move_of_first([(Idle, None), (Checked, None), (Ready, None), (Ready, None)]), Move::HandOver(id(2)));
+        assert_eq!(move_of_first([(Barred, None), (Idle, None), (Resting, Some(1))]), Move::Stay);
+    }
+
+    #[test]
+    fn resting_members_take_turns_by_the_age_of_their_failures_even_beside_a_checked_witness() {
+        assert_eq!(move_of_first([(Due, Some(5)), (Due, Some(3)), (Due, Some(1))]), Move::HandOver(id(2)));
+        assert_eq!(move_of_first([(Due, Some(1)), (Due, Some(3)), (Checked, None)]), Move::TakeTurn);
+        assert_eq!(move_of_first([(Checked, None), (Due, Some(3))]), Move::HandOver(id(1)));
+    }
+
+    #[test]
+    fn only_a_member_that_can_work_displaces_one_that_does() {
+        let wants = |me, leader, is_running| {
+            let mut all = members([me, leader, (Idle, None)]);
+            all[1].is_running = is_running;
+            willingness(&all[0], false, Some(id(1)), &all[1..])
+        };
+        assert_eq!(wants((Idle, None), (Idle, None), false), Preempts);
+        assert_eq!(wants((Idle, None), (Ready, None), true), FillsVacancy);
+        assert_eq!(wants((Resting, Some(1)), (Ready, None), true), Passes);
+        assert_eq!(wants((Ready, None), (Ready, None), false), Preempts);
+        assert_eq!(wants((Ready, Some(1)), (Ready, None), false), FillsVacancy);
+        assert_eq!(wants((Ready, Some(1)), (Ready, None), true), Preempts);
+    }
+}

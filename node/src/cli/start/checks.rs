@@ -1,0 +1,47 @@
+//! `--host-check` and `--job-check`: shell commands as the member's checks.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use tracing::warn;
+
+use crate::cli::settings::CheckCommands;
+use crate::cli::settings::place::Place;
+use crate::services::checks::{Check, Checks};
+use crate::text::escape;
+use crate::{Config, platform};
+
+pub(super) fn of(CheckCommands { host, job }: CheckCommands, config: &Config, control: &Place) -> Checks {
+    let mut variables = vec![("FOLKMOOT_NAME", config.name.to_string()), ("FOLKMOOT_GROUP", config.group.clone())];
+    if let Place::At(path) = control {
+        variables.extend(std::path::absolute(path).map(|path| ("FOLKMOOT_CONTROL", path.display().to_string())));
+    }
+    Checks {
+        host: host.map(|command| check("host", command, variables.clone())),
+        job: job.map(|command| check("job", command, variables)),
+    }
+}
+
+/// The group learns only the exit code, because the output may hold secrets. That goes to this member's log, once for each
+/// row of failures.
+fn check(kind: &'static str, command: String, variables: Vec<(&'static str, String)>) -> Check {
+    let is_failing = AtomicBool::new(false);
+    Check::new(move |deadline| {
+        let (code, stderr) =
+            platform::job::run_check(&command, &variables, deadline).map_err(|error| error.to_string())?;
+        let was_failing = is_failing.swap(code != Some(0), Ordering::Relaxed);
+        let reason = match code {
+            Some(0) => return Ok(()),
+            Some(126) => "exit code 126: not executable".into(),
+            Some(127) => "exit code 127: command not found".into(),
+            Some(code) => format!("exit code {code}"),
+            None => "killed after --check-interval".into(),
+        };
+        if !was_failing && !stderr.trim_ascii().is_empty() {
+            warn!(
+                "the {kind} check failed ({reason}), and said: {}",
+                escape(&String::from_utf8_lossy(stderr.trim_ascii()))
+            );
+        }
+        Err(reason)
+    })
+}

@@ -1,0 +1,82 @@
+//! One run of a health check's shell command. Nothing that it starts outlives it.
+
+use std::io::{self, Read as _};
+use std::os::unix::process::CommandExt as _;
+use std::process::{Child, ChildStderr, Command, ExitStatus, Stdio};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use rustix::process::{self, Pid, Signal, WaitOptions};
+
+use super::family::descendants;
+
+/// The most bytes of a check's stderr that are kept for the log. The rest is read and dropped.
+const MAX_OUTPUT: usize = 512;
+
+/// The longest time between two looks at a check.
+const MAX_NAP: Duration = Duration::from_millis(10);
+
+/// The shells of the checks that are running.
+static RUNNING: Mutex<Vec<Pid>> = Mutex::new(Vec::new());
+
+/// Runs a command by `sh -c`. Returns its exit code in the shell's form, or `None` if it was killed at the deadline, and the
+/// beginning of its stderr. If it cannot be killed, this blocks until it ends.
+pub(crate) fn run_check(
+    command: &str,
+    variables: &[(&str, String)],
+    deadline: Instant,
+) -> io::Result<(Option<u8>, Vec<u8>)> {
+    let mut shell = Command::new("/bin/sh");
+    shell.args(["-c", "--", command]).envs(variables.iter().cloned()).process_group(0);
+    shell.env_remove("NOTIFY_SOCKET").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
+    let mut child = shell.spawn()?;
+    let (head, mut output) = (Pid::from_child(&child), Vec::new());
+    running().push(head);
+    let status = wait(&mut child, &mut output, deadline);
+    let strays = kill(head, matches!(status, Ok(Some(_))));
+    running().retain(|other| *other != head);
+    // A member with a job, or as the first process of a container, becomes the parent of the orphans.
+    let _ = child.wait();
+    strays.into_iter().for_each(|stray| _ = process::waitpid(Some(stray), WaitOptions::empty()));
+    while let Ok(Some(_)) = process::waitpgid(head, WaitOptions::empty()) {}
+    Ok((status?.map(super::shell_code), output))
+}
+
+/// Kills the checks that are running, because this process is about to exit.
+pub(crate) fn kill_checks() {
+    running().iter().for_each(|head| _ = kill(*head, false));
+}
+
+/// Waits for the shell rather than for the end of its output, which a process in the background may hold open.
+fn wait(child: &mut Child, output: &mut Vec<u8>, deadline: Instant) -> io::Result<Option<ExitStatus>> {
+    let (mut stderr, began) = (child.stderr.take().expect("it is piped"), Instant::now());
+    rustix::io::ioctl_fionbio(&stderr, true)?;
+    loop {
+        let status = child.try_wait()?;
+        let has_read = read(&mut stderr, output);
+        if status.is_some() || deadline <= Instant::now() {
+            return Ok(status);
+        }
+        thread::sleep(if has_read { MAX_NAP / 20 } else { began.elapsed().min(MAX_NAP) });
+    }
+}
+
+/// Empties the pipe once. Returns true if it had anything.
+fn read(stderr: &mut ChildStderr, output: &mut Vec<u8>) -> bool {
+    let mut buffer = [0; 65_536];
+    let length = stderr.read(&mut buffer).unwrap_or_default();
+    output.extend(buffer[..length].iter().take(MAX_OUTPUT - output.len()));
+    length > 0
+}
+
+/// Kills a check's process group. While its shell has not ended, also kills and returns that shell's descendants.
+fn kill(head: Pid, has_ended: bool) -> Vec<Pid> {
+    let found = if has_ended { Vec::new() } else { descendants(head) };
+    let _ = process::kill_process_group(head, Signal::KILL);
+    found.into_iter().map(|found| found.id).filter(|id| process::kill_process(*id, Signal::KILL).is_ok()).collect()
+}
+
+fn running() -> MutexGuard<'static, Vec<Pid>> {
+    RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
+}

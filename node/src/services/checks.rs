@@ -1,0 +1,54 @@
+//! Runs the application's health checks, each on a thread of its own and within its time.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures::lock::Mutex;
+use member::work::{CheckKind, CheckRun};
+use transport::runtime;
+
+/// A function that gets its deadline, and may block.
+type Function = dyn Fn(Instant) -> Result<(), String> + Send + Sync;
+
+/// One check. It is locked while it runs, so one that hangs costs one thread however long that lasts.
+#[derive(Clone)]
+pub(crate) struct Check(Arc<Mutex<Box<Function>>>);
+
+/// A member's checks.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Checks {
+    pub(crate) host: Option<Check>,
+    pub(crate) job: Option<Check>,
+}
+
+impl Check {
+    pub(crate) fn new(function: impl Fn(Instant) -> Result<(), String> + Send + Sync + 'static) -> Self {
+        Self(Arc::new(Mutex::new(Box::new(function))))
+    }
+
+    async fn run(self, limit: Duration) -> Result<(), String> {
+        let deadline = Instant::now() + limit;
+        let running = async {
+            let function = self.0.lock_owned().await;
+            let ended = runtime::spawn_blocking(move || function(deadline)).await;
+            ended.unwrap_or_else(|error| Err(format!("it could not run: {error}")))
+        };
+        let result =
+            runtime::timeout(limit, running).await.filter(|result| result.is_ok() || Instant::now() < deadline);
+        result.unwrap_or_else(|| Err(format!("it took longer than {limit:?}")))
+    }
+}
+
+impl Checks {
+    pub(crate) fn run(&self, run: CheckRun) -> Option<impl Future<Output = Result<(), String>> + use<>> {
+        let check = if run.kind == CheckKind::Host { &self.host } else { &self.job };
+        check.clone().map(|check| check.run(run.limit))
+    }
+}
+
+impl fmt::Debug for Check {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Check")
+    }
+}

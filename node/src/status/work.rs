@@ -1,0 +1,36 @@
+//! What is wrong with a group's work (pure).
+
+use std::collections::BTreeMap;
+
+use member::work::{MemberWork, STALL_AFTER, WorkState, WorkStatus};
+
+use super::diagnosis::{Finding, FindingKind, finding, list};
+
+/// Returns the findings about the work. `can_upgrade` is true if the group could be raised to a higher level now.
+pub(crate) fn diagnose(work: &WorkStatus, can_upgrade: bool) -> Vec<Finding> {
+    let stall = work.why.as_ref().filter(|_| work.stalled).map(|why| {
+        let troubled = work.members.iter().filter(|member| member.reason.is_some());
+        let problem = format!("no job or other work has run for over {} s: {why}", STALL_AFTER.as_secs());
+        finding(FindingKind::WorkStalled, troubled.map(|member| member.name.clone()).collect(), problem)
+    });
+    let fault = |member: &MemberWork| {
+        let kind = if member.state == WorkState::Barred { FindingKind::Barred } else { FindingKind::Resting };
+        member.is_faulty.then(|| finding(kind, vec![member.name.clone()], member.to_string()))
+    };
+    let old_level = can_upgrade.then(|| {
+        let problem = "the group is at level 1, where a wrong clock or a quiet month can repeat a once-key";
+        finding(FindingKind::OldLevel, Vec::new(), problem.into())
+    });
+    let faults = work.members.iter().filter_map(fault);
+    stall.into_iter().chain(faults).chain(mixed_commands(&work.members)).chain(old_level).collect()
+}
+
+fn mixed_commands(members: &[MemberWork]) -> Option<Finding> {
+    let mut by_program = BTreeMap::<_, Vec<_>>::new();
+    for (program, member) in members.iter().filter_map(|member| Some((member.program.as_ref()?, member))) {
+        by_program.entry(program).or_default().push(member.name.clone());
+    }
+    let each: Vec<_> = by_program.iter().map(|(program, names)| format!("{program} ({})", list(names))).collect();
+    let problem = format!("the members have different commands, and only the leader's runs: {}", each.join("; "));
+    (each.len() > 1).then(|| finding(FindingKind::MixedCommands, by_program.into_values().flatten().collect(), problem))
+}
