@@ -3,6 +3,7 @@
 mod frames;
 mod harness;
 mod hostile;
+mod levels;
 mod liveness;
 mod mesh;
 mod relaying;
