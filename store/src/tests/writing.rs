@@ -1,7 +1,8 @@
-//! Tests of batches: their changes, their waiting, and a disk that refuses them.
+//! Tests of batches: their changes, their waiting, a disk that refuses them, and the schema that they need.
 
 use std::sync::atomic::Ordering;
 
+use group::service::{Charter, Level};
 use rusqlite::Connection;
 
 use super::*;
@@ -156,4 +157,117 @@ fn what_was_handed_in_is_written_when_the_store_is_closed() {
     assert_eq!(Store::open(directory.path()).unwrap().found.durable.len(), 100);
     let left: Vec<_> = fs::read_dir(directory.path()).unwrap().map(|file| file.unwrap().file_name()).collect();
     assert!(left.iter().all(|name| !name.to_str().unwrap().contains("damaged")), "{left:?}");
+}
+
+/// Writes a sealed charter, which goes with the next batch.
+fn save_charter(opened: &Opened, next: Batch) {
+    let charter: Charter = overlay::decode(&overlay::encode(&(vec![peer()], true)).unwrap()).unwrap();
+    let saved = opened.store.upkeep().save_charter(charter);
+    write(opened, next);
+    wait(saved).unwrap();
+}
+
+/// Opens the store of a group with fixed voters, with one decided line.
+fn chartered(directory: &Path) -> Opened {
+    let opened = Store::open(directory).unwrap();
+    save_charter(&opened, lines(1, 1, &["a"]));
+    assert_eq!(schema_of(directory), 5);
+    opened
+}
+
+fn level_note() -> Arc<Entry<PeerId>> {
+    Arc::new(Entry::Note { tag: 4, body: Bytes::new() })
+}
+
+fn append_level_note(after: u64) -> Op<PeerId> {
+    Op::Append { after, entries: vec![level_note()].into() }
+}
+
+fn level_2_snapshot(index: u64) -> Box<Snapshot<PeerId>> {
+    Box::new(Snapshot { state: Bytes::from_static(&[0xff; 8]), ..*snapshot(index) })
+}
+
+fn schema_of(directory: &Path) -> i64 {
+    schema::version(&Connection::open(directory.join("history.db")).unwrap()).unwrap()
+}
+
+/// Returns the schema, the level and the length of the log that a crash at this moment would leave.
+fn after_a_crash(directory: &Path) -> (i64, Level, u64) {
+    let crashed = tempfile::tempdir().unwrap();
+    copy(directory, crashed.path());
+    let Opened { store, found, .. } = Store::open(crashed.path()).unwrap();
+    (schema_of(crashed.path()), store.level(), found.durable.len())
+}
+
+#[test]
+fn the_level_note_raises_the_schema_whether_it_is_decided_or_not() {
+    for decided in [1, 3] {
+        let directory = tempfile::tempdir().unwrap();
+        let opened = chartered(directory.path());
+        let entries = vec![said(2, "b"), level_note()].into();
+        write(&opened, batch(2, vec![Op::Append { after: 1, entries }, Op::Decided(decided)]));
+        assert_eq!(after_a_crash(directory.path()), (6, Level::TWO, 3), "decided up to {decided}");
+    }
+}
+
+#[test]
+fn a_snapshot_that_covers_the_level_note_raises_the_schema() {
+    for (op, length) in [(Op::Snapshot(level_2_snapshot(1)), 1), (Op::Restart(level_2_snapshot(100)), 100)] {
+        let directory = tempfile::tempdir().unwrap();
+        let opened = chartered(directory.path());
+        write(&opened, batch(2, vec![op]));
+        assert_eq!(after_a_crash(directory.path()), (6, Level::TWO, length));
+    }
+}
+
+#[test]
+fn other_notes_and_snapshots_leave_the_schema_as_it_is() {
+    let directory = tempfile::tempdir().unwrap();
+    let opened = chartered(directory.path());
+    let entries = [1, 2, 3, 5].map(|tag| Arc::new(Entry::Note { tag, body: Bytes::new() })).into_iter().collect();
+    write(&opened, batch(2, vec![Op::Append { after: 1, entries }, Op::Decided(5), Op::Snapshot(snapshot(5))]));
+    write(&opened, batch(3, vec![Op::Restart(snapshot(100))]));
+    assert_eq!(after_a_crash(directory.path()), (5, Level::ONE, 100));
+}
+
+#[test]
+fn the_schema_and_what_raises_it_are_written_together_or_not_at_all() {
+    let large = "x".repeat(50_000);
+    for (op, last) in [(append_level_note(1), 2), (Op::Restart(level_2_snapshot(100)), 100)] {
+        let directory = tempfile::tempdir().unwrap();
+        let opened = chartered(directory.path());
+        // The disk has room for the first change, so the transaction fails after it.
+        opened.store.max_pages.store(1, Ordering::SeqCst);
+        opened.store.submit(batch(2, vec![op, append(last + 1, &[&large])])).unwrap();
+        assert!(matches!(next(&opened.events), Event::WriteFailed { .. }));
+        assert_eq!((schema_of(directory.path()), entries(&opened.store, 0)), (5, vec![said(1, "a")]));
+
+        opened.store.max_pages.store(u32::MAX - 1, Ordering::SeqCst);
+        assert_eq!(next(&opened.events), Event::Recovered);
+        wait_written(&opened.events, 2);
+        assert_eq!(after_a_crash(directory.path()), (6, Level::TWO, last + 1));
+    }
+}
+
+#[test]
+fn the_schema_stays_raised_when_the_note_is_cut_off_or_the_charter_is_saved_again() {
+    let directory = tempfile::tempdir().unwrap();
+    let opened = chartered(directory.path());
+    write(&opened, batch(2, vec![append_level_note(1)]));
+    save_charter(&opened, batch(3, vec![Op::Truncate(1)]));
+    assert_eq!(after_a_crash(directory.path()), (6, Level::TWO, 1));
+}
+
+#[test]
+fn a_backup_has_the_level_of_its_store() {
+    let directory = tempfile::tempdir().unwrap();
+    let opened = chartered(directory.path());
+    let restore = || {
+        let restored = tempfile::tempdir().unwrap();
+        backup::write(directory.path(), &restored.path().join("history.db"), |_, _| ()).unwrap();
+        (schema_of(restored.path()), Store::open(restored.path()).unwrap().store.level())
+    };
+    assert_eq!(restore(), (5, Level::ONE));
+    write(&opened, batch(2, vec![append_level_note(1), Op::Decided(2)]));
+    assert_eq!(restore(), (6, Level::TWO));
 }
