@@ -1,6 +1,8 @@
 """The installed package, against real members: python -m unittest discover --start-directory clients/python/tests"""
 
 import asyncio
+import contextlib
+import json
 import os
 import signal
 import socket
@@ -30,6 +32,22 @@ async def next_event(node, kind, **fields):
     raise AssertionError(f"{node.name} ended without {kind} {fields}")
 
 
+async def until_work(node, is_so):
+    """Returns the state of the work once it is as wanted. No event reports it."""
+    while not is_so(work := (await node.ask("status"))["work"]):
+        await asyncio.sleep(0.05)
+    return work
+
+
+def part(work, name):
+    return next((member for member in work["members"] if member["name"] == name), {"state": "idle"})
+
+
+async def lead_for_ever(node):
+    async with node.leading():
+        await asyncio.Future()
+
+
 class ClientTest(unittest.IsolatedAsyncioTestCase):
     async def asyncSetUp(self):
         self.home = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -52,6 +70,19 @@ class ClientTest(unittest.IsolatedAsyncioTestCase):
 
     def send(self, name, number):
         os.kill(int((self.home / name / "lock").read_text()), number)
+
+    async def script(self, body):
+        """Runs the body of an async function as a program. `linger` forks a child that lives as long as this test."""
+        script = f"""import asyncio, multiprocessing, os, sys, folkmoot
+def linger():
+    multiprocessing.get_context("fork").Process(target=os.read, args=(os.dup(0), 1)).start()
+async def main():{body}
+asyncio.run(main())"""
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+        program = subprocess.Popen([sys.executable, "-uc", script], env=os.environ | {"TMPDIR": self.home}, **pipes)
+        self.enterContext(program)
+        self.addCleanup(program.kill)
+        return program, (await asyncio.to_thread(program.stdout.readline)).decode().strip()
 
     def test_the_package_carries_its_own_version_of_the_program(self):
         self.assertTrue(Path(folkmoot.program()).is_relative_to(sys.prefix))
@@ -176,3 +207,115 @@ async def main():
 asyncio.run(main())"""
         await (await asyncio.create_subprocess_exec(sys.executable, "-c", script, env={"TMPDIR": self.home})).wait()
         await next_event(alice, "left", name="bob")
+
+    async def test_only_an_exception_is_a_failure_and_only_its_type_is_told(self):
+        alice = await self.start("alice", voters=1, data_dir=self.home / "alice")
+        lost = folkmoot.LeaseLost()
+        for ending in (asyncio.CancelledError(), lost, ExceptionGroup("", [lost]), *[KeyError("hunter2")] * 3):
+            with self.assertRaises(type(ending)):
+                async with alice.leading():
+                    raise ending
+        waiting = asyncio.create_task(lead_for_ever(alice))
+        self.addCleanup(waiting.cancel)
+        work = await until_work(alice, lambda work: part(work, "alice")["state"] == "resting")
+        self.assertEqual(part(work, "alice")["restarts"], 3)
+        self.assertEqual(part(work, "alice")["reason"], "its work failed (KeyError)")
+
+    async def test_a_release_needs_neither_a_member_that_knows_it_nor_one_that_answers(self):
+        heard = asyncio.Queue()
+
+        async def old_member(reader, writer):
+            until = time.clock_gettime(folkmoot._lease.CLOCK) + 100
+            reply = {"event": "reply", "id": "1", "name": "old", "address": "", "fence": "1", "until": until}
+            with contextlib.closing(writer):
+                async for line in reader:
+                    command, answer = json.loads(line), reply
+                    if command["do"] == "release":
+                        heard.put_nowait(command.get("failed"))
+                        answer = {"event": "error", "code": "bad_command", "message": "there is no such command"}
+                    writer.write(json.dumps(answer | {"ref": command["ref"]}).encode() + b"\n")
+
+        async with await asyncio.start_unix_server(old_member, self.home / "old"):
+            async with folkmoot.attach(self.home / "old") as old, old.leading():
+                pass
+            self.assertIsNone(heard.get_nowait())
+        for name, number in (("alice", signal.SIGSTOP), ("bob", signal.SIGKILL)):
+            node = await self.start(name, voters=1, data_dir=self.home / name)
+            with self.assertRaises(KeyError):
+                async with node.leading():
+                    self.send(name, number)
+                    raise KeyError
+        self.send("alice", signal.SIGCONT)
+
+    async def test_checks_decide_whether_the_body_runs(self):
+        fit, well = self.home / "is fit", self.home / "is well"
+        checks = {"host_check": f"test -e '{fit}'", "job_check": f"test -e '{well}'", "check_interval": 0.25}
+        alice = await self.start("alice", voters=1, data_dir=self.home / "alice", **checks)
+        working = asyncio.create_task(lead_for_ever(alice))
+        await until_work(alice, lambda work: work["expected"] and part(work, "alice")["state"] == "barred")
+        well.touch()
+        fit.touch()
+        await until_work(alice, lambda work: work["at"] == "alice" and not part(work, "alice")["reason"])
+        well.unlink()
+        with self.assertRaises(folkmoot.LeaseLost):
+            await working
+
+    async def test_a_wait_is_no_work_once_it_is_cancelled_or_its_node_is_closed(self):
+        alice = await self.start("alice", voters=1, data_dir=self.home / "alice", host_check="false")
+        async with folkmoot.attach(alice.control) as attached:
+            waiting = asyncio.create_task(lead_for_ever(attached))
+            await until_work(alice, lambda work: work["expected"])
+            waiting.cancel()
+            await until_work(alice, lambda work: not work["expected"])
+            waiting = asyncio.create_task(lead_for_ever(attached))
+            await until_work(alice, lambda work: work["expected"])
+        await until_work(alice, lambda work: not work["expected"])
+        with self.assertRaisesRegex(folkmoot.Ended, "closed"):
+            await waiting
+
+    async def test_a_forked_child_does_not_hold_the_member(self):
+        alice = await self.start("alice")
+        program, _ = await self.script(f"""
+    async with folkmoot.start("bob", port=0, leader="{alice.address}"):
+        linger()
+        print()
+        await asyncio.Future()""")
+        program.kill()
+        await next_event(alice, "left", name="bob")
+
+    async def test_a_forked_child_holds_neither_a_guard_nor_a_wait_for_one(self):
+        alice = await self.start("alice", voters=1, data_dir=self.home / "alice")
+        bob = await self.start("bob", voters=1, data_dir=self.home / "bob", host_check="false")
+        for node, field in ((alice, "at"), (bob, "expected")):
+            program, _ = await self.script(f"""
+    async def lead():
+        async with node.leading():
+            await asyncio.Future()
+    async with folkmoot.attach("{node.control}") as node:
+        task = asyncio.create_task(lead())
+        while not (await node.ask("status"))["work"]["{field}"]:
+            await asyncio.sleep(0.05)
+        linger()
+        print()
+        await task""")
+            program.kill()
+            await until_work(node, lambda work, field=field: not work[field])
+
+    async def test_a_forked_child_that_exits_ends_nothing(self):
+        program, said = await self.script(f"""
+    async with folkmoot.start("alice", port=0, voters=1, data_dir="{self.home}/alice") as node, node.leading():
+        if not (child := os.fork()):
+            try:
+                await node.say("from the child")
+            except folkmoot.Ended:
+                sys.exit(7)
+        code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+        await node.say("from the parent")
+        async for event in node.events():
+            if event["event"] == "message":
+                async with folkmoot.attach(node.control) as attached:
+                    print(code, event["text"], "at", (await attached.ask("status"))["work"]["at"])
+                    await asyncio.Future()""")
+        self.assertEqual(said, "7 from the parent at alice")
+        program.kill()
+        await asyncio.to_thread(program.wait)

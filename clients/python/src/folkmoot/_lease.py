@@ -1,12 +1,12 @@
-"""The guard of the leader's lease, which a connection holds until it closes."""
+"""The guard of the leader's lease, which a connection holds until it releases it or closes."""
 
 import asyncio
 import time
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 
-from ._errors import Ended, LeaseLost
-from ._lines import Connection, connect, read
+from ._errors import Ended, FolkmootError, LeaseLost
+from ._lines import Connection, Event, connect, read
 
 # The member's deadlines are on the clock that counts sleep. On macOS that is the monotonic one.
 CLOCK: int = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
@@ -17,6 +17,9 @@ MAX_NAP_SECONDS = 0.25
 # The time for reading extensions that came while the event loop was blocked. It is well within a successor's margin.
 LAST_LOOK_SECONDS = 0.01
 
+# The longest wait for the answer to a release. A member that hangs reads it later, or never.
+RELEASE_SECONDS = 1
+
 
 class Leases:
     """The leases that one node holds."""
@@ -24,23 +27,25 @@ class Leases:
     def __init__(self, control: str) -> None:
         self._control = control
         self._is_closed = False
+        self._waits: set[Connection] = set()
         self._bodies: set[asyncio.Event] = set()
 
     @asynccontextmanager
     async def hold(self) -> AsyncIterator[str]:
         """Waits for the lease, yields its fencing token, and cancels the body when it ends."""
         async with connect(self._control) as connection:
-            # This process may have been stopped for so long that the answer is stale.
-            while (guard := await connection.ask("lead"))["until"] <= time.clock_gettime(CLOCK):
-                pass
-            if self._is_closed:
-                raise Ended("the node is closed")
+            guard = await self._wait(connection)
             self._bodies.add(ended := asyncio.Event())
+            ending: BaseException | None = None
+            lease = asyncio.timeout(None)
+            watcher = asyncio.create_task(self._watch(connection, guard["until"], lease))
             try:
-                async with asyncio.timeout(None) as lease:
-                    watcher = asyncio.create_task(self._watch(connection, guard["until"], lease))
+                async with lease:
                     try:
                         yield guard["fence"]
+                    except BaseException as error:
+                        ending = error
+                        raise
                     finally:
                         watcher.cancel()
             except TimeoutError:
@@ -48,27 +53,76 @@ class Leases:
                     raise
                 raise LeaseLost("this member no longer holds the lease") from None
             finally:
-                self._bodies.remove(ended)
-                ended.set()
+                try:
+                    await release(connection, watcher, ending)
+                finally:
+                    self._bodies.remove(ended)
+                    ended.set()
 
     async def close(self) -> None:
-        """Cancels the bodies in other tasks, and waits until they have ended."""
+        """Ends the waits and cancels the bodies in other tasks, and waits until the bodies have ended."""
         self._is_closed = True
+        for connection in self._waits:
+            connection.close()
         for ended in list(self._bodies):
             await ended.wait()
 
-    async def _watch(self, connection: Connection, until: float, lease: asyncio.Timeout) -> None:
-        """Ends the lease when the member says so or is gone, or when it has not extended the deadline in time."""
-        while not self._is_closed:
+    async def _wait(self, connection: Connection) -> Event:
+        """Returns a valid guard. The member counts the wait as work, until the connection closes."""
+        self._waits.add(connection)
+        try:
+            while not self._is_closed:
+                guard = await connection.ask("lead")
+                # This process may have been stopped for so long that the answer is stale.
+                if guard["until"] > time.clock_gettime(CLOCK) and not self._is_closed:
+                    return guard
+        except Ended:
+            if not self._is_closed:
+                raise
+        finally:
+            self._waits.remove(connection)
+        raise Ended("the node is closed")
+
+    async def _watch(self, connection: Connection, until: float, lease: asyncio.Timeout) -> bool:
+        """Ends the lease when the member says so or is gone, or when it has not extended the deadline in time.
+
+        Returns True in the last case, where the member is silent.
+        """
+        is_silent = False
+        while not (self._is_closed or is_silent):
             left = until - time.clock_gettime(CLOCK)
             try:
                 async with asyncio.timeout(min(left, MAX_NAP_SECONDS) if left > 0 else LAST_LOOK_SECONDS):
                     guard = await read(connection.reader)
             except TimeoutError:
-                if left > 0:
-                    continue
-                break
+                is_silent = left <= 0
+                continue
             if not guard or not guard["held"]:
                 break
             until = guard["until"]
         lease.reschedule(0)
+        return is_silent
+
+
+async def release(connection: Connection, watcher: asyncio.Task[bool], ending: BaseException | None) -> None:
+    """Gives the guard back, and says whether the work has failed. `ending` is what the body raised."""
+    if connection.is_inherited:
+        return
+    # All members see the reason, and an exception's text may hold secrets.
+    fields = {"failed": type(ending).__name__} if is_failure(ending) else {}
+    reference = connection.send("release", **fields)
+    if isinstance(ending, GeneratorExit):  # A coroutine that is being closed cannot wait.
+        return
+    # Version 0.1.1 refuses the command, and drops the guard with the connection.
+    with suppress(FolkmootError, TimeoutError):
+        async with asyncio.timeout(RELEASE_SECONDS):
+            await asyncio.wait([watcher])
+            if watcher.cancelled() or not watcher.result():
+                await connection.reply("release", reference)
+
+
+def is_failure(ending: BaseException | None) -> bool:
+    """Returns True for any `Exception` but the loss of a lease, which a task group may have wrapped."""
+    if isinstance(ending, ExceptionGroup):
+        return any(map(is_failure, ending.exceptions))
+    return isinstance(ending, Exception) and not isinstance(ending, LeaseLost)

@@ -2,12 +2,14 @@
 
 import asyncio
 import json
+import os
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, closing, suppress
+from contextlib import ExitStack, asynccontextmanager, closing, suppress
 from itertools import count
 from typing import Any, TypeAlias
 
 from ._errors import CommandError, Ended
+from ._forks import private_socket
 
 Event: TypeAlias = dict[str, Any]
 """One line of a member. Its field `event` is the kind, such as `message` or `leader`."""
@@ -33,32 +35,60 @@ class Connection:
         self._writer = writer
         self._turn = asyncio.Lock()
         self._references = count()
+        self._process = os.getpid()
+
+    @property
+    def is_inherited(self) -> bool:
+        """True in a forked child, where the connection is dead."""
+        return os.getpid() != self._process
 
     async def ask(self, command: str, /, **fields: object) -> Event:
         """Sends a command and returns its reply."""
+        if self.is_inherited:
+            raise Ended("this node belongs to the parent process: attach to its control socket instead")
         async with self._turn:
-            reference = next(self._references)
-            line = json.dumps({**fields, "do": command, "ref": reference}) + "\n"
-            # A member that hangs up has said why, or the read below ends.
-            with suppress(ConnectionError):
-                if not self._writer.is_closing():
-                    self._writer.write(line.encode())
-                    await self._writer.drain()
-            while answer := await read(self.reader):
-                # Other references belong to callers that were cancelled. An unreadable command gets none.
-                if answer["event"] == "error" and answer.get("ref") in (reference, None):
-                    raise CommandError(answer["message"], answer["code"])
-                if answer.get("ref") == reference or (answer["event"], command) == ("bye", "leave"):
-                    return answer
-            raise Ended("the member has ended")
+            return await self.reply(command, self.send(command, **fields))
+
+    def send(self, command: str, /, **fields: object) -> int:
+        """Sends a command without waiting for anything, and returns its reference."""
+        reference = next(self._references)
+        line = json.dumps({**fields, "do": command, "ref": reference}) + "\n"
+        if not self._writer.is_closing():
+            self._writer.write(line.encode())
+        return reference
+
+    async def reply(self, command: str, reference: int) -> Event:
+        """Returns the reply to a command that was sent."""
+        # A member that hangs up has said why, or the read below ends.
+        with suppress(ConnectionError):
+            if not self._writer.is_closing():
+                await self._writer.drain()
+        while answer := await read(self.reader):
+            # Other references belong to callers that were cancelled. An unreadable command gets none.
+            if answer["event"] == "error" and answer.get("ref") in (reference, None):
+                raise CommandError(answer["message"], answer["code"])
+            if answer.get("ref") == reference or (answer["event"], command) == ("bye", "leave"):
+                return answer
+        raise Ended("the member has ended")
+
+    def close(self) -> None:
+        """Ends the connection. The member learns of it at once, even if the event loop is blocked next."""
+        with suppress(OSError):
+            self._writer.write_eof()
+        self._writer.close()
 
 
 @asynccontextmanager
 async def connect(path: str) -> AsyncIterator[Connection]:
     """Connects to a control socket."""
-    try:
-        reader, writer = await asyncio.open_unix_connection(path, limit=MAX_LINE_BYTES)
-    except OSError as error:
-        raise Ended(f"no member answers at {path}: {error}") from error
-    with closing(writer):
-        yield Connection(reader, writer)
+    with ExitStack() as unconnected:
+        try:
+            socket = unconnected.enter_context(private_socket())
+            socket.setblocking(False)
+            await asyncio.get_running_loop().sock_connect(socket, path)
+            reader, writer = await asyncio.open_unix_connection(sock=socket, limit=MAX_LINE_BYTES)
+        except OSError as error:
+            raise Ended(f"no member answers at {path}: {error}") from error
+        unconnected.pop_all()
+    with closing(Connection(reader, writer)) as connection:
+        yield connection

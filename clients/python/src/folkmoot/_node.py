@@ -71,6 +71,9 @@ class Node:
 
         When the lease ends, the body is cancelled at its next `await` and `LeaseLost` is raised. A handover waits for
         the body to end, up to the member's `stop_after`. Only in a group with `voters` is there never a second holder.
+
+        An `Exception` that leaves the body counts as a failure of the work, and the group learns the name of its type.
+        After three quick failures in a row the member rests, and another gets the work.
         """
         return self._leases.hold()
 
@@ -89,11 +92,12 @@ async def serve(control: str, events: asyncio.StreamReader) -> AsyncIterator[Nod
         try:
             yield node
         finally:
-            try:
-                await node._leases.close()
-            finally:
-                node._reading.cancel()
-                await asyncio.wait([node._reading])
+            if not commands.is_inherited:
+                try:
+                    await node._leases.close()
+                finally:
+                    node._reading.cancel()
+                    await asyncio.wait([node._reading])
 
 
 @asynccontextmanager

@@ -5,14 +5,16 @@ import logging
 import os
 import shutil
 import tempfile
-from asyncio.subprocess import PIPE, Process
+from asyncio.subprocess import Process
 from collections.abc import AsyncIterator, Collection, Iterator, Mapping
-from contextlib import asynccontextmanager, suppress
+from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from importlib import metadata
+from io import FileIO
 from pathlib import Path
 from typing import TypeAlias
 
 from ._errors import StartError
+from ._forks import private_pipe
 from ._lines import MAX_LINE_BYTES, read
 from ._node import Node, serve
 
@@ -59,36 +61,65 @@ async def start(name: str, **options: Option) -> AsyncIterator[Node]:
 
     Each keyword is an option of `folkmoot --help`: `data_dir="d"` is `--data-dir d`, True is a switch, and a list or a
     dictionary repeats the option. The member's diagnostics go to the logger `folkmoot`.
+
+    `host_check` and `job_check` are shell commands, which the member runs every `check_interval` seconds.
     """
-    is_too_deep = len(os.fsencode(tempfile.gettempdir())) > MAX_FOLDER_BYTES
-    with tempfile.TemporaryDirectory(prefix="folkmoot-", dir="/tmp" if is_too_deep else None) as folder:
+    parent = os.getpid()
+    with temporary_folder() as folder, ExitStack() as pipes:
         options = {**options, "name": name, "json": True, "control": options.get("control") or f"{folder}/control"}
         if options["control"] == "none" or any(map(options.get, ("headless", "help", "version"))):
             raise ValueError("this client needs a member that runs, reads its input and has a control socket")
         try:
+            (its_input, our_input), (output, its_output), (errors, its_errors) = (
+                map(pipes.enter_context, private_pipe()) for _ in range(3)
+            )
+            stdout, stderr = await follow(output, pipes), await follow(errors, pipes)
             # In a session of its own, the member outlasts Ctrl-C until this program has stopped its work.
             process = await asyncio.create_subprocess_exec(
                 program(),
                 *arguments(options),
-                stdin=PIPE,
-                stdout=PIPE,
-                stderr=PIPE,
-                limit=MAX_LINE_BYTES,
+                stdin=its_input,
+                stdout=its_output,
+                stderr=its_errors,
                 env=os.environ | {"FOLKMOOT_HEADLESS": ""},
                 start_new_session=True,
             )
         except OSError as error:
             raise StartError(f"cannot run the program: {error}") from error
-        assert process.stdout and process.stderr
-        last_words, ready = asyncio.create_task(forward(process.stderr)), None
+        for end in (its_input, its_output, its_errors):
+            end.close()
+        last_words, ready = asyncio.create_task(forward(stderr)), None
         try:
-            if not (ready := await read(process.stdout)):
+            if not (ready := await read(stdout)):
                 raise StartError(await last_words, await process.wait())
-            async with serve(ready["control"], process.stdout) as node:
+            async with serve(ready["control"], stdout) as node:
                 yield node
         finally:
-            await stop(process, is_member=bool(ready))
-            await last_words
+            if os.getpid() == parent:
+                our_input.close()
+                await stop(process, stdout, is_member=bool(ready))
+                await last_words
+
+
+@contextmanager
+def temporary_folder() -> Iterator[str]:
+    """Yields a folder for a socket. Unlike a `TemporaryDirectory`, it stays when a forked child exits."""
+    is_too_deep = len(os.fsencode(tempfile.gettempdir())) > MAX_FOLDER_BYTES
+    folder, parent = tempfile.mkdtemp(prefix="folkmoot-", dir="/tmp" if is_too_deep else None), os.getpid()
+    try:
+        yield folder
+    finally:
+        if os.getpid() == parent:
+            shutil.rmtree(folder, ignore_errors=True)
+
+
+async def follow(pipe: FileIO, stack: ExitStack) -> asyncio.StreamReader:
+    """Reads a pipe until the stack closes."""
+    reader = asyncio.StreamReader(MAX_LINE_BYTES)
+    protocol = asyncio.StreamReaderProtocol(reader)
+    transport, _ = await asyncio.get_running_loop().connect_read_pipe(lambda: protocol, pipe)
+    stack.callback(transport.close)
+    return reader
 
 
 async def forward(diagnostics: asyncio.StreamReader) -> str:
@@ -99,17 +130,15 @@ async def forward(diagnostics: asyncio.StreamReader) -> str:
     return last
 
 
-async def stop(process: Process, *, is_member: bool) -> None:
-    """Lets a member leave, and kills one that does not."""
-    assert process.stdin and process.stdout
-    process.stdin.close()
+async def stop(process: Process, stdout: asyncio.StreamReader, *, is_member: bool) -> None:
+    """Lets a member leave whose input has ended, and kills one that does not."""
     try:
         with suppress(ProcessLookupError, TimeoutError):
             # One that still waits for its group reads no input.
             if not is_member:
                 process.terminate()
             async with asyncio.timeout(LEAVING_SECONDS):
-                await process.stdout.read()
+                await stdout.read()
                 await process.wait()
     finally:
         with suppress(ProcessLookupError):
