@@ -12,7 +12,12 @@ import { guest, tab } from './session.js';
 /** @typedef {{ id: string | null, name: string | null, since: string | null, reason: string | null, epoch: number }} Leader */
 /** @typedef {{ name: string, rtt_us: number | null, through?: string | null }} Link */
 /** @typedef {{ name: string, linked: boolean[] }} Row */
-/** @typedef {{ name: string, links: Link[], mesh: Row[] }} Status */
+/** @typedef {{ name: string, state: string, reason: string | null, restarts: number, program: string | null }} MemberWork */
+/**
+ * @typedef {{ at: string | null, since: string | null, expected: boolean, stalled: boolean, why: string | null,
+ *   members: MemberWork[] }} Work
+ */
+/** @typedef {{ name: string, links: Link[], mesh: Row[], work?: Work }} Status */
 /**
  * @typedef {{ id: string, number: number, from: string, text: string, state: string, consents: string[],
  *   waiting: string[], reason?: string | null }} Proposal

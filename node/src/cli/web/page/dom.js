@@ -105,19 +105,19 @@ export function show(view) {
   for (const tab of document.querySelectorAll('nav button')) tab.ariaPressed = String(tab.getAttribute('data-view') === view);
 }
 
-/** @type {Record<'member' | 'quorum', Child[]>} */
-const troubles = { member: [], quorum: [] };
+/** @type {Record<'member' | 'quorum' | 'work', Child[]>} */
+const troubles = { member: [], quorum: [], work: [] };
 
 /**
- * Sets the banner for one cause, or clears it if there is no content. Trouble with the member comes first.
+ * Sets the banner for one cause, or clears it if there is no content. Trouble with the member comes first, and the work last.
  * @param {keyof troubles} cause
  * @param {...Child} content
  */
 export function warn(cause, ...content) {
   troubles[cause] = content;
-  const next = make('p', {}, ...(troubles.member.length ? troubles.member : troubles.quorum)), banner = $('#trouble');
+  const next = make('p', {}, ...(Object.values(troubles).find(each => each.length) ?? [])), banner = $('#trouble');
   document.body.classList.toggle('away', troubles.member.length > 0);
   banner.hidden = !next.hasChildNodes();
   // A screen reader would read the same alert again.
-  if (next.textContent !== banner.textContent || next.children.length) banner.replaceChildren(...next.childNodes);
+  if (next.textContent !== banner.textContent || next.querySelector('button')) banner.replaceChildren(...next.childNodes);
 }

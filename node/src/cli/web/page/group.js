@@ -1,14 +1,18 @@
-// The group: who is here, who is away, who leads, and whom the draft is for.
+// The group: who is here, who is away, who leads, who works, and whom the draft is for.
 
-/** @import { Leader, Member, Status } from './api.js' */
+/** @import { Leader, Member, MemberWork, Status, Work } from './api.js' */
 /** @import { Reign } from './picture.js' */
 import { act } from './api.js';
-import { $, face, find, make, show } from './dom.js';
+import { $, face, find, make, show, warn } from './dom.js';
 import { paint, reigns } from './picture.js';
 import { save, tab } from './session.js';
+import { visible, when } from './text.js';
 
 /** The pause between looks at the links, in ms. */
 const LOOK_INTERVAL = 2000;
+
+/** The pause while the picture is out of view, and only a stall of the work would show. */
+const GLANCE_INTERVAL = 5000;
 
 /** The most absent people that the page remembers. */
 const MAX_AWAY = 200;
@@ -29,6 +33,9 @@ let reign = [];
 let recalls = 0;
 
 let looking = 0;
+
+/** The work that is shown, as JSON. Drawing it again would end a selection of its text. */
+let shownWork = '';
 
 /**
  * Returns the part of an id that stays the same when a guest moves to another member.
@@ -98,17 +105,46 @@ export function see(status) {
   reigns(reign);
 }
 
-/** Looks at the links now, and then at intervals while the picture is in view. */
+/** @param {MemberWork} member */
+function partInWork({ name, state, reason, restarts, program }) {
+  const facts = [program, restarts > 0 && `${restarts} ${restarts === 1 ? 'restart' : 'restarts'}`, reason].filter(Boolean);
+  return make('li', { className: state }, make('b', {}, name), ` is ${state}`, make('small', {}, visible(facts.join(' · '))));
+}
+
+/**
+ * Shows where the work runs, or why it does not. A group without work or checks shows nothing.
+ * @param {Work} [work] Version 0.1.1 does not report it.
+ */
+function showWork(work) {
+  const section = $('#work'), json = JSON.stringify({ ...work, down_s: 0 }), why = visible(work?.why ?? '');
+  if (json === shownWork) return;
+  shownWork = json;
+  section.hidden = !(work?.expected || work?.members.some(({ state }) => state !== 'idle'));
+  warn('work', ...(work?.stalled ? [make('span', {}, `The work has stalled: ${why}`)] : []));
+  if (!work) return;
+  const { at, since, expected, stalled } = work;
+  const without = stalled ? 'The work has stalled' : expected ? 'The work is not running' : 'No member has work';
+  section.classList.toggle('stalled', stalled);
+  $('#work h2').replaceChildren(...(at ? [`The work runs on ${at} since `, when(since ?? '')] : [without]));
+  $('#work p').textContent = why;
+  $('#work ul').replaceChildren(...work.members.map(partInWork));
+}
+
+/** Looks at the work and the links now, and then at intervals while the page is visible. */
 export async function look() {
+  const hasPicture = Boolean($('#picture').offsetParent);
   clearTimeout(looking);
-  looking = setTimeout(look, LOOK_INTERVAL);
-  if (document.hidden || !me.person || !$('#picture').offsetParent || document.body.classList.contains('away')) return;
+  looking = setTimeout(look, hasPicture ? LOOK_INTERVAL : GLANCE_INTERVAL);
+  if (document.hidden || !me.person || document.body.classList.contains('away')) return;
   try {
-    if (recalls > 0) {
+    if (hasPicture && recalls > 0) {
       recalls -= 1;
       recall(await act({ do: 'leaders' }, 2 * LOOK_INTERVAL));
     }
-    see(await act({ do: 'status' }, 2 * LOOK_INTERVAL));
+    /** @type {Status} */
+    const status = await act({ do: 'status' }, 2 * LOOK_INTERVAL);
+    showWork(status.work);
+    if (hasPicture) see(status);
   } catch {
     // The stream of events says what is wrong.
   }
