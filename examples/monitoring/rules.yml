@@ -75,3 +75,46 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no link of its own to {{ $value }} members"
           description: Others pass its messages on. Look for a firewall or a route that fails one way.
+
+      # A member reports a stall only after 15 s, which is longer than an ordinary failover.
+      - alert: FolkmootWorkHasStalled
+        expr: max by (group) (folkmoot_work_stalled) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: The work of {{ $labels.group }} runs nowhere
+          description: Run folkmoot doctor at any member. It says why each one does not work.
+
+      # The function max_over_time bridges the short attempts between two rests.
+      - alert: FolkmootMemberCannotWork
+        expr: >-
+          max by (group, peer) (max_over_time(folkmoot_work_member_state{state=~"barred|resting"}[1m])) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.peer }} of {{ $labels.group }} has been barred or resting for 10 minutes"
+          description: Its host check or its job keeps failing. Run folkmoot doctor, and read its log.
+
+      # The member that works is eligible too. A group with one voter is not expected to have a standby.
+      - alert: FolkmootHasNoStandby
+        expr: >-
+          max by (group) (sum by (group, instance) (folkmoot_work_member_state{state="eligible"})) < 2
+          and max by (group) (folkmoot_work_running) == 1
+          and max by (group) (folkmoot_voters) > 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: No other member of {{ $labels.group }} could take over the work
+          description: The others are absent, barred or resting, or have no job. Look at folkmoot status.
+
+      # The wait leaves time for a change of the command, one member after another.
+      - alert: FolkmootCommandsDiffer
+        expr: max by (group) (folkmoot_work_commands) > 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The members of {{ $labels.group }} have {{ $value }} different commands
+          description: Only the leader's command runs. Give all members the same one, or each job its own group.

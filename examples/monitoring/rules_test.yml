@@ -42,3 +42,101 @@ tests:
             exp_annotations:
               summary: crew has 2 leaders
               description: There are two groups of one name. A member that joins both makes them one.
+
+  - interval: 30s
+    input_series:
+      - series: folkmoot_work_stalled{group="crew", instance="alice"}
+        values: 0 1 1 0
+      - series: folkmoot_work_stalled{group="crew", instance="bob"}
+        values: 0 0 1 0
+    alert_rule_test:
+      - eval_time: 25s
+        alertname: FolkmootWorkHasStalled
+      - eval_time: 30s
+        alertname: FolkmootWorkHasStalled
+        exp_alerts:
+          - exp_labels: { severity: critical, group: crew }
+            exp_annotations:
+              summary: The work of crew runs nowhere
+              description: Run folkmoot doctor at any member. It says why each one does not work.
+      - eval_time: 90s
+        alertname: FolkmootWorkHasStalled
+
+  # Bob tries again between two rests, and is barred later. Carol recovers.
+  - interval: 30s
+    input_series:
+      - series: folkmoot_work_member_state{group="crew", instance="alice", peer="bob", state="resting"}
+        values: 1x8 0 1x4 0x15
+      - series: folkmoot_work_member_state{group="crew", instance="alice", peer="bob", state="barred"}
+        values: 0x14 1x9 0x5
+      - series: folkmoot_work_member_state{group="crew", instance="alice", peer="carol", state="barred"}
+        values: 1x10 0x19
+      - series: folkmoot_work_member_state{group="crew", instance="alice", peer="alice", state="eligible"}
+        values: 1x30
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: FolkmootMemberCannotWork
+      - eval_time: 11m
+        alertname: FolkmootMemberCannotWork
+        exp_alerts:
+          - exp_labels: { severity: warning, group: crew, peer: bob }
+            exp_annotations:
+              summary: bob of crew has been barred or resting for 10 minutes
+              description: Its host check or its job keeps failing. Run folkmoot doctor, and read its log.
+      - eval_time: 15m
+        alertname: FolkmootMemberCannotWork
+
+  # Both members see that only alice is eligible, until bob returns. The other groups have one voter, or no work.
+  - interval: 30s
+    input_series:
+      - series: folkmoot_work_member_state{group="crew", instance="alice", peer="alice", state="eligible"}
+        values: 1x20
+      - series: folkmoot_work_member_state{group="crew", instance="alice", peer="bob", state="eligible"}
+        values: 0x14 1x5
+      - series: folkmoot_work_member_state{group="crew", instance="bob", peer="alice", state="eligible"}
+        values: 1x20
+      - series: folkmoot_work_member_state{group="crew", instance="bob", peer="bob", state="eligible"}
+        values: 0x14 1x5
+      - series: folkmoot_work_running{group="crew", instance="alice"}
+        values: 1x20
+      - series: folkmoot_voters{group="crew", instance="alice"}
+        values: 3x20
+      - series: folkmoot_work_member_state{group="solo", instance="dave", peer="dave", state="eligible"}
+        values: 1x20
+      - series: folkmoot_work_running{group="solo", instance="dave"}
+        values: 1x20
+      - series: folkmoot_voters{group="solo", instance="dave"}
+        values: 1x20
+      - series: folkmoot_work_member_state{group="chat", instance="emil", peer="emil", state="eligible"}
+        values: 0x20
+      - series: folkmoot_work_running{group="chat", instance="emil"}
+        values: 0x20
+      - series: folkmoot_voters{group="chat", instance="emil"}
+        values: 3x20
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: FolkmootHasNoStandby
+      - eval_time: 6m
+        alertname: FolkmootHasNoStandby
+        exp_alerts:
+          - exp_labels: { severity: warning, group: crew }
+            exp_annotations:
+              summary: No other member of crew could take over the work
+              description: The others are absent, barred or resting, or have no job. Look at folkmoot status.
+      - eval_time: 8m
+        alertname: FolkmootHasNoStandby
+
+  - interval: 30s
+    input_series:
+      - series: folkmoot_work_commands{group="crew", instance="alice"}
+        values: 1x3 2x40
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: FolkmootCommandsDiffer
+      - eval_time: 18m
+        alertname: FolkmootCommandsDiffer
+        exp_alerts:
+          - exp_labels: { severity: warning, group: crew }
+            exp_annotations:
+              summary: The members of crew have 2 different commands
+              description: Only the leader's command runs. Give all members the same one, or each job its own group.

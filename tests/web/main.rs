@@ -12,6 +12,7 @@ mod moving;
 mod probing;
 mod proxying;
 mod revoking;
+mod stalling;
 mod streaming;
 mod taking_part;
 mod working;

@@ -12,7 +12,7 @@ use mesh_tests::places::eventually;
 use mesh_tests::{Bell, Cluster, Process, ports, program};
 use serde_json::Value;
 
-use crate::{has, mesh};
+use crate::has;
 
 const POLL: Duration = Duration::from_millis(100);
 
@@ -20,7 +20,7 @@ const POLL: Duration = Duration::from_millis(100);
 const SCRAPED: Duration = Duration::from_secs(30);
 
 /// The names on which dashboards and alerts of others depend.
-const METRICS: [&str; 32] = [
+const METRICS: [&str; 39] = [
     "folkmoot_info",
     "folkmoot_is_leader",
     "folkmoot_has_leader",
@@ -46,6 +46,13 @@ const METRICS: [&str; 32] = [
     "folkmoot_events_lagged_total",
     "folkmoot_disk_fit",
     "folkmoot_clients",
+    "folkmoot_ready",
+    "folkmoot_work_expected",
+    "folkmoot_work_running",
+    "folkmoot_work_here",
+    "folkmoot_work_stalled",
+    "folkmoot_work_down_seconds",
+    "folkmoot_work_commands",
     "process_start_time_seconds",
     "process_cpu_seconds_total",
     "process_resident_memory_bytes",
@@ -107,7 +114,12 @@ fn every_panel_of_the_dashboard_shows_something() {
     if !has("prometheus", "prometheus") {
         return;
     }
-    let mesh = mesh(&["alice", "bob"]);
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+    for name in ["alice", "bob"] {
+        let launch = mesh.through_first(name).with("--web", 0).with("--data-dir", home.path().join(name).display());
+        mesh.start(launch.with("--voters", 1).with("--host-check", "true")).ready();
+    }
+    mesh.agree();
     mesh.say_to_all("alice", "Hi");
     let folder = program::root().join("examples/monitoring");
     let mut config = fs::read_to_string(folder.join("prometheus.yml")).unwrap().replace("5s", "1s");
@@ -115,7 +127,6 @@ fn every_panel_of_the_dashboard_shows_something() {
         let machine = format!("192.168.1.1{}:8080", number + 1);
         config = config.replace(&machine, &format!("localhost:{}", Visitor::owner(peer).port()));
     }
-    let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("prometheus.yml"), config).unwrap();
     fs::copy(folder.join("rules.yml"), home.path().join("rules.yml")).unwrap();
     let port = ports::free();
