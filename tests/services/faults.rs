@@ -48,6 +48,11 @@ pub(crate) trait Service {
 
     /// Returns true if a host's member misses no voter.
     fn misses_nobody(&self, host: &str) -> bool;
+
+    /// Returns the time after a fault within which the service must work.
+    fn bound(&self) -> Duration {
+        RECOVERY
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -154,14 +159,16 @@ impl<'a, S: Service> Fleet<'a, S> {
 
     pub(crate) fn leader(&self, spared: Option<&str>) -> &'static str {
         let found = std::cell::Cell::new(None);
-        eventually_within(RECOVERY, "somebody leads", || {
+        eventually_within(self.service.bound(), "somebody leads", || {
             found.set(self.service.leader(spared));
             found.get().is_some()
         });
         found.get().unwrap()
     }
 
-    fn until_whole(&self) {
+    /// Waits until the service works and all members are back.
+    pub(crate) fn until_whole(&self) {
+        self.leader(None);
         eventually_within(RECOVERY, "nobody is missing", || {
             assert!(self.members.iter().all(Process::is_running), "a member has ended by itself");
             self.site.hosts.iter().all(|host| self.service.misses_nobody(host))

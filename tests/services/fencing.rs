@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use mesh_tests::{Outcome, Process, program};
-use rustix::process::{Pid, Signal, getuid, kill_process, kill_process_group};
+use rustix::process::{Signal, getuid, kill_process_group};
 
-use crate::jobs::pids;
+use crate::jobs::{Paused, pids};
 use crate::trio::{NAMES, Trio, spawn};
 
 /// A server that listens on a socket in its own directory only.
@@ -66,15 +66,6 @@ impl Drop for Postgres {
     }
 }
 
-/// A stopped supervisor, which goes on when this is dropped, so that it can end its job.
-struct Paused(Pid);
-
-impl Drop for Paused {
-    fn drop(&mut self) {
-        let _ = kill_process(self.0, Signal::CONT);
-    }
-}
-
 #[test]
 fn a_paused_leaders_late_write_is_refused() {
     let Some(programs) = programs() else { return testkit::skip("PostgreSQL is not installed") };
@@ -89,7 +80,7 @@ fn a_paused_leaders_late_write_is_refused() {
     alice.line("a write", |line| line.starts_with("wrote"));
 
     let [supervisor, job] = pids(&alice)[..] else { panic!("two ids") };
-    let _paused = kill_process(supervisor, Signal::STOP).map(|()| Paused(supervisor)).unwrap();
+    let _paused = Paused::new(supervisor);
     kill_process_group(job, Signal::STOP).unwrap();
     alice.stop();
     bob.line("a write", |line| line.starts_with("wrote"));

@@ -72,9 +72,12 @@ fn stepping_down_ends_one_lease_before_the_next_and_tags_show_the_service() {
     eventually("the tags are known", || trio.json(1, "leader")["tags"] == json!({ "http": "alice:80" }));
     eventually("all are listed", || trio.ask(1, &["members"]).stdout.contains(&"carol: http=carol:80".into()));
     let fence = trio.json(0, "leader")["fence"].clone();
-    for (at, heir, why) in [(1, "carol", "ask alice"), (0, "dave", "no member in reach"), (0, "alice", "leads already")]
-    {
-        let refused = trio.ask(at, &["step-down", heir]);
+    for (at, words, why) in [
+        (1, &["step-down"][..], "ask alice"),
+        (0, &["step-down", "dave"], "no member in reach"),
+        (0, &["step-down", "alice"], "leads already"),
+    ] {
+        let refused = trio.ask(at, words);
         assert!(refused.code == 1 && refused.stderr[0].contains(why), "{refused:?}");
     }
     assert_eq!(trio.ask(0, &["step-down", "carol"]).stdout, ["carol leads now"]);

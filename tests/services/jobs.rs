@@ -9,6 +9,21 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::trio::{Trio, event, fails, spawn};
 
+/// A stopped supervisor, which goes on when this is dropped, so that it can end its job.
+pub(crate) struct Paused(Pid);
+
+impl Paused {
+    pub(crate) fn new(supervisor: Pid) -> Self {
+        kill_process(supervisor, Signal::STOP).map(|()| Self(supervisor)).unwrap()
+    }
+}
+
+impl Drop for Paused {
+    fn drop(&mut self) {
+        let _ = kill_process(self.0, Signal::CONT);
+    }
+}
+
 /// Starts a group of one whose job is a shell script.
 fn alone(trio: &Trio, options: &str, script: &str) -> Process {
     let mut command = program::clean("sh");
@@ -23,7 +38,7 @@ pub(crate) fn pids(member: &Process) -> Vec<Pid> {
     line.split(' ').skip(1).map(|id| Pid::from_raw(id.parse().unwrap()).unwrap()).collect()
 }
 
-fn is_gone(id: &Pid) -> bool {
+pub(crate) fn is_gone(id: &Pid) -> bool {
     !Path::new(&format!("/proc/{}/exe", id.as_raw_nonzero())).exists()
 }
 
@@ -60,7 +75,7 @@ fn a_job_is_stopped_even_if_its_supervisor_dies_at_its_start() {
     let trio = Trio::new();
     for _ in 0..5 {
         let member =
-            alone(&trio, "--stop-after 0.2", r#"trap '' TERM; kill -KILL $PPID; echo "pids $$"; exec sleep 60"#);
+            alone(&trio, "--stop-after 0.2", r#"trap '' TERM; echo "pids $$"; kill -KILL $PPID; exec sleep 60"#);
         fails(&member, 1, "the supervisor of the command has ended");
         assert!(pids(&member).iter().all(is_gone));
     }
@@ -76,10 +91,11 @@ fn a_signal_ends_a_member_that_waits_and_a_job_that_keeps_failing_moves_on() {
 
     let script = r#"echo "runs at $FOLKMOOT_NAME"; test "$FOLKMOOT_NAME" != alice && exec sleep 600"#;
     let [alice, bob, carol] = [0, 1, 2].map(|at| trio.start_job(at, &["--restart", "always"], &["sh", "-c", script]));
-    alice.complaint("that it steps down", |line| line.contains("steps down"));
+    alice.complaint("that its job has failed", |line| line.contains("the command ended with 1"));
     trio.until_leads(1);
     bob.line("its job", |line| line == "runs at bob");
     assert_eq!(alice.stdout().len(), 3);
+    alice.complaint("that it rests", |line| line.contains("alice is resting: its job ended with 1"));
     carol.signal(Signal::INT);
     assert_eq!(carol.exit_code(), 0);
 }
@@ -119,9 +135,9 @@ fn one_of_many_callers_runs_a_key_and_the_others_say_who() {
 }
 
 #[test]
-fn members_with_a_job_say_when_they_are_removed_or_an_outsider_leads() {
+fn members_with_a_job_say_when_they_are_removed_and_keep_the_lead_from_an_outsider() {
     let trio = Trio::new();
-    let [alice, _bob, carol] = [0, 1, 2].map(|at| trio.start_job(at, &[], &["sleep", "600"]));
+    let [_alice, _bob, carol] = [0, 1, 2].map(|at| trio.start_job(at, &[], &["sleep", "600"]));
     trio.until_leads(0);
     eventually("carol is removed", || trio.ask(0, &["remove", "carol"]).code == 0);
     fails(&carol, 7, "removed");
@@ -129,8 +145,13 @@ fn members_with_a_job_say_when_they_are_removed_or_an_outsider_leads() {
     assert!(refused.code == 1 && refused.stderr[0].contains("would lose its quorum"), "{refused:?}");
 
     let chat = Launch::new("dave", &trio.group).leader(format!("127.0.0.1:{}", trio.ports[0])).with("--priority", 9);
-    let _dave = spawn("dave", &mut chat.json());
-    alice.complaint("that the job runs nowhere", |line| line.contains("dave leads and is no voter"));
+    let dave = spawn("dave", &mut chat.json());
+    event(&dave, "ready");
+    // Dave outranks both, but has no job.
+    assert_eq!(trio.ask(0, &["step-down"]).stdout, ["bob leads now"]);
+    trio.until_leads(1);
+    let leaders: Vec<_> = dave.stdout().into_iter().filter(|line| line.starts_with(r#"{"event":"leader""#)).collect();
+    assert!(!leaders.is_empty() && leaders.iter().all(|line| !line.contains("dave")), "{leaders:#?}");
 }
 
 #[test]

@@ -12,7 +12,7 @@ use node::{Builder, Bytes, Config, Entry, Node, StateMachine, SubmitError, Unava
 
 use crate::trio::{NAMES, Trio};
 
-fn builder(trio: &Trio, at: usize) -> Builder {
+pub(crate) fn builder(trio: &Trio, at: usize) -> Builder {
     let mut config = Config::new(NAMES[at].parse().unwrap());
     (config.port, config.priority, config.data_dir) = (trio.ports[at], 3 - at as u16, Some(trio.path(NAMES[at])));
     config.leaders = trio.ports.iter().map(|port| format!("127.0.0.1:{port}").parse().unwrap()).collect();
@@ -20,7 +20,7 @@ fn builder(trio: &Trio, at: usize) -> Builder {
     Node::builder(config).voters(3)
 }
 
-async fn soon<T>(future: impl Future<Output = T>) -> T {
+pub(crate) async fn soon<T>(future: impl Future<Output = T>) -> T {
     timeout(PATIENCE, future).await.expect("in time")
 }
 

@@ -11,3 +11,4 @@ mod linearizable;
 mod one_at_a_time;
 mod state;
 mod trio;
+mod work;

@@ -1,12 +1,12 @@
 //! Three founders on loopback that share one command line.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Outcome, Process, ports, program, unique_group};
-use serde_json::Value;
+use mesh_tests::{Control, Outcome, Process, ports, program, unique_group};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 pub(crate) const NAMES: [&str; 3] = ["alice", "bob", "carol"];
@@ -33,6 +33,14 @@ impl Trio {
         command.args(["--port", &self.ports[at].to_string(), "--priority", &(3 - at).to_string()]);
         command.args(["--control", &format!("{name}.sock")]);
         command.args(self.ports.map(|port| format!("--leader=127.0.0.1:{port}")));
+        command
+    }
+
+    /// Returns the command of alice as the only voter, with `words` before her options.
+    pub(crate) fn solo(&self, words: &[&str]) -> Command {
+        let mut command = program::clean(program::node());
+        command.current_dir(&self.home).args(words);
+        command.args("--name alice --port 0 --voters 1 --data-dir alice --control alice.sock".split(' '));
         command
     }
 
@@ -68,6 +76,15 @@ impl Trio {
         answer.first().map_or(Value::Null, |line| serde_json::from_str(line).unwrap())
     }
 
+    pub(crate) fn connect(&self, at: usize) -> Control {
+        Control::connect(&self.path(&format!("{}.sock", NAMES[at]))).unwrap()
+    }
+
+    /// Returns a member's status, or null while it does not listen. That starts no process, so it is cheap to repeat.
+    pub(crate) fn status(&self, at: usize) -> Value {
+        query(&self.path(&format!("{}.sock", NAMES[at])), "status")
+    }
+
     pub(crate) fn until_leads(&self, at: usize) {
         eventually(&format!("{} holds the lease", NAMES[at]), || self.ask(at, &["leader", "--check"]).code == 0);
     }
@@ -75,6 +92,11 @@ impl Trio {
 
 pub(crate) fn spawn(label: &str, command: &mut Command) -> Process {
     Process::start(label, command, Arc::default(), |_| ())
+}
+
+/// Returns the answer to a command without arguments, or null if there is none.
+pub(crate) fn query(socket: &Path, command: &str) -> Value {
+    Control::connect(socket).and_then(|mut control| control.ask(&json!({ "do": command }))).unwrap_or_default()
 }
 
 /// Waits for the first event of a kind.

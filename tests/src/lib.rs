@@ -25,6 +25,7 @@ pub mod bench;
 pub mod browser;
 pub mod client;
 mod cluster;
+mod control;
 pub mod fates;
 mod heartbeats;
 pub mod help;
@@ -47,6 +48,7 @@ pub mod watch;
 
 pub use bell::{Bell, PATIENCE};
 pub use cluster::{Cluster, unique_group};
+pub use control::Control;
 pub use heartbeats::Heartbeats;
 pub use launch::{Launch, Outcome};
 pub use network::Network;

@@ -1,0 +1,82 @@
+//! `folkmoot run --once` while members hang, restart or are busy.
+
+use std::fs;
+
+use mesh_tests::places::eventually;
+use mesh_tests::{PATIENCE, Process};
+use rustix::process::Signal;
+
+use crate::trio::{Trio, fails, spawn};
+
+fn once(trio: &Trio, at: usize, key: &str, script: &str) -> Process {
+    spawn(key, trio.shell(at, &["run", "--once", key]).args(["--", "sh", "-c", script]))
+}
+
+fn solo(trio: &Trio) -> Process {
+    let alice = spawn("alice", &mut trio.solo(&["--json"]));
+    trio.until_leads(0);
+    alice
+}
+
+/// Returns true if a caller has opened its connection and sleeps, as it does only while it waits for an answer.
+fn is_waiting(caller: &Process) -> bool {
+    let mut files = fs::read_dir(format!("/proc/{}/fd", caller.pid())).unwrap().flatten();
+    files.any(|file| fs::read_link(file.path()).is_ok_and(|target| target.to_string_lossy().starts_with("socket:")))
+        && fs::read_to_string(format!("/proc/{}/stat", caller.pid())).unwrap().contains(") S ")
+}
+
+#[test]
+fn a_claim_outlasts_the_long_timeout_of_a_hung_leader() {
+    let trio = Trio::new();
+    let [alice, _bob, _carol] = trio.found(&["--timeout", "8s"]);
+    alice.stop();
+    let callers = [1, 2].map(|at| once(&trio, at, "backup", "echo ran"));
+    assert_eq!(callers.each_ref().map(|caller| caller.exit_code_within(PATIENCE * 3)), [0, 0]);
+    assert_eq!(callers.each_ref().map(Process::stdout).concat(), ["ran"]);
+}
+
+#[test]
+fn the_end_of_a_run_is_recorded_although_its_member_has_restarted() {
+    let trio = Trio::new();
+    let [_alice, bob, _carol] = trio.found(&[]);
+    let runner = once(&trio, 1, "backup", "echo began; read -r _; echo ends; exit 4");
+    runner.line("its beginning", |line| line == "began");
+    bob.signal(Signal::TERM);
+    bob.exit_code();
+    runner.write(b"\n");
+    runner.line("its end", |line| line == "ends");
+    let _bob = trio.start(1, &[]);
+    assert_eq!((runner.exit_code(), runner.stderr()), (4, vec![]));
+    fails(&once(&trio, 2, "backup", "exit 1"), 0, "it ended with 4");
+}
+
+#[test]
+fn a_caller_that_is_interrupted_without_a_quorum_leaves_the_key_free() {
+    let trio = Trio::new();
+    let [_alice, others @ ..] = trio.found(&[]);
+    assert!(others.iter().all(Process::stop));
+    let impatient = once(&trio, 0, "backup", "echo ran");
+    eventually("the caller waits", || is_waiting(&impatient));
+    eventually("the quorum is lost", || trio.status(0)["quorum"] == false);
+    impatient.signal(Signal::INT);
+    assert_eq!((impatient.exit_code(), impatient.stdout()), (128 + Signal::INT.as_raw(), vec![]));
+    assert!(others.iter().all(|member| member.signal(Signal::CONT)));
+    eventually("the quorum is back", || (0..3).all(|at| trio.status(at)["quorum"] == true));
+    assert_eq!(once(&trio, 1, "backup", "exit 5").exit_code(), 5);
+}
+
+#[test]
+fn many_running_jobs_leave_room_for_questions() {
+    let trio = Trio::new();
+    let _alice = solo(&trio);
+    let start = |number| {
+        let runner = once(&trio, 0, &format!("key{number}"), "echo began; exec cat");
+        runner.line("its beginning", |line| line == "began");
+        runner
+    };
+    let runners: Vec<_> = (0..40).map(start).collect();
+    let check = trio.ask(0, &["leader", "--check"]);
+    assert_eq!(check.code, 0, "{check:?}");
+    runners.iter().for_each(Process::close_stdin);
+    assert!(runners.iter().all(|runner| runner.exit_code() == 0));
+}

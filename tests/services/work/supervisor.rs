@@ -1,0 +1,144 @@
+//! Jobs that cannot start, misbehave, or lose the processes that keep them.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+
+use mesh_tests::places::eventually;
+use mesh_tests::{PATIENCE, Process, program};
+use rustix::process::{Pid, Signal, getuid, kill_process};
+use serde_json::json;
+
+use super::STAYS;
+use crate::jobs::{Paused, is_gone, pids};
+use crate::trio::{Trio, fails, spawn};
+
+fn solo(trio: &Trio, options: &[&str], job: &[&str]) -> Process {
+    spawn("alice", trio.solo(&["run", "--on-leader"]).args(options).arg("--").args(job))
+}
+
+#[test]
+fn a_missing_interpreter_is_named_at_the_start() {
+    let trio = Trio::new();
+    for (line, name) in [("#!/no/such/shell", "/no/such/shell"), ("#!/usr/bin/env no-such-shell", "no-such-shell")] {
+        trio.write_program("job", &format!("{line}\n"));
+        // The other founders never come, so only a check at the start can end this member.
+        let alice = trio.start_job(0, &["--restart", "on-failure"], &["./job"]);
+        fails(&alice, 127, &format!("its interpreter {name}"));
+    }
+}
+
+#[test]
+fn a_standby_that_has_lost_its_interpreter_passes_the_job_on_and_keeps_voting() {
+    let trio = Trio::new();
+    symlink("/bin/sh", trio.path("shell")).unwrap();
+    trio.write_program("job", "#!./shell\nexec sleep 600\n");
+    let start = |at, job: &[&str]| trio.start_job(at, &["--restart", "on-failure", "--stop-after", "0.2"], job);
+    let [alice, bob, carol] = [start(0, &STAYS), start(1, &["./job"]), start(2, &STAYS)];
+    trio.until_works(0);
+    fs::remove_file(trio.path("shell")).unwrap();
+    alice.signal(Signal::KILL);
+    bob.complaint("why its job cannot start", |line| line.contains("its interpreter"));
+    // Carol's lease needs bob's vote.
+    pids(&carol);
+    trio.until_state(2, 1, "resting", "its job cannot start");
+    assert!(bob.is_running());
+}
+
+#[test]
+fn a_script_without_an_interpreter_line_is_run_by_the_shell() {
+    let trio = Trio::new();
+    trio.write_program("job", "echo \"got $1\"; exit 9\n");
+    let alice = solo(&trio, &[], &["./job", "two words"]);
+    assert_eq!((alice.exit_code(), alice.stdout()), (9, vec!["got two words".to_owned()]));
+
+    let _alice = spawn("alice", &mut trio.solo(&["--json"]));
+    trio.until_leads(0);
+    let once = spawn("once", trio.shell(0, &["run", "--once", "key"]).args(["--", "./job", "a key"]));
+    assert_eq!((once.exit_code(), once.stdout()), (9, vec!["got a key".to_owned()]));
+}
+
+#[test]
+fn a_job_and_all_its_children_die_when_member_and_supervisor_are_killed_together() {
+    let trio = Trio::new();
+    let script =
+        r#"trap '' TERM HUP; sleep 60 & child=$!; setsid sh -c "echo pids $PPID $$ $child \$\$; exec sleep 60" & wait"#;
+    let alice =
+        spawn("alice", trio.solo(&["run", "--on-leader"]).args(["--", "sh", "-c", script]).env("RUST_LOG", "info"));
+    let ids = pids(&alice);
+    alice.complaint("that the supervisor has the job", |line| line.contains("the command runs"));
+    // Neither gets the time to act on the other's death.
+    alice.stop();
+    kill_process(ids[0], Signal::KILL).unwrap();
+    alice.signal(Signal::KILL);
+    eventually("all have ended", || ids.iter().all(is_gone));
+}
+
+#[test]
+fn a_job_whose_supervisor_is_paused_ends_before_the_next_begins() {
+    let trio = Trio::new();
+    let script = r#"exec 9>>lock; flock --nonblock 9 || echo overlap; echo "pids $PPID $$"; exec sleep 600"#;
+    let [alice, bob, _carol] = [0, 1, 2].map(|at| trio.start_job(at, &["--stop-after", "0.5"], &["sh", "-c", script]));
+    trio.until_works(0);
+    let [supervisor, job] = pids(&alice)[..] else { panic!("two ids") };
+    let paused = Paused::new(supervisor);
+    let _asking = spawn("step-down", &mut trio.shell(0, &["step-down", "bob"]));
+    pids(&bob);
+    assert!(is_gone(&job) && !bob.stdout().contains(&"overlap".into()));
+    drop(paused);
+    trio.until_state(1, 0, "eligible", "");
+}
+
+#[test]
+fn a_job_that_survives_sigkill_is_reported_and_bars_its_member_until_it_ends() {
+    struct Survivor(Pid);
+    impl Drop for Survivor {
+        fn drop(&mut self) {
+            let _ = kill_process(self.0, Signal::KILL);
+        }
+    }
+    if !getuid().is_root() {
+        return testkit::skip("only root can run a job as another user");
+    }
+    let trio = Trio::new();
+    // Without this capability even root cannot signal another user's processes.
+    let member = trio.command(0, &["run", "--on-leader", "--voters", "3", "--stop-after", "0.2"]);
+    let mut command = program::clean("setpriv");
+    command.current_dir(&trio.home).args(["--bounding-set=-kill", "--inh-caps=-kill"]);
+    command.arg(member.get_program()).args(member.get_args());
+    command.args(["--", "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]).args(STAYS);
+    let alice = spawn("alice", &mut command);
+    let [bob, _carol] = [1, 2].map(|at| trio.start_job(at, &[], &STAYS));
+    let survivor = Survivor(pids(&alice)[1]);
+    trio.until_works(0);
+
+    let _asking = spawn("step-down", &mut trio.shell(0, &["step-down", "bob"]));
+    alice.complaint("that its job survives", |line| line.contains("have survived SIGKILL"));
+    pids(&bob);
+    trio.until_state(2, 0, "barred", "cannot stop its last job");
+    assert_eq!(trio.finding(2, "barred")["members"], json!(["alice"]));
+    drop(survivor);
+    trio.until_state(2, 0, "eligible", "");
+}
+
+#[test]
+fn a_job_that_reads_the_terminal_is_stopped_with_the_remedy() {
+    let trio = Trio::new();
+    let (member, mut shell) = (trio.solo(&["run", "--on-leader"]), program::clean("sh"));
+    shell.current_dir(&trio.home).args(["-c", r#""$@"; echo "exit code $?""#, "sh"]);
+    shell.arg(member.get_program()).args(member.get_args()).args(["--", "sh", "-c", "read -r password </dev/tty"]);
+    let mut terminal = rexpect::session::spawn_command(shell, Some(PATIENCE.as_millis() as u64)).unwrap();
+    for text in ["it used the terminal", "in a file or a variable", "exit code 149"] {
+        terminal.exp_string(text).unwrap();
+    }
+}
+
+#[test]
+fn a_job_that_becomes_a_daemon_is_stopped_with_the_remedy_and_its_member_stays() {
+    let trio = Trio::new();
+    let script = r#"setsid sh -c 'echo "pids $$"; echo >detached; exec sleep 60' & read -r _ <detached"#;
+    let script = format!("[ -p detached ] || mkfifo detached; {script}");
+    let alice = solo(&trio, &["--restart", "on-failure"], &["sh", "-c", &script]);
+    alice.complaint("with the remedy", |line| line.contains("keep it in the foreground"));
+    assert!(pids(&alice).iter().all(is_gone));
+    trio.until_state(0, 0, "resting", "its job put itself in the background");
+}
