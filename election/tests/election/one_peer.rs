@@ -26,6 +26,17 @@ fn a_higher_ranked_arrival_waits_until_it_has_caught_up_and_the_hold_is_over() {
 }
 
 #[test]
+fn a_higher_ranked_peer_that_only_fills_vacancies_never_asks_and_takes_a_yielded_lead() {
+    let (mut peer, now) = follower_of_a_lesser();
+    peer.handle_willingness(election::Willingness::FillsVacancy, now);
+    peer.handle_caught_up(true, now);
+    let now = hear_for(&mut peer, Config::default().hold * 3, now);
+    assert_eq!(peer.poll_transmit(), None);
+    peer.handle_message(2, Message::Yield { epoch: peer.epoch().expect("it follows") }, now);
+    assert!(peer.is_leader());
+}
+
+#[test]
 fn a_rank_above_that_of_the_roster_is_ignored_in_every_message() {
     let begin = start();
     let invented = Rank { priority: 9, ..rank(3) };

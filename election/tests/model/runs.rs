@@ -104,6 +104,12 @@ fn three_peers_settle_whatever_happened_to_them() {
 
 #[test]
 #[ignore = "long: run by `scripts/check campaigns`"]
+fn three_peers_settle_although_the_next_in_rank_passes_its_turn_on() {
+    explore(settling(Start::Unwilling, Bounds { moments: 1, ..THREE }), &[SUCCEEDED, HANDED_OVER], 22_000);
+}
+
+#[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn four_peers() {
     explore(group(Start::Settled, FOUR), &[SUCCEEDED, HANDED_OVER], 88_000);
     explore(group(Start::Outranked, FOUR), &[SUCCEEDED, TOOK_OVER], 99_000);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::Id;
 use crate::links::bit;
 use crate::peer::Peer;
-use crate::start::CONFIG;
+use crate::start::{CONFIG, UNWILLING};
 use crate::world::{Tamper, World};
 
 /// More steps than a group has to do before it is at rest; who needs them goes on for ever.
@@ -73,7 +73,10 @@ fn is_settled(world: &World) -> bool {
     world.living().all(|(id, peer)| {
         let island = world.links.island(id);
         let may_lead = world.living().filter(|(other, _)| island & !world.leaving & bit(*other) != 0);
-        let highest = may_lead.filter_map(|(_, peer)| peer.mind.rank()).max();
-        highest.is_none_or(|highest| peer.mind.leader() == Some(highest.peer))
+        // An unwilling peer that has come to lead, perhaps while it was alone, stays until its application hands over.
+        let counts = |(other, peer): &(Id, &Peer)| world.unwilling & bit(*other) == 0 || peer.mind.is_leader();
+        let highest = may_lead.filter(counts).filter_map(|(_, peer)| peer.mind.rank()).max();
+        let leader = highest.map(|highest| highest.peer).or((island & !world.leaving != 0).then_some(UNWILLING));
+        leader.is_none_or(|leader| peer.mind.leader() == Some(leader))
     })
 }

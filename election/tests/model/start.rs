@@ -3,7 +3,7 @@
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
-use election::{Bully, Config, Epoch, Rank};
+use election::{Bully, Config, Epoch, Rank, Willingness};
 
 use crate::Id;
 use crate::links::{Links, Set};
@@ -21,6 +21,9 @@ pub(crate) const CONFIG: Config = Config {
     hold_max: Duration::from_millis(800),
 };
 
+/// The peer that passes its turn on in [`Start::Unwilling`].
+pub(crate) const UNWILLING: Id = 1;
+
 /// The state of a group before anything happens to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Start {
@@ -32,6 +35,8 @@ pub(crate) enum Start {
     Apart,
     /// Members of a group that was stopped as a whole: nobody leads.
     Leaderless,
+    /// As `Settled`, but the next in rank passes its turn on.
+    Unwilling,
 }
 
 /// Returns the beginning of the model's time.
@@ -62,7 +67,13 @@ impl Start {
             claims.extend(leads);
             peers.extend(members.iter().map(|rank| Some(Arc::new(member(*rank, &members, leads)))));
         }
-        World::new(links, peers, claims)
+        let mut world = World::new(links, peers, claims);
+        if self == Self::Unwilling {
+            let now = clock() + CONFIG.timeout;
+            world.unwilling = 1 << UNWILLING;
+            world.input(UNWILLING, Some(now), |mind| mind.handle_willingness(Willingness::Passes, now), |_, _| {});
+        }
+        world
     }
 
     /// A peer that has forgotten all but that it is a member, and sees everybody.

@@ -28,6 +28,8 @@ pub(crate) struct World {
     pub(crate) greatest: Vec<Option<Epoch<Id>>>,
     /// The peers that leave the lead to others for ever.
     pub(crate) leaving: Set,
+    /// The peers that lead only if nobody else takes the turn.
+    pub(crate) unwilling: Set,
     /// The number of steps in which time passed.
     pub(crate) moments: u8,
     /// The number of faults.
@@ -48,6 +50,7 @@ impl World {
             claims,
             greatest,
             leaving: 0,
+            unwilling: 0,
             moments: 0,
             faults: 0,
             mends: 0,
