@@ -48,6 +48,10 @@ impl Engine {
             (Some(peer), Message::Envelope(Envelope::Stance(stance, asks))) => {
                 self.update_gate();
                 self.gate.handle_bootstrap_state(&peer, stance, asks, &mut self.cx);
+                // The peer has lost this one without the reverse, and has dropped any hello while its gate was shut.
+                if asks && self.members.peers().reaches(from) {
+                    self.layers.greet(from, &self.members, &mut self.cx);
+                }
                 // The peer's next messages may be in the same read.
                 self.update_gate();
             }
