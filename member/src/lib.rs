@@ -5,6 +5,7 @@
 //! for programs, and the simulator, which therefore tests the same decisions.
 
 mod chat_layer;
+mod check;
 mod claims;
 mod envelope;
 mod guards;
@@ -13,10 +14,12 @@ mod output;
 mod retention;
 pub mod state;
 mod task;
+mod verdict;
 pub mod work;
 
-pub use crate::claims::{ClaimError, Verdict, confirm_timeout};
+pub use crate::claims::confirm_timeout;
 pub use crate::envelope::{TAG_CLOCK, TAG_WORK};
 pub use crate::member::{Member, Setup};
 pub use crate::output::Output;
 pub use crate::retention::Limit;
+pub use crate::verdict::{ClaimError, Verdict};

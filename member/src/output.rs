@@ -11,9 +11,9 @@ use group::{Event, Lease, Message};
 use history::{Ballot, DisplacedRead, MessageId};
 use overlay::PeerId;
 
-use crate::claims::{ClaimError, Verdict};
+use crate::check::CheckRun;
 use crate::task::Task;
-use crate::work::CheckRun;
+use crate::verdict::{ClaimError, Verdict};
 
 pub(crate) type Outbox = VecDeque<Output>;
 

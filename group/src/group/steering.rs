@@ -8,6 +8,7 @@ use overlay::PeerId;
 use super::engine::Engine;
 use super::layers::Cause;
 use super::{Group, Now};
+use crate::lease::{MAX_LEASE, Record};
 use crate::service::Unready;
 
 impl Group {
@@ -52,6 +53,14 @@ impl Group {
     /// Returns true if a peer has crashed several times lately, and has not been running for long.
     pub fn is_crash_looping(&self, peer: PeerId, now: Instant) -> bool {
         self.engine.layers.damping.holds_back(peer, now)
+    }
+
+    /// Returns true if the confirmed lease has a stopping time, as that of a job has by default. It is the only sign of
+    /// work that a leader of version 0.1.1 gives.
+    pub fn lease_has_stopping_time(&self) -> bool {
+        let Record::Noted(note) = self.engine.voting.lease() else { return false };
+        let timeout = self.leader().and_then(|leader| self.conditions().get(&leader.id)).map(|it| it.timeout);
+        timeout.is_some_and(|timeout| timeout.min(MAX_LEASE) < note.length)
     }
 
     /// Returns the time that an answer may take: the timeout, or more over slow links.

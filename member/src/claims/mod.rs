@@ -10,13 +10,13 @@ use std::time::{Duration, Instant};
 
 use group::extension::Extension;
 use group::service::{Level, Run, RunKey, RunState};
-use group::{BacklogFull, Ended, Group, Name, Now};
+use group::{Group, Now};
 use history::MessageId;
-use thiserror::Error;
 
 use self::clocks::{Message, Survey};
 use crate::envelope::{self, TAG_CLOCK};
 use crate::output::{Outbox, Output};
+use crate::verdict::{ClaimError, Verdict};
 
 /// The least wait for the confirmation of a claim, or of the end of a run.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
@@ -26,39 +26,6 @@ const LINGER: Duration = Duration::from_secs(1);
 
 /// The number of confirmed claims that leave a key free, after which the record must be full.
 const MAX_ATTEMPTS: u8 = 3;
-
-/// The log's verdict on a claim.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Verdict {
-    /// The caller is the only runner, by the claim with this id.
-    Won(MessageId),
-    /// Another caller was first, at this or another member.
-    Taken(Run),
-}
-
-/// The reasons why nobody was named. The caller must not do the work.
-#[derive(Clone, PartialEq, Eq, Debug, Error)]
-#[non_exhaustive]
-pub enum ClaimError {
-    /// The group has no fixed voters, so two parts of it could each name a runner.
-    #[error("running once needs a group with fixed voters: start every member with --voters N and --data-dir")]
-    NeedsVoters,
-    /// The claim was not confirmed in time.
-    #[error("no quorum confirmed the claim in time, so nothing was run")]
-    NoQuorum,
-    /// The claim of this member was first, but it has neither begun its run nor withdrawn.
-    #[error("{0} claimed the key first, but has not said whether it runs it, so nothing was run here")]
-    Undecided(Name),
-    /// The group remembers as many keys as it can, and all are recent.
-    #[error("the group has had too many keys within the last hour, so nothing was run")]
-    Full,
-    /// Too much waits for confirmation.
-    #[error(transparent)]
-    BacklogFull(#[from] BacklogFull),
-    /// The member has left.
-    #[error(transparent)]
-    Ended(#[from] Ended),
-}
 
 /// A key, and the entry that claims it.
 pub(crate) type Claim = (RunKey, MessageId);

@@ -64,6 +64,21 @@ pub(super) struct Candidacy {
     pub(super) is_releasing: bool,
 }
 
+impl Candidacy {
+    pub(super) fn is_running(&self) -> bool {
+        matches!(self.activity, Activity::Running(_))
+    }
+
+    /// Returns when its work began. Work that has failed before counts only once it has proved itself.
+    pub(super) fn working_since(&self) -> Option<Timestamp> {
+        match self.activity {
+            Activity::Running(since) => Some(since),
+            Activity::Starting(since) => Some(since).filter(|_| self.record.failures == 0),
+            Activity::None => None,
+        }
+    }
+}
+
 impl Message {
     /// Cuts a peer's texts to their limit.
     pub(super) fn bounded(mut self) -> Self {

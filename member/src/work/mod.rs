@@ -5,29 +5,30 @@
 //! the candidacies. Only the lease keeps work exclusive, so a lost or stale announcement costs time and nothing else.
 
 mod candidacy;
-mod checks;
 mod own;
 mod peers;
 mod record;
 mod status;
 mod succession;
+mod watch;
 
 use std::time::{Duration, Instant};
 
 use group::extension::Extension;
 use group::service::StepDownError;
-use group::{Group, Listed, Name, Now};
+use group::{Group, Listed, Name, Now, text};
 use overlay::PeerId;
-use tracing::info;
+use tracing::{info, warn};
 
-use self::candidacy::{Activity, Candidacy, Message, Tier};
-pub use self::checks::{CheckKind, CheckRun};
+use self::candidacy::{Candidacy, Message, Tier};
 use self::own::Own;
 pub use self::own::WorkSetup;
 use self::peers::{Heard, Peers, ago};
 pub use self::record::Failure;
 pub use self::status::{MemberWork, STALL_AFTER, WorkState, WorkStatus};
 use self::succession::{Candidate, Move};
+use self::watch::Watch;
+pub use crate::check::{CheckKind, CheckRun};
 use crate::envelope::{self, TAG_WORK};
 use crate::guards::Guards;
 use crate::output::{Outbox, Output};
@@ -57,16 +58,15 @@ pub(crate) struct Work {
     last_leader: Option<PeerId>,
     /// The time before which a handover that has failed is not tried again.
     retry_at: Option<Instant>,
-    /// The time since which expected work has not run.
-    down_since: Option<Instant>,
+    watch: Watch,
     wake_at: Option<Instant>,
 }
 
 impl Work {
     pub(crate) fn new(setup: WorkSetup, seed: u64, has_state_machine: bool, stopping: Duration, now: Instant) -> Self {
         let own = Own::new(setup, seed, has_state_machine, stopping, now);
-        let (peers, announced, unaware, wished_heir, last_leader, retry_at, down_since, wake_at) = Default::default();
-        Self { own, peers, announced, unaware, wished_heir, last_leader, retry_at, down_since, wake_at }
+        let (peers, announced, unaware, wished_heir, last_leader, retry_at, watch, wake_at) = Default::default();
+        Self { own, peers, announced, unaware, wished_heir, last_leader, retry_at, watch, wake_at }
     }
 
     /// Returns true if the input concerns nobody else.
@@ -118,16 +118,15 @@ impl Work {
         self.own.review(guards, group, now);
         outbox.extend(self.own.poll_check(now.instant).map(Output::Check));
         self.wake_at = self.own.next_change(now.instant);
-        let mut has_acted = false;
         if group.charter().is_some() || self.own.has_ever_worked() {
             let candidacy = self.own.candidacy(guards, group, now.instant);
-            has_acted = group.charter().is_some() && self.steer(&candidacy, group, outbox, now);
-            if !has_acted {
-                self.announce(candidacy, group, outbox, now.instant);
+            if group.charter().is_some() && self.steer(&candidacy, guards, group, outbox, now) {
+                return true;
             }
+            self.announce(candidacy, group, outbox, now.instant);
         }
-        self.watch(group, now.instant);
-        has_acted || !outbox.is_empty()
+        self.review_watch(group, now.instant);
+        !outbox.is_empty()
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
@@ -150,7 +149,12 @@ impl Work {
         let Some((id, heir)) = heir.map(|heir| (heir.rank.peer, heir.name.clone())) else {
             return Err(StepDownError::Unknown(name.into()));
         };
+        let has_job = |peer| self.candidacy_of(peer, group).is_some_and(|it| it.program.is_some());
         match self.candidacy_of(id, group).map(|it| (it.tier, it.reason.clone())) {
+            // A program may be about to ask for a guard, but a job would only stop and come back.
+            Some((Tier::Idle | Tier::Checked, _)) if has_job(leader) => {
+                return Err(StepDownError::Barred(heir, "it has no job".into()));
+            }
             Some((Tier::Barred, reason)) => return Err(StepDownError::Barred(heir, reason.unwrap_or_default())),
             Some((Tier::Resting | Tier::Due, _)) if id == leader && id == group.me().id => self.own.end_rest(),
             Some((tier, _)) if id == leader && !matches!(tier, Tier::Resting | Tier::Due) => {
@@ -169,12 +173,18 @@ impl Work {
 
     pub(crate) fn status(&self, group: &Group, now: Instant) -> WorkStatus {
         let candidacies = group.roster().filter_map(|member| self.candidacy_of(member.rank.peer, group));
-        let down_for = self.down_since.map(|since| now.saturating_duration_since(since));
-        WorkStatus::new(candidacies, self.peers.absent_workers(), self.leaders_candidacy(group), down_for, group)
+        self.watch.status(candidacies, self.peers.absent_workers(), self.leaders_candidacy(group), group, now)
     }
 
     /// Returns true if this has given the group something to do, or has changed the candidacy.
-    fn steer(&mut self, candidacy: &Candidacy, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+    fn steer(
+        &mut self,
+        candidacy: &Candidacy,
+        guards: &Guards,
+        group: &mut Group,
+        outbox: &mut Outbox,
+        now: Now,
+    ) -> bool {
         if let Some(heir) = self.wished_heir.take().filter(|_| group.believes_to_lead()) {
             // The member that asked has checked the same, and reports if nothing comes of it.
             let _ = self.step_down(Some(heir.as_str()), group, outbox, now);
@@ -208,7 +218,13 @@ impl Work {
         }
         let is_held_back = now.instant < candidacy.record.waits(self.own.setback_at()).hold;
         let willingness = succession::willingness(&me, is_held_back, group.leader().map(|it| it.id), &others);
-        group.steer(willingness, !matches!(me.tier, Tier::Barred | Tier::Resting | Tier::Due), now)
+        let may_work = match me.tier {
+            Tier::Barred | Tier::Resting | Tier::Due => false,
+            // A slow disk is no reason to stop work that nobody else can do.
+            Tier::Unfit => guards.is_held(),
+            Tier::Idle | Tier::Checked | Tier::Ready => true,
+        };
+        group.steer(willingness, may_work, now)
     }
 
     /// Steps down without a named heir. A job is not stopped for a successor that could only hand it back.
@@ -237,6 +253,10 @@ impl Work {
     fn announce(&mut self, candidacy: Candidacy, group: &Group, outbox: &mut Outbox, now: Instant) {
         let is_due = self.announced.as_ref().is_none_or(|(last, at)| *last != candidacy || *at + REFRESH <= now);
         let mut to = std::mem::take(&mut self.unaware);
+        let is_resting = |it: &Candidacy| matches!(it.tier, Tier::Resting | Tier::Due);
+        if is_resting(&candidacy) && !self.announced.as_ref().is_some_and(|(last, _)| is_resting(last)) {
+            warn!("{}", text::escape(&MemberWork::from(&candidacy).to_string()));
+        }
         if is_due {
             self.peers.expire(&group.history().log().voters(), now);
             to = self.peers.contacts().iter().copied().collect();
@@ -245,15 +265,16 @@ impl Work {
         envelope::send(to, TAG_WORK, &Message::Candidacy(candidacy, now - self.own.setback_at()), outbox);
     }
 
-    /// Keeps the time since which expected work has not run.
-    fn watch(&mut self, group: &Group, now: Instant) {
-        let is_running = self.leaders_candidacy(group).is_some_and(|it| matches!(it.activity, Activity::Running(_)));
-        if is_running {
+    fn review_watch(&mut self, group: &Group, now: Instant) {
+        let own = self.announced.as_ref().map(|(own, _)| own);
+        let theirs = |id| self.peers.get(id).map(|heard| &heard.candidacy);
+        let leader = group.leader().and_then(|leader| if leader.me { own } else { theirs(leader.id) });
+        let is_expected = own.into_iter().chain(self.peers.candidacies()).any(|it| it.expects_work)
+            || self.peers.absent_workers().next().is_some();
+        self.watch.review(leader, is_expected, group, now);
+        if leader.is_some_and(Candidacy::is_running) {
             self.own.handle_work_seen();
         }
-        let mut candidacies = self.announced.iter().map(|(own, _)| own).chain(self.peers.candidacies());
-        let is_expected = candidacies.any(|it| it.expects_work) || self.peers.absent_workers().next().is_some();
-        self.down_since = (is_expected && !is_running && group.is_member()).then(|| self.down_since.unwrap_or(now));
     }
 
     /// A member of version 0.1.1 announces nothing. It counts as ready until it gives up the lead, unless it had to.
@@ -298,6 +319,6 @@ impl Work {
 }
 
 fn candidate(rank: election::Rank<PeerId>, candidacy: &Candidacy, setback_at: Instant) -> Candidate {
-    let (tier, is_running) = (candidacy.tier, matches!(candidacy.activity, Activity::Running(_)));
+    let (tier, is_running) = (candidacy.tier, candidacy.is_running());
     Candidate { rank, tier, suspect_since: candidacy.record.is_suspect().then_some(setback_at), is_running }
 }

@@ -7,8 +7,8 @@ use history::Ballot;
 use overlay::PeerId;
 
 use super::candidacy::{Activity, Candidacy, Tier, shorten};
-use super::checks::{Check, CheckKind, CheckRun};
 use super::record::{FORGET_AFTER, Failure, Record, STEADY};
+use crate::check::{Check, CheckKind, CheckRun};
 use crate::guards::Guards;
 
 /// How long a leader without work keeps the lead, so that a program between two guards loses nothing.
@@ -59,6 +59,8 @@ pub(super) struct Own {
     tenure: Option<(Instant, bool)>,
     /// True if the work's last run has failed, and no work has run anywhere since.
     is_missed: bool,
+    /// True from a failure until all guards are gone. The others that were out then prove no success.
+    has_failed_guard: bool,
     /// True once the record is no longer the one that this run began with.
     has_own_record: bool,
     is_leaving: bool,
@@ -97,6 +99,7 @@ impl Own {
             wanted_at: None,
             tenure: None,
             is_missed: false,
+            has_failed_guard: false,
             has_own_record: false,
             is_leaving: false,
         }
@@ -107,7 +110,7 @@ impl Own {
     pub(super) fn handle_guard_dropped(&mut self, is_current: bool, failure: Option<Failure>, now: Instant) {
         match failure {
             Some(failure) if is_current || self.is_leaving => self.fail(failure, now),
-            None if is_current => self.record.succeed(),
+            None if is_current && !self.has_failed_guard => self.record.succeed(),
             _ => {}
         }
     }
@@ -120,7 +123,13 @@ impl Own {
         let Some(check) = check else { return };
         check.handle_result(run, result, now);
         match (run.kind, check.objection().filter(|_| check.has_verdict())) {
-            (CheckKind::Job, Some(reason)) => self.fail(Failure::Fatal(reason), now),
+            (CheckKind::Job, Some(reason)) => {
+                // Each such attempt costs the group a whole start period without work.
+                if !check.has_passed() {
+                    self.record.skip_to_longest_rest();
+                }
+                self.fail(Failure::Fatal(reason), now);
+            }
             (CheckKind::Host, Some(_)) => self.lapse(now),
             (_, None) => {}
         }
@@ -164,6 +173,7 @@ impl Own {
             self.end_rest();
         }
         self.tenure = group.believes_to_lead().then(|| self.tenure.unwrap_or((now, false)));
+        self.has_failed_guard &= guards.are_out();
         let (lease, is_held) = (guards.lease(), guards.is_held());
         if is_held || guards.is_requested() {
             self.wanted_at = Some(now);
@@ -245,6 +255,7 @@ impl Own {
     fn fail(&mut self, failure: Failure, now: Instant) {
         self.record.fail(failure);
         shorten(&mut self.record.reason);
+        self.has_failed_guard = true;
         (self.setback_at, self.run, self.is_missed, self.has_own_record) = (now, None, true, true);
     }
 
@@ -272,6 +283,8 @@ impl Own {
             (Tier::Checked, failure().filter(|_| self.is_missed))
         } else if self.record.is_resting {
             (if now < self.record.waits(self.setback_at).pause { Tier::Resting } else { Tier::Due }, failure())
+        } else if self.tenure.is_none() && now < self.record.waits(self.setback_at).hold {
+            (Tier::Ready, Some("it has given the lead up repeatedly, and waits before it takes it back".into()))
         } else {
             let unproved = self.run.as_ref().and_then(|run| run.check.as_ref()?.objection());
             let is_retrying = self.tenure.is_some() && !matches!(self.activity(now), Activity::Running(_));

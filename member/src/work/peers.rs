@@ -50,6 +50,7 @@ impl Peers {
     pub(super) fn handle_candidacy(&mut self, from: PeerId, heard: Heard, now: Instant) -> Option<Message> {
         let earlier = self.absent.remove(&heard.candidacy.name.key()).map(|(_, earlier, _)| earlier);
         let earlier = earlier.filter(|earlier| earlier.candidacy.run != heard.candidacy.run);
+        self.contacts.insert(from);
         self.heard.insert(from, heard);
         earlier.map(|earlier| Message::Recall(earlier.candidacy.record, now - earlier.setback_at))
     }

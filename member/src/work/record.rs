@@ -67,6 +67,11 @@ impl Record {
         }
     }
 
+    /// Makes the next rest the longest.
+    pub(super) fn skip_to_longest_rest(&mut self) {
+        self.rests = u8::MAX;
+    }
+
     pub(super) fn succeed(&mut self) {
         (self.failures, self.rests, self.is_resting) = (0, 0, false);
     }

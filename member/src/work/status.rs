@@ -3,16 +3,13 @@
 use std::fmt;
 use std::time::Duration;
 
-use group::{Group, Name, Timestamp};
+use group::{Name, Timestamp};
 use serde::{Serialize, Serializer};
 
-use super::candidacy::{Activity, Candidacy, Tier};
+use super::candidacy::{Candidacy, Tier};
 
 /// The time without running work after which every member reports a stall. An ordinary failover is shorter.
 pub const STALL_AFTER: Duration = Duration::from_secs(15);
-
-/// The most members whose reasons an explanation lists.
-const MAX_REASONS: usize = 7;
 
 /// Who does the group's work, or why nobody does.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
@@ -29,8 +26,11 @@ pub struct WorkStatus {
     pub stalled: bool,
     /// The whole seconds for which this member has seen no expected work run.
     pub down_s: u64,
-    /// The reason for that.
+    /// The reason for that, or why this member cannot vouch for the work: it has not passed its job check yet, or the leader
+    /// runs version 0.1.1.
     pub why: Option<String>,
+    /// True if there has been such a doubt for [`STALL_AFTER`].
+    pub unproved: bool,
     /// The reachable members that report their state, by name.
     pub members: Vec<MemberWork>,
 }
@@ -110,61 +110,6 @@ impl fmt::Display for MemberWork {
         write!(f, "{} is {}", self.name, self.state.as_str())?;
         self.reason.iter().try_for_each(|reason| write!(f, ": {reason}"))
     }
-}
-
-impl WorkStatus {
-    /// `leader` is the leader's candidacy, and `down_for` the time without running work, if any is expected.
-    pub(super) fn new<'a>(
-        candidacies: impl Iterator<Item = &'a Candidacy>,
-        absent: impl Iterator<Item = &'a Name>,
-        leader: Option<&Candidacy>,
-        down_for: Option<Duration>,
-        group: &Group,
-    ) -> Self {
-        let mut members: Vec<_> = candidacies.map(MemberWork::from).collect();
-        members.sort_by(|a, b| a.name.cmp(&b.name));
-        let working = leader.and_then(|leader| match leader.activity {
-            Activity::Running(since) => Some((leader.name.clone(), since)),
-            Activity::Starting(since) if leader.record.failures == 0 => Some((leader.name.clone(), since)),
-            Activity::Starting(_) | Activity::None => None,
-        });
-        let (at, since) = working.unzip();
-        Self {
-            expected: at.is_some() || down_for.is_some(),
-            at,
-            since,
-            stalled: down_for.is_some_and(|time| STALL_AFTER <= time),
-            down_s: down_for.unwrap_or_default().as_secs(),
-            why: down_for.map(|_| explain(&members, absent, leader, group)),
-            members,
-        }
-    }
-}
-
-fn explain<'a>(
-    members: &[MemberWork],
-    absent: impl Iterator<Item = &'a Name>,
-    candidacy: Option<&Candidacy>,
-    group: &Group,
-) -> String {
-    let leader = match group.leader() {
-        _ if !group.has_quorum() => return "there is no quorum".into(),
-        None => return "there is no leader".into(),
-        Some(leader) => leader,
-    };
-    let name = &leader.name;
-    let of_leader = match candidacy.map(|it| (it.tier, it.reason.is_some(), it.is_releasing)) {
-        None if group.is_older(leader.id) => {
-            Some(format!("{name} leads, and its version 0.1.1 does not report its work"))
-        }
-        Some((.., true)) => Some(format!("{name} is handing the lead over")),
-        Some((Tier::Ready, false, _)) => Some(format!("{name} leads, and waits for the lease or between two runs")),
-        None | Some((Tier::Idle | Tier::Checked, false, _)) => Some(format!("{name} leads and has no work")),
-        Some(_) => None,
-    };
-    let troubled = members.iter().filter(|member| member.reason.is_some()).map(MemberWork::to_string);
-    let absent = absent.map(|name| format!("{name} had work and is absent"));
-    of_leader.into_iter().chain(troubled).chain(absent).take(MAX_REASONS).collect::<Vec<_>>().join("; ")
 }
 
 fn text_or_null<S: Serializer>(time: &Option<Timestamp>, serializer: S) -> Result<S::Ok, S::Error> {

@@ -41,7 +41,6 @@ pub fn main() -> ExitCode {
         Ok(code) => ExitCode::from(code),
         Err(failure) => failure.report(),
     };
-    platform::job::kill_checks();
     stderr::finish();
     code
 }

@@ -26,7 +26,7 @@ pub(crate) enum Order {
     Stop,
 }
 
-/// Each start is answered by `Failed`, or by `Ended` after perhaps `Started` and `Stopping`.
+/// Each start is answered by `Failed`, or by `Ended` after perhaps the others.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Report {
     /// The command runs with this process id.
@@ -35,6 +35,8 @@ pub(crate) enum Report {
     Failed(i32),
     /// What is left of the command is being stopped, and will be killed at this time.
     Stopping(Duration),
+    /// The system does not permit the supervisor to kill some of that.
+    Unstoppable,
     /// No process of the command is left.
     Ended { code: u8, cause: Cause },
 }
@@ -46,10 +48,8 @@ pub(crate) enum Cause {
     Stopped,
     /// It ended by itself.
     Exited,
-    /// It ended by itself, and left processes behind in its process group.
-    LeftChildren,
-    /// It ended by itself, and left processes behind outside of that group.
-    LeftDaemon,
+    /// It ended by itself, and left processes behind.
+    LeftProcesses,
     /// The system suspended it, because it used the terminal from the background.
     UsedTerminal,
 }

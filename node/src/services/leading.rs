@@ -112,10 +112,17 @@ impl Term {
     }
 }
 
+impl Drop for Leading {
+    fn drop(&mut self) {
+        if thread::panicking() {
+            self.0.failure.get_or_init(|| Failure::Transient("its work panicked".into()));
+        }
+    }
+}
+
 impl Drop for Guard {
     fn drop(&mut self) {
-        let panic = || thread::panicking().then(|| Failure::Transient("its work panicked".into()));
-        self.notices.send(Notice::GuardDropped(self.fence.0, self.failure.take().or_else(panic)));
+        self.notices.send(Notice::GuardDropped(self.fence.0, self.failure.take()));
     }
 }
 

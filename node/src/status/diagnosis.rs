@@ -52,6 +52,8 @@ pub enum FindingKind {
     MixedTimeouts,
     /// Work is expected, and has run nowhere for a while.
     WorkStalled,
+    /// Work may be running, but has not passed its check for a while, or its leader is too old to report it.
+    WorkUnproved,
     /// A member must not work: its host check fails, or its last job cannot be stopped.
     Barred,
     /// A member's work has failed, so that others go first.
@@ -65,7 +67,7 @@ pub enum FindingKind {
 impl FindingKind {
     /// Returns a key that sorts the most serious kinds first.
     pub(crate) fn urgency(self) -> impl Ord {
-        let is_about_work = matches!(self, Self::WorkStalled | Self::Barred | Self::Resting | Self::MixedCommands);
+        let is_about_work = (Self::WorkStalled..=Self::MixedCommands).contains(&self);
         (self != Self::NoQuorum, !is_about_work, self)
     }
 
@@ -85,10 +87,11 @@ impl FindingKind {
             Self::MixedVersions => "upgrade the older members, one at a time",
             Self::MixedTimeouts => "restart the members one at a time with the same --timeout",
             Self::WorkStalled => "repair or restart a member that has the work; `status` shows the state of each",
-            Self::Barred => "repair that host, whose log may say more; it takes its turn again by itself",
-            Self::Resting => {
-                "see that member's log; it tries again by itself, or at once after `step-down` with its name"
+            Self::WorkUnproved => "look at the job and its --job-check on the leader, or upgrade that member",
+            Self::Barred => {
+                "repair that host, or raise --check-interval if its check is only slow; it then takes its turn again"
             }
+            Self::Resting => "repair its work; it tries again by itself, or at once after `step-down` with its name",
             Self::MixedCommands => "give all members the same command, or run each job in a --group of its own",
             Self::OldLevel => "run `folkmoot upgrade`, once you no longer need a way back to version 0.1.1",
         }
@@ -101,7 +104,7 @@ impl Finding {
         match self.kind {
             FindingKind::SinglePointOfFailure | FindingKind::WorkStalled | FindingKind::MixedCommands => true,
             FindingKind::MtuBlackHole | FindingKind::TimeoutTooShort => self.members.contains(me),
-            FindingKind::AddressLost | FindingKind::Undialable | FindingKind::Barred | FindingKind::Resting => {
+            FindingKind::AddressLost | FindingKind::Undialable | FindingKind::Barred => {
                 self.members.first() == Some(me)
             }
             _ => false,

@@ -13,6 +13,13 @@ pub(crate) fn diagnose(work: &WorkStatus, can_upgrade: bool) -> Vec<Finding> {
         let problem = format!("no job or other work has run for over {} s: {why}", STALL_AFTER.as_secs());
         finding(FindingKind::WorkStalled, troubled.map(|member| member.name.clone()).collect(), problem)
     });
+    let doubt = work.why.as_ref().filter(|_| work.unproved).map(|why| {
+        finding(
+            FindingKind::WorkUnproved,
+            Vec::from_iter(work.at.clone()),
+            format!("the job is not known to work: {why}"),
+        )
+    });
     let fault = |member: &MemberWork| {
         let kind = if member.state == WorkState::Barred { FindingKind::Barred } else { FindingKind::Resting };
         member.is_faulty.then(|| finding(kind, vec![member.name.clone()], member.to_string()))
@@ -22,7 +29,7 @@ pub(crate) fn diagnose(work: &WorkStatus, can_upgrade: bool) -> Vec<Finding> {
         finding(FindingKind::OldLevel, Vec::new(), problem.into())
     });
     let faults = work.members.iter().filter_map(fault);
-    stall.into_iter().chain(faults).chain(mixed_commands(&work.members)).chain(old_level).collect()
+    stall.into_iter().chain(doubt).chain(faults).chain(mixed_commands(&work.members)).chain(old_level).collect()
 }
 
 fn mixed_commands(members: &[MemberWork]) -> Option<Finding> {

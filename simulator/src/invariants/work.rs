@@ -8,7 +8,7 @@ use member::work::WorkStatus;
 use overlay::PeerId;
 
 use super::Verdict;
-use crate::sim::{Health, HostId, TIMEOUT, Workload};
+use crate::workload::{Health, Workload};
 
 /// What a plan knows about the work.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -22,23 +22,21 @@ pub enum Truth {
 /// A running member.
 #[derive(Clone, Copy, Debug)]
 pub struct Host {
-    /// Its host.
-    pub id: HostId,
     /// Its rank.
     pub rank: Rank<PeerId>,
-    /// What that has installed.
+    /// What its host has installed.
     pub workload: Workload,
 }
 
 /// Running work: with a quorum and a member whose work would succeed, work runs within 45 s of the last fault, plus the
-/// timeout, the predecessor's lease and stopping time, and each broken candidate's time to a verdict.
-pub fn time_to_work(workloads: impl Iterator<Item = Workload>) -> Duration {
+/// `failover` (the timeout, and the predecessor's lease and stopping time) and each broken candidate's time to a verdict.
+pub fn time_to_work(workloads: impl Iterator<Item = Workload>, failover: Duration) -> Duration {
     let to_verdict = |workload: Workload| match workload.health {
         Health::Well => Duration::ZERO,
         Health::Fails(after) => (after + Duration::from_secs(1)) * 3,
         Health::Hangs => Duration::from_secs(60 + 3 * 2),
     };
-    Duration::from_secs(45) + TIMEOUT * 3 + workloads.filter(Workload::would_start).map(to_verdict).sum::<Duration>()
+    Duration::from_secs(45) + failover + workloads.filter(Workload::would_start).map(to_verdict).sum::<Duration>()
 }
 
 /// Staying work: it stays where it is while that member is well, and no member that would start it outranks that one.
@@ -46,11 +44,9 @@ pub fn time_to_work(workloads: impl Iterator<Item = Workload>) -> Duration {
 /// # Errors
 ///
 /// It has stopped or moved without such a member.
-pub fn check_staying(before: HostId, now: Option<HostId>, hosts: &[Host]) -> Verdict {
-    let rank = hosts.iter().find(|host| host.id == before).map(|host| host.rank);
-    let is_outranked = hosts.iter().any(|host| host.workload.would_start() && Some(host.rank) > rank);
-    if now != Some(before) && !is_outranked {
-        return Err(format!("staying work: it has left {before} for {now:?}, although nobody outranks that member"));
+pub fn check_move(from: Option<Rank<PeerId>>, mut others: impl Iterator<Item = Host>) -> Verdict {
+    if !others.any(|other| other.workload.would_start() && Some(other.rank) > from) {
+        return Err(format!("staying work: it has left {from:?}, although nobody outranks that member"));
     }
     Ok(())
 }

@@ -57,7 +57,7 @@ pub use self::mutations::Mutation;
 pub use self::network::{Counters, Latency};
 pub use self::observer::Trace;
 pub use self::plan::{Act, Chat, Identity, Plan, Rule, Start, Verdict, Who, Whom};
-pub use self::processes::{Health, Probe, Program, Workload};
 pub use self::scale::{Messages, Scale};
 pub use self::timing::{HEARTBEAT, TIMEOUT};
 pub use self::world::World;
+pub use crate::workload::{Health, Probe, Program, Workload};

@@ -19,8 +19,14 @@ pub(crate) const STEP: Duration = Duration::from_millis(50);
 const RECOVERY: Duration = Duration::from_secs(120);
 
 pub(crate) fn world(seed: u64, voters: usize) -> (World, Vec<HostId>) {
-    let mut world = World::new(seed);
+    let (mut world, hosts) = loud_world(seed, voters);
     world.fail_quietly();
+    (world, hosts)
+}
+
+/// Returns a world that prints its story when it fails.
+pub(crate) fn loud_world(seed: u64, voters: usize) -> (World, Vec<HostId>) {
+    let mut world = World::new(seed);
     world.set_memory(Memory { entries: 8, snapshot: 8 });
     let hosts = world.fix_voters(voters);
     (world, hosts)

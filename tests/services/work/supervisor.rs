@@ -112,7 +112,7 @@ fn a_job_that_survives_sigkill_is_reported_and_bars_its_member_until_it_ends() {
     trio.until_works(0);
 
     let _asking = spawn("step-down", &mut trio.shell(0, &["step-down", "bob"]));
-    alice.complaint("that its job survives", |line| line.contains("have survived SIGKILL"));
+    alice.complaint("that its job survives", |line| line.contains("killing it is not permitted"));
     pids(&bob);
     trio.until_state(2, 0, "barred", "cannot stop its last job");
     assert_eq!(trio.finding(2, "barred")["members"], json!(["alice"]));

@@ -17,8 +17,8 @@ use crate::platform::orders::{Cause, Line, Order, Report};
 use crate::text::escape;
 use crate::{Leading, Node, platform};
 
-/// The time in which a killed job must be gone.
-const DYING: Duration = Duration::from_secs(1);
+/// The time in which a killed job must be gone. Freeing much memory on a busy host takes seconds.
+const DYING: Duration = Duration::from_secs(15);
 
 /// The longest wait for room on the line to the supervisor, which has none only if it has been paused for long.
 const SEND_TIMEOUT: Duration = Duration::from_millis(100);
@@ -107,6 +107,9 @@ impl<'a> Attendant<'a> {
             }
             Report::Stopping(kill_at) if self.stage == Stage::Running => self.stage = Stage::Terminating(kill_at),
             Report::Stopping(_) => {}
+            Report::Unstoppable => {
+                self.give_up("killing it is not permitted, as under sudo, so run the member as the job's user").await;
+            }
             Report::Failed(number) => return Some(End::Unstartable(io::Error::from_raw_os_error(number))),
             Report::Ended { code, cause } => {
                 if self.stage == Stage::Unstoppable {
@@ -132,12 +135,13 @@ impl<'a> Attendant<'a> {
             self.stage = Stage::Killing(uptime() + DYING);
             return;
         }
+        self.give_up("its end is not confirmed long after SIGKILL, so a process or the supervisor hangs").await;
+    }
+
+    async fn give_up(&mut self, why: &str) {
         self.stage = Stage::Unstoppable;
-        let head = self.head.map(|head| format!(" in or below process group {head}")).unwrap_or_default();
-        error!(
-            "cannot stop the command: processes{head} have survived SIGKILL, perhaps because they run as another user, as \
-             under sudo. A successor starts anyway, so end them now, and run the member as the job's user"
-        );
+        let head = self.head.map(|head| format!(", in or below process group {head}")).unwrap_or_default();
+        error!("cannot stop the command: {why}. A successor starts anyway, so end its processes now{head}");
         let reason = "it cannot stop its last job, which may still be running beside the next";
         let _ = self.node.set_obstruction(Some(reason.into())).await;
     }
@@ -153,7 +157,7 @@ impl<'a> Attendant<'a> {
         let kill_at = self.kill_at();
         let stopping = platform::job::stop_orphans(self.head, kill_at);
         let stopped = timeout(kill_at.saturating_sub(uptime()) + DYING, stopping).await;
-        stopped.map_or(Failure::Unstoppable, |()| Failure::Supervisor)
+        if stopped == Some(true) { Failure::Supervisor } else { Failure::Unstoppable }
     }
 
     /// A successor counts the stopping time from the end of the lease, however late this member notices that.

@@ -7,7 +7,7 @@ use member::work::Failure;
 use crate::cli::options::Restart;
 use crate::platform::orders::Cause;
 
-/// A command that leaves a daemon behind within this time has only started that, and has done no work of its own.
+/// A command that leaves processes behind within this time has only started those, and has done no work of its own.
 const START_UP: Duration = Duration::from_secs(10);
 
 /// The exit code of a command that used the terminal, as a shell reports SIGTTIN.
@@ -29,7 +29,7 @@ impl Ending {
         let reason = match cause {
             Cause::UsedTerminal => Some("its job waited for the terminal".into()),
             _ if code != 0 => Some(format!("its job ended with {code}")),
-            Cause::LeftDaemon if ran < START_UP => Some("its job put itself in the background".into()),
+            Cause::LeftProcesses if ran < START_UP => Some("its job put itself in the background".into()),
             _ => None,
         };
         let advice = match cause {
@@ -37,7 +37,7 @@ impl Ending {
                 "the command was stopped, because it used the terminal, probably to ask for a password: give it what it \
                  needs in a file or a variable",
             ),
-            Cause::LeftDaemon | Cause::LeftChildren if code == 0 => Some(
+            Cause::LeftProcesses if code == 0 => Some(
                 "the command ended and left processes behind, which were stopped: keep it in the foreground, as with \
                  nginx -g 'daemon off;'",
             ),
@@ -68,8 +68,8 @@ mod tests {
         };
         assert_eq!(after(3, Cause::Exited, Restart::Never), (Some(true), Some(3)));
         assert_eq!(after(3, Cause::Exited, Restart::OnFailure), (Some(false), None));
-        assert_eq!(after(0, Cause::LeftChildren, Restart::OnFailure), (None, Some(0)));
-        assert_eq!(after(0, Cause::LeftDaemon, Restart::OnFailure), (Some(false), None));
+        assert_eq!(after(0, Cause::Exited, Restart::OnFailure), (None, Some(0)));
+        assert_eq!(after(0, Cause::LeftProcesses, Restart::OnFailure), (Some(false), None));
         assert_eq!(after(0, Cause::UsedTerminal, Restart::Never), (Some(true), Some(USED_TERMINAL)));
         assert_eq!(after(0, Cause::Exited, Restart::Always), (None, None));
     }

@@ -77,7 +77,9 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
         Some(_) if reply["entries"].is_array() => print(&pages::shown(&line, name == "search")?)?,
         shown => shown.map_or(Ok(()), print)?,
     }
-    Ok(u8::from(reply["findings"].get(0).is_some()))
+    // The advice to raise the level is no fault, and must not make a script press for a step that cannot be undone.
+    let mut findings = reply["findings"].as_array().into_iter().flatten();
+    Ok(u8::from(findings.any(|finding| finding["kind"] != "old_level")))
 }
 
 /// Reads the text of a message from stdin, without the line break that ends it.

@@ -64,7 +64,7 @@ fn describe(run: &Value) -> String {
     let fate = match run["state"].as_str() {
         Some("running") => "is still running it".into(),
         Some("finished") => format!("it ended with {}", run["code"]),
-        _ => "vanished before its end, so it may be half done".into(),
+        _ => "vanished before its end, so it may be half done or still running".into(),
     };
     format!("{runner} began it at {since}, and {fate}")
 }

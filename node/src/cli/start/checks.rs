@@ -4,21 +4,35 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use tracing::warn;
 
+use crate::cli::process::exit::Failure;
 use crate::cli::settings::CheckCommands;
 use crate::cli::settings::place::Place;
 use crate::services::checks::{Check, Checks};
 use crate::text::escape;
 use crate::{Config, platform};
 
-pub(super) fn of(CheckCommands { host, job }: CheckCommands, config: &Config, control: &Place) -> Checks {
+/// Returns the checks.
+///
+/// # Errors
+///
+/// This system has no shell, so that they could only fail.
+pub(super) fn of(
+    CheckCommands { host, job }: CheckCommands,
+    config: &Config,
+    control: &Place,
+) -> Result<Checks, Failure> {
+    if host.is_some() || job.is_some() {
+        platform::job::find("/bin/sh".as_ref())
+            .map_err(|source| Failure::Command { program: "/bin/sh".into(), source })?;
+    }
     let mut variables = vec![("FOLKMOOT_NAME", config.name.to_string()), ("FOLKMOOT_GROUP", config.group.clone())];
     if let Place::At(path) = control {
         variables.extend(std::path::absolute(path).map(|path| ("FOLKMOOT_CONTROL", path.display().to_string())));
     }
-    Checks {
+    Ok(Checks {
         host: host.map(|command| check("host", command, variables.clone())),
         job: job.map(|command| check("job", command, variables)),
-    }
+    })
 }
 
 /// The group learns only the exit code, because the output may hold secrets. That goes to this member's log, once for each

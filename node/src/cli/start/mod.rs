@@ -29,7 +29,7 @@ use crate::{BuildError, Builder, Config, Events, Node, StartError, runtime};
 pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     let Wanted { mut builder, admission, allow_file, control: place, page, checks, discovery } = wanted;
     let runs_job = builder.extras.program.is_some();
-    builder.extras.checks = checks::of(checks, &builder.config, &place);
+    builder.extras.checks = checks::of(checks, &builder.config, &place)?;
     let config = &mut builder.config;
     if config.insecure && config.has_secret() {
         warn!("--insecure does nothing beside a secret: leave it out");

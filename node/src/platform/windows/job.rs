@@ -25,15 +25,15 @@ pub(crate) fn supervise() -> Option<io::Result<()>> {
     None
 }
 
-pub(crate) async fn stop_orphans(_: Option<u32>, _: Duration) {}
+pub(crate) async fn stop_orphans(_: Option<u32>, _: Duration) -> bool {
+    true
+}
 
 pub(crate) fn kill_group(_: u32) {}
 
 pub(crate) fn run_check(_: &str, _: &[(&str, String)], _: Instant) -> io::Result<(Option<u8>, Vec<u8>)> {
     Err(refusal())
 }
-
-pub(crate) fn kill_checks() {}
 
 pub(crate) fn run_to_end(_: &OsStr, _: &[OsString]) -> io::Result<u8> {
     Err(refusal())

@@ -10,7 +10,8 @@ use member::work::{CheckKind, CheckRun, Failure};
 use super::Driver;
 use crate::sim::event::Input;
 use crate::sim::mutations::Mutation;
-use crate::sim::processes::{Health, Job, Probe, Program, STOPPING, Workload};
+use crate::sim::processes::{Job, STOPPING};
+use crate::workload::{Health, Probe, Program, Workload};
 
 /// The pause before work that has failed asks for the next guard.
 const RESTART_PAUSE: Duration = Duration::from_secs(1);

@@ -2,7 +2,6 @@
 
 mod application;
 mod process;
-mod workload;
 
 use std::time::Duration;
 
@@ -12,13 +11,13 @@ use overlay::{Address, Incarnation, PeerId, PeerInfo, Peering};
 
 pub(super) use self::application::{Application, Job, KEEP_ENTRIES, STOPPING};
 pub(super) use self::process::Process;
-pub use self::workload::{Health, Probe, Program, Workload};
 use super::disks::{Contents, Disks};
 use super::ids::{HostId, Pid};
 use super::mutations::{Mutation, Mutations};
 use super::plan::Start;
 use super::scheduler::Scheduler;
 use super::timing::{HEARTBEAT, TIMEOUT};
+use crate::workload::{Program, Workload};
 
 /// How long a process tries to become a member.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(10);

@@ -7,7 +7,9 @@ use crate::invariants::work::{self, Host, Truth};
 use crate::sim::event::Input;
 use crate::sim::ids::HostId;
 use crate::sim::mutations::Mutation;
-use crate::sim::processes::{Process, Workload};
+use crate::sim::processes::{Process, STOPPING};
+use crate::sim::timing::TIMEOUT;
+use crate::workload::Workload;
 
 impl World {
     /// Changes what a host has installed. A running member keeps its kinds of checks and of job until it restarts.
@@ -59,17 +61,20 @@ impl World {
 
     /// Returns the longest time from the last fault until work must run: see [`work::time_to_work`].
     pub fn time_to_work(&self) -> Duration {
-        work::time_to_work(self.processes.hosts().map(|host| self.workload(host)))
+        work::time_to_work(self.processes.hosts().map(|host| self.workload(host)), TIMEOUT * 2 + STOPPING)
     }
 
-    /// Fails unless `worker`, which was well, still works or had to give way: see [`work::check_staying`].
+    /// Fails unless `worker`, which was well, still works or had to give way: see [`work::check_move`].
     pub fn must_stay(&self, worker: HostId) {
         let host = |process: &Process| {
-            let host = process.pid.host;
-            Some(Host { id: host, rank: process.group().rank()?, workload: self.workload(host) })
+            let (host, rank) = (process.pid.host, process.group().rank()?);
+            Some((host == worker, Host { rank, workload: self.workload(host) }))
         };
-        let hosts: Vec<_> = self.processes.iter().filter_map(host).collect();
-        self.check(work::check_staying(worker, self.worker(), &hosts));
+        let (was, others): (Vec<_>, Vec<_>) = self.processes.iter().filter_map(host).partition(|(was, _)| *was);
+        let rank = was.first().map(|(_, host)| host.rank);
+        if self.worker() != Some(worker) {
+            self.check(work::check_move(rank, others.into_iter().map(|(_, host)| host)));
+        }
     }
 
     /// Fails unless every member reports that work runs on this host, or else that it has stalled.

@@ -8,7 +8,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use simulator::sim::{Health, HostId, Identity, Mutation, Probe, Program, Rule, Verdict, Workload, World};
 
 use super::{seeds, some_seed_trips};
-use crate::services::{SECOND, STEP, play_all, world};
+use crate::services::{SECOND, STEP, loud_world, play_all};
 
 const BROKEN: Health = Health::Fails(Duration::from_millis(100));
 
@@ -24,7 +24,7 @@ struct Site {
 impl Site {
     /// Starts one host for each workload. The first has the highest priority.
     fn new(seed: u64, workloads: &[Workload]) -> Self {
-        let (mut world, hosts) = world(seed, workloads.len());
+        let (mut world, hosts) = loud_world(seed, workloads.len());
         hosts.iter().zip(workloads).for_each(|(host, workload)| world.change_workload(*host, |it| *it = *workload));
         Self { priorities: (0..hosts.len() as u16).rev().collect(), world, hosts, retired: None }
     }
@@ -170,6 +170,7 @@ fn play(seed: u64, mutation: Option<Mutation>) {
     let mut dice = SmallRng::seed_from_u64(seed);
     let workloads: Vec<_> = (0..[3, 3, 5][dice.random_range(0..3)]).map(|_| any_workload(&mut dice)).collect();
     let mut site = Site::new(seed, &workloads);
+    site.world.fail_quietly();
     site.priorities.fill_with(|| dice.random_range(0..3));
     mutation.into_iter().for_each(|mutation| site.world.mutate(mutation));
     site.run(SECOND * 5);
@@ -211,16 +212,23 @@ fn a_witness_of_the_highest_rank_neither_takes_nor_keeps_the_lead() {
 
 #[test]
 fn a_broken_favourite_interrupts_healthy_work_ever_more_rarely_even_across_its_restarts() {
-    for program in [Program::Job, Program::ExitingJob, Program::Guard] {
+    for program in [Program::ExitingJob, Program::Guard] {
         let mut site = Site::new(2, &[Workload { program, ..job() }, job(), job()]);
         site.must_work_on(0, SECOND * 10);
         site.change(0, |it| it.health = BROKEN);
         site.must_work_on(1, SECOND * 5);
-        let starts = [SECOND * 320, SECOND * 600].map(|time| site.healthy_starts(time));
-        assert!(starts[0] <= 5 && starts[1] == 2, "{program:?}: {starts:?}");
+        let starts = [(); 2].map(|()| site.healthy_starts(SECOND * 50));
+        assert_eq!(starts, [2, 1], "{program:?}");
         site.change(0, |it| it.health = Health::Well);
-        site.must_work_on(0, SECOND * 310);
+        site.must_work_on(0, SECOND * 90);
     }
+}
+
+#[test]
+fn a_favourite_whose_job_never_passes_its_check_does_not_try_again_soon() {
+    let mut site = Site::new(8, &[Workload { health: Health::Hangs, has_job_check: true, ..job() }, job(), job()]);
+    site.must_work_on(1, SECOND * 80);
+    assert!(!site.run_until(SECOND * 45, |world| world.worker().is_none()));
 }
 
 #[test]
@@ -228,11 +236,11 @@ fn a_flapping_host_is_held_back_for_longer_each_time() {
     let mut site = Site::new(3, &[Workload { host_check: Some(Probe::Passes), ..job() }, job(), job()]);
     site.must_work_on(0, SECOND * 10);
     let mut starts = 0;
-    for probe in [Probe::Fails, Probe::Passes].repeat(20) {
+    for probe in [Probe::Fails, Probe::Passes].repeat(10) {
         site.change(0, |it| it.host_check = Some(probe));
         starts += site.healthy_starts(SECOND * 8);
     }
-    assert!((4..=13).contains(&starts), "{starts} starts in 20 flaps");
+    assert!((4..=11).contains(&starts), "{starts} starts in 10 flaps");
 }
 
 #[test]
@@ -271,6 +279,20 @@ fn a_program_that_dies_beside_its_member_is_replaced_or_missed() {
     site.change(1, |it| it.program = Program::None);
     site.run(SECOND * 16);
     site.world.must_report(None);
+}
+
+#[test]
+fn a_member_that_resumes_after_a_long_pause_is_a_candidate_again_at_once() {
+    play_all(&seeds(4), |seed| {
+        let mut site = Site::new(seed, &[job(), job(), witness()]);
+        site.must_work_on(0, SECOND * 10);
+        site.world.pause(site.hosts[0]);
+        site.run(SECOND * 6 + STEP * (seed % 40) as u32);
+        site.world.resume(site.hosts[0]);
+        site.must_work_on(0, SECOND * 8);
+        site.run(SECOND / 2);
+        site.world.must_report(Some(site.hosts[0]));
+    });
 }
 
 #[test]

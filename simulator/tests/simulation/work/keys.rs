@@ -8,7 +8,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use simulator::sim::{HostId, Identity, Mutation, Rule, Verdict, World};
 
 use super::{seeds, some_seed_trips};
-use crate::services::{SECOND, STEP, play_all, recover, world};
+use crate::services::{SECOND, STEP, loud_world, play_all, recover, world};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 const YEAR_MS: i64 = 365 * DAY.as_millis() as i64;
@@ -73,7 +73,7 @@ fn the_clock_of_level_1_trips_single_runner() {
 #[test]
 fn a_claim_that_is_confirmed_after_it_has_timed_out_loses_to_a_live_one() {
     for delay in 0..30 {
-        let (mut world, hosts) = world(1, 3);
+        let (mut world, hosts) = loud_world(1, 3);
         recover(&mut world, &hosts);
         let leader = world.leader().unwrap();
         let others: Vec<_> = hosts.iter().copied().filter(|host| *host != leader).collect();
@@ -93,7 +93,7 @@ fn a_claim_that_is_confirmed_after_it_has_timed_out_loses_to_a_live_one() {
 
 #[test]
 fn an_upgrade_keeps_the_keys_and_the_job_and_reaches_a_member_that_restarts() {
-    let (mut world, hosts) = world(1, 3);
+    let (mut world, hosts) = loud_world(1, 3);
     let level = |world: &World, host| world.group(host).unwrap().level();
     world.mutate(Mutation::Swallow("Levels"));
     recover(&mut world, &hosts);

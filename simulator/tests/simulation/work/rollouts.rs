@@ -6,7 +6,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use simulator::sim::{Identity, Mutation, Program, Rule, Verdict, World};
 
 use super::{seeds, some_seed_trips};
-use crate::services::{SECOND, STEP, play_all, recover, world, write};
+use crate::services::{SECOND, STEP, loud_world, play_all, recover, world, write};
 
 /// Restarts or rebuilds every host, the next as soon as the last is ready. A plain member with a disk may look on.
 fn play(seed: u64, mutation: Option<Mutation>) {
@@ -51,7 +51,7 @@ fn readiness_by_leader_and_quorum_alone_trips_safe_rollout() {
 #[test]
 fn a_member_without_the_state_machine_takes_no_seat() {
     for is_told in [true, false] {
-        let (mut world, hosts) = world(1, 3);
+        let (mut world, hosts) = loud_world(1, 3);
         if !is_told {
             world.mutate(Mutation::Swallow("Candidacy"));
         }

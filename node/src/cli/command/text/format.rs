@@ -183,6 +183,7 @@ fn work_rows(work: &WorkStatus) -> Vec<[String; 2]> {
     }
     let place = match work.at.as_ref().zip(work.since) {
         Some((name, since)) => format!("on {name} since {since}"),
+        None if work.expected && work.down_s == 0 => "not known to run".into(),
         None if work.expected => format!("nowhere for {} s", work.down_s),
         None => "none".into(),
     };

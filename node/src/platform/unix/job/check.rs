@@ -1,15 +1,14 @@
-//! One run of a health check's shell command. Nothing that it starts outlives it.
+//! One run of a health check's shell command. Nothing that it starts outlives it, except a daemon.
 
 use std::io::{self, Read as _};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Child, ChildStderr, Command, ExitStatus, Stdio};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rustix::process::{self, Pid, Signal, WaitOptions};
+use rustix::process::{self, Pid, Signal, WaitId, WaitIdOptions, WaitOptions};
 
-use super::family::descendants;
+use super::family::{daemons, descendants};
 
 /// The most bytes of a check's stderr that are kept for the log. The rest is read and dropped.
 const MAX_OUTPUT: usize = 512;
@@ -17,8 +16,8 @@ const MAX_OUTPUT: usize = 512;
 /// The longest time between two looks at a check.
 const MAX_NAP: Duration = Duration::from_millis(10);
 
-/// The shells of the checks that are running.
-static RUNNING: Mutex<Vec<Pid>> = Mutex::new(Vec::new());
+/// Runs the command, and kills its process group at the end of stdin, which comes when the member dies.
+const WRAPPER: &str = r#"exec 3<&0 </dev/null; (read -r _ <&3; kill -s KILL 0) & exec /bin/sh -c -- "$1" 3<&-"#;
 
 /// Runs a command by `sh -c`. Returns its exit code in the shell's form, or `None` if it was killed at the deadline, and the
 /// beginning of its stderr. If it cannot be killed, this blocks until it ends.
@@ -28,24 +27,26 @@ pub(crate) fn run_check(
     deadline: Instant,
 ) -> io::Result<(Option<u8>, Vec<u8>)> {
     let mut shell = Command::new("/bin/sh");
-    shell.args(["-c", "--", command]).envs(variables.iter().cloned()).process_group(0);
-    shell.env_remove("NOTIFY_SOCKET").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
+    shell.args(["-c", WRAPPER, "check", command]).envs(variables.iter().cloned()).process_group(0);
+    shell.env_remove("NOTIFY_SOCKET").stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
     let mut child = shell.spawn()?;
     let (head, mut output) = (Pid::from_child(&child), Vec::new());
-    running().push(head);
     let status = wait(&mut child, &mut output, deadline);
     let strays = kill(head, matches!(status, Ok(Some(_))));
-    running().retain(|other| *other != head);
     // A member with a job, or as the first process of a container, becomes the parent of the orphans.
     let _ = child.wait();
     strays.into_iter().for_each(|stray| _ = process::waitpid(Some(stray), WaitOptions::empty()));
     while let Ok(Some(_)) = process::waitpgid(head, WaitOptions::empty()) {}
+    reap_daemons();
     Ok((status?.map(super::shell_code), output))
 }
 
-/// Kills the checks that are running, because this process is about to exit.
-pub(crate) fn kill_checks() {
-    running().iter().for_each(|head| _ = kill(*head, false));
+/// Collects the ended orphans of earlier checks that had left for sessions of their own. Nobody else waits for those.
+fn reap_daemons() {
+    let peek = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+    if process::waitid(WaitId::All, peek).is_ok_and(|ended| ended.is_some()) {
+        daemons().for_each(|daemon| _ = process::waitpid(Some(daemon), WaitOptions::NOHANG));
+    }
 }
 
 /// Waits for the shell rather than for the end of its output, which a process in the background may hold open.
@@ -75,8 +76,4 @@ fn kill(head: Pid, has_ended: bool) -> Vec<Pid> {
     let found = if has_ended { Vec::new() } else { descendants(head) };
     let _ = process::kill_process_group(head, Signal::KILL);
     found.into_iter().map(|found| found.id).filter(|id| process::kill_process(*id, Signal::KILL).is_ok()).collect()
-}
-
-fn running() -> MutexGuard<'static, Vec<Pid>> {
-    RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -32,13 +32,14 @@ impl Family {
     pub(super) fn signal(&self, signal: Signal) {
         // A process that has ended meanwhile needs none.
         let _ = self.head.map(|head| process::kill_process_group(head, signal));
-        self.strays().for_each(|stray| _ = process::kill_process(stray, signal));
+        let strays = descendants(process::getpid()).into_iter().filter(|process| Some(process.group) != self.head);
+        strays.for_each(|stray| _ = process::kill_process(stray.id, signal));
     }
 
-    /// Returns the processes that have left the command's process group.
-    pub(super) fn strays(&self) -> impl Iterator<Item = Pid> {
-        let all = descendants(process::getpid()).into_iter();
-        all.filter(|process| Some(process.group) != self.head).map(|process| process.id)
+    /// Returns true if this process may not signal one of them.
+    pub(super) fn is_out_of_reach(&self) -> bool {
+        let each = descendants(process::getpid()).into_iter().map(|process| process::test_kill_process(process.id));
+        self.head.map(process::test_kill_process_group).into_iter().chain(each).any(|it| it == Err(Errno::PERM))
     }
 
     /// Collects the processes that have ended. Returns true if none is left.
@@ -74,6 +75,16 @@ pub(super) struct Process {
     pub(super) id: Pid,
     parent: Pid,
     group: Pid,
+    /// It is 0 if the session began in another namespace.
+    session: u32,
+}
+
+/// Returns the descendants of this process that are in another session.
+pub(super) fn daemons() -> impl Iterator<Item = Pid> {
+    let stat = fs::read("/proc/self/stat").unwrap_or_default();
+    let own = fields(&String::from_utf8_lossy(&stat)).and_then(|mut fields| fields.nth(2)?.parse().ok());
+    let all = descendants(process::getpid()).into_iter();
+    all.filter(move |process| own.is_some_and(|own: u32| own != process.session)).map(|process| process.id)
 }
 
 /// Returns the descendants of a process, parents first. Without `/proc` there are none.
@@ -90,12 +101,22 @@ pub(super) fn descendants(of: Pid) -> Vec<Process> {
     found
 }
 
-/// Parses `/proc/PID/stat`. The name in its parentheses may have any bytes.
+/// Parses `/proc/PID/stat`.
 fn parse(stat: &[u8]) -> Option<Process> {
     let stat = String::from_utf8_lossy(stat);
     let pid = |text: &str| Pid::from_raw(text.parse().ok().filter(|id| *id > 0)?);
-    let mut fields = stat.rsplit_once(") ")?.1.split(' ').skip(1);
-    Some(Process { id: pid(stat.split(' ').next()?)?, parent: pid(fields.next()?)?, group: pid(fields.next()?)? })
+    let (id, mut fields) = (pid(stat.split(' ').next()?)?, fields(&stat)?);
+    Some(Process {
+        id,
+        parent: pid(fields.next()?)?,
+        group: pid(fields.next()?)?,
+        session: fields.next()?.parse().ok()?,
+    })
+}
+
+/// Returns the fields from the parent's id on. The name in parentheses before them may have any bytes.
+fn fields(stat: &str) -> Option<impl Iterator<Item = &str>> {
+    Some(stat.rsplit_once(") ")?.1.split(' ').skip(1))
 }
 
 #[cfg(test)]
@@ -105,7 +126,7 @@ mod tests {
     #[test]
     fn a_name_cannot_pass_for_the_fields_behind_it() {
         let [id, parent, group] = [70, 8, 9].map(|id| Pid::from_raw(id).expect("positive"));
-        assert_eq!(parse(b"70 (a) S 1 2 \xff) S 8 9 9 0"), Some(Process { id, parent, group }));
+        assert_eq!(parse(b"70 (a) S 1 2 \xff) S 8 9 9 0"), Some(Process { id, parent, group, session: 9 }));
         assert_eq!(parse(b"2 (kthreadd) S 0 0 0"), None);
     }
 }

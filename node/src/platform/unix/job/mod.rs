@@ -21,7 +21,7 @@ use futures::StreamExt as _;
 use rustix::process::{self, Pid};
 use transport::runtime::block_on;
 
-pub(crate) use self::check::{kill_checks, run_check};
+pub(crate) use self::check::run_check;
 use self::family::Family;
 pub(crate) use self::program::find;
 
@@ -44,9 +44,9 @@ pub(crate) fn supervise() -> Option<io::Result<()>> {
 }
 
 /// Stops the processes of a job whose supervisor is gone. `head` is the first of them, if the supervisor lived long
-/// enough to report it, and `kill_at` is an uptime.
-pub(crate) async fn stop_orphans(head: Option<u32>, kill_at: Duration) {
-    supervisor::stop(&mut Family::of(head), kill_at).await;
+/// enough to report it, and `kill_at` is an uptime. Returns false if one of them cannot be killed.
+pub(crate) async fn stop_orphans(head: Option<u32>, kill_at: Duration) -> bool {
+    supervisor::stop(&mut Family::of(head), kill_at).await
 }
 
 /// Kills a job's process group, in case its supervisor is paused.

@@ -85,7 +85,12 @@ async fn watch(
     let cause = cause(&mut family, until).await;
     let kill_at = until.min(uptime()) + stop_after;
     line.send(&Report::Stopping(kill_at)).await;
-    stop(&mut family, kill_at).await;
+    if !stop(&mut family, kill_at).await {
+        line.send(&Report::Unstoppable).await;
+        while !stop(&mut family, kill_at).await {
+            sleep(MAX_NAP).await;
+        }
+    }
     Report::Ended { code: family.code().unwrap_or_default(), cause }
 }
 
@@ -97,15 +102,16 @@ async fn cause(family: &mut Family, until: Duration) -> Cause {
     let until = until.min(uptime() + LAST_CHILDREN);
     while !family.reap() {
         if until <= uptime() {
-            return family.strays().next().map_or(Cause::LeftChildren, |_| Cause::LeftDaemon);
+            return Cause::LeftProcesses;
         }
         sleep(STOPPING_NAP.min(until.saturating_sub(uptime()))).await;
     }
     Cause::Exited
 }
 
-/// Asks all processes to end, kills them from `kill_at` on, and returns when none is left.
-pub(super) async fn stop(family: &mut Family, kill_at: Duration) {
+/// Asks all processes to end, kills them from `kill_at` on, and returns true when none is left. Returns false soon after that
+/// time if one of them cannot be killed.
+pub(super) async fn stop(family: &mut Family, kill_at: Duration) -> bool {
     if !family.reap() && uptime() < kill_at {
         family.signal(Signal::TERM);
         family.signal(Signal::CONT);
@@ -115,8 +121,12 @@ pub(super) async fn stop(family: &mut Family, kill_at: Duration) {
         if left.is_zero() {
             family.signal(Signal::KILL);
         }
-        // A process that survives SIGKILL may stay for days.
         let overdue = uptime().saturating_sub(kill_at).min(MAX_NAP);
+        if overdue == MAX_NAP && family.is_out_of_reach() {
+            return false;
+        }
+        // A process that hangs in the kernel may stay for days.
         sleep(left.clamp(Duration::from_millis(1), STOPPING_NAP).max(overdue)).await;
     }
+    true
 }

@@ -72,7 +72,7 @@ impl Workload {
         self.would_start() && self.health == Health::Well
     }
 
-    pub(super) fn setup(&self) -> WorkSetup {
+    pub(crate) fn setup(&self) -> WorkSetup {
         let mut setup = WorkSetup::default();
         setup.program = matches!(self.program, Program::Job | Program::ExitingJob).then(|| "job".into());
         (setup.has_host_check, setup.has_job_check) = (self.host_check.is_some(), self.has_job_check);

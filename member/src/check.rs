@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 const MAX_FAILURES: u8 = 3;
 
 /// The time in which a job may start up: until it has passed its check once, failures count only after this.
-pub(super) const START_PERIOD: Duration = Duration::from_secs(60);
+const START_PERIOD: Duration = Duration::from_secs(60);
 
 /// The kinds of check.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -31,7 +31,7 @@ pub struct CheckRun {
 
 /// The runs of one check, which never overlap. So a pause of the process costs one failure at most.
 #[derive(Clone, Debug)]
-pub(super) struct Check {
+pub(crate) struct Check {
     kind: CheckKind,
     interval: Duration,
     /// The start of the run under way, or of the next.
@@ -45,7 +45,7 @@ pub(super) struct Check {
 }
 
 impl Check {
-    pub(super) fn new(kind: CheckKind, interval: Duration, now: Instant) -> Self {
+    pub(crate) fn new(kind: CheckKind, interval: Duration, now: Instant) -> Self {
         let (at, counts_from) = match kind {
             CheckKind::Host => (now, now),
             CheckKind::Job => (now + interval.min(START_PERIOD), now + START_PERIOD),
@@ -53,13 +53,13 @@ impl Check {
         Self { kind, interval, at, is_running: false, counts_from, has_passed: false, failures: 0, reason: None }
     }
 
-    pub(super) fn poll(&mut self, now: Instant) -> Option<CheckRun> {
+    pub(crate) fn poll(&mut self, now: Instant) -> Option<CheckRun> {
         self.poll_timeout().filter(|due| *due <= now)?;
         (self.at, self.is_running) = (now, true);
         Some(CheckRun { kind: self.kind, limit: self.interval, began: now })
     }
 
-    pub(super) fn handle_result(&mut self, run: CheckRun, result: Result<(), String>, now: Instant) {
+    pub(crate) fn handle_result(&mut self, run: CheckRun, result: Result<(), String>, now: Instant) {
         // The run may belong to an earlier start of the job.
         if !self.is_running || run.began != self.at {
             return;
@@ -74,20 +74,20 @@ impl Check {
         }
     }
 
-    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         (!self.is_running).then_some(self.at)
     }
 
-    pub(super) fn has_passed(&self) -> bool {
+    pub(crate) fn has_passed(&self) -> bool {
         self.has_passed
     }
 
-    pub(super) fn has_verdict(&self) -> bool {
+    pub(crate) fn has_verdict(&self) -> bool {
         self.failures >= MAX_FAILURES
     }
 
     /// Returns why the check does not count as passing, if it does not.
-    pub(super) fn objection(&self) -> Option<String> {
+    pub(crate) fn objection(&self) -> Option<String> {
         let kind = if self.kind == CheckKind::Host { "host" } else { "job" };
         (self.has_verdict() || !self.has_passed).then(|| match &self.reason {
             Some(reason) => format!("its {kind} check fails ({reason})"),

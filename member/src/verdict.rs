@@ -1,0 +1,39 @@
+//! The outcome of a claim.
+
+use group::service::Run;
+use group::{BacklogFull, Ended, Name};
+use history::MessageId;
+use thiserror::Error;
+
+/// The log's verdict on a claim.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Verdict {
+    /// The caller is the only runner, by the claim with this id.
+    Won(MessageId),
+    /// Another caller was first, at this or another member.
+    Taken(Run),
+}
+
+/// The reasons why nobody was named. The caller must not do the work.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
+pub enum ClaimError {
+    /// The group has no fixed voters, so two parts of it could each name a runner.
+    #[error("running once needs a group with fixed voters: start every member with --voters N and --data-dir")]
+    NeedsVoters,
+    /// The claim was not confirmed in time.
+    #[error("no quorum confirmed the claim in time, so nothing was run")]
+    NoQuorum,
+    /// The claim of this member was first, but it has neither begun its run nor withdrawn.
+    #[error("{0} claimed the key first, but has not said whether it runs it, so nothing was run here")]
+    Undecided(Name),
+    /// The group remembers as many keys as it can, and all are recent.
+    #[error("the group has had too many keys within the last hour, so nothing was run")]
+    Full,
+    /// Too much waits for confirmation.
+    #[error(transparent)]
+    BacklogFull(#[from] BacklogFull),
+    /// The member has left.
+    #[error(transparent)]
+    Ended(#[from] Ended),
+}
