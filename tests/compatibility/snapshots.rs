@@ -8,7 +8,7 @@ use mesh_tests::places::{eventually, eventually_within};
 use mesh_tests::{PATIENCE, ports, program};
 use rustix::process::Signal;
 
-use crate::release::V0_1_1;
+use crate::release::{Release, V0_1_1};
 
 const NAMES: [&str; 3] = ["alice", "bob", "carol"];
 
@@ -21,19 +21,27 @@ const FIRST: &str = "only-in-a-snapshot";
 
 #[test]
 fn the_current_version_fetches_a_snapshot_from_a_release() {
-    V0_1_1.and_later().for_each(|release| replace_a_voter(&release.kv(), program::example("kv")));
+    V0_1_1.and_later().for_each(|release| replace_a_voter(release, &release.kv(), program::example("kv")));
 }
 
 #[test]
 fn a_release_fetches_a_snapshot_from_the_current_version() {
-    V0_1_1.and_later().for_each(|release| replace_a_voter(program::example("kv"), &release.kv()));
+    V0_1_1.and_later().for_each(|release| replace_a_voter(release, program::example("kv"), &release.kv()));
 }
 
 /// Replaces one of three `holder`s with an empty `newcomer`, whose directory then goes to a `holder` again.
-fn replace_a_voter(holder: &Path, newcomer: &Path) {
+fn replace_a_voter(release: Release, holder: &Path, newcomer: &Path) {
     let (home, ports) = (tempfile::tempdir().unwrap(), [(); 3].map(|()| ports::free()));
+    let released = release.kv();
     let start = |version, at: usize, keep_mib| Kv::start(version, home.path(), NAMES[at], ports[at], &ports, keep_mib);
-    let [alice, bob, carol] = [0, 1, 2].map(|at| start(holder, at, 1));
+    // A group that the current version founds has a level that keeps the release out.
+    let mut members = [0, 1, 2].map(|at| start(&released, at, 1));
+    if holder != released {
+        members.iter().for_each(|member| write(member, &["set founded 1".into()]));
+        members.iter().for_each(kill);
+        members = [0, 1, 2].map(|at| start(holder, at, 1));
+    }
+    let [alice, bob, carol] = members;
     write(&alice, &[format!("set first {FIRST}")]);
     for keys in (0..KEYS).collect::<Vec<_>>().chunks(20) {
         write(&alice, &keys.iter().map(|key| format!("set {key} {}", value(*key))).collect::<Vec<_>>());
