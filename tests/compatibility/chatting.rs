@@ -2,10 +2,14 @@
 
 use std::fs;
 
+use bytes::Bytes;
+use futures::{StreamExt as _, stream};
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, eventually_within, history, place_of, until_voters};
-use mesh_tests::{Cluster, Event, PATIENCE};
+use mesh_tests::{Cluster, PATIENCE};
+use node::{Config, Node};
 use serde_json::json;
+use transport::runtime;
 
 use crate::release::V0_1_0;
 
@@ -55,23 +59,30 @@ fn a_retraction_reaches_a_member_that_gets_its_snapshot_from_the_release() {
     mesh.start(mesh.through_first("alice")).ready();
     until_voters(&mesh, 2);
     let alice = mesh.peer("alice");
-    // Together these are more than a member keeps in memory.
-    for batch in 0..130 {
-        // Searching all earlier events for each batch would take longer than sending it.
-        let earlier = alice.count(|_| true);
-        (0..900).for_each(|_| alice.tell(json!({"do": "say", "text": "x"})));
-        alice.tell(json!({"do": "say", "text": batch.to_string(), "ref": batch}));
-        let reply = alice.wait_after(earlier, 6 * PATIENCE, "the reply", |event| event["ref"] == batch);
-        let is_confirmed = |event: &Event| event.is("confirmed") && event["id"] == reply["message"];
-        alice.wait_after(earlier, 6 * PATIENCE, "its confirmation", is_confirmed);
-    }
+    overflow_the_memory(&mesh);
+    place_of(alice, &alice.say("hello"));
     let password = alice.say("hunter2");
     place_of(alice, &alice.say("oops"));
     alice.ask(json!({"do": "retract", "message": password}));
     let bob = mesh.join("bob");
     eventually_within(6 * PATIENCE, "bob lacks the password", || {
         let entries = &bob.ask(json!({"do": "history", "last": 2}))["entries"];
-        entries[0]["text"] == "129" && entries[1]["text"] == "oops"
+        entries[0]["text"] == "hello" && entries[1]["text"] == "oops"
     });
     assert!(bob.ask(json!({"do": "history", "from": 1, "limit": 1}))["first"].as_u64() > Some(2), "it had a snapshot");
+}
+
+/// Appends more entries than a member keeps in memory. They are a program's own, which nobody has to print or parse.
+fn overflow_the_memory(mesh: &Cluster) {
+    let mut config = Config::new("filler".parse().unwrap());
+    (config.port, config.group) = (0, mesh.group().into());
+    config.leaders = vec![format!("127.0.0.1:{}", mesh.peer("old").port()).parse().unwrap()];
+    let fill = async {
+        let (filler, events) = Node::start(config).await.unwrap();
+        drop(events);
+        let appends = stream::iter(0..101_000).map(|_| filler.append(0, Bytes::new()));
+        appends.buffer_unordered(1_000).map(Result::unwrap).count().await;
+        filler.leave().await;
+    };
+    runtime::block_on(runtime::timeout(12 * PATIENCE, fill)).expect("the entries are confirmed");
 }
