@@ -127,6 +127,9 @@ fn replies_files_and_waiting_messages_keep_their_fields_and_codes() {
         mesh.start(mesh.through_first("carol").using(version)).ready();
         let alice = mesh.peer("alice");
         recording.shape("kept", alice.wait("the delivery", |event| event["state"] == "delivered").fields());
+        // A handover may be declined while the group is still taking carol back.
+        until_voters(&mesh, 3);
+        mesh.all_linked();
         recording.ask(alice, "step-down", json!({"do": "step-down", "name": "bob"}));
     });
 }
