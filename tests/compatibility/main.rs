@@ -8,6 +8,7 @@ mod debian;
 mod exchanging;
 mod jobs;
 mod json;
+mod levels;
 mod python;
 mod recording;
 mod release;
@@ -15,6 +16,7 @@ mod rolling;
 mod routes;
 mod services;
 mod snapshots;
+mod trio;
 mod variables;
 
 use std::fs;
