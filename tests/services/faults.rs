@@ -14,6 +14,8 @@ use tempfile::TempDir;
 
 use crate::trio::spawn;
 
+use crate::load::{Kind, Turn};
+
 pub(crate) const HOSTS: [&str; 5] = ["a", "b", "c", "d", "e"];
 
 /// The longest wait for a recovery. A member that fell often is held back for up to a minute.
@@ -29,6 +31,7 @@ pub(crate) struct Site {
     pub(crate) network: Network,
     pub(crate) hosts: &'static [&'static str],
     home: TempDir,
+    _turn: Turn,
 }
 
 /// The settings that differ from start to start.
@@ -86,7 +89,7 @@ impl Site {
                 .status
                 .success()
         );
-        Some(Self { network: Network::of(hosts.iter().copied())?, hosts, home })
+        Some(Self { network: Network::of(hosts.iter().copied())?, hosts, home, _turn: Kind::Heavy.wait() })
     }
 
     pub(crate) fn home(&self) -> &Path {

@@ -10,6 +10,7 @@ use mesh_tests::PATIENCE;
 use node::runtime::{block_on, timeout};
 use node::{Builder, Bytes, Config, Entry, Node, StateMachine, SubmitError, Unavailable};
 
+use crate::load::Kind;
 use crate::trio::{NAMES, Trio};
 
 pub(crate) fn builder(trio: &Trio, at: usize) -> Builder {
@@ -34,6 +35,7 @@ async fn found(trio: &Trio, stop_after: Duration) -> [Node; 3] {
 
 #[test]
 fn a_handover_waits_for_the_guard() {
+    let _turn = Kind::InProcess.wait();
     let trio = Trio::new();
     block_on(async {
         let [alice, bob, _carol] = found(&trio, Duration::from_secs(30)).await;
@@ -54,6 +56,7 @@ fn a_handover_waits_for_the_guard() {
 
 #[test]
 fn a_handler_that_blocks_keeps_its_lease_and_other_requests_are_served_elsewhere() {
+    let _turn = Kind::InProcess.wait();
     let trio = Trio::new();
     block_on(async {
         let [alice, bob, _carol] = found(&trio, Duration::ZERO).await;
@@ -98,6 +101,7 @@ impl StateMachine for Count {
 
 #[test]
 fn without_a_quorum_writes_are_not_applied_and_only_local_reads_answer() {
+    let _turn = Kind::InProcess.wait();
     let trio = Trio::new();
     block_on(async {
         let start = |at| builder(&trio, at).start_with(Count(0)).map(Result::unwrap);

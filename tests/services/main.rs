@@ -8,6 +8,7 @@ mod founding;
 mod jobs;
 mod library;
 mod linearizable;
+mod load;
 mod one_at_a_time;
 mod state;
 mod trio;

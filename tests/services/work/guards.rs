@@ -11,6 +11,7 @@ use node::runtime::{block_on, sleep};
 use node::{Builder, MemberWork, Node, WorkState};
 
 use crate::library::{builder, soon};
+use crate::load::Kind;
 use crate::trio::Trio;
 
 const INTERVAL: Duration = Duration::from_millis(200);
@@ -43,6 +44,7 @@ fn switched() -> (Arc<AtomicBool>, impl Fn() -> Result<(), &'static str> + Send 
 
 #[test]
 fn a_failing_closure_ends_the_guard_and_all_members_see_its_error() {
+    let _turn = Kind::InProcess.wait();
     for (kind, state) in [("host", WorkState::Barred), ("job", WorkState::Resting)] {
         let (trio, (is_failing, check)) = (Trio::new(), switched());
         block_on(async {
@@ -72,6 +74,7 @@ fn a_failing_closure_ends_the_guard_and_all_members_see_its_error() {
 
 #[test]
 fn a_closure_that_panics_or_blocks_bars_its_member_and_leaves_it_running() {
+    let _turn = Kind::InProcess.wait();
     let panics: fn() -> Result<(), String> = || panic!("a check's bug");
     let blocks = || {
         thread::sleep(INTERVAL * 3);
@@ -91,6 +94,7 @@ fn a_closure_that_panics_or_blocks_bars_its_member_and_leaves_it_running() {
 
 #[test]
 fn three_failures_or_panics_under_a_guard_give_the_work_to_another_member() {
+    let _turn = Kind::InProcess.wait();
     for (panics, why) in [(false, "its work failed (no database)"), (true, "its work panicked")] {
         let trio = Trio::new();
         block_on(async {
@@ -120,6 +124,7 @@ fn three_failures_or_panics_under_a_guard_give_the_work_to_another_member() {
 
 #[test]
 fn a_member_whose_wait_is_cancelled_has_no_work_any_more() {
+    let _turn = Kind::InProcess.wait();
     let trio = Trio::new();
     block_on(async {
         let [alice, bob, carol] = found(&trio, |it| it).await;
