@@ -149,7 +149,11 @@ fn a_status_has_every_link_and_null_for_what_is_not_measured() {
             "group": "ops", "id": ID, "name": "carol", "address": "localhost:8000", "fence": null,
             "links": links, "leader": null, "epoch": 4, "members": 3, "confirmed": 7, "unconfirmed": 2, "voters": 3, "quorum": false,
             "missing": ["dave"], "secrets": [{ "id": "aaaa-aaaa", "members": 2 }],
-            "barred": [{ "id": ID, "name": "eve" }], "mesh": [{ "name": "carol", "linked": [false, true] }]
+            "barred": [{ "id": ID, "name": "eve" }], "mesh": [{ "name": "carol", "linked": [false, true] }],
+            "work": {
+                "at": null, "since": null, "expected": false, "stalled": false, "down_s": 0, "why": null, "unproved": false,
+                "members": []
+            }
         }),
     );
 }

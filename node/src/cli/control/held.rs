@@ -14,8 +14,8 @@ use crate::cli::command::{CommandError, Held};
 use crate::platform::socket::has_peer_exited;
 use crate::{Claim, Leading, Node, Run, RunKey, RunState, Turn};
 
-/// The most clients that hold something or wait for it. They stay for long, and must leave room for questions.
-pub(super) const MAX_HOLDERS: usize = 256;
+/// The most clients that hold something or wait for it. They stay for long, so they have room of their own.
+const MAX_HOLDERS: usize = 256;
 
 /// The time from the end of a process's connections to its exit.
 const EXIT_TIME: Duration = Duration::from_millis(50);
@@ -35,6 +35,12 @@ struct Inner {
     has_told_loss: bool,
     turn: Option<Turn>,
     counted: Option<Holders>,
+}
+
+impl Holders {
+    pub(super) fn count(&self) -> usize {
+        Rc::strong_count(&self.0) - 1
+    }
 }
 
 impl Holdings {
@@ -83,7 +89,7 @@ impl Holdings {
     /// Returns false if there is no room for another holder.
     fn count_among(&self, holders: &Holders) -> bool {
         let counted = &mut self.0.borrow_mut().counted;
-        if Rc::strong_count(&holders.0) <= MAX_HOLDERS {
+        if holders.count() < MAX_HOLDERS {
             counted.get_or_insert_with(|| holders.clone());
         }
         counted.is_some()

@@ -11,13 +11,13 @@ use futures::{AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased}
 use transport::runtime::{UnixListener, UnixStream, sleep_until};
 
 use super::client::Client;
-use super::held::{Holders, MAX_HOLDERS};
+use super::held::Holders;
 use crate::Node;
 use crate::cli::command::json::{Wishes, error};
 use crate::platform::socket::Socket;
 
-/// The most clients at once. Those that hold a guard or a run leave room for questions.
-const MAX_CLIENTS: usize = MAX_HOLDERS + 64;
+/// The most clients at once, beside those that hold a guard or a run. They are programs of one user, who has few.
+const MAX_CLIENTS: usize = 32;
 
 /// The time between checks that the socket's file still exists.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -41,7 +41,9 @@ pub(super) async fn serve(
             accepted = transport::next_connection("a command", || listener.accept()).fuse() => Some(accepted),
         };
         match accepted {
-            Some((stream, _)) if clients.len() < MAX_CLIENTS => clients.push(attend(stream, &node, &holders, &closed)),
+            Some((stream, _)) if clients.len() < MAX_CLIENTS + holders.count() => {
+                clients.push(attend(stream, &node, &holders, &closed))
+            }
             Some((mut stream, _)) => {
                 let full = format!("{MAX_CLIENTS} programs ask this member already: end some of them");
                 // A new connection has room for one line.
