@@ -108,6 +108,7 @@ impl Own {
     /// Notes how a guard has ended. Work that fails after it has lost the lease is not to blame, unless the member is
     /// leaving: a program that fails and then leaves may be heard in the other order.
     pub(super) fn handle_guard_dropped(&mut self, is_current: bool, failure: Option<Failure>, now: Instant) {
+        self.wanted_at = self.wanted_at.max(is_current.then_some(now));
         match failure {
             Some(failure) if is_current || self.is_leaving => self.fail(failure, now),
             None if is_current && !self.has_failed_guard => self.record.succeed(),

@@ -68,6 +68,9 @@ impl Node {
     /// Records the exit code of a run whose [`Turn`] is gone, because its member has restarted meanwhile. `claim` is the
     /// turn's [id](Turn::id). Returns true if the group has confirmed that in time, and the key still belongs to that claim.
     pub async fn finish_run(&self, key: RunKey, claim: MessageId, code: u8) -> bool {
+        if self.call(|cx| cx.member.group().charter().is_none()).await != Ok(false) {
+            return false;
+        }
         let state = RunState::Finished(code);
         let is_confirmed =
             self.confirm_end(move |member, request| member.end_earlier_run((key, claim), state, request));

@@ -182,7 +182,7 @@ fn play(seed: u64, mutation: Option<Mutation>) {
 
 #[test]
 fn work_runs_on_a_healthy_member_or_everybody_says_why_not() {
-    play_all(&seeds(4), |seed| play(seed, None));
+    play_all(&seeds(16), |seed| play(seed, None));
 }
 
 #[test]
@@ -283,7 +283,7 @@ fn a_program_that_dies_beside_its_member_is_replaced_or_missed() {
 
 #[test]
 fn a_member_that_resumes_after_a_long_pause_is_a_candidate_again_at_once() {
-    play_all(&seeds(4), |seed| {
+    play_all(&seeds(16), |seed| {
         let mut site = Site::new(seed, &[job(), job(), witness()]);
         site.must_work_on(0, SECOND * 10);
         site.world.pause(site.hosts[0]);

@@ -62,7 +62,7 @@ fn play(seed: u64, mutation: Option<Mutation>) {
 
 #[test]
 fn no_pause_and_no_single_wrong_clock_repeats_a_key_or_locks_a_right_clock_out() {
-    play_all(&seeds(8), |seed| play(seed, None));
+    play_all(&seeds(40), |seed| play(seed, None));
 }
 
 #[test]

@@ -40,7 +40,7 @@ fn play(seed: u64, mutation: Option<Mutation>) {
 
 #[test]
 fn a_rollout_that_waits_for_each_host_never_costs_the_quorum() {
-    play_all(&seeds(4), |seed| play(seed, None));
+    play_all(&seeds(16), |seed| play(seed, None));
 }
 
 #[test]
