@@ -1,14 +1,19 @@
 //! All processes that a command has started, including those that left its process group.
 
+use std::collections::HashSet;
 use std::fs;
+use std::time::Duration;
 
 use rustix::io::Errno;
 use rustix::process::{self, Pid, Signal, WaitOptions, WaitStatus};
+use transport::clock::uptime;
 
 /// The processes of a command that descends from this process, which has no other children that matter.
 pub(super) struct Family {
     /// The command's first process, which leads its process group. Without it, only descendants are found.
     head: Option<Pid>,
+    /// The ids at which earlier searches found descendants. They may have been reused since.
+    seen: HashSet<Pid>,
     status: Option<WaitStatus>,
     has_used_terminal: bool,
 }
@@ -23,17 +28,29 @@ impl Family {
     pub(super) fn of(head: Option<u32>) -> Self {
         Self {
             head: head.and_then(|head| Pid::from_raw(head.try_into().ok()?)),
+            seen: HashSet::new(),
             status: None,
             has_used_terminal: false,
         }
     }
 
-    /// Sends a signal to each process once.
-    pub(super) fn signal(&self, signal: Signal) {
+    /// Sends signals to each process once. The search for those that have left the group ends at the uptime `until`.
+    ///
+    /// That search reads an entry for every process of the host, which can take a busy host longer than the stopping
+    /// time. So it begins with the likeliest ones, and signals each as soon as it is found.
+    pub(super) fn signal(&mut self, signals: &[Signal], until: Duration) {
         // A process that has ended meanwhile needs none.
-        let _ = self.head.map(|head| process::kill_process_group(head, signal));
-        let strays = descendants(process::getpid()).into_iter().filter(|process| Some(process.group) != self.head);
-        strays.for_each(|stray| _ = process::kill_process(stray.id, signal));
+        signals.iter().for_each(|signal| _ = self.head.map(|head| process::kill_process_group(head, *signal)));
+        let mut ids = all_ids();
+        let after_head = |id: &Pid| Pid::as_raw(Some(*id)).wrapping_sub(Pid::as_raw(self.head)).cast_unsigned();
+        ids.sort_by_key(|id| (!self.seen.contains(id), after_head(id)));
+        let all = ids.into_iter().take_while(|_| uptime() < until).filter_map(read);
+        for found in descendants_among(process::getpid(), all) {
+            self.seen.insert(found.id);
+            if Some(found.group) != self.head {
+                signals.iter().for_each(|signal| _ = process::kill_process(found.id, *signal));
+            }
+        }
     }
 
     /// Returns true if this process may not signal one of them.
@@ -89,16 +106,32 @@ pub(super) fn daemons() -> impl Iterator<Item = Pid> {
 
 /// Returns the descendants of a process, parents first. Without `/proc` there are none.
 pub(super) fn descendants(of: Pid) -> Vec<Process> {
-    let folders = fs::read_dir("/proc").into_iter().flatten().flatten();
-    let mut others: Vec<_> = folders.filter_map(|folder| parse(&fs::read(folder.path().join("stat")).ok()?)).collect();
-    let (mut found, mut parents) = (Vec::new(), vec![of]);
-    while let Some(parent) = parents.pop() {
-        for child in others.extract_if(.., |process| process.parent == parent) {
-            parents.push(child.id);
-            found.push(child);
+    descendants_among(of, all_ids().into_iter().filter_map(read)).collect()
+}
+
+/// Yields each descendant of a process as soon as it and its ancestors have appeared in `all`.
+fn descendants_among(of: Pid, all: impl Iterator<Item = Process>) -> impl Iterator<Item = Process> {
+    let (mut family, mut others) = (HashSet::from([of]), Vec::new());
+    all.flat_map(move |process| {
+        let mut found = Vec::new();
+        if family.contains(&process.parent) { &mut found } else { &mut others }.push(process);
+        let mut next = 0;
+        while let Some(&Process { id, .. }) = found.get(next) {
+            family.insert(id);
+            found.extend(others.extract_if(.., |other| other.parent == id));
+            next += 1;
         }
-    }
-    found
+        found
+    })
+}
+
+fn all_ids() -> Vec<Pid> {
+    let folders = fs::read_dir("/proc").into_iter().flatten().flatten();
+    folders.filter_map(|folder| Pid::from_raw(folder.file_name().to_str()?.parse().ok()?)).collect()
+}
+
+fn read(id: Pid) -> Option<Process> {
+    parse(&fs::read(format!("/proc/{}/stat", id.as_raw_nonzero())).ok()?)
 }
 
 /// Parses `/proc/PID/stat`.
@@ -128,5 +161,15 @@ mod tests {
         let [id, parent, group] = [70, 8, 9].map(|id| Pid::from_raw(id).expect("positive"));
         assert_eq!(parse(b"70 (a) S 1 2 \xff) S 8 9 9 0"), Some(Process { id, parent, group, session: 9 }));
         assert_eq!(parse(b"2 (kthreadd) S 0 0 0"), None);
+    }
+
+    #[test]
+    fn descendants_are_found_in_any_order_without_reading_further() {
+        let pid = |id| Pid::from_raw(id).expect("positive");
+        let process = |(id, parent)| Process { id: pid(id), parent: pid(parent), group: pid(id), session: 1 };
+        let mut all = [(3, 4), (9, 1), (4, 7), (7, 5), (8, 3), (10, 9)].map(process).into_iter();
+        let found: Vec<_> = descendants_among(pid(5), &mut all).take(4).map(|process| process.id).collect();
+        assert_eq!(found, [7, 4, 3, 8].map(pid));
+        assert_eq!(all.len(), 1);
     }
 }

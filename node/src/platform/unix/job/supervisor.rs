@@ -113,13 +113,12 @@ async fn cause(family: &mut Family, until: Duration) -> Cause {
 /// time if one of them cannot be killed.
 pub(super) async fn stop(family: &mut Family, kill_at: Duration) -> bool {
     if !family.reap() && uptime() < kill_at {
-        family.signal(Signal::TERM);
-        family.signal(Signal::CONT);
+        family.signal(&[Signal::TERM, Signal::CONT], kill_at);
     }
     while !family.reap() {
         let left = kill_at.saturating_sub(uptime());
         if left.is_zero() {
-            family.signal(Signal::KILL);
+            family.signal(&[Signal::KILL], Duration::MAX);
         }
         let overdue = uptime().saturating_sub(kill_at).min(MAX_NAP);
         if overdue == MAX_NAP && family.is_out_of_reach() {
