@@ -1,6 +1,6 @@
 //! Keeps the tests that load the machine apart from those whose members run in this process.
 //!
-//! Those members share two threads. Beside forty busy processes they would get too little time to keep a lease.
+//! Those members share two threads. Beside dozens of busy processes they would get too little time to keep a lease.
 
 use std::sync::{Condvar, Mutex};
 

@@ -22,8 +22,8 @@ use self::journal::{JOB, JOB_CHECK, Run};
 use crate::faults::{self, Fleet, Service, Site, Start};
 use crate::trio::query;
 
-/// The most groups that suffer side by side. They spend most of their time waiting.
-const MAX_GROUPS: usize = 10;
+/// The most groups that suffer side by side. They mostly wait, but more would starve their supervisors on two cores.
+const MAX_GROUPS: usize = 6;
 
 /// The time within which a healthy job must run after a fault: the promised 45 s, the longest timeout, lease and
 /// stopping time, and two broken hosts' time to a verdict.
