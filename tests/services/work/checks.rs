@@ -54,6 +54,20 @@ fn the_children_of_a_check_leave_neither_a_process_nor_a_zombie() {
 }
 
 #[test]
+fn a_check_that_is_still_starting_processes_at_its_deadline_leaves_none() {
+    let trio = Trio::new();
+    let check = "[ ! -e children ] || exec touch again; while :; do setsid sleep 60 & echo $! >>children; done";
+    let options = ["run", "--on-leader", "--check-interval", "0.2", "--host-check", check];
+    let alice = spawn("alice", trio.solo(&options).arg("--").args(STAYS));
+    eventually("the check has run again", || trio.path("again").exists());
+    let children = fs::read_to_string(trio.path("children")).unwrap();
+    let left: Vec<_> = children.lines().filter(|id| Path::new("/proc").join(id).exists()).collect();
+    assert_eq!(left, [""; 0]);
+    alice.signal(Signal::TERM);
+    alice.exit_code();
+}
+
+#[test]
 fn a_failing_host_check_moves_the_job_and_one_success_brings_it_back() {
     let trio = Trio::new();
     let check = r#"[ -n "$FOLKMOOT_GROUP" ] && [ -S "$FOLKMOOT_CONTROL" ] && [ ! -e "$FOLKMOOT_NAME.sick" ]"#;

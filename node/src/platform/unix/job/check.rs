@@ -73,7 +73,21 @@ fn read(stderr: &mut ChildStderr, output: &mut Vec<u8>) -> bool {
 
 /// Kills a check's process group. While its shell has not ended, also kills and returns that shell's descendants.
 fn kill(head: Pid, has_ended: bool) -> Vec<Pid> {
-    let found = if has_ended { Vec::new() } else { descendants(head) };
+    let found = if has_ended { Vec::new() } else { suspend(head) };
     let _ = process::kill_process_group(head, Signal::KILL);
-    found.into_iter().map(|found| found.id).filter(|id| process::kill_process(*id, Signal::KILL).is_ok()).collect()
+    found.into_iter().filter(|id| process::kill_process(*id, Signal::KILL).is_ok()).collect()
+}
+
+/// Suspends a shell and returns its descendants. While they run, they could start processes that the search misses.
+fn suspend(head: Pid) -> Vec<Pid> {
+    let _ = process::kill_process_group(head, Signal::STOP);
+    let mut found = Vec::new();
+    loop {
+        let new = descendants(head).into_iter().map(|process| process.id).filter(|id| !found.contains(id));
+        let new: Vec<_> = new.filter(|id| process::kill_process(*id, Signal::STOP).is_ok()).collect();
+        if new.is_empty() {
+            return found;
+        }
+        found.extend(new);
+    }
 }
