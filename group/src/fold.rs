@@ -112,9 +112,9 @@ impl Fold {
         self.state.keys.as_ref().map_or_else(|| self.state.runs.get(key), |keys| keys.get(key))
     }
 
-    /// Returns true if the run of a key is known to have begun, or `None` at level 1, which does not record that.
+    /// Returns true if the run of a key is known to have begun, or `None` if it was claimed at level 1.
     pub(crate) fn has_begun(&self, key: RunKey) -> Option<bool> {
-        self.state.keys.as_ref().map(|keys| keys.has_begun(key))
+        self.state.keys.as_ref()?.has_begun(key)
     }
 
     /// Applies the next decided entries, from the place `index` on. Returns the proposals that changed.

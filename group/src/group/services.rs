@@ -64,6 +64,11 @@ impl Group {
         self.engine.voting.fold().level()
     }
 
+    /// Returns true if this member has bound itself to a higher level than that of the confirmed log.
+    pub fn is_upgrading(&self) -> bool {
+        self.level() < self.engine.gate.upgrade.own().bound
+    }
+
     /// Returns true if a reachable peer of a group with fixed voters runs version 0.1.1.
     pub fn is_older(&self, peer: PeerId) -> bool {
         self.charter().is_some() && peer != self.me().id && self.engine.gate.upgrade.is_older(peer)
@@ -172,7 +177,8 @@ impl Group {
         self.put(&Step::Begin { key, claim }, now)
     }
 
-    /// Returns true if the run of a key is known to have begun, or `None` at level 1, which does not record that.
+    /// Returns true if the run of a key is known to have begun, or `None` if it was claimed at level 1, which does not
+    /// record that.
     pub fn has_begun(&self, key: RunKey) -> Option<bool> {
         self.engine.voting.fold().has_begun(key)
     }

@@ -167,6 +167,8 @@ impl Claims {
                     return Err(ClaimError::NoQuorum);
                 }
                 Stage::New | Stage::Dating(_) if is_late => return Err(ClaimError::NoQuorum),
+                // Otherwise the first claims of a new group would get only the guarantees of level 1.
+                Stage::New if group.is_upgrading() => return Ok(None),
                 Stage::New if group.level() < Level::TWO => Stage::Confirming(group.claim(key, now)?),
                 Stage::New => {
                     self.surveys += 1;
@@ -210,8 +212,8 @@ impl Claims {
     }
 }
 
-/// Returns true if another claim's run will not be withdrawn for lack of time. At level 1 that is a guess: a withdrawal
-/// would be among the unconfirmed entries.
+/// Returns true if another claim's run will not be withdrawn for lack of time. For a claim of level 1 that is a guess: a
+/// withdrawal would be among the unconfirmed entries.
 fn is_settled(run: &Run, key: RunKey, watched_since: Instant, group: &Group, now: Now) -> bool {
     let guess = || group.unconfirmed() == 0 || watched_since + LINGER <= now.instant;
     run.state != RunState::Running || group.has_begun(key).unwrap_or_else(guess)

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use group::Timestamp;
-use group::service::{Level, Run, RunKey, RunState};
+use group::service::{Run, RunKey, RunState};
 use history::{MessageId, Regime};
 use overlay::PeerId;
 
@@ -66,10 +66,10 @@ impl Claims {
     ///
     /// # Errors
     ///
-    /// At level 2, it is told of a run whose claim has not won.
-    pub fn note_taken(&mut self, run: &Run, level: Level) -> Verdict {
+    /// It is told of a run whose claim has not won, although that claim was confirmed at level 2, which records beginnings.
+    pub fn note_taken(&mut self, run: &Run, records_beginning: bool) -> Verdict {
         self.taken += 1;
-        if level >= Level::TWO && run.state == RunState::Running && !self.entries.contains(&run.claim) {
+        if records_beginning && run.state == RunState::Running && !self.entries.contains(&run.claim) {
             return Err(format!("honest verdicts: a claim has lost to {run:?}, which has not won"));
         }
         Ok(())

@@ -35,12 +35,13 @@ struct Key {
     born: Timestamp,
     /// True if it may be much older than it seems.
     is_reborn: bool,
-    has_begun: bool,
+    /// `None` if its claim was confirmed at level 1, whose log does not say.
+    has_begun: Option<bool>,
 }
 
 impl Key {
     fn undated(run: Run, index: u64) -> Self {
-        Self { run, index, born: UNBORN, is_reborn: true, has_begun: true }
+        Self { run, index, born: UNBORN, is_reborn: true, has_begun: None }
     }
 
     fn age(&self, now: Timestamp) -> Duration {
@@ -62,22 +63,24 @@ impl Keys {
     pub(crate) fn apply(&mut self, index: u64, id: MessageId, step: Step) {
         let run = |runner, since| Run { claim: id, runner, since, state: RunState::Running };
         match step {
-            // It was on its way when the level rose.
-            Step::Claim { key, runner, at } => self.insert(key, Key::undated(run(runner, at), index)),
+            // It was on its way when the level rose. Its member learns that first, and so reports the beginning.
+            Step::Claim { key, runner, at } => {
+                self.insert(key, Key { has_begun: Some(false), ..Key::undated(run(runner, at), index) });
+            }
             Step::TimedClaim { key, runner, at, time } => {
                 self.pass_time(time);
                 if !self.0.contains_key(&key) && self.make_room(time) {
                     let run = run(runner, at);
-                    self.insert(key, Key { run, index, born: time.late, is_reborn: false, has_begun: false });
+                    self.insert(key, Key { run, index, born: time.late, is_reborn: false, has_begun: Some(false) });
                 }
             }
             Step::Begin { key, claim } => {
                 if let Some(held) = self.held_by(key, claim) {
-                    held.has_begun = true;
+                    held.has_begun = Some(true);
                 }
             }
             Step::End { key, claim, state } => match (self.held_by(key, claim), state) {
-                (Some(held), Some(state)) => (held.run.state, held.has_begun) = (state, true),
+                (Some(held), Some(state)) => (held.run.state, held.has_begun) = (state, Some(true)),
                 (Some(_), None) => _ = self.0.remove(&key),
                 (None, _) => {}
             },
@@ -88,8 +91,8 @@ impl Keys {
         self.0.get(&key).map(|key| &key.run)
     }
 
-    pub(crate) fn has_begun(&self, key: RunKey) -> bool {
-        self.0.get(&key).is_some_and(|key| key.has_begun)
+    pub(crate) fn has_begun(&self, key: RunKey) -> Option<bool> {
+        self.0.get(&key).map_or(Some(false), |key| key.has_begun)
     }
 
     /// Dates the keys that seem to come from the future, and forgets the expired ones. A claim can land long after its
@@ -224,6 +227,19 @@ mod tests {
         assert!((0..MAX_KEYS).all(|key| !record.claim(key, &[NEXT_YEAR])));
         assert!(record.claim("later", &[NEXT_YEAR + MIN_AGE]));
         assert!(!record.claim(2, &[NEXT_YEAR + MIN_AGE]) && record.claim(0, &[NEXT_YEAR + MIN_AGE]));
+    }
+
+    #[test]
+    fn a_claim_from_level_1_is_not_taken_for_a_run_that_has_begun() {
+        let [before, during] = ["before", "during"].map(|key| key.parse().unwrap());
+        let claim = |key| Step::Claim { key, runner: "alice".parse().unwrap(), at: at(NOW) };
+        let mut runs = Runs::default();
+        runs.apply(id(1), claim(before));
+        let mut keys = Keys::inherit(runs);
+        keys.apply(2, id(2), claim(during));
+        assert_eq!([before, during].map(|key| keys.has_begun(key)), [None, Some(false)]);
+        keys.apply(3, id(3), Step::Begin { key: during, claim: id(2) });
+        assert_eq!(keys.has_begun(during), Some(true));
     }
 
     #[test]

@@ -60,8 +60,8 @@ impl Driver<'_> {
     pub(super) fn handle_verdict(&mut self, claim: u64, verdict: &Result<Verdict, ClaimError>) {
         let Some(key) = self.process.application.claims.remove(&claim) else { self.fail("answers a claim twice") };
         if let Ok(Verdict::Taken(run)) = verdict {
-            let level = self.group().level();
-            let is_true = self.invariants().claims.note_taken(run, level);
+            let records_beginning = self.group().has_begun(key).is_some();
+            let is_true = self.invariants().claims.note_taken(run, records_beginning);
             self.check(is_true);
         }
         if let Ok(Verdict::Won(id)) = *verdict {
