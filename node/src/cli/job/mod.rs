@@ -59,6 +59,7 @@ impl Supervised {
         signals: &mut Signals,
     ) -> Result<Option<u8>, Failure> {
         let (job, mut line) = (self.job, Line::<Report>::new(self.stream));
+        let mut stopped_under = None;
         loop {
             let guard = select_biased! {
                 () = signals.next() => return Ok(Some(0)),
@@ -66,13 +67,17 @@ impl Supervised {
                 guard = node.leading().fuse() => guard,
             };
             let Ok(guard) = guard else { return Ok(None) };
+            if stopped_under == Some(guard.fence()) {
+                // The job was stopped although its lease went on, as when this process is slow to extend the deadline.
+                let _ = node.forfeit(guard).await;
+                continue;
+            }
             let began = Instant::now();
             line.send(&start(&job, &guard, &node, socket)).await;
             match Attendant::new(&node, &guard, job.stop_after).attend(&mut line, signals).await? {
                 End::Signalled(code) => return Ok(Some(code)),
                 End::Ended(_, Cause::Stopped) => {
-                    // The supervisor's deadline may pass while the lease holds, if this process was slow to extend it.
-                    let _ = node.forfeit(guard).await;
+                    stopped_under = Some(guard.fence());
                     continue;
                 }
                 End::Ended(code, cause) => {
