@@ -9,7 +9,7 @@ use super::socket::UnixStream;
 fn refusal() -> io::Error {
     io::Error::new(
         io::ErrorKind::Unsupported,
-        "jobs and checks need Linux or macOS, so run this on another member of the group",
+        "checks and jobs need Linux or macOS, so run this on another member of the group",
     )
 }
 
