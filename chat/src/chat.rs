@@ -1,57 +1,33 @@
 //! The chat of one member: its parts, and the ways between them.
 
+mod commands;
+mod hooks;
 mod inspect;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use group::{Event, LeftReason, Name, Now, Private, Timestamp};
 use history::MessageId;
 use overlay::{PeerId, decode};
-use tracing::debug;
+use tracing::{debug, warn};
 
+use crate::action::{Action, Actions, Notice};
+use crate::alerts::Alerts;
 use crate::annotation::Annotation;
-use crate::fact::{Access, Fact, Receipt, Seat};
-use crate::facts::{BUCKETS, Facts, Full};
+use crate::fact::{Fact, Later, Receipt};
+use crate::facts::{Change, Facts};
 use crate::feed::{Feed, Verdict};
-use crate::gossip::Gossip;
-use crate::guests::SecretTag;
-use crate::id::{FileId, Person, Token};
-use crate::mailbox::{Attempt, KeepError, Kept, KeptState, Letter, Mailbox};
-use crate::message::Message;
+use crate::id::{FileId, Person};
+use crate::inbox::Inbox;
+use crate::mailbox::{Kept, KeptState, Mailbox};
+use crate::message::{Message, TAG_CHAT};
 use crate::people::{Known, People, Role};
-use crate::record::{Record, encode};
+use crate::record::Record;
+use crate::uploads::Uploads;
 
 /// The longest URL of a page, in bytes.
 const MAX_URL_BYTES: usize = 2048;
-
-/// Something for the driver to do.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum Action {
-    /// Send these bytes to peers, in an envelope with [`TAG_CHAT`](crate::TAG_CHAT).
-    Send(Vec<PeerId>, Vec<u8>),
-    /// Put this on the disk, if there is one.
-    Store(Record),
-    /// Tell the application.
-    Notify(Notice),
-}
-
-/// News for the application.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum Notice {
-    /// A message is retracted.
-    Retracted(MessageId),
-    /// Every message that brought a file is retracted.
-    Withdrawn(FileId),
-    /// A private message is delivered or has expired, or an attempt to deliver it has failed.
-    Kept(Kept),
-    /// The guests or their tokens have changed.
-    Guests,
-    /// The members that serve a page have changed.
-    Pages,
-}
 
 /// The chat of one member. After each input, the driver takes all of [`poll_action`](Self::poll_action) and
 /// [`poll_deliveries`](Self::poll_deliveries), and waits until [`poll_timeout`](Self::poll_timeout) at most.
@@ -59,72 +35,84 @@ pub enum Notice {
 pub struct Chat {
     me: PeerId,
     facts: Facts,
-    gossip: Gossip,
     feed: Feed,
     people: People,
     mailbox: Mailbox,
+    inbox: Inbox,
+    uploads: Uploads,
+    alerts: Alerts,
     /// True if a waiting message may have become due.
     has_mail: bool,
     pages: BTreeMap<PeerId, String>,
-    actions: VecDeque<Action>,
+    actions: Actions,
 }
 
 impl Chat {
     /// Creates the chat of a member from the records of its earlier runs, in the order in which they were stored.
-    pub fn new(me: PeerId, records: Vec<Record>, now: Instant) -> Self {
-        let (mut facts, mut people, mut mailbox) = (Facts::default(), People::default(), Mailbox::default());
+    pub fn new(me: PeerId, mut records: Vec<Record>, now: Instant) -> Self {
+        let (feed, people, mailbox, inbox, uploads, alerts, pages, actions) = Default::default();
+        let facts = Facts::new();
+        let mut chat =
+            Self { me, facts, feed, people, mailbox, inbox, uploads, alerts, has_mail: false, pages, actions };
+        let mut interrupted = Vec::new();
+        // Version 0.1.1 may have stored a generation of guests before the revocations that it follows from.
+        records.sort_by_key(|record| record.kind == Record::ACCESS);
         for Record { kind, key, value } in records {
-            let value = value.unwrap_or_default();
+            // What a record implies was done when it was stored.
+            let (value, done) = (value.unwrap_or_default(), &mut Actions::default());
             let restored = match &*kind {
-                Record::MESSAGE | Record::ACCESS => decode(&key).map(|fact| _ = facts.insert(&fact)),
-                Record::PERSON => decode(&value).map(|known| people.restore(known)),
-                Record::KEPT => decode(&value).map(|letter| _ = mailbox.add(letter, now)),
+                Record::MESSAGE | Record::ACCESS => decode(&key).map(|fact| _ = chat.facts.learn(&fact, done, now)),
+                Record::LATER => decode(&key).map(|fact| _ = chat.facts.learn_later(&fact, done, now)),
+                Record::PERSON => decode(&value).map(|known| chat.actions.store(chat.people.restore(key, known))),
+                Record::KEPT => decode(&value).map(|letter| chat.mailbox.add(letter, now)),
+                Record::UNSEEN => decode(&value).map(|unseen| chat.inbox.restore(unseen, now)),
+                Record::UPLOAD => decode(&[key, value].concat()).map(|upload| interrupted.push(upload)),
                 _ => Ok(()),
             };
-            restored.unwrap_or_else(|error| tracing::warn!(kind, %error, "a stored record of the chat is damaged"));
+            restored.unwrap_or_else(|error| warn!(kind, %error, "a stored record of the chat is damaged"));
+            chat.facts.forget_changes();
         }
-        let (gossip, feed, pages, actions) = Default::default();
-        Self { me, facts, gossip, feed, people, mailbox, has_mail: false, pages, actions }
+        chat.unseen().iter().for_each(|private| chat.handle_private(private, me));
+        interrupted.into_iter().for_each(|(number, file)| chat.close_upload(number, file, false, now));
+        chat.settle(now);
+        chat
     }
 
     // Inputs from the group.
 
     /// Greets a peer that has the chat's features. Call it again whenever messages to the peer may have been lost.
     pub fn handle_contact(&mut self, peer: PeerId, now: Instant) {
-        self.gossip.handle_contact(peer, now);
-        self.send_facts(vec![peer], self.facts.greeting());
-        self.send(vec![peer], &Gossip::digest(&self.facts, true));
+        self.facts.handle_contact(peer, &mut self.actions, now);
         if let Some(url) = self.pages.get(&self.me) {
-            self.send(vec![peer], &Message::Page(url.clone()));
+            self.actions.send(vec![peer], TAG_CHAT, &Message::<Fact>::Page(url.clone()));
         }
+    }
+
+    /// Goes with [`handle_contact`](Self::handle_contact) for a peer that is newer than version 0.1.1.
+    pub fn handle_later_contact(&mut self, peer: PeerId, now: Instant) {
+        self.facts.handle_later_contact(peer, &mut self.actions, now);
     }
 
     /// Notes that a peer is unreachable.
     pub fn handle_lost(&mut self, peer: PeerId) {
-        self.gossip.handle_lost(peer);
+        self.facts.handle_lost(peer);
         if self.pages.remove(&peer).is_some() {
-            self.notify(Notice::Pages);
+            self.actions.notify(Notice::Pages);
         }
     }
 
     /// Handles the content of an envelope from a reachable peer.
     pub fn handle_message(&mut self, from: PeerId, content: &[u8], now: Instant) {
         match decode(content) {
-            Ok(Message::Facts(facts)) => {
-                if facts.iter().fold(false, |is_news, fact| self.learn(fact, now) | is_news) {
-                    self.send(vec![from], &Gossip::digest(&self.facts, false));
-                }
-            }
-            Ok(Message::Digest { digest, asks }) if digest.len() == BUCKETS => {
-                let wanted = self.gossip.handle_digest(from, digest, &self.facts, now);
-                self.send_facts(vec![from], wanted);
-                if asks {
-                    self.send(vec![from], &Gossip::digest(&self.facts, false));
-                }
-            }
             Ok(Message::Page(url)) if is_page(&url) => self.note_page(from, url),
-            invalid => debug!(%from, ?invalid, "not a message of the chat"),
+            Ok(message) => self.with_facts(now, |facts, actions| facts.handle_message(from, message, actions, now)),
+            Err(error) => debug!(%from, %error, "not a message of the chat"),
         }
+    }
+
+    /// Handles the content of an envelope with [`TAG_LATER_FACTS`](crate::TAG_LATER_FACTS).
+    pub fn handle_later_message(&mut self, from: PeerId, content: &[u8], now: Instant) {
+        self.with_facts(now, |facts, actions| facts.handle_later_message(from, content, actions, now));
     }
 
     /// Takes the annotation of a message, before any event about that message.
@@ -132,21 +120,31 @@ impl Chat {
         self.feed.handle_annotation(message, annotation);
     }
 
-    /// Notes that somebody is in the chat. A user who is a guest gets that role here.
+    /// Notes that somebody is in the chat. A user who is a guest gets that role here, or when the facts say so.
     pub fn handle_joined(&mut self, id: PeerId, name: Name, role: Role, now: Timestamp) {
-        let role =
-            if role == Role::User && self.facts.guests().seat(Person::of(id)).is_some() { Role::Guest } else { role };
-        let records = self.people.handle_joined(Known { id, name, role, seen: now, said_goodbye: false });
-        self.store(records);
+        let mut known = Known { id, name, role, seen: now, said_goodbye: false };
+        known.review_role(|id| self.is_guest(Person::of(id)));
+        self.actions.store(self.people.handle_joined(known));
         self.mailbox.retry();
         self.has_mail = true;
+    }
+
+    /// Takes all members that the group has removed.
+    pub fn handle_removed(&mut self, members: impl IntoIterator<Item = PeerId>) {
+        self.people.set_removed(members.into_iter().collect());
     }
 
     /// Follows an event on its way to the readers. Events about messages need this only where
     /// [`concerns`](Self::concerns) says so.
     pub fn handle_event(&mut self, event: &Event, now: Now) -> Verdict {
         let records = match event {
-            Event::Message(message) => return self.feed.handle_message(message.id, &self.facts),
+            Event::Message(message) => {
+                let verdict = self.feed.handle_message(message.id, self.facts.hidden());
+                if let Verdict::Annotate(Annotation { key: Some((Person::HOOK, key)), .. }) = verdict {
+                    self.alerts.handle_message(message, key, now);
+                }
+                return verdict;
+            }
             Event::Confirmed { id, .. } | Event::Unconfirmed { id, .. } => {
                 let is_confirmed = matches!(event, Event::Confirmed { .. });
                 if let Some(repeat) = is_confirmed.then(|| self.feed.handle_confirmed(*id)).flatten() {
@@ -155,11 +153,20 @@ impl Chat {
                 return if self.feed.was_dropped(*id) { Verdict::Drop } else { Verdict::Pass };
             }
             Event::Renamed { id, to, .. } => self.people.handle_renamed(*id, to.clone()),
+            Event::Private(private) => {
+                self.handle_private(private, self.me);
+                Vec::new()
+            }
             Event::Left { id, reason, .. } => self.people.handle_left(*id, *reason == LeftReason::Left, now.wall),
             _ => Vec::new(),
         };
-        self.store(records);
+        self.actions.store(records);
         Verdict::Pass
+    }
+
+    /// Notes a private message to a user of this member, who may want to reply to it.
+    pub fn handle_private(&mut self, private: &Private, reader: PeerId) {
+        self.inbox.note_arrival(private, Person::of(reader));
     }
 
     /// Takes the outcome of a private message, which may be one from [`poll_deliveries`](Self::poll_deliveries).
@@ -170,8 +177,8 @@ impl Chat {
 
     /// Does the work that is due. An early call changes nothing.
     pub fn handle_timeout(&mut self, now: Now) {
-        let differing = self.gossip.handle_timeout(&self.facts, now.instant);
-        self.send(differing, &Gossip::digest(&self.facts, true));
+        self.facts.handle_timeout(&mut self.actions, now.instant);
+        self.actions.store(self.inbox.handle_timeout(now));
         if self.mailbox.handle_timeout(now) {
             self.mailbox.retry();
             self.has_mail = true;
@@ -180,12 +187,12 @@ impl Chat {
 
     /// Returns the next moment at which work is due.
     pub fn poll_timeout(&self) -> Option<Instant> {
-        self.gossip.poll_timeout().into_iter().chain(self.mailbox.poll_timeout()).min()
+        [self.facts.poll_timeout(), self.mailbox.poll_timeout(), self.inbox.poll_timeout()].into_iter().flatten().min()
     }
 
     /// Returns the next thing to do.
     pub fn poll_action(&mut self) -> Option<Action> {
-        self.actions.pop_front()
+        self.actions.pop()
     }
 
     /// Returns the waiting messages to send now. `next_id` gives out ids of this run's private messages.
@@ -198,159 +205,81 @@ impl Chat {
         self.mailbox.poll(&self.people, next_id)
     }
 
-    // Commands of the application.
-
-    /// Retracts a message, whose author the caller has checked.
-    ///
-    /// # Errors
-    ///
-    /// There is no room for another retraction.
-    pub fn retract(&mut self, id: MessageId, annotation: &Annotation, now: Instant) -> Result<Receipt, Full> {
-        self.add(Fact::Retracted(id, annotation.key), now)
-    }
-
-    /// Records the file of a message, so that members delete it once the message is retracted.
-    pub fn attach(&mut self, file: FileId, id: MessageId, annotation: &Annotation, now: Instant) -> Receipt {
-        self.publish(Fact::Attached(file, id, annotation.key), now)
-    }
-
-    /// Takes a private message, under an id of this run, that waits for as long as its recipient is away.
-    ///
-    /// # Errors
-    ///
-    /// See [`KeepError`].
-    pub fn keep(&mut self, id: MessageId, from: PeerId, to: &str, text: String, now: Now) -> Result<Kept, KeepError> {
-        group::text::check(&text)?;
-        let from = (from, self.people.get(from).ok_or(group::Ended)?.name.clone());
-        let to = self.people.find(to).ok_or_else(|| KeepError::Unknown(to.into()))?.clone();
-        let letter = Letter { id, from, to, text, sent_at: now.wall, sent_as: Some(id), attempt: Attempt::Due };
-        let (record, kept) = (letter.record(), letter.kept(KeptState::Waiting));
-        self.mailbox.add(letter, now.instant)?;
-        self.store([record]);
-        self.has_mail = true;
-        Ok(kept)
-    }
-
-    /// Tells the other members where this one serves the page.
-    pub fn serve_page(&mut self, url: String) {
-        self.send(self.gossip.peers().collect(), &Message::Page(url.clone()));
-        self.note_page(self.me, url);
-    }
-
-    /// Takes the secrets that this member accepts, the one in use first. Dropping one revokes the URLs issued under it.
-    pub fn set_secrets(&mut self, secrets: Vec<SecretTag>, now: Instant) {
-        self.facts.set_secrets(secrets).into_iter().for_each(|revocation| _ = self.publish(revocation, now));
-        self.notify(Notice::Guests);
-    }
-
-    /// Adopts the token of a URL from before guests belonged to the group. That is void if the URL was ever replaced.
-    pub fn adopt_link(&mut self, token: Token, now: Instant) {
-        if !self.guests().knows_link(token) {
-            self.publish(Fact::Access(0, Access::Link(token, self.guests().secret())), now);
-        }
-    }
-
-    /// Makes a random token that of a guest URL. If it `replaces` the others, they are revoked with all their guests.
-    pub fn issue_link(&mut self, token: Token, replaces: bool, now: Instant) -> Receipt {
-        let generation = self.guests().generation().saturating_add(replaces.into());
-        self.publish(Fact::Access(generation, Access::Link(token, self.guests().secret())), now)
-    }
-
-    /// Makes a random token that of a new guest of this member, who came by the URL with the token `link`.
-    ///
-    /// # Errors
-    ///
-    /// There is no room for another guest.
-    pub fn enrol(&mut self, token: Token, link: Token, name: Name, now: Instant) -> Result<Receipt, Full> {
-        let seat = Seat { digest: token.digest(), version: 0, link, name, home: self.me };
-        self.add(Fact::Access(self.guests().generation(), Access::Guest(seat)), now)
-    }
-
-    /// Records that this member serves a guest under a name. The member that did so before lets the guest go.
-    pub fn host(&mut self, person: Person, name: Name, now: Instant) -> Option<Receipt> {
-        let former = self.guests().seat(person).filter(|seat| seat.home != self.me || seat.name != name)?;
-        let seat = Seat { version: former.version.saturating_add(1), name, home: self.me, ..*former };
-        Some(self.publish(Fact::Access(self.guests().generation(), Access::Guest(seat)), now))
-    }
-
-    /// Revokes a guest's token.
-    pub fn revoke(&mut self, person: Person, now: Instant) -> Receipt {
-        self.publish(Fact::Access(self.guests().generation(), Access::GuestRevoked(person)), now)
-    }
-
     // The ways between the parts.
 
-    fn add(&mut self, fact: Fact, now: Instant) -> Result<Receipt, Full> {
-        self.facts.check_room(&fact, 1)?;
-        Ok(self.publish(fact, now))
-    }
-
     fn publish(&mut self, fact: Fact, now: Instant) -> Receipt {
-        let receipt = Facts::receipt(&fact);
-        if self.learn(&fact, now) {
-            self.send_facts(self.gossip.peers().collect(), vec![fact]);
-        }
-        receipt
+        self.with_facts(now, |facts, actions| facts.publish(fact, actions, now))
     }
 
-    /// Takes a fact from anywhere. Returns true if it is news.
-    fn learn(&mut self, fact: &Fact, now: Instant) -> bool {
-        let Some(obsolete) = self.facts.insert(fact) else { return false };
-        self.store(obsolete.iter().map(|fact| fact.record(false)).chain([fact.record(true)]));
-        self.gossip.schedule(now);
-        let files = match *fact {
-            Fact::Retracted(id, key) => {
-                let ids: BTreeSet<_> = key.into_iter().flat_map(|key| self.feed.aliases(key)).chain([id]).collect();
-                ids.into_iter().for_each(|id| self.notify(Notice::Retracted(id)));
-                self.facts.files_of(id, key).collect()
+    fn publish_later(&mut self, later: &Later, now: Instant) -> Receipt {
+        self.with_facts(now, |facts, actions| facts.publish_later(later, actions, now))
+    }
+
+    fn with_facts<T>(&mut self, now: Instant, change: impl FnOnce(&mut Facts, &mut Actions) -> T) -> T {
+        let result = change(&mut self.facts, &mut self.actions);
+        self.settle(now);
+        result
+    }
+
+    /// Lets the other parts follow what new facts have changed.
+    fn settle(&mut self, now: Instant) {
+        let changes = self.facts.settle(&mut self.actions, now);
+        if changes.contains(&Change::Guests) {
+            let guests = self.facts.guests();
+            let is_guest = |id| guests.seat(Person::of(id)).is_some();
+            self.actions.store([self.people.review_roles(is_guest), self.mailbox.review_roles(is_guest)].concat());
+            self.actions.notify(Notice::Guests);
+        }
+        for change in changes {
+            match change {
+                Change::Retracted((id, key), by) => {
+                    let ids: BTreeSet<_> = key.into_iter().flat_map(|key| self.feed.aliases(key)).chain([id]).collect();
+                    for id in ids {
+                        by.iter().for_each(|by| self.actions.notify(Notice::TakenDown(id, by.clone())));
+                        self.actions.notify(Notice::Retracted(id));
+                    }
+                }
+                Change::File(file) => self.review_file(file),
+                Change::GuestRemoved(guest) => {
+                    let retracted = self.mailbox.retract(guest);
+                    self.report(retracted);
+                }
+                Change::Topic => {
+                    self.facts.topic().into_iter().for_each(|topic| self.actions.notify(Notice::Topic(topic.clone())));
+                }
+                Change::Guests => {}
             }
-            Fact::Attached(file, ..) => vec![file],
-            Fact::Repeated(..) => Vec::new(),
-            Fact::Access(..) => {
-                self.notify(Notice::Guests);
-                Vec::new()
-            }
-        };
-        let withdrawn = files.into_iter().filter(|file| self.facts.is_withdrawn(*file));
-        self.actions.extend(withdrawn.map(|file| Action::Notify(Notice::Withdrawn(file))));
-        true
+        }
+    }
+
+    fn review_file(&mut self, file: FileId) {
+        if self.is_withdrawn(file) && !self.uploads.holds(file) {
+            self.actions.notify(Notice::Withdrawn(file));
+        }
+    }
+
+    /// Ends an upload that was stored. If it has failed, its copies go, unless a message or another upload needs them.
+    fn close_upload(&mut self, number: u64, file: FileId, is_announced: bool, now: Instant) {
+        self.actions.store([Record::delete(Record::UPLOAD, &number)]);
+        if !is_announced && !self.uploads.holds(file) && self.bringers(file).is_empty() {
+            self.publish_later(&Later::Abandoned(file, number), now);
+        }
+        self.review_file(file);
     }
 
     fn report(&mut self, outcomes: impl IntoIterator<Item = Kept>) {
         for kept in outcomes {
             if kept.state != KeptState::Waiting {
-                self.store([Record::delete(Record::KEPT, &kept.id)]);
+                self.actions.store([Record::delete(Record::KEPT, &kept.id)]);
                 self.has_mail = true;
             }
-            self.notify(Notice::Kept(kept));
+            self.actions.notify(Notice::Kept(kept));
         }
     }
 
     fn note_page(&mut self, peer: PeerId, url: String) {
         if self.pages.insert(peer, url.clone()) != Some(url) {
-            self.notify(Notice::Pages);
-        }
-    }
-
-    fn send_facts(&mut self, to: Vec<PeerId>, facts: Vec<Fact>) {
-        // Even a bucket that a peer has filled on purpose must fit into messages.
-        facts.chunks(2048).for_each(|facts| self.send(to.clone(), &Message::Facts(facts.to_vec())));
-    }
-
-    fn send(&mut self, to: Vec<PeerId>, message: &Message) {
-        if !to.is_empty() {
-            self.actions.push_back(Action::Send(to, encode(message)));
-        }
-    }
-
-    fn store(&mut self, records: impl IntoIterator<Item = Record>) {
-        self.actions.extend(records.into_iter().map(Action::Store));
-    }
-
-    fn notify(&mut self, notice: Notice) {
-        let action = Action::Notify(notice);
-        if self.actions.back() != Some(&action) {
-            self.actions.push_back(action);
+            self.actions.notify(Notice::Pages);
         }
     }
 }

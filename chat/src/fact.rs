@@ -1,19 +1,21 @@
 //! The facts that members pass on to each other. The order of the variants is part of the protocol.
 
-use group::Name;
+use group::{Name, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
 use crate::annotation::Key;
-use crate::id::{FileId, Person, Token};
+use crate::hooks::Hook;
+use crate::id::{FileId, HookId, Person, Token};
 use crate::record::{Record, encode};
+use crate::topic::Topic;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) enum Fact {
     /// The author has retracted a message, and with it every repeat that has its key.
     Retracted(MessageId, Option<Key>),
-    /// Several messages have this key, and this one was confirmed first.
+    /// Several messages have this key, and this one was confirmed first. [Revocations](crate::revocations) have this form too.
     Repeated(Key, MessageId),
     /// A message brings a file, which can go once all such messages are retracted.
     Attached(FileId, MessageId, Option<Key>),
@@ -45,18 +47,74 @@ pub(crate) struct Seat {
     pub(crate) home: PeerId,
 }
 
+/// The longest later fact, in bytes. A message of 2,048 of them stays within the limit of a frame.
+const MAX_LATER_BYTES: usize = 480;
+
+/// A fact that version 0.1.1 does not know: an encoded [`Later`], or a kind from a future version. Members store it and
+/// pass it on either way.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) struct LaterFact(Box<[u8]>);
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Later {
+    /// A fact about a message, for which version 0.1.1 has no room.
+    Overflow(Fact),
+    /// The member of this name has retracted somebody else's message.
+    TakenDown(MessageId, Option<Key>, Name),
+    /// A guest has sent a file.
+    GuestFile(Person, Sent),
+    /// The member of this name has removed a guest, which retracts the guest's files and waiting messages.
+    GuestRemoved(Person, Name),
+    /// An upload was stored but never announced. The number tells attempts apart.
+    Abandoned(FileId, u64),
+    Hook(HookId, Hook),
+    HookRevoked(HookId),
+    /// It replaces every lesser one.
+    Topic(Topic),
+}
+
+/// A file with the message that brings it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) struct Sent {
+    pub(crate) file: FileId,
+    pub(crate) message: MessageId,
+    pub(crate) key: Option<Key>,
+    pub(crate) size: u64,
+    pub(crate) sent_at: Timestamp,
+}
+
 /// Names a change, for the question of [who has it](crate::Chat::has_reached).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Receipt(pub(crate) usize);
+pub struct Receipt {
+    /// The bucket of its fact for version 0.1.1, if there is one.
+    pub(crate) released: Option<usize>,
+    /// The bucket of its later fact, if there is one.
+    pub(crate) later: Option<usize>,
+}
 
 impl Fact {
-    pub(crate) fn hash(&self) -> u64 {
-        u64::from_be_bytes(*blake3::hash(&encode(self)).as_bytes().first_chunk().expect("a hash has 32 bytes"))
-    }
-
     pub(crate) fn record(&self, is_kept: bool) -> Record {
         let kind = if matches!(self, Self::Access(..)) { Record::ACCESS } else { Record::MESSAGE };
         if is_kept { Record::put(kind, self, &()) } else { Record::delete(kind, self) }
+    }
+}
+
+impl LaterFact {
+    pub(crate) fn new(later: &Later) -> Self {
+        Self(encode(later).into())
+    }
+
+    /// Returns its meaning, if this version knows the kind.
+    pub(crate) fn read(&self) -> Option<Later> {
+        overlay::decode(&self.0).ok()
+    }
+
+    pub(crate) fn is_within_limit(&self) -> bool {
+        self.0.len() <= MAX_LATER_BYTES
+    }
+
+    pub(crate) fn record(&self, is_kept: bool) -> Record {
+        if is_kept { Record::put(Record::LATER, self, &()) } else { Record::delete(Record::LATER, self) }
     }
 }
 

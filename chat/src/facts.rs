@@ -1,184 +1,341 @@
-//! The set of facts. Members that have taken the same facts, in any order, have the same set.
+//! The two sets of facts, and what follows from them. Members that have taken the same facts, in any order, agree.
+//!
+//! The *released* set is that of version 0.1.1, whose kinds and size are fixed. The *later* set takes everything else.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::ops::Range;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Instant;
 
-use history::MessageId;
-use thiserror::Error;
+use group::Name;
+use overlay::{PeerId, decode};
+use tracing::debug;
 
-use crate::annotation::Key;
-use crate::fact::{Access, Fact, Receipt};
+use crate::action::Actions;
+use crate::fact::{Access, Fact, Later, LaterFact, Receipt};
+use crate::gossip::Gossip;
 use crate::guests::{Guests, SecretTag};
-use crate::id::FileId;
+use crate::hidden::{Hidden, Keyed};
+use crate::hooks::Hooks;
+use crate::id::{FileId, MessageKey, Person, Token};
+use crate::limits::{Full, MAX_GUESTS, ratio};
+use crate::message::{Message, TAG_CHAT, TAG_LATER_FACTS};
+use crate::revocations::Revocations;
+use crate::topic::Topic;
 
-/// The number of parts that members compare, so that a small difference does not cost the whole set.
-pub(crate) const BUCKETS: usize = 64;
+/// The number of buckets of each set. The later one has more, because it has no limit.
+const BUCKETS: (usize, usize) = (64, 256);
 
-/// The most facts about messages to which a member adds its own. It takes twice as many from others, so that members who
-/// filled the last places at the same time still agree.
+/// The most facts about messages that a member adds to the released set. It takes twice as many from others, so that
+/// members who filled the last places at the same time still agree.
 const MAX_MESSAGE_FACTS: usize = 100_000;
 
-/// The same for the guests who have joined since the URL was last replaced.
-const MAX_GUESTS: usize = 10_000;
+/// The most revocations, and the most facts about URLs, that go with each greeting.
+const MAX_URGENT: usize = 256;
 
-/// The number of latest facts that go with each greeting. They cover the messages that a newcomer is about to show.
-const LATEST: usize = 256;
-
-/// The sum of the hashes in each bucket.
-pub(crate) type Digest = Vec<u64>;
-
-/// The group has recorded as much as it can.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
-#[non_exhaustive]
-pub enum Full {
-    /// There is no room for another retraction or file.
-    #[error("the group has recorded {MAX_MESSAGE_FACTS} retractions and files, and takes no more")]
-    Messages,
-    /// There is no room for another guest.
-    #[error("{MAX_GUESTS} guests have used this URL: a member can replace it with @web new")]
+/// Something that a new fact has changed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Change {
+    /// A message is retracted, by the member of this name unless by its author.
+    Retracted(Keyed, Option<Name>),
+    /// A file may be withdrawn by now.
+    File(FileId),
     Guests,
+    GuestRemoved(Person),
+    Topic,
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct Facts {
-    buckets: Vec<BTreeSet<Fact>>,
-    digest: Digest,
-    latest: VecDeque<Fact>,
+    released: Gossip<Fact>,
+    later: Gossip<LaterFact>,
+    /// The number of released facts about messages.
     message_facts: usize,
-    retracted: BTreeSet<MessageId>,
-    retracted_keys: BTreeSet<Key>,
-    /// The message that stays of those with the same key. Histories that merge may name several, and the least wins.
-    originals: BTreeMap<Key, MessageId>,
-    attached: BTreeMap<FileId, Vec<(MessageId, Option<Key>)>>,
+    hidden: Hidden,
     guests: Arc<Guests>,
-}
-
-impl Default for Facts {
-    fn default() -> Self {
-        Self {
-            buckets: vec![BTreeSet::new(); BUCKETS],
-            digest: vec![0; BUCKETS],
-            latest: VecDeque::new(),
-            message_facts: 0,
-            retracted: BTreeSet::new(),
-            retracted_keys: BTreeSet::new(),
-            originals: BTreeMap::new(),
-            attached: BTreeMap::new(),
-            guests: Arc::default(),
-        }
-    }
+    revocations: Revocations,
+    /// The removed guests, each with the name of the member that removed them.
+    removed: BTreeMap<Person, Name>,
+    /// The removed guests who may have files that are not retracted yet.
+    to_clear: BTreeSet<Person>,
+    hooks: Hooks,
+    topic: Option<Topic>,
+    changes: Vec<Change>,
 }
 
 impl Facts {
-    /// Takes a fact. If it is news, returns the facts that it has made obsolete.
-    pub(crate) fn insert(&mut self, fact: &Fact) -> Option<Vec<Fact>> {
-        let is_obsolete =
-            matches!(fact, Fact::Access(generation, access) if self.guests.supersedes(*generation, access));
-        if is_obsolete || self.check_room(fact, 2).is_err() || self.buckets[Self::receipt(fact).0].contains(fact) {
-            return None;
+    pub(crate) fn new() -> Self {
+        let (released, later) = (Gossip::new(TAG_CHAT, BUCKETS.0), Gossip::new(TAG_LATER_FACTS, BUCKETS.1));
+        let (message_facts, hidden, guests, revocations, removed, to_clear, hooks, topic, changes) = Default::default();
+        Self { released, later, message_facts, hidden, guests, revocations, removed, to_clear, hooks, topic, changes }
+    }
+
+    // Peers.
+
+    pub(crate) fn handle_contact(&mut self, peer: PeerId, actions: &mut Actions, now: Instant) {
+        let urgent = self.revocations.facts().take(MAX_URGENT).chain(self.guests.link_facts().take(MAX_URGENT));
+        self.released.handle_contact(peer, urgent, actions, now);
+    }
+
+    pub(crate) fn handle_later_contact(&mut self, peer: PeerId, actions: &mut Actions, now: Instant) {
+        self.later.handle_contact(peer, std::iter::empty(), actions, now);
+    }
+
+    pub(crate) fn handle_lost(&mut self, peer: PeerId) {
+        self.released.handle_lost(peer);
+        self.later.handle_lost(peer);
+    }
+
+    pub(crate) fn handle_message(&mut self, from: PeerId, message: Message<Fact>, actions: &mut Actions, now: Instant) {
+        match message {
+            Message::Facts(facts) => {
+                let is_news = facts.iter().fold(false, |is_news, fact| self.learn(fact, actions, now) | is_news);
+                self.released.handle_facts(from, &facts, is_news, actions);
+            }
+            Message::Digest { digest, asks } => self.released.handle_digest(from, (digest, asks), actions, now),
+            Message::Page(_) => {}
         }
-        let obsolete = self.index(fact.clone());
-        obsolete.iter().chain([fact]).for_each(|fact| self.toggle(fact));
-        self.message_facts += usize::from(!matches!(fact, Fact::Access(..)));
-        self.latest.push_back(fact.clone());
-        if self.latest.len() > LATEST {
-            self.latest.pop_front();
+    }
+
+    pub(crate) fn handle_later_message(&mut self, from: PeerId, content: &[u8], actions: &mut Actions, now: Instant) {
+        match decode(content) {
+            Ok(Message::Facts(facts)) => {
+                let is_news = facts.iter().fold(false, |is_news, fact| self.learn_later(fact, actions, now) | is_news);
+                self.later.handle_facts(from, &facts, is_news, actions);
+            }
+            Ok(Message::Digest { digest, asks }) => self.later.handle_digest(from, (digest, asks), actions, now),
+            invalid => debug!(%from, ?invalid, "not a message about facts"),
         }
-        Some(obsolete)
+    }
+
+    pub(crate) fn handle_timeout(&mut self, actions: &mut Actions, now: Instant) {
+        self.released.handle_timeout(actions, now);
+        self.later.handle_timeout(actions, now);
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
+        self.released.poll_timeout().into_iter().chain(self.later.poll_timeout()).min()
+    }
+
+    // New facts.
+
+    /// Takes a released fact from anywhere. Returns true if it is news.
+    pub(crate) fn learn(&mut self, fact: &Fact, actions: &mut Actions, now: Instant) -> bool {
+        match fact {
+            Fact::Access(generation, access) if self.guests.supersedes(*generation, access) => return false,
+            Fact::Access(generation, _) if !self.revocations.accepts(*generation) => return false,
+            Fact::Access(..) if self.check_room(fact, 2).is_err() => return false,
+            Fact::Access(..) => {}
+            _ if self.message_facts < 2 * MAX_MESSAGE_FACTS => {}
+            _ => {
+                // It is kept all the same, but the digest that the sender would get has not changed.
+                self.learn_later(&LaterFact::new(&Later::Overflow(fact.clone())), actions, now);
+                return false;
+            }
+        }
+        let is_news = self.released.insert(fact, now);
+        if is_news {
+            self.message_facts += usize::from(!matches!(fact, Fact::Access(..)));
+            let obsolete = self.index(fact.clone());
+            obsolete.iter().for_each(|fact| self.released.remove(fact));
+            actions.store(obsolete.iter().map(|fact| fact.record(false)).chain([fact.record(true)]));
+        }
+        is_news
+    }
+
+    /// Takes a later fact from anywhere. Returns true if it is news.
+    pub(crate) fn learn_later(&mut self, fact: &LaterFact, actions: &mut Actions, now: Instant) -> bool {
+        let later = fact.read();
+        let is_superseded = matches!(&later, Some(Later::Topic(topic)) if Some(topic) < self.topic.as_ref());
+        let is_news = fact.is_within_limit() && !is_superseded && self.later.insert(fact, now);
+        if is_news {
+            let obsolete = later.and_then(|later| self.index_later(later)).as_ref().map(LaterFact::new);
+            obsolete.iter().for_each(|fact| self.later.remove(fact));
+            actions.store(obsolete.iter().map(|fact| fact.record(false)).chain([fact.record(true)]));
+        }
+        is_news
+    }
+
+    /// Adds a fact of this member's. One about a message goes into the later set once the released one is full.
+    pub(crate) fn publish(&mut self, fact: Fact, actions: &mut Actions, now: Instant) -> Receipt {
+        if self.message_facts >= MAX_MESSAGE_FACTS && !matches!(fact, Fact::Access(..)) {
+            return self.publish_later(&Later::Overflow(fact), actions, now);
+        }
+        let receipt = Receipt { released: Some(self.released.bucket_of(&fact)), later: None };
+        if self.learn(&fact, actions, now) {
+            self.released.broadcast(&[fact], actions);
+        }
+        receipt
+    }
+
+    pub(crate) fn publish_later(&mut self, later: &Later, actions: &mut Actions, now: Instant) -> Receipt {
+        let fact = LaterFact::new(later);
+        let receipt = Receipt { released: None, later: Some(self.later.bucket_of(&fact)) };
+        if self.learn_later(&fact, actions, now) {
+            self.later.broadcast(&[fact], actions);
+        }
+        receipt
+    }
+
+    /// Retracts somebody else's message. The later fact goes first, so that readers hear at once who has done that.
+    pub(crate) fn take_down(&mut self, (id, key): Keyed, by: Name, actions: &mut Actions, now: Instant) -> Receipt {
+        let later = self.publish_later(&Later::TakenDown(id, key, by), actions, now).later;
+        Receipt { later, ..self.publish(Fact::Retracted(id, key), actions, now) }
+    }
+
+    /// Replaces the guest URL by one with a random token.
+    pub(crate) fn replace_link(&mut self, token: Token, actions: &mut Actions, now: Instant) -> Receipt {
+        let key = MessageKey(*token.digest().first_chunk().expect("a hash has 32 bytes"));
+        let revocation = self.revocations.create(key);
+        let generation = self.revocations.generation().max(self.guests.generation().saturating_add(1));
+        let link = Fact::Access(generation, Access::Link(token, self.guests.secret()));
+        let (receipt, both) =
+            (Receipt { released: Some(self.released.bucket_of(&link)), later: None }, [revocation, link]);
+        // They go in one message. With only the first a peer would issue a URL of its own, and with only the second it could
+        // not judge this one.
+        both.iter().for_each(|fact| _ = self.learn(fact, actions, now));
+        self.released.broadcast(&both, actions);
+        receipt
     }
 
     /// See [`Guests::set_secrets`].
-    pub(crate) fn set_secrets(&mut self, secrets: Vec<SecretTag>) -> Vec<Fact> {
-        Arc::make_mut(&mut self.guests).set_secrets(secrets)
+    pub(crate) fn set_secrets(&mut self, secrets: Vec<SecretTag>, actions: &mut Actions, now: Instant) {
+        for revocation in Arc::make_mut(&mut self.guests).set_secrets(secrets) {
+            self.publish(revocation, actions, now);
+        }
+        self.changes.push(Change::Guests);
     }
 
-    /// Checks a fact against `times` its limit. There is always room to revoke what is known.
+    /// Publishes the facts that follow from the others, and returns what has changed since the last call.
+    pub(crate) fn settle(&mut self, actions: &mut Actions, now: Instant) -> Vec<Change> {
+        if self.revocations.generation() > self.guests.generation() {
+            // Any fact of that generation voids the earlier ones, also at members of version 0.1.1.
+            self.publish(
+                Fact::Access(self.revocations.generation(), Access::LinkRevoked(Token([0; 16]))),
+                actions,
+                now,
+            );
+        }
+        while let Some(guest) = self.to_clear.pop_first() {
+            for message in self.hidden.messages_with_files(guest) {
+                self.take_down(message, self.removed[&guest].clone(), actions, now);
+            }
+        }
+        std::mem::take(&mut self.changes)
+    }
+
+    pub(crate) fn forget_changes(&mut self) {
+        self.changes.clear();
+    }
+
+    // What is known.
+
+    /// Checks a fact about guests against `times` its limit. There is always room to revoke what is known.
     pub(crate) fn check_room(&self, fact: &Fact, times: usize) -> Result<(), Full> {
         let has_room = match fact {
-            Fact::Access(generation, _) if *generation > self.guests.generation() => return Ok(()),
-            Fact::Access(_, Access::Guest(seat)) if self.guests.seat(seat.person()).is_some() => return Ok(()),
+            Fact::Access(generation, _) if *generation > self.guests.generation() => true,
+            Fact::Access(_, Access::Guest(seat)) if self.guests.seat(seat.person()).is_some() => true,
             Fact::Access(_, Access::Guest(_) | Access::Link(..)) => self.guests.len() < times * MAX_GUESTS,
-            Fact::Access(..) => self.len() - self.message_facts < 4 * MAX_GUESTS,
-            _ => return self.check_message_room(times),
+            _ => self.released.len() - self.message_facts < 4 * MAX_GUESTS,
         };
         has_room.then_some(()).ok_or(Full::Guests)
     }
 
-    pub(crate) fn check_message_room(&self, times: usize) -> Result<(), Full> {
-        (self.message_facts < times * MAX_MESSAGE_FACTS).then_some(()).ok_or(Full::Messages)
-    }
-
-    pub(crate) fn receipt(fact: &Fact) -> Receipt {
-        Receipt((fact.hash() % BUCKETS as u64) as usize)
-    }
-
-    pub(crate) fn digest(&self) -> &Digest {
-        &self.digest
-    }
-
-    pub(crate) fn bucket(&self, number: usize) -> &BTreeSet<Fact> {
-        &self.buckets[number]
-    }
-
-    /// Returns the facts that a peer should have before it shows a message or admits a guest.
-    pub(crate) fn greeting(&self) -> Vec<Fact> {
-        self.guests.link_facts().take(LATEST).chain(self.latest.iter().cloned()).collect()
+    pub(crate) fn hidden(&self) -> &Hidden {
+        &self.hidden
     }
 
     pub(crate) fn guests(&self) -> &Arc<Guests> {
         &self.guests
     }
 
-    pub(crate) fn is_retracted(&self, id: MessageId, key: Option<Key>) -> bool {
-        self.retracted.contains(&id) || key.is_some_and(|key| self.retracted_keys.contains(&key))
+    pub(crate) fn hooks(&self) -> &Hooks {
+        &self.hooks
     }
 
-    /// Returns true if a message is retracted or a repeat.
-    pub(crate) fn hides(&self, id: MessageId, key: Option<Key>) -> bool {
-        self.is_retracted(id, key) || key.and_then(|key| self.originals.get(&key)).is_some_and(|first| *first != id)
+    pub(crate) fn topic(&self) -> Option<&Topic> {
+        self.topic.as_ref()
     }
 
-    pub(crate) fn retracts_any(&self, ids: Range<MessageId>) -> bool {
-        self.retracted.range(ids).next().is_some()
+    pub(crate) fn is_removed(&self, guest: Person) -> bool {
+        self.removed.contains_key(&guest)
     }
 
-    /// Returns true if every message that brought a file is retracted.
-    pub(crate) fn is_withdrawn(&self, file: FileId) -> bool {
-        self.attached.get(&file).is_some_and(|all| all.iter().all(|(id, key)| self.is_retracted(*id, *key)))
+    pub(crate) fn peers(&self) -> impl Iterator<Item = PeerId> {
+        self.released.peers()
     }
 
-    /// Returns the files that a message or one of its repeats brought.
-    pub(crate) fn files_of(&self, message: MessageId, key: Option<Key>) -> impl Iterator<Item = FileId> {
-        let brings = move |(id, other): &(MessageId, Option<Key>)| *id == message || key.is_some() && *other == key;
-        self.attached.iter().filter(move |(_, all)| all.iter().any(brings)).map(|(file, _)| *file)
+    pub(crate) fn lacks_facts_of(&self, peer: PeerId) -> bool {
+        self.released.lacks_facts_of(peer) || self.later.lacks_facts_of(peer)
     }
 
-    fn len(&self) -> usize {
-        self.buckets.iter().map(BTreeSet::len).sum()
+    /// Returns true if a peer has a change, or `None` if it is too old ever to get it.
+    pub(crate) fn has_reached(&self, peer: PeerId, Receipt { released, later }: Receipt) -> Option<bool> {
+        let released = released.map(|bucket| self.released.has_reached(peer, bucket));
+        let later = later.filter(|_| self.later.has_peer(peer)).map(|bucket| self.later.has_reached(peer, bucket));
+        released.into_iter().chain(later).reduce(|one, other| one && other)
     }
 
+    /// Returns the part of the released set's room that is used, if any peer depends on that set alone.
+    pub(crate) fn released_usage(&self) -> Option<f64> {
+        self.peers().any(|peer| !self.later.has_peer(peer)).then(|| ratio(self.message_facts, MAX_MESSAGE_FACTS))
+    }
+
+    /// Applies a fact. Returns those that it makes obsolete.
     fn index(&mut self, fact: Fact) -> Vec<Fact> {
         match fact {
-            Fact::Retracted(id, key) => {
-                self.retracted.insert(id);
-                self.retracted_keys.extend(key);
+            // A member that takes a message down publishes this fact too.
+            Fact::Retracted(id, key) if self.hidden.has_retraction((id, key)) => {}
+            Fact::Retracted(id, key) => self.index_retraction((id, key), None),
+            Fact::Repeated(..) if self.revocations.add(&fact) => {}
+            Fact::Repeated(key, id) => self.hidden.note_original(key, id),
+            Fact::Attached(file, id, key) => {
+                self.hidden.attach(file, (id, key));
+                self.note_file(file, key.map(|(author, _)| author));
             }
-            Fact::Repeated(key, id) => {
-                _ = self.originals.entry(key).and_modify(|old| *old = id.min(*old)).or_insert(id)
+            Fact::Access(generation, access) => {
+                self.changes.push(Change::Guests);
+                return Arc::make_mut(&mut self.guests).apply(generation, access);
             }
-            Fact::Attached(file, id, key) => self.attached.entry(file).or_default().push((id, key)),
-            Fact::Access(generation, access) => return Arc::make_mut(&mut self.guests).apply(generation, access),
         }
         Vec::new()
     }
 
-    /// Adds a fact to its bucket, or removes it if it is there.
-    fn toggle(&mut self, fact: &Fact) {
-        let Receipt(number) = Self::receipt(fact);
-        self.digest[number] ^= fact.hash();
-        if !self.buckets[number].remove(fact) {
-            self.buckets[number].insert(fact.clone());
+    /// Applies a later fact. Returns the one that it makes obsolete.
+    fn index_later(&mut self, later: Later) -> Option<Later> {
+        match later {
+            Later::Topic(topic) => {
+                self.changes.push(Change::Topic);
+                return self.topic.replace(topic).map(Later::Topic);
+            }
+            Later::Hook(id, hook) => self.hooks.add(id, hook),
+            Later::HookRevoked(id) => self.hooks.revoke(id),
+            Later::Overflow(Fact::Access(..)) => {}
+            Later::Overflow(fact) => _ = self.index(fact),
+            Later::TakenDown(id, key, by) => self.index_retraction((id, key), Some(by)),
+            Later::GuestFile(guest, sent) => {
+                self.hidden.attach_for(guest, sent);
+                self.note_file(sent.file, Some(guest));
+            }
+            Later::GuestRemoved(guest, by) => {
+                self.removed.entry(guest).or_insert(by);
+                self.to_clear.insert(guest);
+                self.changes.push(Change::GuestRemoved(guest));
+            }
+            Later::Abandoned(file, _) => {
+                self.hidden.abandon(file);
+                self.note_file(file, None);
+            }
         }
+        None
+    }
+
+    fn index_retraction(&mut self, message: Keyed, by: Option<Name>) {
+        self.changes.push(Change::Retracted(message, by));
+        self.changes.extend(self.hidden.retract(message).into_iter().map(Change::File));
+    }
+
+    fn note_file(&mut self, file: FileId, author: Option<Person>) {
+        self.to_clear.extend(author.filter(|author| self.removed.contains_key(author)));
+        self.changes.push(Change::File(file));
     }
 }

@@ -7,7 +7,7 @@ use history::MessageId;
 
 use crate::annotation::{Annotation, Key};
 use crate::fact::Fact;
-use crate::facts::Facts;
+use crate::hidden::Hidden;
 
 /// The most annotations in memory: one for each message among the 100,000 entries that a member without a disk keeps.
 const MAX_ANNOTATIONS: usize = 50_000;
@@ -55,10 +55,10 @@ impl Feed {
         }
     }
 
-    pub(crate) fn handle_message(&mut self, id: MessageId, facts: &Facts) -> Verdict {
+    pub(crate) fn handle_message(&mut self, id: MessageId, hidden: &Hidden) -> Verdict {
         let key = self.key(id);
         let copies = key.and_then(|key| self.keys.get_mut(&key));
-        if facts.hides(id, key) || copies.is_some_and(|copies| *copies.shown.get_or_insert(id) != id) {
+        if hidden.hides((id, key)) || copies.is_some_and(|copies| *copies.shown.get_or_insert(id) != id) {
             return Verdict::Drop;
         }
         self.annotations.get(&id).cloned().map_or(Verdict::Pass, Verdict::Annotate)

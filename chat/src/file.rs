@@ -19,6 +19,12 @@ pub const CHUNK_BYTES: usize = 64 * 1024;
 /// The number of members that keep each file, if as many have room.
 pub const COPIES: usize = 3;
 
+/// The least that a file counts against a quota, which therefore bounds their number too.
+const MIN_CHARGE: u64 = 16 * 1024;
+
+/// The longest extension that a shortened name keeps, in characters and with its dot.
+const MAX_EXTENSION_CHARS: usize = 16;
+
 /// The longest name of a file, in characters.
 const MAX_NAME_CHARS: usize = 120;
 
@@ -70,6 +76,11 @@ pub fn size(bytes: u64) -> String {
     }
 }
 
+/// Returns the bytes that a file of this size counts against a quota.
+pub fn charge(size: u64) -> u64 {
+    size.max(MIN_CHARGE)
+}
+
 /// The name of a file, without directories, leading dots or invisible characters. Names from peers are cleaned too.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(from = "String")]
@@ -86,8 +97,14 @@ impl From<String> for FileName {
     fn from(given: String) -> Self {
         let last = given.rsplit(['/', '\\']).next().unwrap_or_default();
         let visible = last.chars().filter(|c| !group::text::acts_unseen(*c) && !group::text::is_unseen(*c));
-        let name: String = visible.skip_while(|c| *c == '.' || c.is_whitespace()).take(MAX_NAME_CHARS).collect();
-        Self(if name.is_empty() { "file".into() } else { name })
+        let mut name: Vec<char> = visible.skip_while(|c| *c == '.' || c.is_whitespace()).collect();
+        if name.len() > MAX_NAME_CHARS {
+            // The first dot near the end also keeps a double extension such as `.tar.gz`.
+            let tail = &name[name.len() - MAX_EXTENSION_CHARS..];
+            let extension = tail.iter().skip_while(|c| **c != '.').count();
+            name.drain(MAX_NAME_CHARS - extension..name.len() - extension);
+        }
+        Self(if name.is_empty() { "file".into() } else { name.into_iter().collect() })
     }
 }
 
@@ -250,6 +267,14 @@ mod tests {
         {
             let decoded: FileName = overlay::decode(&overlay::encode(given).unwrap()).unwrap();
             assert_eq!(decoded.as_str(), name);
+        }
+    }
+
+    #[test]
+    fn a_long_name_keeps_its_extension() {
+        for extension in [".jpeg", ".tar.gz", ""] {
+            let name = FileName::from("é".repeat(200) + extension);
+            assert_eq!(name.as_str(), "é".repeat(MAX_NAME_CHARS - extension.len()) + extension);
         }
     }
 

@@ -1,6 +1,7 @@
 //! The guests of a group and the tokens that admit them, as they follow from the facts.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use group::Name;
 use overlay::PeerId;
@@ -17,10 +18,17 @@ pub struct Guests {
     generation: u64,
     links: BTreeSet<(Token, SecretTag)>,
     revoked_links: BTreeSet<Token>,
-    seats: BTreeMap<Person, Seat>,
-    revoked: BTreeSet<Person>,
+    /// The guests by their first byte. Each change is made to a copy, which shares all other parts with the original.
+    parts: BTreeMap<u8, Arc<Part>>,
+    seat_count: usize,
     /// The secrets that this member accepts, the one in use first. It honours no URL that was issued under another.
     secrets: Vec<SecretTag>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Part {
+    seats: BTreeMap<Person, Seat>,
+    revoked: BTreeSet<Person>,
 }
 
 /// Somebody with a valid token.
@@ -50,13 +58,14 @@ impl Guests {
         if self.valid_links().any(|link| link.matches(token)) {
             return Some(Bearer::Newcomer);
         }
-        let seat = self.seats.get(&token.person()).filter(|seat| seat.digest == token.digest())?;
+        let seat = self.seat(token.person()).filter(|seat| seat.digest == token.digest())?;
         self.get(seat.person()).map(Bearer::Guest)
     }
 
     /// Returns a guest, unless their access is revoked.
     pub fn get(&self, person: Person) -> Option<Guest> {
-        let Seat { link, name, home, .. } = self.seats.get(&person).filter(|_| !self.revoked.contains(&person))?;
+        let part = self.parts.get(&person.0[0]).filter(|part| !part.revoked.contains(&person))?;
+        let Seat { link, name, home, .. } = part.seats.get(&person)?;
         self.valid_links().any(|valid| valid == *link).then(|| Guest { person, name: name.clone(), home: *home })
     }
 
@@ -75,11 +84,11 @@ impl Guests {
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.links.len() + self.seats.len()
+        self.links.len() + self.seat_count
     }
 
     pub(crate) fn seat(&self, person: Person) -> Option<&Seat> {
-        self.seats.get(&person)
+        self.parts.get(&person.0[0])?.seats.get(&person)
     }
 
     pub(crate) fn secret(&self) -> SecretTag {
@@ -106,7 +115,7 @@ impl Guests {
 
     /// Returns true if a later fact has made this one obsolete.
     pub(crate) fn supersedes(&self, generation: u64, access: &Access) -> bool {
-        let is_earlier = matches!(access, Access::Guest(seat) if self.seats.get(&seat.person()) > Some(seat));
+        let is_earlier = matches!(access, Access::Guest(seat) if self.seat(seat.person()) > Some(seat));
         generation < self.generation || generation == self.generation && is_earlier
     }
 
@@ -117,19 +126,26 @@ impl Guests {
             let next = Self { generation, secrets: self.secrets.clone(), ..Self::default() };
             let former = std::mem::replace(self, next);
             obsolete.extend(former.link_facts());
-            let guests = former.seats.into_values().map(Access::Guest);
-            let guests = guests.chain(former.revoked.into_iter().map(Access::GuestRevoked));
-            obsolete.extend(guests.map(|access| Fact::Access(former.generation, access)));
+            for Part { seats, revoked } in former.parts.into_values().map(Arc::unwrap_or_clone) {
+                let guests =
+                    seats.into_values().map(Access::Guest).chain(revoked.into_iter().map(Access::GuestRevoked));
+                obsolete.extend(guests.map(|access| Fact::Access(former.generation, access)));
+            }
         }
         match access {
             Access::Link(token, secret) => _ = self.links.insert((token, secret)),
             Access::LinkRevoked(token) => _ = self.revoked_links.insert(token),
-            Access::GuestRevoked(person) => _ = self.revoked.insert(person),
+            Access::GuestRevoked(person) => _ = self.part(person).revoked.insert(person),
             Access::Guest(seat) => {
-                let former = self.seats.insert(seat.person(), seat);
+                let former = self.part(seat.person()).seats.insert(seat.person(), seat);
+                self.seat_count += usize::from(former.is_none());
                 obsolete.extend(former.map(|seat| Fact::Access(generation, Access::Guest(seat))));
             }
         }
         obsolete
+    }
+
+    fn part(&mut self, person: Person) -> &mut Part {
+        Arc::make_mut(self.parts.entry(person.0[0]).or_default())
     }
 }

@@ -57,7 +57,16 @@ hexadecimal! {
     Token, 16
 }
 
+hexadecimal! {
+    /// The hash of a hook's token, which is all that members keep of it.
+    #[derive(Debug)]
+    HookId, 32
+}
+
 impl Person {
+    /// The author of all hooks' messages. No guest can choose it, because members draw their tokens.
+    pub const HOOK: Self = Self(*b"\xffhook\xff");
+
     /// Returns the person behind the id of a member or a user.
     pub fn of(id: PeerId) -> Self {
         Self(*id.uuid().as_bytes().first_chunk().expect("an id has 16 bytes"))
@@ -79,6 +88,11 @@ impl Token {
     /// Returns the guest whose own token this is.
     pub fn person(self) -> Person {
         Person(*self.digest().first_chunk().expect("a hash has 32 bytes"))
+    }
+
+    /// Returns the hook whose token this is.
+    pub fn hook(self) -> HookId {
+        HookId(blake3::derive_key("folkmoot hook token v1", &self.0))
     }
 
     pub(crate) fn digest(self) -> [u8; 32] {

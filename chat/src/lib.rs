@@ -1,4 +1,4 @@
-//! The chat's features above a [`group::Group`]: replies, retractions, guests, waiting messages and files.
+//! The chat's features above a [`group::Group`]: replies, retractions, guests, waiting messages, files and hooks.
 //!
 //! This crate reads no clock, opens no socket or file, starts no task and draws no random number. The crate `node`
 //! drives it, and is the right choice for most programs.
@@ -8,12 +8,14 @@
 //!
 //! - An [`Annotation`] is the entry just before its message in the history. It names the message replied to, an
 //!   attached file, or the key by which readers recognise a repeat.
-//! - *Facts* are what must hold whatever becomes of the history: retractions, guests and their revocations. They form a
+//! - *Facts* are what must hold whatever becomes of the history: retractions, guests, hooks and the topic. They form a
 //!   set that only grows, which members compare at each contact. So they need no leader or quorum, and neither a merge
-//!   nor a snapshot can undo one.
+//!   nor a snapshot can undo one. Those that version 0.1.1 does not know form a second set, the *later* facts.
 //!
 //! [`Chat`] joins these parts. The module [`mod@file`] describes files, whose bytes never pass through it.
 
+mod action;
+mod alerts;
 mod annotation;
 mod chat;
 mod fact;
@@ -24,21 +26,37 @@ pub mod file;
 pub mod fuzz;
 mod gossip;
 mod guests;
+mod hidden;
+mod hooks;
 mod id;
+mod inbox;
+mod limits;
 mod mailbox;
+pub mod markup;
 pub mod mention;
 mod message;
 mod people;
 mod record;
+mod revocations;
+mod topic;
+mod uploads;
 
+pub use crate::action::{Action, Notice};
+pub use crate::alerts::{Alert, AlertError};
 pub use crate::annotation::Annotation;
-pub use crate::chat::{Action, Chat, Notice};
+pub use crate::chat::Chat;
 pub use crate::fact::Receipt;
-pub use crate::facts::Full;
 pub use crate::feed::Verdict;
 pub use crate::guests::{Bearer, Guest, Guests, SecretTag};
-pub use crate::id::{FileId, MessageKey, ParseIdError, Person, Token};
+pub use crate::hooks::{Hook, HookError};
+pub use crate::id::{FileId, HookId, MessageKey, ParseIdError, Person, Token};
+pub use crate::limits::{Capacity, Full};
 pub use crate::mailbox::{KeepError, Kept, KeptState};
-pub use crate::message::{TAG_ANSWER, TAG_CHAT, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_STATE_REQUEST};
+pub use crate::message::{
+    AlertRequest, TAG_ALERT, TAG_ANSWER, TAG_CHAT, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_LATER_FACTS,
+    TAG_STATE_REQUEST,
+};
 pub use crate::people::Role;
 pub use crate::record::Record;
+pub use crate::topic::{Topic, TopicError};
+pub use crate::uploads::FileLimits;

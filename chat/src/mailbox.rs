@@ -11,20 +11,21 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::id::Person;
+use crate::limits::Room;
 use crate::people::{Known, People};
 use crate::record::Record;
 
 /// How long a message waits.
 const LIFETIME: Duration = Duration::from_secs(7 * 24 * 3600);
 
-/// The most messages that wait at one member.
-const MAX_WAITING: usize = 1000;
+/// The most messages of the member itself that wait, and the bytes of their texts. No user can take this room.
+const MAX_OWN: Room = Room(100, 8 << 20);
 
-/// The most bytes of their texts.
-const MAX_WAITING_BYTES: usize = 8 * 1024 * 1024;
+/// The same for all its users together.
+const MAX_WAITING: Room = Room(1000, 8 << 20);
 
-/// The most messages of one author, so that one guest leaves room for the others.
-const MAX_PER_AUTHOR: usize = 100;
+/// The same for one user, who thus leaves room for the others.
+const MAX_PER_USER: Room = Room(100, 1 << 20);
 
 /// The pause before another attempt to reach somebody who is here. Receivers remember a message for longer than that, so
 /// they show it once.
@@ -60,6 +61,8 @@ pub enum KeptState {
     Delivered,
     /// The recipient did not return in time.
     Expired,
+    /// Its author was removed before it could be delivered.
+    Retracted,
 }
 
 /// The reasons why a private message was neither sent nor kept.
@@ -115,30 +118,59 @@ impl Letter {
     }
 
     pub(crate) fn kept(&self, state: KeptState) -> Kept {
-        Kept { id: self.id, author: Person::of(self.from.0), to: self.to.name.clone(), sent_at: self.sent_at, state }
+        Kept { id: self.id, author: self.author(), to: self.to.name.clone(), sent_at: self.sent_at, state }
+    }
+
+    fn author(&self) -> Person {
+        Person::of(self.from.0)
     }
 }
 
 impl Mailbox {
-    pub(crate) fn add(&mut self, letter: Letter, now: Instant) -> Result<(), KeepError> {
-        let own = self.letters.iter().filter(|other| Person::of(other.from.0) == Person::of(letter.from.0));
-        let bytes: usize = self.letters.iter().chain([&letter]).map(|letter| letter.text.len()).sum();
-        if self.letters.len() >= MAX_WAITING || own.count() >= MAX_PER_AUTHOR || bytes > MAX_WAITING_BYTES {
-            return Err(KeepError::Full);
-        }
+    pub(crate) fn add(&mut self, letter: Letter, now: Instant) {
         self.letters.push(letter);
         self.due.get_or_insert(now + RETRY_INTERVAL);
-        Ok(())
     }
 
-    /// Returns the messages to send now: for each recipient who is here, the oldest, so that they arrive in order.
+    /// Checks that there is room for a message at the member `me`. One to somebody who `is_here` may not have to wait at
+    /// all, so it has twice the room.
+    pub(crate) fn check_room(&self, letter: &Letter, me: PeerId, is_here: bool) -> Result<(), KeepError> {
+        let all = || self.letters.iter().chain([letter]);
+        let own = all().filter(|other| other.author() == letter.author()).map(|other| &other.text);
+        let used = if letter.from.0 == me {
+            MAX_OWN.used_by(own)
+        } else {
+            let of_users = all().filter(|other| other.from.0 != me).map(|other| &other.text);
+            MAX_PER_USER.used_by(own).max(MAX_WAITING.used_by(of_users))
+        };
+        if used <= if is_here { 2.0 } else { 1.0 } { Ok(()) } else { Err(KeepError::Full) }
+    }
+
+    /// Returns the part of the room at the member `me` that is used.
+    pub(crate) fn usage(&self, me: PeerId) -> f64 {
+        let texts = |own| self.letters.iter().filter(move |it| (it.from.0 == me) == own).map(|it| &it.text);
+        MAX_OWN.used_by(texts(true)).max(MAX_WAITING.used_by(texts(false)))
+    }
+
+    /// Gives up the messages of an author, and returns them.
+    pub(crate) fn retract(&mut self, author: Person) -> Vec<Kept> {
+        self.end_all(KeptState::Retracted, |letter| letter.author() == author)
+    }
+
+    /// Recognises recipients who have turned out to be guests by identity. Returns the changed records.
+    pub(crate) fn review_roles(&mut self, is_guest: impl Fn(PeerId) -> bool) -> Vec<Record> {
+        self.letters.iter_mut().filter_map(|letter| letter.to.review_role(&is_guest).then(|| letter.record())).collect()
+    }
+
+    /// Returns the messages to send now: the oldest of each author to each recipient who is here, so that they arrive in
+    /// order.
     pub(crate) fn poll(&mut self, people: &People, mut next_id: impl FnMut() -> MessageId) -> Vec<Private> {
         let (mut busy, mut due) = (Vec::new(), Vec::new());
         for letter in &mut self.letters {
             // A message is addressed by name, which two people may share for a moment when groups meet.
-            let is_free = |to: &&Known| !busy.contains(&to.id) && !people.has_namesake(to);
+            let is_free = |to: &&Known| !busy.contains(&(letter.author(), to.id)) && !people.has_namesake(to);
             let Some(to) = people.here(&letter.to).filter(is_free) else { continue };
-            busy.push(to.id);
+            busy.push((letter.author(), to.id));
             if letter.attempt == Attempt::Due {
                 letter.attempt = Attempt::UnderWay;
                 let (id, (from_id, from)) = (*letter.sent_as.get_or_insert_with(&mut next_id), letter.from.clone());
@@ -171,7 +203,7 @@ impl Mailbox {
             let age = Duration::from_millis(now.as_millis().saturating_sub(letter.sent_at.as_millis()));
             age >= LIFETIME && letter.attempt != Attempt::UnderWay
         };
-        std::iter::from_fn(|| Some(self.end(self.letters.iter().position(is_over)?, KeptState::Expired))).collect()
+        self.end_all(KeptState::Expired, is_over)
     }
 
     /// Returns true if it is time to look at the messages again.
@@ -193,11 +225,18 @@ impl Mailbox {
         self.outcomes.iter().cloned().chain(waiting).filter(|kept| kept.author == author).collect()
     }
 
+    fn end_all(&mut self, state: KeptState, ends: impl Fn(&Letter) -> bool) -> Vec<Kept> {
+        std::iter::from_fn(|| Some(self.end(self.letters.iter().position(&ends)?, state))).collect()
+    }
+
     fn end(&mut self, at: usize, state: KeptState) -> Kept {
         let kept = self.letters.remove(at).kept(state);
         self.outcomes.push_back(kept.clone());
         if self.outcomes.len() > MAX_OUTCOMES {
-            self.outcomes.pop_front();
+            // An author with many outcomes pushes out their own, not those of the others.
+            let mut own = (0..self.outcomes.len()).filter(|at| self.outcomes[*at].author == kept.author);
+            let oldest = own.next().filter(|_| own.count() > MAX_OUTCOMES / 4);
+            self.outcomes.remove(oldest.unwrap_or(0));
         }
         kept
     }

@@ -1,6 +1,94 @@
-//! The search for a reader's name in a text.
+//! The search for a reader's name in a text, and who is called by a message.
 
-use group::Name;
+use std::collections::BTreeSet;
+
+use group::{Event, Message, Name};
+use overlay::PeerId;
+
+use crate::id::Person;
+use crate::markup::{Span, spans};
+
+/// The words that call everyone after an `@`, unless somebody here has that name.
+pub const EVERYONE: [&str; 2] = ["all", "here"];
+
+/// Slack's marks that call everyone. No name can be mistaken for them.
+pub const BROADCASTS: [&str; 2] = ["<!channel>", "<!here>"];
+
+/// Somebody whom messages may call.
+#[derive(Clone, Debug)]
+pub struct Callee {
+    id: PeerId,
+    name: Name,
+    /// The words of [`EVERYONE`] that are the names of people who are here.
+    namesakes: BTreeSet<&'static str>,
+}
+
+impl Callee {
+    /// Creates a reader. `is_here` says whether somebody of a name is in the chat. One who has left no longer counts, or a
+    /// passing guest could silence `@all` for good.
+    pub fn new(id: PeerId, name: Name, is_here: impl Fn(&str) -> bool) -> Self {
+        Self { id, name, namesakes: EVERYONE.into_iter().filter(|word| is_here(word)).collect() }
+    }
+
+    /// Follows the changes of names.
+    pub fn handle_event(&mut self, event: &Event) {
+        let word = |name: &Name| EVERYONE.into_iter().find(|word| name.key() == *word);
+        match event {
+            Event::Joined { name, .. } => self.namesakes.extend(word(name)),
+            Event::Left { name, .. } => self.namesakes.retain(|known| Some(*known) != word(name)),
+            Event::Renamed { id, from, to } => {
+                self.namesakes.retain(|known| Some(*known) != word(from));
+                self.namesakes.extend(word(to));
+                if *id == self.id {
+                    self.name.clone_from(to);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the reader's present name.
+    pub fn name(&self) -> &Name {
+        &self.name
+    }
+
+    /// Returns true if somebody else's message [`mentions`] the reader or calls everyone, outside code and links.
+    pub fn is_mentioned(&self, message: &Message) -> bool {
+        if message.from_id == self.id || !message.text.contains(['@', '<']) {
+            return false;
+        }
+        // Nobody can silence the alerts by choosing a name.
+        let is_hook = Person::of(message.from_id) == Person::HOOK;
+        let prose = prose(&message.text);
+        let mut free = EVERYONE.into_iter().filter(|word| is_hook || !self.namesakes.contains(word));
+        // A package such as `@here/maps` and a host such as `@all.example.org` call nobody.
+        let is_path =
+            |rest: &str| rest.strip_prefix(['/', '.']).is_some_and(|rest| rest.starts_with(char::is_alphanumeric));
+        mentions(&prose, &self.name)
+            || BROADCASTS.iter().any(|mark| prose.contains(mark))
+            || free.any(|word| has_word_unless(&prose, &format!("@{word}"), is_path))
+    }
+
+    /// Like [`is_mentioned`](Self::is_mentioned), but the reader's name needs no `@`.
+    pub fn is_addressed(&self, message: &Message) -> bool {
+        self.is_mentioned(message) || message.from_id != self.id && calls(&prose(&message.text), &self.name)
+    }
+}
+
+/// Returns the words of a text that may call somebody, such as `@all` and `@bob,`, for a summary that must call them too.
+pub fn calling_words(text: &str) -> BTreeSet<String> {
+    let prose = prose(text);
+    let starts = prose.match_indices('@').map(|(at, _)| at).filter(|at| !prose[..*at].ends_with(is_part_of_a_name));
+    let word = |at: usize| prose[at..].chars().take(Name::MAX_CHARS + 2).take_while(|c| *c != ' ').collect();
+    starts.map(word).chain(BROADCASTS.into_iter().filter(|mark| prose.contains(mark)).map(String::from)).collect()
+}
+
+/// Returns a text without its code and its links.
+fn prose(text: &str) -> String {
+    let parts = spans(text).into_iter().filter_map(|span| if let Span::Prose(part) = span { Some(part) } else { None });
+    let words = parts.flat_map(str::split_whitespace).filter_map(|word| word.split("://").next());
+    words.collect::<Vec<_>>().join(" ")
+}
 
 /// Returns true if a text has `@name` as a word of its own, in upper or lower case.
 pub fn mentions(text: &str, name: &Name) -> bool {
@@ -13,11 +101,16 @@ pub fn calls(text: &str, name: &Name) -> bool {
 }
 
 fn has_word(text: &str, word: &str) -> bool {
+    has_word_unless(text, word, |_| false)
+}
+
+/// `goes_on` gets the text behind the word.
+fn has_word_unless(text: &str, word: &str, goes_on: impl Fn(&str) -> bool) -> bool {
     let text = Name::key_of(text);
     text.match_indices(word).any(|(start, word)| {
         let before = text[..start].chars().next_back();
         let behind = text[start + word.len()..].chars().next();
-        !before.into_iter().chain(behind).any(is_part_of_a_name)
+        !before.into_iter().chain(behind).any(is_part_of_a_name) && !goes_on(&text[start + word.len()..])
     })
 }
 
@@ -40,6 +133,48 @@ mod tests {
             assert!(!calls(text, &bob), "{text}");
         }
         assert!(calls("漢 ist da", &"漢".parse().unwrap()));
+    }
+
+    fn is_called(callee: &Callee, from: Person, text: &str) -> bool {
+        let (id, from_id) = (format!("{}:0", callee.id).parse().unwrap(), from.user_id(callee.id, 0));
+        let (from, sent_at) = ("al".parse().unwrap(), Default::default());
+        callee.is_mentioned(&Message { id, from, from_id, text: text.into(), sent_at, earlier: false })
+    }
+
+    fn bob(known: &str) -> Callee {
+        Callee::new(PeerId::new(Default::default()), "bob".parse().unwrap(), |name| name == known)
+    }
+
+    #[test]
+    fn everyone_can_be_called_but_not_from_code_or_a_link() {
+        for text in ["@bob", "@ALL: down", "look, @here", "<!channel> down", "`a` @bob `b`", "```\n@all"] {
+            assert!(is_called(&bob(""), Person([1; 6]), text), "{text}");
+        }
+        for text in [
+            "all",
+            "@allen",
+            "npm i @here/maps",
+            "@all.example.org",
+            "`@all`",
+            "```\nat @bob/queue\n```",
+            "https://a.example/@all",
+            "`<!here>`",
+        ] {
+            assert!(!is_called(&bob(""), Person([1; 6]), text), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_person_called_all_wins_while_here_except_over_a_hook() {
+        let (mut bob, guest) = (bob("all"), Person([1; 6]));
+        assert!(!is_called(&bob, guest, "@all") && is_called(&bob, guest, "@here"));
+        assert!(is_called(&bob, Person::HOOK, "@all"));
+        let (from, to) = ("All".parse().unwrap(), "here".parse().unwrap());
+        bob.handle_event(&Event::Renamed { id: guest.user_id(bob.id, 0), from, to });
+        assert!(is_called(&bob, guest, "@all") && !is_called(&bob, guest, "@here"));
+        let (id, name, reason) = (guest.user_id(bob.id, 0), "here".parse().unwrap(), group::LeftReason::Left);
+        bob.handle_event(&Event::Left { id, name, reason, detail: String::new() });
+        assert!(is_called(&bob, guest, "@here."));
     }
 
     #[test]

@@ -1,9 +1,9 @@
 //! The chat's envelopes between members. The order of the variants is part of the protocol.
 
+use history::MessageId;
 use serde::{Deserialize, Serialize};
 
-use crate::fact::Fact;
-use crate::facts::Digest;
+use crate::alerts::Alert;
 
 /// The tag of the envelopes for [`Chat::handle_message`](crate::Chat::handle_message).
 pub const TAG_CHAT: u16 = group::extension::FIRST_TAG;
@@ -21,10 +21,29 @@ pub const TAG_GUEST_COMMAND: u16 = TAG_CHAT + 3;
 /// A request for a snapshot of replicated state, or for a piece of one.
 pub const TAG_STATE_REQUEST: u16 = TAG_CHAT + 4;
 
+/// The tag of the envelopes for [`Chat::handle_later_message`](crate::Chat::handle_later_message).
+pub const TAG_LATER_FACTS: u16 = TAG_CHAT + 7;
+
+/// The tag of a request about a hook's alert: a `u64` that numbers it, then an [`AlertRequest`].
+pub const TAG_ALERT: u16 = TAG_CHAT + 8;
+
+/// What one member asks of another about an alert. The answer is a `Result<(), AlertError>`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) enum Message {
+#[non_exhaustive]
+pub enum AlertRequest {
+    /// Post it unless it is a copy, and answer once its message would survive the death of a member.
+    Post(Alert),
+    /// Say whether you have this message.
+    Holds(MessageId),
+}
+
+/// For each bucket of facts, the XOR of their hashes.
+pub(crate) type Digest = Vec<u64>;
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Message<F> {
     /// Facts that the receiver may lack. If any is news, it answers with its digest.
-    Facts(Vec<Fact>),
+    Facts(Vec<F>),
     /// The sender's digest. The receiver sends some buckets that differ, and its own digest if the sender `asks`.
     Digest { digest: Digest, asks: bool },
     /// The URL at which the sender serves the page.
@@ -33,12 +52,12 @@ pub(crate) enum Message {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use history::{MessageId, Session};
+    use history::Session;
     use overlay::PeerId;
     use uuid::Uuid;
 
     use super::*;
-    use crate::fact::{Access, Seat};
+    use crate::fact::{Access, Fact, Later, LaterFact, Seat, Sent};
     use crate::file::{Attachment, Copying, Holdings, Manifest, Request};
     use crate::record::encode;
     use crate::{Annotation, FileId, MessageKey, Person, Token};
@@ -55,10 +74,23 @@ pub(crate) mod tests {
         let attachment = Attachment::new(&Manifest::default(), "a.png".to_owned().into(), b"GIF89a");
         let requests =
             [Request::Holdings(vec![file]), Request::Manifest(file), Request::Chunk(file, 1), Request::Keep(file, 2)];
+        let (name, sent_at) = ("al".parse::<group::Name>().unwrap(), group::Timestamp::from_millis(10));
+        let settings = [
+            Later::Hook(token.hook(), crate::Hook { name: name.clone(), by: name.clone(), created: sent_at }),
+            Later::HookRevoked(token.hook()),
+            Later::Topic(crate::Topic { at: sent_at, by: name.clone(), text: "db".into() }),
+        ];
+        let later = [
+            Later::Overflow(Fact::Retracted(id, None)),
+            Later::TakenDown(id, Some(key), name.clone()),
+            Later::GuestFile(key.0, Sent { file, message: id, key: None, size: 12, sent_at }),
+            Later::GuestRemoved(key.0, name),
+            Later::Abandoned(file, 13),
+        ];
         vec![
             encode(&Message::Facts(about.into_iter().chain(access.map(|access| Fact::Access(1, access))).collect())),
-            encode(&Message::Digest { digest: vec![1; 64], asks: true }),
-            encode(&Message::Page("https://ops.example/".into())),
+            encode(&Message::<Fact>::Digest { digest: vec![1; 64], asks: true }),
+            encode(&Message::<Fact>::Page("https://ops.example/".into())),
             Annotation { reply_to: Some(id), file: Some(attachment), key: Some(key) }.encode(),
             encode(&requests),
             encode(&(
@@ -66,6 +98,15 @@ pub(crate) mod tests {
                 Copying::UnderWay(1),
                 Copying::Stored,
                 Copying::Failed,
+            )),
+            encode(&Message::Facts(later.iter().map(LaterFact::new).collect())),
+            encode(&Message::Facts(settings.iter().map(LaterFact::new).collect())),
+            encode(&(
+                [
+                    AlertRequest::Post(Alert::new(token.hook(), "down".into(), ("db", b"{}"), [9; 4])),
+                    AlertRequest::Holds(id),
+                ],
+                [Ok(()), Err(crate::AlertError::Unknown), Err(crate::AlertError::Ended)],
             )),
         ]
     }

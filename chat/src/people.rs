@@ -1,6 +1,6 @@
 //! The people whom this member knows: those who are here, and the last who were.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use group::{Name, Timestamp};
 use overlay::PeerId;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::id::Person;
 use crate::record::Record;
 
-/// The most absent people remembered. Whoever has been away longest is forgotten first.
+/// The most absent people remembered. Users are forgotten before members, and the longest absent first.
 const MAX_AWAY: usize = 1024;
 
 /// How somebody takes part, which decides how they are recognised on their return.
@@ -40,8 +40,10 @@ pub(crate) struct Known {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct People {
     present: BTreeMap<PeerId, Known>,
-    /// The last holder of each name that nobody present has, by the name's key.
+    /// Those who have left, each by [what identifies them](Known::key).
     away: BTreeMap<String, Known>,
+    /// The members that the group has removed.
+    removed: BTreeSet<PeerId>,
 }
 
 impl Known {
@@ -49,7 +51,7 @@ impl Known {
     /// never counts as somebody else.
     pub(crate) fn is(&self, other: &Self) -> bool {
         match (self.role, other.role) {
-            (Role::Guest, Role::Guest) => Person::of(self.id) == Person::of(other.id),
+            (Role::Guest, Role::Guest | Role::User) => Person::of(self.id) == Person::of(other.id),
             (Role::Diskless, Role::Diskless | Role::Member) | (Role::User, Role::User) => {
                 self.id == other.id || self.name.key() == other.name.key()
             }
@@ -57,47 +59,114 @@ impl Known {
         }
     }
 
+    pub(crate) fn is_member(&self) -> bool {
+        matches!(self.role, Role::Member | Role::Diskless)
+    }
+
+    /// Makes a user a guest, if the facts say so by now. Returns true if that is a change.
+    pub(crate) fn review_role(&mut self, is_guest: impl Fn(PeerId) -> bool) -> bool {
+        let changes = self.role == Role::User && is_guest(self.id);
+        if changes {
+            self.role = Role::Guest;
+        }
+        changes
+    }
+
+    /// Returns what stays the same when this person returns. The space keeps it apart from every name.
+    fn key(&self) -> String {
+        match self.role {
+            Role::Member | Role::Guest => format!("person {}", Person::of(self.id)),
+            Role::Diskless | Role::User => self.name.key(),
+        }
+    }
+
     fn record(&self) -> Record {
-        Record::put(Record::PERSON, &self.name.key(), self)
+        Record::put(Record::PERSON, &self.key(), self)
+    }
+
+    fn deletion(&self) -> Record {
+        Record::delete(Record::PERSON, &self.key())
     }
 }
 
 impl People {
-    pub(crate) fn restore(&mut self, known: Known) {
-        self.away.insert(known.name.key(), known);
+    /// Takes a stored record. Returns those that replace it if version 0.1.1 wrote it, which kept everybody by name.
+    pub(crate) fn restore(&mut self, stored_key: Vec<u8>, known: Known) -> Vec<Record> {
+        let record = known.record();
+        self.away.insert(known.key(), known);
+        if stored_key == record.key {
+            return Vec::new();
+        }
+        vec![Record { kind: Record::PERSON.into(), key: stored_key, value: None }, record]
     }
 
     pub(crate) fn handle_joined(&mut self, known: Known) -> Vec<Record> {
         let record = known.record();
-        self.away.remove(&known.name.key());
+        self.away.remove(&known.key());
         self.present.insert(known.id, known);
         vec![record]
     }
 
     pub(crate) fn handle_renamed(&mut self, id: PeerId, name: Name) -> Vec<Record> {
         let Some(known) = self.present.remove(&id) else { return Vec::new() };
-        let former = Record::delete(Record::PERSON, &known.name.key());
-        [vec![former], self.handle_joined(Known { name, ..known })].concat()
+        [vec![known.deletion()], self.handle_joined(Known { name, ..known })].concat()
     }
 
     pub(crate) fn handle_left(&mut self, id: PeerId, said_goodbye: bool, now: Timestamp) -> Vec<Record> {
         let Some(known) = self.present.remove(&id) else { return Vec::new() };
         let known = Known { seen: now, said_goodbye, ..known };
         let mut records = vec![known.record()];
-        self.restore(known);
+        self.away.insert(known.key(), known);
         while self.away.len() > MAX_AWAY {
-            let oldest = self.away.iter().min_by_key(|(_, known)| known.seen).map(|(key, _)| key.clone());
-            records.extend(
-                oldest.inspect(|key| _ = self.away.remove(key)).map(|key| Record::delete(Record::PERSON, &key)),
-            );
+            // No number of guests pushes out a member.
+            let first = self.away.values().min_by_key(|known| (known.role == Role::Member, known.seen)).map(Known::key);
+            records.extend(first.and_then(|key| self.away.remove(&key)).map(|known| known.deletion()));
         }
         records
     }
 
-    /// Returns who has a name, or had it last.
+    pub(crate) fn set_removed(&mut self, removed: BTreeSet<PeerId>) {
+        self.removed = removed;
+    }
+
+    /// Works out again which users are guests. Returns the changed records.
+    pub(crate) fn review_roles(&mut self, is_guest: impl Fn(PeerId) -> bool) -> Vec<Record> {
+        let mut records = Vec::new();
+        for known in self.present.values_mut().chain(self.away.values_mut()).filter(|known| known.role == Role::User) {
+            let deletion = known.deletion();
+            if known.review_role(&is_guest) {
+                records.extend([deletion, known.record()]);
+            }
+        }
+        if !records.is_empty() {
+            self.away = std::mem::take(&mut self.away).into_values().map(|known| (known.key(), known)).collect();
+        }
+        records
+    }
+
+    /// Returns whom a name or an id means. A name means its present holder, or else its [owner](Self::owner), or else
+    /// whoever had it last.
     pub(crate) fn find(&self, name: &str) -> Option<&Known> {
+        if let Some(id) = Name::id_in(name) {
+            let is_it =
+                |known: &&Known| known.id == id || known.role == Role::Guest && Person::of(known.id) == Person::of(id);
+            return self.present.values().chain(self.away.values()).find(is_it);
+        }
         let key = Name::key_of(name);
-        self.present.values().find(|known| known.name.key() == key).or_else(|| self.away.get(&key))
+        let last = || self.away_as(name).max_by_key(|known| (!self.removed.contains(&known.id), known.seen));
+        self.present.values().find(|known| known.name.key() == key).or_else(|| self.owner(name)).or_else(last)
+    }
+
+    /// Returns the member with a data directory that last had a name, if it is away and not removed.
+    pub(crate) fn owner(&self, name: &str) -> Option<&Known> {
+        let last = self.away_as(name).filter(|known| known.role == Role::Member).max_by_key(|known| known.seen);
+        last.filter(|known| !self.removed.contains(&known.id))
+    }
+
+    /// Returns everybody who had a name when they left.
+    pub(crate) fn away_as(&self, name: &str) -> impl Iterator<Item = &Known> {
+        let key = Name::key_of(name);
+        self.away.values().filter(move |known| known.name.key() == key)
     }
 
     pub(crate) fn get(&self, id: PeerId) -> Option<&Known> {

@@ -14,16 +14,25 @@ pub struct Record {
 }
 
 impl Record {
-    /// Facts about messages. They belong to the history, so a backup has these rows and no others.
+    /// Facts about messages. They belong to the history, so a backup has these rows.
     pub const MESSAGE: &str = "message";
+    /// Facts that version 0.1.1 does not know. They hold no token, and a backup has them too.
+    pub const LATER: &str = "later";
     /// Facts about guests and their URL.
     pub(crate) const ACCESS: &str = "access";
     pub(crate) const KEPT: &str = "kept";
     pub(crate) const PERSON: &str = "person";
+    pub(crate) const UNSEEN: &str = "unseen";
+    pub(crate) const UPLOAD: &str = "upload";
 
     /// Returns false for a row that is only a hint, and not worth a wait for the disk.
     pub fn is_durable(&self) -> bool {
         self.kind != Self::PERSON
+    }
+
+    /// Returns true for the deletion of a private message, whose text should not stay behind in free space.
+    pub fn erases_private_text(&self) -> bool {
+        self.value.is_none() && [Self::KEPT, Self::UNSEEN].contains(&&*self.kind)
     }
 
     pub(crate) fn put(kind: &str, key: &impl Serialize, value: &impl Serialize) -> Self {

@@ -27,9 +27,20 @@ pub(crate) const NETWORKS: u64 = 2;
 /// The same for a peer whose driver runs the layers of [`extension`](crate::extension).
 pub(crate) const EXTENSIONS: u64 = 4;
 
+/// The same for a peer that gives a returning member its name back from a user, and removes members by id. With
+/// [`EXTENSIONS`], it also has the chat's later facts.
+pub(crate) const IDENTITIES: u64 = 8;
+
+/// The bit of a hello whose sender has none of the receiver's yet, and so wants an answer.
+pub(crate) const UNANSWERED: u64 = 16;
+
+/// The bit of a member at which no person sits.
+pub(crate) const HEADLESS: u64 = 32;
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Envelope {
-    /// Tag 0, the first message on each new contact, even before admission. A peer answers the first one it gets.
+    /// Tag 0, the first message on each new contact, even before admission. A peer answers the first one it gets,
+    /// and each that is [`UNANSWERED`].
     Hello(Hello),
     /// Tag 1, from a peer with a disk: after each hello, and whenever the report changes.
     Disk(DiskReport),

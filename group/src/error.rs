@@ -42,7 +42,9 @@ pub enum UserRefusal {
 #[derive(Clone, PartialEq, Eq, Debug, Error, Serialize, Deserialize)]
 pub enum RemoveRefusal {
     /// Nobody has the name, and the group knows nobody who had it and could come back.
-    #[error("nobody has that name, and no former member could return with it: copy it from the list of members")]
+    #[error(
+        "nobody has that name, and no former member could return with it: copy it from the list of members, or give an id"
+    )]
     Unknown,
     /// A member asked for its own removal.
     #[error("a member cannot remove itself: use @exit, or `leave` in JSON")]
@@ -125,7 +127,7 @@ pub enum HistoryError {
     /// data directory keeps every entry that it learns.
     #[error("the history before #{0} is not kept here: read from there on, or start members with a data directory")]
     Gone(u64),
-    /// The system could not start a thread for the search.
+    /// The system could not start a thread for the search, or the member does not know yet which messages are retracted.
     #[error("the history cannot be searched: {0}")]
     Short(String),
     /// The disk could not be read.

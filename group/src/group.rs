@@ -212,6 +212,11 @@ impl Group {
         cx.timeline.replay_annotations(&mut cx.outbox);
     }
 
+    /// Announces that no person sits at this member, before any input from the network.
+    pub fn announce_headless(&mut self) {
+        self.engine.layers.versions.is_headless = true;
+    }
+
     /// Returns the next input for the layers.
     pub fn poll_extension(&mut self) -> Option<Extension> {
         self.engine.cx.outbox.pop_extension()
@@ -278,10 +283,27 @@ impl Group {
         &mut self,
         user: PeerId,
         text: String,
-        (tag, content): (u16, &[u8]),
+        annotation: (u16, &[u8]),
         now: Now,
     ) -> Result<MessageId, SayError> {
         let name = self.user_name(user).cloned().ok_or(Ended)?;
+        self.say_unlisted((user, name), text, annotation, now)
+    }
+
+    /// Like [`say_annotated`](Self::say_annotated), for an author who need not be in the roster. Its id must be a
+    /// [`user_id`](crate::user_id) of this peer.
+    ///
+    /// # Errors
+    ///
+    /// This peer is not a member, or the backlog of unconfirmed messages is full.
+    pub fn say_unlisted(
+        &mut self,
+        (user, name): (PeerId, Name),
+        text: String,
+        (tag, content): (u16, &[u8]),
+        now: Now,
+    ) -> Result<MessageId, SayError> {
+        self.is_member().then_some(()).ok_or(Ended)?;
         let timeline = &mut self.at(now).cx.timeline;
         let author = timeline.run().speaking_for(user.uuid()).ok_or(Ended)?;
         let body = Body::Line(Line { name, sent_at: now.wall, text });
@@ -331,6 +353,12 @@ impl Group {
         self.engine.direct.set_attended(is_attended);
     }
 
+    /// Hands over private messages to this member as [`Output::Direct`], like those to its users. Their senders then hear
+    /// nothing before [`handle_handed`](Self::handle_handed).
+    pub fn defer_receipts(&mut self) {
+        self.engine.direct.defer_receipts();
+    }
+
     /// Asks the leader for another name for a user of this peer. The answer follows as [`Output::Renamed`] with the
     /// same number, which is unique as for [`calc`](Self::calc).
     pub fn rename(&mut self, id: u64, user: PeerId, name: Name, now: Now) {
@@ -341,6 +369,15 @@ impl Group {
     /// [`Output::Removed`] with the same number, which is unique as for [`calc`](Self::calc).
     pub fn remove(&mut self, id: u64, name: Name, now: Now) {
         self.ask(id, Request::Remove(name), now);
+    }
+
+    /// Does the same for a peer that had `name`, whoever has it now. Returns false, and asks nobody, if the name means
+    /// somebody else and the leader is too old to take an id.
+    pub fn remove_peer(&mut self, id: u64, peer: PeerId, name: Name, now: Now) -> bool {
+        let roster = self.engine.members.roster();
+        let is_unambiguous = roster.is_some_and(|roster| roster.member_called(&name) == Ok(peer));
+        let may_ask = is_unambiguous || roster.is_none_or(|roster| !self.predates_identities(roster.leader()));
+        may_ask.then(|| self.remove(id, if is_unambiguous { name } else { Name::for_id(peer) }, now)).is_some()
     }
 
     /// Asks the leader to let a removed peer back in. The answer follows as [`Output::Allowed`] with the same number.

@@ -112,6 +112,7 @@ mod limits;
 mod message;
 mod name;
 mod news;
+mod pattern;
 mod presence;
 mod private_line;
 mod proposals;
@@ -144,6 +145,7 @@ pub use crate::limits::{
 pub use crate::message::CAST;
 pub use crate::name::{Name, NameError};
 pub use crate::news::News;
+pub use crate::pattern::Pattern;
 pub use crate::proposals::{Proposal, ProposalState};
 pub use crate::register::{Barred, FormerRegister, Register};
 pub use crate::reply::{Delivery, Line, Members, Page};

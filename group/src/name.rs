@@ -12,6 +12,9 @@ use thiserror::Error;
 use crate::key::key;
 use crate::text;
 
+/// The beginning of a name that stands for an id. 26 digits in base 32 follow.
+const ID_PREFIX: &str = "id:";
+
 /// A member's name, as given.
 ///
 /// Two names are the same if their [`Name::key`]s are equal; `Eq` compares the text as given.
@@ -82,6 +85,24 @@ impl Name {
             true => key(&text.replace(text::joins, "")),
             false => key(text),
         }
+    }
+
+    /// Returns the id that a text gives in place of a name. No name is long enough to be mistaken for one.
+    pub fn id_in(text: &str) -> Option<PeerId> {
+        (text.len() > Self::MAX_CHARS).then(|| text.parse().ok())?
+    }
+
+    /// Returns the name that stands for an id in a request for removal, whose only field is a name.
+    pub(crate) fn for_id(peer: PeerId) -> Self {
+        let number = peer.uuid().as_u128();
+        let digit = |place: u32| char::from_digit((number >> (5 * place) & 31) as u32, 32).expect("it is below 32");
+        Self(format!("{ID_PREFIX}{}", (0..26).rev().map(digit).collect::<String>()).into())
+    }
+
+    /// Reverses [`for_id`](Self::for_id).
+    pub(crate) fn as_id(&self) -> Option<PeerId> {
+        let number = u128::from_str_radix(self.0.strip_prefix(ID_PREFIX)?, 32).ok()?;
+        Some(PeerId::new(uuid::Uuid::from_u128(number))).filter(|id| Self::for_id(*id) == *self)
     }
 
     /// Returns a stand-in for the unknown name of a peer.

@@ -82,7 +82,13 @@ impl Register {
         self.decisions.iter().filter(|decision| decision.bars).map(|decision| &decision.peer)
     }
 
-    pub(crate) fn is_barred(&self, peer: PeerId) -> bool {
+    /// Returns the used part of the room for decisions. Once that is 1, each further one forgets the oldest.
+    pub fn usage(&self) -> f64 {
+        self.decisions.len() as f64 / MAX_DECISIONS as f64
+    }
+
+    /// Returns true if the group has removed a peer.
+    pub fn is_barred(&self, peer: PeerId) -> bool {
         self.barred().any(|barred| barred.id == peer)
     }
 
@@ -168,8 +174,8 @@ impl Register {
         }
     }
 
-    /// Returns the peer that last joined under a name.
-    pub(crate) fn last_holder(&self, name: &str) -> Option<PeerId> {
+    /// Returns the peer with a lasting identity that last joined under a name.
+    pub fn last_holder(&self, name: &str) -> Option<PeerId> {
         self.holders.get(&NameHash::of(name)).map(|holder| holder.peer)
     }
 }

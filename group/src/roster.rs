@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use overlay::{Address, Incarnation, PeerId, Unreachable};
 use serde::{Deserialize, Serialize};
 
+use crate::error::RemoveRefusal;
 use crate::event::{Member, Via};
 use crate::name::{Name, Names};
 use crate::register::{Decision, Register};
@@ -304,6 +305,18 @@ impl Roster {
     pub(crate) fn holder(&self, name: &str) -> Option<UserId> {
         let key = Name::key_of(name);
         self.everybody().find(|(_, user)| user.name.key() == key).map(|(id, _)| id)
+    }
+
+    /// Returns the member that has a name, or else the one that had it last.
+    pub(crate) fn member_called(&self, name: &Name) -> Result<PeerId, RemoveRefusal> {
+        if let Some(holder) = self.holder(name.as_str()) {
+            let through = self.home(holder.home).filter(|_| !holder.is_member());
+            return through.map_or(Ok(holder.home), |home| Err(RemoveRefusal::User(home.own.name.clone())));
+        }
+        // Somebody who is here has another name now.
+        let last = self.register.last_holder(name.as_str()).filter(|last| !self.contains(*last));
+        let removed = || self.register.barred().rfind(|barred| barred.name.key() == name.key()).map(|barred| barred.id);
+        last.or_else(removed).ok_or(RemoveRefusal::Unknown)
     }
 
     /// Returns false if another peer had the name before.

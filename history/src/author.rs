@@ -51,6 +51,11 @@ impl Author {
         self.user.map_or(self.peer, |number| Self::user_id(self.peer, number))
     }
 
+    /// Returns true for a user, and false for a peer itself.
+    pub const fn is_user(&self) -> bool {
+        self.user.is_some()
+    }
+
     /// Returns true if both speak through the same run, so that their lines are of one session.
     pub(crate) fn shares_run(&self, other: &Self) -> bool {
         (self.peer, self.run) == (other.peer, other.run)

@@ -3,27 +3,44 @@
 use std::collections::VecDeque;
 use std::time::Instant;
 
-use chat::{Action, Annotation, Chat, Notice, Person, Role, SecretTag, TAG_CHAT, Verdict};
+use chat::{Action, Annotation, Chat, Notice, Person, Role, SecretTag, TAG_CHAT, TAG_LATER_FACTS, Verdict};
 use group::extension::Extension;
-use group::{Event, Group, LeftReason, Name, News, Now, Via};
+use group::{Direct, Event, Group, LeftReason, Name, News, Now, Via};
 use overlay::{Incarnation, PeerId};
 
+use crate::holdback::{self, Holdback, Released};
 use crate::output::{Outbox, Output};
 
 /// The most notices that wait for this member's admission. A newcomer learns of every retraction there ever was.
 const MAX_EARLY_NOTICES: usize = 512;
 
+/// How private messages to the member itself reach its reader.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum Reading {
+    /// The reader sees each event at once, and also gets what an earlier run has kept.
+    #[default]
+    AtOnce,
+    /// There may be no reader. What an earlier run has kept stays.
+    Unattended,
+    /// The reader looks from time to time. Each message is on the disk before it counts as delivered, and stays until it is
+    /// [seen](chat::Chat::mark_seen).
+    Later,
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct ChatLayer {
     chat: Chat,
+    holdback: Holdback,
+    reading: Reading,
     secrets: Vec<SecretTag>,
     /// The notices that wait for the first events, which are this member's own arrival and its leader.
     early: Option<VecDeque<Notice>>,
 }
 
 impl ChatLayer {
-    pub(crate) fn new(chat: Chat) -> Self {
-        Self { chat, secrets: Vec::new(), early: Some(VecDeque::new()) }
+    pub(crate) fn new(chat: Chat, reading: Reading) -> Self {
+        Self { chat, holdback: Holdback::default(), reading, secrets: Vec::new(), early: Some(VecDeque::new()) }
     }
 
     pub(crate) fn get(&self) -> &Chat {
@@ -41,9 +58,20 @@ impl ChatLayer {
         }
     }
 
-    pub(crate) fn handle_extension(&mut self, extension: Extension, outbox: &mut Outbox, now: Instant) {
+    pub(crate) fn handle_extension(&mut self, extension: Extension, group: &Group, outbox: &mut Outbox, now: Now) {
+        let Now { instant: now, wall } = now;
         match &extension {
-            Extension::Contact(peer) => self.chat.handle_contact(*peer, now),
+            Extension::Contact(peer) => {
+                self.holdback.handle_contact(wall);
+                // The later facts go first, because they say who has taken a message down.
+                if !group.predates_identities(*peer) {
+                    self.chat.handle_later_contact(*peer, now);
+                }
+                self.chat.handle_contact(*peer, now);
+            }
+            Extension::Envelope(from, TAG_LATER_FACTS, content) => {
+                return self.chat.handle_later_message(*from, content, now);
+            }
             Extension::Lost(peer) => self.chat.handle_lost(*peer),
             Extension::Envelope(from, TAG_CHAT, content) => return self.chat.handle_message(*from, content, now),
             Extension::Annotation(message, tag, content) => {
@@ -58,13 +86,25 @@ impl ChatLayer {
     }
 
     /// Shows the chat an output of the group, and passes it on.
-    pub(crate) fn handle_output(&mut self, output: group::Output, group: &Group, outbox: &mut Outbox, now: Now) {
+    pub(crate) fn handle_output(&mut self, output: group::Output, group: &mut Group, outbox: &mut Outbox, now: Now) {
         // A batch stays whole unless the chat has something to say about it.
-        let concerns = |news: &News| news.event().is_some() || news.batch().is_some_and(|ids| self.chat.concerns(ids));
+        let concerns = |news: &News| {
+            news.event().is_some()
+                || news.batch().is_some_and(|ids| self.holdback.is_active() || self.chat.concerns(ids))
+        };
         match output {
             group::Output::News(news) if concerns(&news) => {
-                return outbox.extend(news.map(|event| self.filter(event, group, now)));
+                for event in news {
+                    let released = self.holdback.handle_event(event, &self.chat, group, outbox, now);
+                    self.pass_on(released, group, outbox, now);
+                }
+                return;
             }
+            group::Output::Direct(direct) if direct.user == group.me().id => {
+                return self.receive(direct, group, outbox, now);
+            }
+            group::Output::Direct(ref direct) => self.chat.handle_private(&direct.private, direct.user),
+            group::Output::Bar(ref peers) => self.chat.handle_removed(peers.iter().copied()),
             group::Output::Admitted(ref members) => {
                 members.iter().for_each(|member| self.handle_joined(member.id, &member.name, member.via, group, now));
             }
@@ -80,6 +120,7 @@ impl ChatLayer {
         while let Some(action) = self.chat.poll_action() {
             match action {
                 Action::Send(to, content) => sends.push(Output::Send(to, TAG_CHAT, content)),
+                Action::SendLater(to, content) => sends.push(Output::Send(to, TAG_LATER_FACTS, content)),
                 Action::Store(record) => records.push(record),
                 Action::Notify(Notice::Guests) => has_new_guests = true,
                 Action::Notify(Notice::Withdrawn(file)) => outbox.push_back(Output::DeleteFile(file)),
@@ -98,22 +139,65 @@ impl ChatLayer {
         }
     }
 
-    /// Once this member is admitted, releases the early notices and sends the waiting messages that are due. Returns true
-    /// if there was work.
+    /// Passes on the older messages that no longer wait. Once this member is admitted, also releases the early notices and
+    /// sends the waiting messages that are due. Returns true if there was work.
     pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
-        if !group.is_member() || self.early.is_none() && !self.chat.has_mail() {
+        let released = self.holdback.poll(&self.chat, now.instant);
+        if !released.is_empty() {
+            self.pass_on(released, group, outbox, now);
+        } else if !group.is_member() {
+            return false;
+        } else if let Some(early) = self.early.take() {
+            let topic = self.chat.topic().filter(|topic| !topic.text.is_empty()).cloned().map(Notice::Topic);
+            let others = early.into_iter().filter(|notice| !matches!(notice, Notice::Topic(_)));
+            outbox.extend(others.chain(topic).map(Output::Notice));
+            for private in self.chat.unseen().into_iter().filter(|_| self.reading == Reading::AtOnce) {
+                self.chat.mark_seen(private.id);
+                outbox.push_back(Output::Group(group::Output::News(Event::Private(private).into())));
+            }
+        } else if self.chat.has_mail() && holdback::has_facts(&self.chat, group) {
+            // Without the facts, a guest could pass for a gateway's client, and a removed guest's messages would go out.
+            for private in self.chat.poll_deliveries(|| group.next_private_id(), now.wall) {
+                group.redeliver(private, now);
+            }
+        } else {
             return false;
         }
-        outbox.extend(self.early.take().into_iter().flatten().map(Output::Notice));
-        for private in self.chat.poll_deliveries(|| group.next_private_id(), now.wall) {
-            group.redeliver(private, now);
-        }
         true
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
+        self.chat.poll_timeout().into_iter().chain(self.holdback.poll_timeout()).min()
+    }
+
+    /// Keeps a private message to this member. Its sender repeats it if a restart has lost the receipt.
+    fn receive(&mut self, Direct { private, sender, .. }: Direct, group: &mut Group, outbox: &mut Outbox, now: Now) {
+        let id = private.id;
+        self.chat.handle_private(&private, group.me().id);
+        if !self.chat.is_unseen(id) {
+            if !self.chat.receive(private.clone(), sender, now) {
+                return group.handle_handed(sender, id, false);
+            }
+            self.drain_actions(outbox);
+            outbox.push_back(Output::Group(group::Output::News(Event::Private(private).into())));
+        }
+        outbox.push_back(Output::Acknowledge(sender, id));
+    }
+
+    fn pass_on(&mut self, events: Released, group: &Group, outbox: &mut Outbox, now: Now) {
+        let omitted = events.iter().filter(|(_, is_omitted)| *is_omitted).count() as u64;
+        outbox.extend((omitted > 0).then_some(Output::Omitted(omitted)));
+        for (event, is_omitted) in events {
+            outbox.push_back(if is_omitted { Output::Hidden(event) } else { self.filter(event, group, now) });
+        }
     }
 
     fn filter(&mut self, event: Event, group: &Group, now: Now) -> Output {
         if let Event::Joined { id, name, via, .. } = &event {
             self.handle_joined(*id, name, *via, group, now);
+        }
+        if let Event::Renamed { id, to, .. } = &event {
+            self.handle_renamed(*id, to, group, now);
         }
         let is_moving = matches!(&event, Event::Left { id, reason, .. } if self.is_moving(*id, *reason));
         match (self.chat.handle_event(&event, now), event) {
@@ -133,6 +217,19 @@ impl ChatLayer {
             Via::Peer => Role::Diskless,
         };
         self.chat.handle_joined(id, name.clone(), role, now.wall);
+    }
+
+    /// Records the new name of this member's guest, who must keep it at the next member even if the group gave it unasked.
+    ///
+    /// A member that resumes may bring back a guest who has moved meanwhile. That clash of a person with themselves passes,
+    /// so the name that settles it is not kept.
+    fn handle_renamed(&mut self, id: PeerId, name: &Name, group: &Group, now: Now) {
+        let person = Person::of(id);
+        let is_hosted = self.chat.guests().get(person).is_some_and(|guest| guest.home == group.me().id);
+        let is_here_twice = || group.members().iter().any(|other| other.id != id && Person::of(other.id) == person);
+        if is_hosted && group.user_name(id).is_some() && !is_here_twice() {
+            self.chat.host(person, name.clone(), now.instant);
+        }
     }
 
     /// Returns true for a guest whose member has failed, or who has moved to another.

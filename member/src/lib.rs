@@ -4,11 +4,14 @@
 //! time and disk results in and out of a [`Member`]. There are two drivers: the crate `node`, which is the right choice
 //! for programs, and the simulator, which therefore tests the same decisions.
 
+mod alerts;
 mod chat_layer;
 mod check;
 mod claims;
 mod envelope;
 mod guards;
+mod holdback;
+mod identity;
 mod member;
 mod output;
 mod retention;
@@ -17,8 +20,11 @@ mod task;
 mod verdict;
 pub mod work;
 
+pub use crate::chat_layer::Reading;
 pub use crate::claims::confirm_timeout;
 pub use crate::envelope::{TAG_CLOCK, TAG_WORK};
+pub use crate::holdback::FACTS_TIMEOUT;
+pub use crate::identity::Removable;
 pub use crate::member::{Member, Setup};
 pub use crate::output::Output;
 pub use crate::retention::Limit;

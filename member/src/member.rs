@@ -3,15 +3,18 @@
 use std::time::Instant;
 
 use bytes::Bytes;
-use chat::{Annotation, Chat, KeepError, Kept, Record, SecretTag};
+use chat::{Alert, AlertError, Annotation, Chat, FileLimits, HookId, KeepError, Kept, Record, SecretTag};
 use group::service::{RunKey, RunState, Service, StepDownError};
-use group::{Group, Now, Recovered, SayError, Settings};
+use group::{Group, Name, NameRefusal, Now, Recovered, SayError, Settings};
 use history::{Ballot, MessageId};
 use overlay::PeerId;
 
-use crate::chat_layer::ChatLayer;
+use crate::alerts;
+use crate::chat_layer::{ChatLayer, Reading};
 use crate::claims::Claims;
 use crate::guards::Guards;
+use crate::holdback;
+use crate::identity::{self, Removable};
 use crate::output::{Outbox, Output};
 use crate::retention::{Limit, Retention};
 use crate::state::{Outcome, Replica, Requests, Snapshot};
@@ -35,6 +38,12 @@ pub struct Setup {
     pub keep: Option<Limit>,
     /// The member's job and checks.
     pub work: WorkSetup,
+    /// The limits on guests' files.
+    pub files: FileLimits,
+    /// How private messages reach the member's reader.
+    pub reading: Reading,
+    /// True if no person sits at the member.
+    pub is_headless: bool,
 }
 
 /// One member: a [`Group`] with the chat, its work, the lease's guards, claims, replicated state and retention above it.
@@ -63,17 +72,25 @@ pub struct Member {
 impl Member {
     /// Creates a member, which begins to join or found its group.
     pub fn new(settings: Settings, setup: Setup, now: Now) -> Self {
-        let (chat, seed) = (Chat::new(settings.me.id, setup.records, now.instant), settings.seed);
+        let (mut chat, seed) = (Chat::new(settings.me.id, setup.records, now.instant), settings.seed);
+        chat.set_file_limits(setup.files);
         let work = Work::new(setup.work, seed, setup.snapshot.is_some(), setup.service.stopping, now.instant);
         let mut group = Group::with_service(settings, setup.service, now);
         group.enable_extensions();
+        if setup.is_headless {
+            group.announce_headless();
+        }
+        if setup.reading == Reading::Later {
+            group.defer_receipts();
+        }
         if let Some(recovered) = setup.recovered {
             group.recover(recovered, now);
         }
         let replica = setup.snapshot.map(|saved| Replica::new(saved, setup.log_base, seed, &mut group, now));
         let (claims, (guards, requests, outbox)) = (Claims::new(seed), Default::default());
         let retention = setup.keep.map(Retention::new);
-        Self { group, chat: ChatLayer::new(chat), work, guards, claims, requests, replica, retention, outbox }
+        let chat = ChatLayer::new(chat, setup.reading);
+        Self { group, chat, work, guards, claims, requests, replica, retention, outbox }
     }
 
     /// Returns the next thing to do.
@@ -84,7 +101,7 @@ impl Member {
     ///
     /// 1. **The group, one output at a time.** The chat takes its envelopes and acts first, so a message never overtakes
     ///    its own annotation or retraction. The later steps see a group that has handled all its log's events.
-    /// 2. **Waiting messages** go to those who are back.
+    /// 2. **Older messages** go on once the peers' facts are here, and **waiting messages** go to those who are back.
     /// 3. **Work:** the member judges its fitness, announces it, and steers the lead. One that must not work has given
     ///    up the lease by the next step.
     /// 4. **Guards** follow the lease, before anything that may take long.
@@ -100,7 +117,7 @@ impl Member {
     pub fn poll_timeout(&self) -> Option<Instant> {
         let dues = [
             self.group.poll_timeout(),
-            self.chat().poll_timeout(),
+            self.chat.poll_timeout(),
             self.work.poll_timeout(),
             self.claims.poll_timeout(),
             self.requests.poll_timeout(),
@@ -168,10 +185,40 @@ impl Member {
         now: Now,
     ) -> Result<MessageId, SayError> {
         let Some(annotation) = annotation else { return self.group.say(author, text, now) };
-        match self.chat().original(annotation) {
-            Some(original) => Ok(original),
-            None => self.group.say_annotated(author, text, (Annotation::TAG, &annotation.encode()), now),
+        let id = match self.chat().original(annotation) {
+            Some(original) => original,
+            None => self.group.say_annotated(author, text, (Annotation::TAG, &annotation.encode()), now)?,
+        };
+        // In the same step, so that no crash leaves a message whose file counts as a failed upload.
+        self.chat_mut().attach_for(author, id, annotation, now);
+        Ok(id)
+    }
+
+    /// Posts an alert that `receiver` got from its sender, unless it is a copy. Either way, returns its message.
+    ///
+    /// # Errors
+    ///
+    /// See [`AlertError`].
+    pub fn post_alert(&mut self, alert: &Alert, receiver: PeerId, now: Now) -> Result<MessageId, AlertError> {
+        alerts::post(alert, receiver, self.chat.get_mut(), &mut self.group, now)
+    }
+
+    /// Asks for the admission of a user, as [`Group::admit_user`] does. A guest is refused the name of a member with
+    /// a data directory, even an [absent one](Self::absent_owner).
+    pub fn admit_user(&mut self, user: PeerId, name: Name, now: Now) {
+        if identity::is_refused(user, &name, self.chat(), &self.group) {
+            return self.outbox.push_back(Output::Group(group::Output::User(user, Err(NameRefusal::InUse.into()))));
         }
+        self.group.admit_user(user, name, now);
+    }
+
+    /// Asks for another name, as [`Group::rename`] does, with the same exception.
+    pub fn rename(&mut self, request: u64, user: PeerId, name: Name, now: Now) {
+        if identity::is_refused(user, &name, self.chat(), &self.group) {
+            let refused = group::Output::Renamed(request, Err(NameRefusal::InUse.into()));
+            return self.outbox.push_back(Output::Group(refused));
+        }
+        self.group.rename(request, user, name, now);
     }
 
     /// Sends a private message that waits here for as long as its recipient is away.
@@ -295,6 +342,37 @@ impl Member {
         self.chat.get()
     }
 
+    /// Returns the member with a data directory to which a name belongs, if it is away and not removed.
+    pub fn absent_owner(&self, name: &Name) -> Option<PeerId> {
+        identity::absent_owner(name, self.chat(), &self.group)
+    }
+
+    /// Returns whom a name or an id means in a removal. A name means its present holder, or else its absent
+    /// owner, or else the guest who had it last.
+    pub fn whom_to_remove(&self, given: &str) -> Option<Removable> {
+        identity::whom_to_remove(given, self.chat(), &self.group)
+    }
+
+    /// Returns the members to ask for [posting](Self::post_alert) a hook's alert, in order. The last is this member. All who
+    /// reach each other begin with the same one, which therefore recognises copies.
+    ///
+    /// # Errors
+    ///
+    /// This member does not know the hook.
+    pub fn alert_posters(&self, hook: HookId) -> Result<Vec<PeerId>, AlertError> {
+        alerts::posters(hook, self.chat(), &self.group)
+    }
+
+    /// Returns the reachable members that take alerts from senders, each with the URL of its page.
+    pub fn alert_receivers(&self) -> Vec<(PeerId, String)> {
+        alerts::receivers(self.chat(), &self.group)
+    }
+
+    /// Returns false while this member has just joined or returned, and may not know which messages are retracted.
+    pub fn has_facts(&self) -> bool {
+        holdback::has_facts(self.chat(), &self.group)
+    }
+
     /// Runs the first step of the polling order that has work. Returns true if another step may have some by now.
     fn step(&mut self, now: Now) -> bool {
         let Self { group, chat, work, guards, claims, requests, replica, retention, outbox } = self;
@@ -304,7 +382,7 @@ impl Member {
                 || claims.handle_extension(&extension, outbox, now)
                 || replica.as_mut().is_some_and(|replica| replica.handle_extension(&extension));
             if !is_taken {
-                chat.handle_extension(extension, outbox, now.instant);
+                chat.handle_extension(extension, group, outbox, now);
             }
         }
         chat.drain_actions(outbox);

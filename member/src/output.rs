@@ -45,6 +45,14 @@ pub enum Output {
     Moving(Event),
     /// An event about a retracted or repeated message, which the application must not get.
     Hidden(Event),
+    /// An event that waits for the facts of the peers, for a driver that traces. It comes again in another output.
+    Held(Event),
+    /// So many older messages are left out, because the facts that may retract them have not arrived. Their
+    /// [`Hidden`](Self::Hidden) events follow.
+    Omitted(u64),
+    /// A private message from this member is kept. Once the records so far are on the disk, call
+    /// [`group::Group::handle_handed`].
+    Acknowledge(PeerId, MessageId),
     /// The lease with this ballot has begun (true) or ended. Only a member with fixed voters reports it.
     Lease(Ballot<PeerId>, bool),
     /// One guard of the lease, for all who [asked](crate::Member::request_guard).

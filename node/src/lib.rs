@@ -68,7 +68,9 @@ pub use crate::events::{Events, Updates};
 pub use crate::messaging::inbox::{PrivateLine, PrivateLines};
 pub use crate::messaging::query::{Post, Posts, Query};
 pub use crate::messaging::user::User;
-pub use crate::node::{Archive, Builder, Claim, Lobby, Node, PostError, SentFile, Speaker, Turn};
+pub use crate::node::{
+    Archive, Builder, Claim, FileSpace, HeldFile, Hooks, Lobby, Node, PostError, SentFile, Speaker, Turn,
+};
 pub use crate::services::handlers::{Fence, Job, Request, Requests};
 pub use crate::services::leading::Leading;
 pub use crate::services::machine::{Replicated, StateMachine, SubmitError, Unavailable};
@@ -91,7 +93,8 @@ pub use ::group::{
 pub use bytes::Bytes;
 pub use chat::file::Attachment;
 pub use chat::{
-    Annotation, Bearer, FileId, Full, Guest, Guests, KeepError, Kept, KeptState, MessageKey, Person, Token, mention,
+    Alert, AlertError, Annotation, Bearer, Capacity, FileId, Full, Guest, Guests, Hook, HookError, HookId, KeepError,
+    Kept, KeptState, MessageKey, Person, Token, Topic, TopicError, mention,
 };
 pub use history::{Index, MessageId};
 pub use member::ClaimError;
@@ -105,6 +108,10 @@ pub use transport::{Traffic, runtime};
 #[cfg(any(test, fuzzing))]
 pub mod fuzz {
     pub use crate::admission::input::fuzz as input;
+    #[cfg(feature = "cli")]
+    pub use crate::cli::settings::env_file::fuzz as settings;
+    #[cfg(feature = "cli")]
+    pub use crate::cli::webhook::fuzz as webhook;
     pub use crate::gateway::fuzz::gateway;
 
     /// Reads any bytes as a snapshot of state, as a candidacy for work, and as a tag.

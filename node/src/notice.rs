@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use async_channel::Sender;
+use chat::FileId;
 use futures::channel::oneshot;
 use futures::task::AtomicWaker;
 use group::service::RunState;
@@ -10,13 +11,21 @@ use history::{Ballot, MessageId};
 use member::work::Failure;
 use overlay::{PeerId, Unreachable};
 
-/// Their queue has no bound of its own: each user, guard, wait and claim ends once, and each private message has one outcome.
+/// Their queue has no bound of its own: each user, guard, wait, claim and upload ends once, and each private message has one
+/// outcome.
 #[derive(Debug)]
 pub(crate) enum Notice {
     /// The end of a user, its reason, and the caller that waits for it.
     Gone { id: PeerId, why: Unreachable, caller: Option<oneshot::Sender<()>> },
     /// The outcome of a private message from this peer. `taken` is true if the program accepted it.
     Handed { sender: PeerId, id: MessageId, taken: bool },
+    /// The member's reader has seen a private message.
+    #[cfg_attr(not(feature = "cli"), expect(dead_code))]
+    Seen(MessageId),
+    /// The upload with this number is stored as this file.
+    Uploaded(u64, FileId),
+    /// It has ended, with true if a message has announced it.
+    UploadEnded(u64, bool),
     /// A guard of the lease with this ballot is dropped, perhaps because its work has failed.
     GuardDropped(Ballot<PeerId>, Option<Failure>),
     /// A caller no longer waits for a guard.

@@ -3,7 +3,7 @@
 //! A backup has no identity and no promises, because a voter must never go back in time. Opened as the `history.db` of
 //! a new directory, it becomes a new member.
 
-use std::fs;
+use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
@@ -52,13 +52,40 @@ pub fn decided(directory: &Path) -> Result<u64, BackupError> {
 ///
 /// See [`BackupError`].
 pub fn write(directory: &Path, path: &Path, progress: impl FnMut(u64, u64)) -> Result<u64, BackupError> {
-    if path.symlink_metadata().is_ok() {
-        return Err(BackupError::Exists(path.into()));
-    }
-    let unwritable = |error| BackupError::Write(path.into(), error);
+    create(path, |_, partial| {
+        // The state comes first, so that the entries reach at least as far.
+        let state =
+            States::of(directory).latest().map_err(|error| BackupError::Copy(directory.into(), error.to_string()))?;
+        reading(directory, |source| {
+            let mut target = schema::connect(partial)?;
+            target.pragma_update(None, "journal_mode", "MEMORY")?;
+            schema::migrate(&mut target, schema::STEPS, |target| {
+                state.into_iter().try_for_each(|state| copy_state(state, source, target))?;
+                copy(source, target, progress)
+            })
+        })
+    })
+}
+
+/// Returns the path that a backup of this process has until it is whole.
+pub fn partial(path: &Path) -> PathBuf {
     // SQLite would take a relative name that begins with `file:` for a URI.
-    let mut partial = std::path::absolute(path).map_err(unwritable)?.into_os_string();
+    let mut partial = std::path::absolute(path).unwrap_or_else(|_| path.into()).into_os_string();
     partial.push(format!(".{}.partial", std::process::id()));
+    partial.into()
+}
+
+/// Creates the file of a backup, which appears at its path once it is whole and durable. `fill` gets the
+/// [partial] file and its path.
+///
+/// # Errors
+///
+/// The path is taken or cannot be written, or `fill` fails. No file is left behind.
+pub fn create<T, E: From<BackupError>>(path: &Path, fill: impl FnOnce(&File, &Path) -> Result<T, E>) -> Result<T, E> {
+    if path.symlink_metadata().is_ok() {
+        return Err(BackupError::Exists(path.into()).into());
+    }
+    let (partial, unwritable) = (partial(path), |error| BackupError::Write(path.into(), error));
     let file = crate::platform::private_file().write(true).create_new(true).open(&partial).map_err(unwritable)?;
     let publish = || {
         file.sync_all()?;
@@ -70,19 +97,7 @@ pub fn write(directory: &Path, path: &Path, progress: impl FnMut(u64, u64)) -> R
         }
         crate::platform::sync_directory(&std::path::absolute(path)?.with_file_name("."))
     };
-    // The state comes first, so that the entries reach at least as far.
-    let state = States::of(directory).latest().map_err(|error| BackupError::Copy(directory.into(), error.to_string()));
-    let copied = state.and_then(|state| {
-        reading(directory, |source| {
-            let mut target = schema::connect(partial.as_ref())?;
-            target.pragma_update(None, "journal_mode", "MEMORY")?;
-            schema::migrate(&mut target, schema::STEPS, |target| {
-                state.into_iter().try_for_each(|state| copy_state(state, source, target))?;
-                copy(source, target, progress)
-            })
-        })
-    });
-    let written = copied.and_then(|decided| publish().map(|()| decided).map_err(unwritable));
+    let written = fill(&file, &partial).and_then(|filled| Ok(publish().map(|()| filled).map_err(unwritable)?));
     written.inspect_err(|_| _ = fs::remove_file(&partial))
 }
 
@@ -145,7 +160,7 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
     target.execute_batch(schema::ADDITIONS)?;
     target.execute_batch("CREATE TABLE backup AS SELECT datetime() AS taken_at")?;
     // Retractions must outlive a restore. Guests' tokens and private messages do not belong in a backup.
-    let of_messages = format!("kind = '{}'", chat::Record::MESSAGE);
+    let of_messages = format!("kind IN ('{}', '{}')", chat::Record::MESSAGE, chat::Record::LATER);
     let whole = ["roster", "names", "former", "displaced"].map(|table| (table, "true"));
     for (table, rows) in whole.into_iter().chain([("chat", &*of_messages)]) {
         if source.table_exists(None, table)? {

@@ -48,6 +48,7 @@ mod log_bounds;
 mod messages;
 mod names;
 mod open;
+mod patterns;
 #[doc(hidden)]
 pub mod platform;
 mod quarantine;
@@ -83,14 +84,16 @@ use async_channel::Receiver;
 use chat::{Annotation, Record};
 use futures::FutureExt as _;
 use group::service::{Charter, Level};
-use group::{HistoryError, Line, Name, Page, Recovered};
+use group::{HistoryError, Line, Name, Page, Pattern, Recovered};
 use history::{Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Say, Session};
 use overlay::PeerId;
 
 pub use self::batch::{Batch, Refusal};
 pub use self::displaced::Displaced;
 pub use self::error::{Aside, OpenError, Unusable};
+pub use self::messages::Messages;
 pub use self::open::Found;
+pub use self::patterns::Patterns;
 pub use self::queue::Refused;
 pub use self::retention::{Expired, Keep};
 pub use self::syncs::Syncs;
@@ -302,7 +305,12 @@ impl Store {
     ///
     /// The entries cannot be read, or too many requests wait.
     pub fn find(&self, id: MessageId) -> impl Future<Output = Result<Option<Line>, HistoryError>> + Send + use<> {
-        self.searcher.ask(move |searcher| searcher.damage.note(messages::find(&searcher.history, id)))
+        self.messages().find(id).map(|found| Ok(found?.map(|(line, _)| line)))
+    }
+
+    /// Returns the lookups of messages by id and by time.
+    pub fn messages(&self) -> Messages<'_> {
+        Messages(&self.reader)
     }
 
     /// Returns the decided length on disk, and what had become of the displaced entries by then.
@@ -332,7 +340,12 @@ impl Store {
         text: String,
         limit: usize,
     ) -> impl Future<Output = Result<Page, HistoryError>> + Send + use<> {
-        self.searcher.ask(move |searcher| stranded::search(&searcher.history, &text, limit))
+        self.searcher.ask(move |searcher| stranded::search(&searcher.history, &Pattern::words(&text)?, limit))
+    }
+
+    /// Returns the searches by pattern.
+    pub fn patterns(&self) -> Patterns<'_> {
+        Patterns(&self.searcher)
     }
 
     /// Returns the times that the disk has taken since the start.
@@ -425,7 +438,7 @@ impl Store {
         T: Send + 'static,
         F: FnOnce(Page) -> T + Send + 'static,
     {
-        self.searcher.ask(move |searcher| searcher.search(&text, before, limit).map(then))
+        self.searcher.ask(move |searcher| searcher.search(&Pattern::words(&text)?, before, limit).map(then))
     }
 
     /// Writes the batches in the queue and releases the directory. If the disk is full, the remaining batches are lost;

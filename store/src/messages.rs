@@ -1,27 +1,79 @@
-//! Single messages and their annotations, looked up by id.
+//! Single messages and their annotations, looked up by id or by time.
 
 use std::collections::BTreeMap;
 
 use chat::Annotation;
-use group::{Line, extension};
-use history::{Entry, MessageId};
+use group::{HistoryError, Line, Timestamp, extension};
+use history::{Entry, Index, MessageId};
 use rusqlite::{Connection, OptionalExtension as _, params};
 
 use super::columns::{self, ENTRY};
+use super::reader::Reader;
 use super::stranded;
+use super::unsigned::{self, Unsigned};
+use super::worker::Worker;
 
 /// The condition that the index `annotations` serves.
 pub(super) const IS_ANNOTATION: &str = "session IS NULL AND kind = 'line' AND substr(entry, 5, 24) = ?";
 
-pub(super) fn find(connection: &Connection, id: MessageId) -> columns::Result<Option<Line>> {
+/// See [`Store::messages`](crate::Store::messages). Each lookup uses an index.
+#[derive(Clone, Copy)]
+pub struct Messages<'a>(pub(super) &'a Worker<Reader>);
+
+impl Messages<'_> {
+    /// Returns a message, with true if a user wrote it rather than a member. That is unknown, and so false, for one that
+    /// has no place in the history.
+    ///
+    /// # Errors
+    ///
+    /// The log cannot be read, or too many requests wait.
+    pub fn find(
+        self,
+        id: MessageId,
+    ) -> impl Future<Output = Result<Option<(Line, bool)>, HistoryError>> + Send + use<> {
+        self.0.ask(move |reader| reader.damage.note(find(&reader.connection, id)))
+    }
+
+    /// Returns an index from `from` on, up to which no message was sent at or after a time.
+    ///
+    /// # Errors
+    ///
+    /// The log cannot be read, or too many requests wait.
+    pub fn skip_to(
+        self,
+        time: Timestamp,
+        from: Index,
+    ) -> impl Future<Output = Result<Index, HistoryError>> + Send + use<> {
+        self.0.ask(move |reader| reader.damage.note(skip_to(&mut reader.connection, time, from)))
+    }
+}
+
+fn find(connection: &Connection, id: MessageId) -> columns::Result<Option<(Line, bool)>> {
     let key = params![id.session.uuid().into_bytes(), id.number.cast_signed()];
     let sql = format!("SELECT {ENTRY} FROM entries WHERE session = ? AND number = ? ORDER BY idx DESC LIMIT 1");
     if let Some(row) = connection.prepare_cached(&sql)?.query(key)?.next()? {
         let row = columns::entry(row)?;
-        return Ok(row.line.map(|message| Line { index: Some(row.index), message }));
+        let is_by_user =
+            matches!(row.decode().as_deref(), Ok(Entry::Line(say)) if say.author.is_some_and(|it| it.is_user()));
+        return Ok(row.line.map(|message| (Line { index: Some(row.index), message }, is_by_user)));
     }
     let sql = format!("SELECT {} FROM former WHERE session = ? AND number = ?", stranded::COLUMNS);
-    Ok(connection.query_row(&sql, key, stranded::line).optional()?)
+    Ok(connection.query_row(&sql, key, stranded::line).optional()?.map(|line| (line, false)))
+}
+
+/// Authors' clocks may differ, so times are not in the order of the log.
+fn skip_to(connection: &mut Connection, time: Timestamp, from: Index) -> columns::Result<Index> {
+    let connection = connection.transaction()?;
+    let (undecided, wanted) = (columns::log(&connection)?.bounds.decided + 1, [time.as_millis(), from.number()]);
+    let wanted = || wanted.map(|number| Unsigned(number.min(i64::MAX as u64)));
+    // Within a long export the next message is usually wanted, and the search would look at all that follow.
+    let next = "SELECT sent_at >= ? FROM entries WHERE idx >= ? AND session IS NOT NULL ORDER BY idx LIMIT 1";
+    if connection.prepare_cached(next)?.query_row(wanted(), |row| row.get(0)).optional()? == Some(true) {
+        return Ok(from);
+    }
+    let first = "SELECT idx FROM entries INDEXED BY times WHERE sent_at >= ? AND idx >= ? ORDER BY idx LIMIT 1";
+    let first = connection.prepare_cached(first)?.query_row(wanted(), unsigned::first).optional()?;
+    Ok(Index::new(first.map_or(undecided, |first| first.min(undecided))).map_or(from, |first| first.max(from)))
 }
 
 pub(super) fn annotations(

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use group::{HistoryError, Page, Words};
+use group::{HistoryError, Page, Pattern, Words};
 use overlay::PeerId;
 use rusqlite::{Connection, OptionalExtension as _, params};
 
@@ -24,7 +24,7 @@ use super::damage::Damage;
 use super::error::closed;
 use super::footing::Footing;
 use super::log_bounds::LogBounds;
-use super::reader::{Answer, MAX_ROWS};
+use super::reader::Answer;
 use super::schema;
 use super::unsigned::{self, Unsigned};
 
@@ -57,10 +57,9 @@ pub(super) struct Searcher {
 }
 
 impl Searcher {
-    /// Returns the newest confirmed lines before a place that contain all the words, at most `limit`.
-    pub(super) fn search(&mut self, text: &str, before: u64, limit: usize) -> Result<Page, HistoryError> {
-        let words: Vec<_> = Words::of(text).wanted()?.iter().map(|word| format!("\"{word}\"")).collect();
-        let query = Query { words: words.join(" "), before: i64::try_from(before).unwrap_or(i64::MAX), limit };
+    /// Returns the newest confirmed lines before a place that match, at most `limit`.
+    pub(super) fn search(&mut self, pattern: &Pattern, before: u64, limit: usize) -> Result<Page, HistoryError> {
+        let query = Query { pattern, before: i64::try_from(before).unwrap_or(i64::MAX), limit };
         match self.search_words(&query) {
             Ok(page) => Ok(page),
             Err(Failure::History(error)) => self.damage.note(Err(error)),
@@ -83,7 +82,7 @@ impl Searcher {
     }
 
     /// Searches once more with a new index if the old one fails.
-    fn search_words(&mut self, query: &Query) -> Result<Page, Failure> {
+    fn search_words(&mut self, query: &Query<'_>) -> Result<Page, Failure> {
         match self.indexed(query) {
             Err(Failure::Index(error)) => {
                 self.index = Some(self.another_index(&error).map_err(Failure::Index)?);
@@ -113,7 +112,7 @@ impl Searcher {
         create(Path::new(":memory:"), self.peer)
     }
 
-    fn indexed(&mut self, query: &Query) -> Result<Page, Failure> {
+    fn indexed(&mut self, query: &Query<'_>) -> Result<Page, Failure> {
         if self.index.is_none() {
             let opened = match self.footing.check() {
                 Ok(()) => open(&self.path, self.peer),
@@ -126,8 +125,11 @@ impl Searcher {
         // One transaction covers both steps, so the search finds exactly the lines that were indexed.
         let history = self.history.transaction().map_err(|error| Failure::History(error.into()))?;
         update(index, &history, self.peer, &self.ending)?;
-        let places = find(index, query).map_err(Failure::Index)?;
-        lines(&history, &places, query.limit).map_err(Failure::History)
+        if query.pattern.terms().is_empty() {
+            scan(&history, query).map_err(Failure::History)
+        } else {
+            find(index, &history, query)
+        }
     }
 }
 
@@ -139,9 +141,8 @@ enum Failure {
 }
 
 /// A query to the index.
-struct Query {
-    /// The words, each in quotes.
-    words: String,
+struct Query<'a> {
+    pattern: &'a Pattern,
     /// The place before which lines must stand.
     before: i64,
     limit: usize,
@@ -277,28 +278,48 @@ fn tokens(text: &str) -> String {
     Words::of(text).iter().collect::<Vec<_>>().join(" ")
 }
 
-/// Returns the places of lines that contain all the words, the newest first. The result has one place more than the
-/// query asks for.
-fn find(index: &Connection, query: &Query) -> rusqlite::Result<Vec<i64>> {
-    let sql = "SELECT rowid FROM words WHERE words MATCH ? AND rowid < ? ORDER BY rowid DESC LIMIT ?";
-    let mut statement = index.prepare_cached(sql)?;
-    let wanted = params![query.words, query.before, Unsigned(query.limit.min(MAX_ROWS) as u64 + 1)];
-    let places = statement.query_map(wanted, |row| row.get(0))?;
-    places.collect()
-}
-
-fn lines(history: &Connection, places: &[i64], limit: usize) -> columns::Result<Page> {
-    let mut statement = history.prepare_cached(&format!("SELECT {ENTRY} FROM entries WHERE idx = ?"))?;
-    let mut answer = Answer { limit, ..Answer::default() };
-    for place in places {
-        let mut rows = statement.query([place])?;
-        let Some(row) = rows.next()? else { continue };
-        if !answer.takes(columns::entry(row)?) {
+/// Looks at the lines that have all the pattern's words, the newest first. The index knows neither their order nor authors.
+fn find(index: &Connection, history: &Connection, query: &Query<'_>) -> Result<Page, Failure> {
+    let term = |(word, is_prefix)| format!("\"{word}\"{}", if is_prefix { "*" } else { "" });
+    let terms: Vec<_> = query.pattern.terms().into_iter().map(term).collect();
+    let sql = "SELECT rowid FROM words WHERE words MATCH ? AND rowid < ? ORDER BY rowid DESC";
+    let mut statement = index.prepare_cached(sql).map_err(Failure::Index)?;
+    let mut answer = Answer { limit: query.limit, ..Answer::default() };
+    let mut take = |place: i64| -> columns::Result<bool> {
+        let mut statement = history.prepare_cached(&format!("SELECT {ENTRY} FROM entries WHERE idx = ?"))?;
+        statement.query([place])?.next()?.map_or(Ok(true), |row| query.offer(row, &mut answer))
+    };
+    for place in
+        statement.query_map(params![terms.join(" "), query.before], |row| row.get(0)).map_err(Failure::Index)?
+    {
+        if !take(place.map_err(Failure::Index)?).map_err(Failure::History)? {
             break;
         }
     }
     answer.page.lines.reverse();
     Ok(answer.page)
+}
+
+/// Looks at all confirmed lines, the newest first, for a pattern without words.
+fn scan(history: &Connection, query: &Query<'_>) -> columns::Result<Page> {
+    let sql =
+        format!("SELECT {ENTRY} FROM entries WHERE session IS NOT NULL AND idx < ? AND idx <= ? ORDER BY idx DESC");
+    let (mut statement, decided) = (history.prepare_cached(&sql)?, columns::log(history)?.bounds.decided);
+    let mut rows = statement.query(params![query.before, Unsigned(decided)])?;
+    let mut answer = Answer { limit: query.limit, ..Answer::default() };
+    while let Some(row) = rows.next()?
+        && query.offer(row, &mut answer)?
+    {}
+    answer.page.lines.reverse();
+    Ok(answer.page)
+}
+
+impl Query<'_> {
+    /// Adds a row to the answer if it matches. Returns false once the answer is full.
+    fn offer(&self, row: &rusqlite::Row<'_>, answer: &mut Answer) -> columns::Result<bool> {
+        let row = columns::entry(row)?;
+        Ok(!row.line.as_ref().is_some_and(|message| self.pattern.matches(message)) || answer.takes(row))
+    }
 }
 
 /// Removes the files of the index. A later search can rebuild it.

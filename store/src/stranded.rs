@@ -1,6 +1,6 @@
 //! The search among displaced messages that the log has not taken back.
 
-use group::{HistoryError, Line, Message, Name, Page, Timestamp, Words};
+use group::{HistoryError, Line, Message, Name, Page, Pattern, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 use rusqlite::{Connection, Result};
@@ -12,10 +12,8 @@ use super::unsigned;
 
 pub(super) const COLUMNS: &str = "session, number, sent_at, from_id, from_name, text";
 
-/// Returns the newest stranded messages that contain all words of `text`, the oldest first.
-pub(super) fn search(connection: &Connection, text: &str, limit: usize) -> Result<Page, HistoryError> {
-    let words = Words::of(text);
-    let wanted = words.wanted()?;
+/// Returns the newest stranded messages that match, the oldest first.
+pub(super) fn search(connection: &Connection, pattern: &Pattern, limit: usize) -> Result<Page, HistoryError> {
     let scan = || -> Result<Page> {
         let mut statement =
             connection.prepare(&format!("SELECT {COLUMNS} FROM former ORDER BY sent_at DESC, idx DESC"))?;
@@ -23,12 +21,11 @@ pub(super) fn search(connection: &Connection, text: &str, limit: usize) -> Resul
         while !page.more
             && let Some(row) = rows.next()?
         {
-            let text: String = row.get(5)?;
-            let has = Words::of(&text);
-            if wanted.iter().all(|word| has.iter().any(|other| other == *word)) {
-                bytes += text.len();
+            let line = line(row)?;
+            if pattern.matches(&line.message) {
+                bytes += line.message.text.len();
                 page.more = page.lines.len() >= limit.min(MAX_ROWS) || bytes > MAX_ANSWER_BYTES;
-                page.lines.extend((!page.more).then_some(line(row)?));
+                page.lines.extend((!page.more).then_some(line));
             }
         }
         page.lines.reverse();

@@ -5,18 +5,19 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use group::{Name, Timestamp};
+use group::{Name, Private, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
 use super::Chat;
 use crate::annotation::Annotation;
 use crate::fact::Receipt;
-use crate::facts::Full;
 use crate::guests::Guests;
 use crate::id::{FileId, Person};
+use crate::limits::{Capacity, Full, MAX_GUESTS, ratio};
 use crate::mailbox::Kept;
 use crate::people::{Known, Role};
+use crate::topic::Topic;
 
 /// How long an absent member is still named as one that a revocation has not reached.
 const MISSED_FOR: Duration = Duration::from_secs(7 * 24 * 3600);
@@ -24,7 +25,7 @@ const MISSED_FOR: Duration = Duration::from_secs(7 * 24 * 3600);
 impl Chat {
     /// Returns true if [`handle_event`](Self::handle_event) must see the events about these messages of one session.
     pub fn concerns(&self, ids: Range<MessageId>) -> bool {
-        self.feed.annotates_any(ids.clone()) || self.facts.retracts_any(ids)
+        self.feed.annotates_any(ids.clone()) || self.facts.hidden().retracts_any(ids)
     }
 
     /// Returns true if [`poll_deliveries`](Self::poll_deliveries) has work to do.
@@ -39,12 +40,12 @@ impl Chat {
 
     /// Returns true if a message is retracted, or a repeat of a confirmed one.
     pub fn hides(&self, id: MessageId, annotation: &Annotation) -> bool {
-        self.facts.hides(id, annotation.key)
+        self.facts.hidden().hides((id, annotation.key))
     }
 
     /// Returns true if a message is retracted.
     pub fn is_retracted(&self, id: MessageId, annotation: &Annotation) -> bool {
-        self.facts.is_retracted(id, annotation.key)
+        self.facts.hidden().is_retracted((id, annotation.key))
     }
 
     /// Returns the recent message that a new one with this annotation would repeat.
@@ -56,14 +57,84 @@ impl Chat {
     ///
     /// # Errors
     ///
-    /// There is none.
+    /// There always is, so this never fails.
     pub fn may_attach(&self) -> Result<(), Full> {
-        self.facts.check_message_room(1)
+        Ok(())
     }
 
-    /// Returns true if every message that brought a file is retracted.
+    /// Returns true if every message that brought a file is retracted, or if none did and its upload has failed.
     pub fn is_withdrawn(&self, file: FileId) -> bool {
-        self.facts.is_withdrawn(file)
+        self.facts.hidden().is_withdrawn(file)
+    }
+
+    /// Returns the messages that bring a file and are not retracted.
+    pub fn bringers(&self, file: FileId) -> Vec<MessageId> {
+        self.facts.hidden().bringers(file).map(|(id, _)| id).collect()
+    }
+
+    /// Returns the messages with files that have no key. If a member of version 0.1.1 took one from a guest, only the
+    /// history says whose it is.
+    pub fn keyless_messages_with_files(&self) -> Vec<MessageId> {
+        self.facts.hidden().keyless_messages_with_files()
+    }
+
+    /// Returns true if somebody has joined as a guest since the URL was last replaced.
+    pub fn is_guest(&self, person: Person) -> bool {
+        self.guests().seat(person).is_some()
+    }
+
+    /// Returns the last id of the guest whom a name or an id means, unless somebody else has that name now. A guest who is
+    /// not removed yet goes before one who is.
+    pub fn find_guest(&self, name: &str) -> Option<PeerId> {
+        let found = self.people.find(name)?;
+        if Name::id_in(name).is_some() || self.people.get(found.id).is_some() {
+            return (found.role == Role::Guest).then_some(found.id);
+        }
+        let guests = self.people.away_as(name).filter(|known| known.role == Role::Guest);
+        guests.max_by_key(|known| (!self.facts.is_removed(Person::of(known.id)), known.seen)).map(|known| known.id)
+    }
+
+    /// Returns the member with a data directory that last had a name, if it is away and not removed.
+    pub fn owner(&self, name: &str) -> Option<PeerId> {
+        self.people.owner(name).map(|known| known.id)
+    }
+
+    /// Returns the last name and the role of somebody who is or was in the chat.
+    pub fn person(&self, id: PeerId) -> Option<(Name, Role)> {
+        self.people.find(&id.to_string()).map(|known| (known.name.clone(), known.role))
+    }
+
+    /// Returns the private messages that this member [keeps](Self::receive) for its reader, the oldest first.
+    pub fn unseen(&self) -> Vec<Private> {
+        self.inbox.all()
+    }
+
+    /// Returns true if a private message is among those.
+    pub fn is_unseen(&self, id: MessageId) -> bool {
+        self.inbox.has(id)
+    }
+
+    /// Returns the author of a recent private message to a reader.
+    pub fn private_author(&self, id: MessageId, reader: Person) -> Option<PeerId> {
+        self.inbox.author(id, reader)
+    }
+
+    /// Returns the used part of each of the chat's lasting limits, where 1 is all of it.
+    pub fn usage(&self) -> Vec<(Capacity, f64)> {
+        let guests = (Capacity::Guests, ratio(self.guests().len(), MAX_GUESTS));
+        let all = [guests, (Capacity::Waiting, self.mailbox.usage(self.me)), (Capacity::Unseen, self.inbox.usage())];
+        all.into_iter().chain(self.facts.released_usage().map(|used| (Capacity::ReleasedFacts, used))).collect()
+    }
+
+    /// Returns the reachable peers with the chat's features. Each comes with true if this member has all the facts that
+    /// the peer had at their last contact.
+    pub fn contacts(&self) -> impl Iterator<Item = (PeerId, bool)> {
+        self.facts.peers().map(|peer| (peer, !self.facts.lacks_facts_of(peer)))
+    }
+
+    /// Returns the topic, if one was ever set.
+    pub fn topic(&self) -> Option<&Topic> {
+        self.facts.topic()
     }
 
     /// Returns the guests.
@@ -76,7 +147,8 @@ impl Chat {
         &self.pages
     }
 
-    /// Returns the id and role of whoever has a name, or had it last.
+    /// Returns the id and role of whoever has a name. If nobody does, that is its [owner](Self::owner), or else whoever had
+    /// it last.
     pub fn find(&self, name: &str) -> Option<(PeerId, Role)> {
         self.people.find(name).map(|known| (known.id, known.role))
     }
@@ -90,7 +162,8 @@ impl Chat {
     pub fn away(&self) -> Vec<Name> {
         let mut away: Vec<_> = self.people.away().collect();
         away.sort_by_key(|known| std::cmp::Reverse(known.seen));
-        away.into_iter().map(|known| known.name.clone()).collect()
+        let mut listed: BTreeSet<_> = self.people.present().map(|known| known.name.key()).collect();
+        away.into_iter().filter(|known| listed.insert(known.name.key())).map(|known| known.name.clone()).collect()
     }
 
     /// Returns an author's private messages that wait, after the latest that no longer do.
@@ -98,14 +171,14 @@ impl Chat {
         self.mailbox.of(author)
     }
 
-    /// Returns true if every reachable peer with the chat's features has a change.
+    /// Returns true if every reachable peer that can take a change has it.
     pub fn has_spread(&self, receipt: Receipt) -> bool {
-        self.gossip.peers().all(|peer| self.has_reached(peer, receipt))
+        self.facts.peers().all(|peer| self.facts.has_reached(peer, receipt) != Some(false))
     }
 
     /// Returns true if a peer is known to have a change.
     pub fn has_reached(&self, peer: PeerId, receipt: Receipt) -> bool {
-        peer == self.me || self.gossip.has_reached(peer, receipt, &self.facts)
+        peer == self.me || self.facts.has_reached(peer, receipt) == Some(true)
     }
 
     /// Returns the members that are not known to have a change: those here, and those away that may return as they were.
@@ -113,9 +186,10 @@ impl Chat {
         let is_recent = |known: &&Known| {
             Duration::from_millis(now.as_millis().saturating_sub(known.seen.as_millis())) < MISSED_FOR
                 && (known.role == Role::Member || !known.said_goodbye)
+                && self.people.find(known.name.as_str()).is_none_or(|last| last.id == known.id || !last.is_member())
         };
-        let all = self.people.present().chain(self.people.away().filter(is_recent));
-        let members = all.filter(|known| matches!(known.role, Role::Member | Role::Diskless));
+        let all = self.people.present().chain(self.people.away().filter(|known| known.is_member()).filter(is_recent));
+        let members = all.filter(|known| known.is_member());
         members.filter(|known| !self.has_reached(known.id, receipt)).map(|known| known.name.clone()).collect()
     }
 }

@@ -51,6 +51,16 @@ fn a_message_waits_while_two_people_have_its_readers_name() {
 }
 
 #[test]
+fn a_message_that_is_refused_holds_up_only_its_own_author() {
+    let mut chat = without_bob();
+    [(1, "bob"), (2, "kim")].into_iter().for_each(|(number, name)| join(&mut chat, number, name));
+    for (number, author, text) in [(1, 2, "refused"), (2, 2, "next"), (3, 0, "other")] {
+        chat.keep(message(number), peer(author), "bob", text.into(), day(0)).unwrap();
+    }
+    assert_eq!(texts(&mut chat, day(0)), ["refused", "other"]);
+}
+
+#[test]
 fn a_message_expires_after_a_week_and_its_author_is_told() {
     let mut chat = without_bob();
     chat.keep(message(1), peer(0), "bob", "psst".into(), day(0)).unwrap();

@@ -16,7 +16,7 @@ use crate::roster::{Edit, MAX_USERS, Roster, User, UserId};
 /// A leader's answer to a peer that asks to join.
 #[derive(Clone, Debug)]
 pub(super) enum Verdict {
-    /// Admit the peer under this name. The edit drops a former holder of the name that is gone.
+    /// Admit the peer under this name. The edit drops a former holder of the name that is gone, or renames a user.
     Admit(Name, Option<Edit>),
     Refuse(NameRefusal),
     /// Say nothing yet: it will soon show if the name is free.
@@ -32,6 +32,8 @@ pub(super) enum Verdict {
 ///
 /// A peer that was a member before cannot wait, because nobody would hear it meanwhile. It gets its name if the
 /// holder's connection has ended, and another name if the holder is here or silent.
+///
+/// A member with a lasting identity always gets its name back from a user.
 pub(super) fn judge(members: &Members, newcomer: &PeerInfo, join: &Join, is_new_claim: bool) -> Verdict {
     let Some(roster) = members.roster() else { return Verdict::Wait };
     // The next run of a member replaces the former one, with all its users.
@@ -42,8 +44,17 @@ pub(super) fn judge(members: &Members, newcomer: &PeerInfo, join: &Join, is_new_
     let is_at_its_address = holder.is_member() && address == Some(&newcomer.address);
     let is_absent = members.presence().absence(holder.home).is_some();
     let is_free = if join.member { has_ended(members, holder.home) } else { is_gone(members, holder) };
+    let returns = join.member || roster.register().last_holder(join.name.as_str()) == Some(newcomer.id);
+    let outranks = !holder.is_member() && returns && newcomer.incarnation != Incarnation::only(newcomer.id);
     if is_free {
         Verdict::Admit(join.name.clone(), Some(drop_gone(members, holder)))
+    } else if let Some(user) = roster.user(holder).filter(|_| outranks) {
+        let mut names = roster.names();
+        let mut numbered = std::iter::repeat_with(|| names.give(&user.name));
+        let name = numbered.find(|name| roster.register().last_holder(name.as_str()).is_none());
+        let renamed =
+            User { name: name.expect("the register has a bounded number of names"), formerly: None, ..user.clone() };
+        Verdict::Admit(join.name.clone(), Some(Edit::User(holder, renamed)))
     } else if is_absent && !join.member || is_at_its_address && is_new_claim {
         // If the newcomer claims the address of a holder that has ended, the link shows that within the timeout.
         Verdict::Wait
@@ -94,8 +105,8 @@ pub(super) fn take_in(members: &mut Members, theirs: &Roster, cx: &Context) -> b
     taken
 }
 
-/// Removes the member with this name, or who had it last, as the peer `by` asks. Returns `None` if this peer is not to
-/// decide, or if it is itself to go.
+/// Removes the member with this name, or who had it last, as the peer `by` asks. The name may [stand for an
+/// id](Name::for_id). Returns `None` if this peer is not to decide, or if it is itself to go.
 pub(super) fn remove(
     members: &mut Members,
     by: PeerId,
@@ -103,18 +114,16 @@ pub(super) fn remove(
     cx: &mut Context,
 ) -> Option<Result<PeerId, RemoveRefusal>> {
     let roster = members.roster().filter(|_| members.leads())?;
-    let holder = roster.holder(name.as_str());
-    if let Some(user) = holder.filter(|holder| !holder.is_member()) {
-        return Some(Err(RemoveRefusal::User(roster.home(user.home)?.own.name.clone())));
-    }
-    let had_it = || {
-        let register = roster.register();
-        // Somebody who is here has another name now.
-        let last = register.last_holder(name.as_str()).filter(|last| !roster.contains(*last));
-        last.or_else(|| register.barred().rfind(|barred| barred.name.key() == name.key()).map(|barred| barred.id))
-    };
-    let Some(peer) = holder.map(|holder| holder.home).or_else(had_it) else {
-        return Some(Err(RemoveRefusal::Unknown));
+    let Barred { id: peer, name } = match name.as_id() {
+        Some(id) => {
+            // A decision makes its peer the last holder of its name, which another member may be by now.
+            let is_its_own = |name: &Name| roster.register().last_holder(name.as_str()).is_none_or(|last| last == id);
+            Barred { id, name: members.peers().known_name(id).filter(is_its_own).unwrap_or(Name::of_stranger(id)) }
+        }
+        None => match roster.member_called(name) {
+            Ok(id) => Barred { id, name: name.clone() },
+            Err(refusal) => return Some(Err(refusal)),
+        },
     };
     if peer == by {
         return Some(Err(RemoveRefusal::Oneself));
@@ -123,7 +132,7 @@ pub(super) fn remove(
         return give_way(members);
     }
     info!(%peer, %name, by = %members.peers().name_of(by), "removed");
-    enforce(members, members.known_register().decide(Barred { id: peer, name: name.clone() }, true));
+    enforce(members, members.known_register().decide(Barred { id: peer, name }, true));
     members.refresh(&[], cx);
     Some(Ok(peer))
 }

@@ -9,6 +9,7 @@ use super::engine::Engine;
 use super::layers::VERSION;
 use super::timeline::{HistoryQuery, Lookup, Searchable};
 use crate::condition::Condition;
+use crate::envelope::{HEADLESS, IDENTITIES};
 use crate::error::HistoryError;
 use crate::event::{self, Leader, Member};
 use crate::lease::Lease;
@@ -169,6 +170,17 @@ impl Group {
         self.engine.members.presence().hosted().iter().copied()
     }
 
+    /// Returns true for a reachable peer of version 0.1.1 or before, which lacks removal by id and the chat's later facts.
+    pub fn predates_identities(&self, peer: PeerId) -> bool {
+        self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, IDENTITIES)
+    }
+
+    /// Returns true if this peer, or a reachable one, has [announced](Self::announce_headless) that no person sits at it.
+    pub fn is_headless(&self, peer: PeerId) -> bool {
+        let versions = &self.engine.layers.versions;
+        if peer == self.me().id { versions.is_headless } else { versions.supports(peer, HEADLESS) }
+    }
+
     /// Returns the version that this peer or a reachable one runs.
     pub fn version_of(&self, peer: PeerId) -> Option<&str> {
         let theirs = || self.engine.members.peers().reaches(peer).then(|| self.engine.layers.versions.of(peer));
@@ -211,6 +223,11 @@ impl Group {
     /// Returns true if a line or an entry is confirmed, even if this peer got a snapshot instead of it.
     pub fn has_confirmed(&self, id: MessageId) -> bool {
         id.number < self.history().log().applied().next(id.session)
+    }
+
+    /// Returns true if this peer has a message, or knows that it is confirmed.
+    pub fn holds(&self, id: MessageId) -> bool {
+        self.has_confirmed(id) || self.history().pool().lines().any(|say| say.id == id)
     }
 
     /// Returns the number of lines that wait here for confirmation.
@@ -289,7 +306,12 @@ impl Group {
 
     /// Returns a message, confirmed or not, if memory has it.
     pub fn find(&self, id: MessageId) -> Option<crate::reply::Line> {
-        self.lookup().find(id)
+        self.lookup().find(id, usize::MAX).map(|(line, _)| line)
+    }
+
+    /// Does the same, but looks at only the last `batches` of confirmed messages. Also returns true if a user wrote it.
+    pub fn find_recent(&self, id: MessageId, batches: usize) -> Option<(crate::reply::Line, bool)> {
+        self.lookup().find(id, batches)
     }
 
     /// Returns programs' own entries from a place on, at most this many.

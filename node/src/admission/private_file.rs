@@ -25,7 +25,7 @@ const FORBIDDEN_CHANGES: u32 = 0o022;
 #[derive(Debug, Error)]
 pub enum PrivateFileError {
     /// The system refused to open, read or write the file.
-    #[error("cannot use {}: {source}: check the path", path.display())]
+    #[error("cannot use {}: {source}: {}", path.display(), remedy(path, source))]
     System {
         /// The path of the file.
         path: PathBuf,
@@ -51,7 +51,7 @@ pub enum PrivateFileError {
     },
     /// The permissions are too wide.
     #[error("other users of this machine can read or change {path}: mount it with mode 0440 (defaultMode in Kubernetes), \
-         or chmod 600 {path}", path = .0.display())]
+         give it mode 640 if a service reads it through its group, or chmod 600 {path}", path = .0.display())]
     Open(PathBuf),
     /// The file is longer than any of its kind.
     #[error("{} has more than {most} bytes: name another file, or remove comments", path.display())]
@@ -124,6 +124,18 @@ impl PrivateFile {
             Ok(_) => input::decode(&bytes).ok_or(PrivateFileError::NotText(path)),
             Err(source) => Err(PrivateFileError::System { path, source }),
         }
+    }
+}
+
+/// A file that exists but cannot be read was usually made by root for a service.
+fn remedy(path: &Path, error: &io::Error) -> String {
+    match error.kind() {
+        io::ErrorKind::PermissionDenied if path.is_file() && File::open(path).is_err() => format!(
+            "let this user's group read it, for a service with `sudo chown root:folkmoot {0} && sudo chmod 640 {0}`",
+            path.display()
+        ),
+        io::ErrorKind::PermissionDenied => "check the permissions of the directories that lead to it".into(),
+        _ => "check the path".into(),
     }
 }
 

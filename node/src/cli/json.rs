@@ -4,7 +4,6 @@ use futures::{StreamExt as _, stream};
 
 use crate::cli::command::json::{EventLines, Request, Ways, bye, outcome, ready};
 use crate::cli::command::{CommandError, Outcome};
-use crate::cli::display::announcement::Reporter;
 use crate::cli::display::links::links;
 use crate::cli::options::Options;
 use crate::cli::process::exit::{ExitReason, Failure};
@@ -34,8 +33,7 @@ pub(crate) async fn run(
     let control = member.socket.as_ref().map(|path| path.to_string_lossy());
     let ways = Ways { control: control.as_deref(), web: links().map(|links| &*links.owner) };
     output.line(&ready(&member.node, member.node.admitted_with(), ways));
-    let me = Reporter { id: member.node.id(), name: member.node.name().clone() };
-    let lines = EventLines { epoch: 0, me: Some(me) };
+    let lines = EventLines::new(0, member.callee.clone());
     let mut json = Json { node: member.node.clone(), output: output.clone(), lines };
     session::run(member, input, signals, output, &mut json).await
 }

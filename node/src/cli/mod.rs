@@ -13,14 +13,16 @@ mod headless;
 mod job;
 mod json;
 mod logs;
+mod notify;
 mod options;
 mod process;
 mod session;
-mod settings;
+pub(crate) mod settings;
 mod shell;
 mod start;
 mod stdio;
 mod web;
+pub(crate) mod webhook;
 
 use std::process::ExitCode;
 
@@ -58,6 +60,8 @@ fn run() -> Result<u8, Failure> {
         Parsed::Told(text) => prepare().and_then(|()| stdout::print(&text).map(|()| 0).map_err(Failure::Output)),
         Parsed::Ask(asking) => prepare().and_then(|()| shell::ask(asking)),
         Parsed::Secret(command) => prepare().and_then(|()| shell::secret::run(command)).map(|()| 0),
+        Parsed::Init(options) => prepare().and_then(|()| shell::init::run(options)).map(|()| 0),
+        Parsed::Check(options) => prepare().and_then(|()| shell::check::run(options, web::check_certificate)),
         Parsed::Invite(options) => prepare().and_then(|()| shell::invite::run(options)).map(|()| 0),
     }
 }
@@ -92,5 +96,7 @@ fn run_member(mut options: Options, job: Option<Supervised>) -> Result<u8, Failu
             (None, Mode::Headless) => headless::run(start, options, signals).await.map(|()| 0),
         }
     });
-    ended.map_err(|failure| if is_guest { failure.of_guest() } else { failure })
+    let ended = ended.map_err(|failure| if is_guest { failure.of_guest() } else { failure });
+    platform::process::report_end(&ended.as_ref().map_or_else(Failure::line, |_| "left the group".into()));
+    ended
 }

@@ -3,11 +3,14 @@
 use std::iter;
 
 use async_channel::WeakSender;
+use chat::Capacity;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, ready};
-use group::{Ended, Entry, Group, HistoryError, HistoryQuery, Lease, Member, Name, Now, Page, Searchable};
-use history::Index;
+use group::{
+    Ended, Entry, Group, HistoryError, HistoryQuery, Lease, Line, Member, Name, Now, Page, Pattern, Searchable,
+};
+use history::{Index, MessageId};
 use overlay::PeerId;
 use secure::Secret;
 use store::Shortage;
@@ -68,7 +71,19 @@ impl Context<'_> {
     }
 
     pub(crate) fn findings(&self) -> Vec<Finding> {
-        monitor::findings(self.member, self.outputs.mesh(), self.now)
+        monitor::findings(self.member, self.outputs, self.now)
+    }
+
+    pub(crate) fn usage(&self) -> Vec<(Capacity, f64)> {
+        monitor::usage(self.member, self.outputs)
+    }
+
+    /// Looks up a message, hidden or not. Also returns true if a user wrote it.
+    pub(crate) fn find(&self, id: MessageId) -> BoxFuture<'static, Result<Option<(Line, bool)>, HistoryError>> {
+        match &self.outputs.storage {
+            Some(storage) => storage.archive().find(id, self.member.group()),
+            None => ready(Ok(self.member.group().find_recent(id, usize::MAX))).boxed(),
+        }
     }
 
     pub(crate) fn details(&self) -> Details {
@@ -117,14 +132,15 @@ fn answer_later<T: Send + 'static>(answer: impl Future<Output = T> + Send + 'sta
 
 /// Looks up messages in memory. A search looks at every message, so it runs on a thread of its own.
 fn look_up_in_memory(query: Query, group: &Group) -> BoxFuture<'static, Result<Page, HistoryError>> {
-    let (words, last, before) = match query {
+    let (pattern, last, before) = match query {
         Query::Last(most) => return ready(group.lines(&HistoryQuery::Last(most))).boxed(),
         Query::From(from, most) => return ready(group.lines(&HistoryQuery::From(from, most))).boxed(),
         Query::Before(before, most) => return ready(Ok(group.lines_before(before, most).1)).boxed(),
-        Query::Search(words, last, before) => (words, last, before),
+        Query::Search(words, last, before) => (Pattern::words(&words), last, before),
+        Query::Matching(query, last, before) => (Pattern::parse(&query), last, before),
     };
     let searchable = before.into_iter().fold(group.searchable(), Searchable::before);
-    let found = runtime::spawn_blocking(move || searchable.search(&words, last));
+    let found = runtime::spawn_blocking(move || Ok(searchable.find(&pattern?, last)));
     async move { found.await.unwrap_or_else(|_| Err(HistoryError::Short(Shortage::Threads.to_string()))) }.boxed()
 }
 

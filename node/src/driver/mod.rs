@@ -96,7 +96,7 @@ impl Driver {
             member.group_mut().handle_patience(&patience.collect(), now);
             member.handle_timeout(now);
         }
-        monitor.sample(member, outputs.mesh(), outputs.storage.as_ref(), now);
+        monitor.sample(member, outputs, now);
         member.group_mut().set_attended(outputs.readers.is_attended());
         if let Some(machine) = &mut outputs.layers.machine {
             machine.cancel_abandoned(member);
@@ -140,7 +140,7 @@ impl Driver {
         let now = now().instant;
         let open = Open { mesh: self.is_open(Source::Mesh, now), messages: self.is_open(Source::Messages, now) };
         let storage = self.outputs.storage.as_ref().and_then(Storage::poll_timeout);
-        let dues = [self.member.poll_timeout(), self.outputs.readers.poll_timeout()];
+        let dues = [self.member.poll_timeout(), self.outputs.readers.poll_timeout(), self.monitor.poll_timeout()];
         let due = dues.into_iter().flatten().map(alarm).chain(storage).min();
         self.inputs.next(open, due, self.outputs.change()).await
     }
@@ -171,6 +171,11 @@ impl Driver {
                 }
             }
             Input::Notice(Notice::Handed { sender, id, taken }) => member.group_mut().handle_handed(sender, id, taken),
+            Input::Notice(Notice::Seen(id)) => member.chat_mut().mark_seen(id),
+            Input::Notice(Notice::Uploaded(number, file)) => member.chat_mut().handle_uploaded(number, file),
+            Input::Notice(Notice::UploadEnded(number, is_announced)) => {
+                member.chat_mut().end_upload(number, is_announced, now.instant);
+            }
             Input::Notice(Notice::GuardDropped(ballot, failure)) => member.handle_guard_dropped(ballot, failure, now),
             Input::Notice(Notice::WaitEnded) => {
                 if !outputs.layers.guards.is_awaited() {
@@ -187,18 +192,19 @@ impl Driver {
     }
 
     fn handle_user(&mut self, command: UserCommand, now: Now) {
-        let (group, Outputs { replies, users, .. }) = (self.member.group_mut(), &mut self.outputs);
+        let (member, Outputs { replies, users, .. }) = (&mut self.member, &mut self.outputs);
         match command {
             UserCommand::Msg(msg) => {
-                let sent = group.msg(msg.author, &msg.to, msg.text, now).map(|id| replies.await_delivery(id));
+                let sent =
+                    member.group_mut().msg(msg.author, &msg.to, msg.text, now).map(|id| replies.await_delivery(id));
                 self.answer_in_order(msg.reply, sent);
             }
-            UserCommand::Rename { user, name, reply } => group.rename(replies.add(reply), user, name, now),
+            UserCommand::Rename { user, name, reply } => member.rename(replies.add(reply), user, name, now),
             UserCommand::Members(caller) => self.answer_in_order(caller, self.member.group().members()),
             UserCommand::Add { reply, .. } if reply.is_canceled() => {}
             UserCommand::Add { id, name, inbox, reply } => {
                 users.add(id, inbox, reply);
-                group.admit_user(id, name, now);
+                member.admit_user(id, name, now);
             }
         }
     }
@@ -258,10 +264,11 @@ impl Driver {
                 }
             }
             Done::Unindexed(expired) => {
-                expired.files.iter().for_each(|file| layers.shared.files.remove(*file));
+                expired.files.iter().for_each(|file| layers.shared.files.expire(*file));
                 storage.push(Job::Delete(expired));
             }
             Done::Deleted(is_deleted) => member.handle_deleted(is_deleted, now),
+            Done::Kept(sender, id, is_stored) => member.group_mut().handle_handed(sender, id, is_stored),
             Done::Nothing => {}
         }
     }
@@ -298,7 +305,7 @@ impl Driver {
                 self.carry_out_own(output, now);
             }
         }
-        self.outputs.flush(self.member.group(), self.member.chat());
+        self.outputs.flush(&self.member);
     }
 
     /// Carries out an output that leads to another input, or ends the loop.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use chat::Capacity;
 use group::service::Level;
 use group::{Condition, Group, Listed, Now};
 use member::Member;
@@ -12,9 +13,9 @@ use store::Syncs;
 use tracing::warn;
 use transport::Mesh;
 
-use crate::status::diagnosis::{Finding, Host, diagnose};
-use crate::status::work;
-use crate::storage::Storage;
+use super::outputs::Outputs;
+use crate::status::diagnosis::{Finding, Host, black_hole_to_group, diagnose};
+use crate::status::{capacity, work};
 
 /// The least time between two samples. They happen when the driver wakes anyway.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(900);
@@ -50,10 +51,11 @@ impl Monitor {
     }
 
     /// Passes what the mesh has measured to the member, and what the member has heard to the mesh, if it is time for that.
-    pub(super) fn sample(&mut self, member: &mut Member, mesh: &Mesh, storage: Option<&Storage>, now: Now) {
+    pub(super) fn sample(&mut self, member: &mut Member, outputs: &Outputs, now: Now) {
         if self.next_sample > Some(now.instant) {
             return;
         }
+        let (mesh, storage) = (outputs.mesh(), outputs.storage.as_ref());
         follow_secrets(member, mesh, now);
         let group = member.group_mut();
         self.next_sample = Some(now.instant + SAMPLE_INTERVAL);
@@ -66,9 +68,18 @@ impl Monitor {
         }
         if self.next_diagnosis <= Some(now.instant) {
             self.next_diagnosis = Some(now.instant + WARN_INTERVAL);
-            let (findings, me) = (findings(member, mesh, now), member.group().name());
+            let (mut findings, me) = (findings(member, outputs, now), member.group().name());
+            // A newcomer has no roster, and so no links to diagnose.
+            if !member.group().is_member() && mesh.health().values().any(|link| link.has_black_hole) {
+                findings.push(black_hole_to_group(me));
+            }
             self.warn(findings.iter().filter(|finding| finding.is_warning_for(me)));
         }
+    }
+
+    /// Returns the time of the next diagnosis. Nothing else may wake a member that is alone.
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        self.next_diagnosis.max(self.next_sample)
     }
 
     /// Notes the seeds that lead to this member, and warns once about each at which another protocol answers.
@@ -144,8 +155,8 @@ fn condition(group: &Group, mesh: &Mesh, timeout: Duration) -> Condition {
 }
 
 /// Diagnoses the part of the group that this member reaches.
-pub(super) fn findings(member: &Member, mesh: &Mesh, now: Now) -> Vec<Finding> {
-    let group = member.group();
+pub(super) fn findings(member: &Member, outputs: &Outputs, now: Now) -> Vec<Finding> {
+    let (group, mesh) = (member.group(), outputs.mesh());
     let (mut edges, indispensable) = (mesh.edges(), group.history().log().indispensable_voters());
     let host = |Listed { rank, name, address, .. }: Listed<'_>| {
         let host = Host {
@@ -162,6 +173,15 @@ pub(super) fn findings(member: &Member, mesh: &Mesh, now: Now) -> Vec<Finding> {
     let can_upgrade = group.level() < Level::LATEST && group.check_upgrade(now.instant).is_ok();
     let mut findings = diagnose(&group.roster().filter_map(host).collect(), missing);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade));
+    findings.extend(capacity::diagnose(group.name(), usage(member, outputs)));
     findings.sort_by_key(|finding| finding.kind.urgency());
     findings
+}
+
+/// Returns the used part of each lasting limit.
+pub(super) fn usage(member: &Member, outputs: &Outputs) -> Vec<(Capacity, f64)> {
+    let (used, quota) = outputs.layers.shared.files.usage();
+    // A member with a quota of nothing is meant to hold no files.
+    let files = (Capacity::Files, used as f64 / quota.max(1) as f64);
+    [vec![files, (Capacity::Removals, member.group().register().usage())], member.chat().usage()].concat()
 }

@@ -4,11 +4,11 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chat::{Chat, KeptState, Notice};
+use chat::{KeptState, Notice};
 use futures::future::select;
 use group::service::Duty;
 use group::{Group, Outgoing};
-use member::Output;
+use member::{Member, Output};
 use overlay::{Class, Farewell, PeerId};
 use transport::{Batch, Mesh};
 
@@ -96,6 +96,9 @@ impl Outputs {
             Output::Moving(event) => self.readers.push(Update::Moving(event)),
             Output::Lease(ballot, held) => self.readers.push(Update::Lease { fence: Fence(ballot), held }),
             Output::Notice(Notice::Retracted(id)) => self.readers.push(Update::Retracted(id)),
+            Output::Notice(Notice::TakenDown(id, by)) => self.readers.push(Update::TakenDown(id, by)),
+            Output::Notice(Notice::Topic(topic)) => self.readers.push(Update::Topic(topic)),
+            Output::Omitted(count) => self.readers.push(Update::Omitted(count)),
             Output::Notice(Notice::Guests) => self.readers.push(Update::Guests),
             Output::Notice(Notice::Pages) => self.readers.push(Update::Pages),
             Output::Notice(Notice::Kept(kept)) => {
@@ -181,7 +184,8 @@ impl Outputs {
     }
 
     /// Sends the messages so far, delivers the events, and answers the callers whose wait is over.
-    pub(super) fn flush(&mut self, group: &Group, chat: &Chat) {
+    pub(super) fn flush(&mut self, member: &Member) {
+        let group = member.group();
         if let Some(index) = group.missed_through() {
             self.readers.report(Report::Missed(index));
         }
@@ -189,7 +193,7 @@ impl Outputs {
         self.replies.handle_covered(|id| group.has_confirmed(id));
         self.send_bulk();
         self.readers.flush();
-        self.replies.flush(chat);
+        self.replies.flush(member);
         self.users.flush();
         self.replies.handle_confirmed(group.confirmed());
     }

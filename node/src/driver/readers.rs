@@ -18,7 +18,7 @@ pub(crate) struct Reader {
     sender: EventSender,
     /// Returns true for the events that the reader gets. `None`: it gets everything.
     wants: Option<fn(&News) -> bool>,
-    /// True if it came after the start.
+    /// True unless it is the application's first stream or the gateway's.
     is_subscriber: bool,
     patience: Patience,
 }
@@ -41,6 +41,12 @@ impl Reader {
     pub(crate) fn new() -> (Self, Events) {
         let (sender, events) = events();
         (Self { sender, wants: None, is_subscriber: false, patience: Patience::default() }, events)
+    }
+
+    /// Creates a further reader of all events, and its stream.
+    pub(crate) fn subscriber() -> (Self, Events) {
+        let (reader, events) = Self::new();
+        (Self { is_subscriber: true, ..reader }, events)
     }
 
     /// Creates a reader of some events, and its stream.
@@ -68,9 +74,9 @@ impl Readers {
     /// Adds a reader of all events from now on.
     pub(crate) fn subscribe(&mut self) -> Events {
         self.flush();
-        let (reader, events) = Reader::new();
+        let (reader, events) = Reader::subscriber();
         reader.sender.push(self.reports.iter().map(|report| Update::Report(report.clone()).into()));
-        self.readers.push(Reader { is_subscriber: true, ..reader });
+        self.readers.push(reader);
         events
     }
 

@@ -3,7 +3,7 @@
 use std::any::Any;
 use std::collections::BTreeMap;
 
-use chat::{Chat, Kept, Receipt};
+use chat::{Kept, Receipt};
 use futures::channel::oneshot;
 use group::{AppendError, Delivery, Event, Member, SayError};
 use history::{Index, MessageId};
@@ -31,6 +31,10 @@ pub(crate) struct Replies {
     indexes: BTreeMap<Index, Vec<oneshot::Sender<()>>>,
     /// The callers that wait until all reachable members have a change of the chat.
     spreading: Vec<(Receipt, oneshot::Sender<()>)>,
+    /// The callers that wait until this member has its peers' facts.
+    informed: Vec<oneshot::Sender<()>>,
+    /// The callers that wait until a message is confirmed, or cannot be for want of a quorum.
+    verdicts: Vec<(MessageId, oneshot::Sender<bool>)>,
     /// The callers that wait for the first attempt to deliver a private message that may wait.
     attempts: BTreeMap<MessageId, oneshot::Sender<Kept>>,
     /// The callers that wait until the member has left.
@@ -48,11 +52,19 @@ impl Replies {
         self.sent.push((submit, outcome));
     }
 
-    /// Answers the callers whose messages were sent, or whose change has spread.
-    pub(super) fn flush(&mut self, chat: &Chat) {
+    /// Answers the callers whose messages were sent, whose change has spread, or whose facts or verdict are here.
+    pub(super) fn flush(&mut self, member: &member::Member) {
+        let chat = member.chat();
+        let informed = self.informed.extract_if(.., |caller| caller.is_canceled() || member.has_facts());
+        informed.for_each(|caller| _ = caller.send(()));
         self.sent.drain(..).for_each(|(submit, outcome)| submit.finish(outcome));
         let over = self.spreading.extract_if(.., |(receipt, caller)| caller.is_canceled() || chat.has_spread(*receipt));
         over.for_each(|(_, caller)| _ = caller.send(()));
+        let group = member.group();
+        let is_over =
+            |id, caller: &oneshot::Sender<_>| caller.is_canceled() || group.has_confirmed(id) || !group.has_quorum();
+        let over = self.verdicts.extract_if(.., |(id, caller)| is_over(*id, caller));
+        over.for_each(|(id, caller)| _ = caller.send(group.has_confirmed(id)));
     }
 
     /// Notes the caller of a new request. Returns the request's number, which its answer will have.
@@ -82,6 +94,17 @@ impl Replies {
         self.spreading.push((receipt, caller));
     }
 
+    pub(crate) fn await_facts(&mut self, caller: oneshot::Sender<()>) {
+        self.informed.push(caller);
+    }
+
+    /// Returns a channel that gets true once a message is confirmed, or false as soon as there is no quorum.
+    pub(crate) fn await_verdict(&mut self, id: MessageId) -> oneshot::Receiver<bool> {
+        let (caller, verdict) = oneshot::channel();
+        self.verdicts.push((id, caller));
+        verdict
+    }
+
     pub(crate) fn await_attempt(&mut self, id: MessageId, caller: oneshot::Sender<Kept>) {
         self.attempts.insert(id, caller);
     }
@@ -98,7 +121,7 @@ impl Replies {
     }
 
     /// Answers the caller whose request has an answer, if it still waits.
-    pub(super) fn handle_answer<T: 'static>(&mut self, id: u64, answer: T) {
+    pub(crate) fn handle_answer<T: 'static>(&mut self, id: u64, answer: T) {
         if let Some(caller) = self.requests.remove(&id) {
             let _ = caller.downcast::<oneshot::Sender<T>>().expect("a request has one type of answer").send(answer);
         }

@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
-use chat::{Annotation, Kept};
-use group::{Event, Message};
+use chat::{Annotation, Kept, Topic};
+use group::{Event, Message, Name};
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
@@ -21,9 +21,9 @@ pub enum Update {
     /// The [`Event::Left`] of a guest whose member died or let go. The same [`Person`](crate::Person) is likely to join
     /// through another member within seconds.
     Moving(Event),
-    /// The author has retracted a message, which this member may never have shown.
+    /// Somebody has retracted a message, which this member may never have shown.
     Retracted(MessageId),
-    /// A private message that waited here is delivered or has expired.
+    /// A private message that waited here is delivered, has expired or is retracted.
     Kept(Kept),
     /// A file that this member sends or saves has made progress.
     Transfer(Transfer),
@@ -40,6 +40,13 @@ pub enum Update {
         /// True at its beginning.
         held: bool,
     },
+    /// The member of this name has taken down somebody else's message. [`Retracted`](Self::Retracted) follows.
+    TakenDown(MessageId, Name),
+    /// So many messages from before this member joined or returned are not shown, because it did not learn in time which
+    /// of them are retracted. The history has them. A reader of events gets [`Event::Skipped`].
+    Omitted(u64),
+    /// The chat has this topic now. A member also reports the one that it finds when it joins.
+    Topic(Topic),
 }
 
 /// The progress of a file, which comes a few times a second.
@@ -75,6 +82,7 @@ impl Update {
         match self {
             Self::Event(event) | Self::Moving(event) => Some(event),
             Self::Annotated(message, _) => Some(Event::Message(message)),
+            Self::Omitted(lines) => Some(Event::Skipped { lines }),
             _ => None,
         }
     }
@@ -84,6 +92,7 @@ impl Update {
         match self {
             Self::Event(event) | Self::Moving(event) => Some(Cow::Borrowed(event)),
             Self::Annotated(message, _) => Some(Cow::Owned(Event::Message(message.clone()))),
+            Self::Omitted(lines) => Some(Cow::Owned(Event::Skipped { lines: *lines })),
             _ => None,
         }
     }

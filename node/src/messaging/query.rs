@@ -16,6 +16,8 @@ pub enum Query {
     Before(Index, usize),
     /// The last messages that have all these words, before an index if there is one.
     Search(String, usize, Option<Index>),
+    /// The same for a query, which may also have `"phrases"`, `prefix*` and `from:NAME`.
+    Matching(String, usize, Option<Index>),
 }
 
 /// A message of the history with all that is known about it.
@@ -40,7 +42,11 @@ pub struct Posts {
 
 impl Query {
     pub(crate) fn most(&self) -> usize {
-        let (Self::Last(most) | Self::From(_, most) | Self::Before(_, most) | Self::Search(_, most, _)) = self;
+        let (Self::Last(most)
+        | Self::From(_, most)
+        | Self::Before(_, most)
+        | Self::Search(_, most, _)
+        | Self::Matching(_, most, _)) = self;
         *most
     }
 
@@ -51,6 +57,7 @@ impl Query {
             Self::From(..) => Some(Self::From(Index::new(page.lines.last()?.index?.number().checked_add(1)?)?, most)),
             Self::Last(_) | Self::Before(..) => Some(Self::Before(indexes.next()?, most)),
             Self::Search(words, ..) => Some(Self::Search(words.clone(), most, Some(indexes.min()?))),
+            Self::Matching(query, ..) => Some(Self::Matching(query.clone(), most, Some(indexes.min()?))),
         }
     }
 }

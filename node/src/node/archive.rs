@@ -1,12 +1,17 @@
 //! Reading the history and its files.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::path::PathBuf;
 
+use chat::file::Attachment;
 use chat::{Annotation, FileId};
 use futures::future::OptionFuture;
-use group::{HistoryError, Line};
-use history::MessageId;
+use group::{HistoryError, Line, Timestamp};
+use history::{Index, MessageId};
+use member::FACTS_TIMEOUT;
+use transport::runtime;
 
 use super::Node;
 use super::progress::Progress;
@@ -17,6 +22,39 @@ use crate::transfer::files::{Download, FileError};
 /// The history of one member, with replies and files: see [`Node::archive`].
 #[derive(Clone, Copy, Debug)]
 pub struct Archive<'a>(pub(super) &'a Node);
+
+/// What takes a member's space for files.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct FileSpace {
+    /// The bytes that count against the quota.
+    pub used: u64,
+    /// The quota.
+    pub quota: u64,
+    /// The largest files, the largest first.
+    pub files: Vec<HeldFile>,
+    /// True if the member holds more than these.
+    pub more: bool,
+}
+
+/// A file that a member holds.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct HeldFile {
+    /// Its address.
+    pub id: FileId,
+    /// Its size in bytes.
+    pub size: u64,
+    /// The messages that bring it, as far as the member has them. It goes once all are retracted.
+    pub posts: Vec<Post>,
+}
+
+/// A message, whether or not readers get it.
+pub(super) struct Found {
+    pub(super) post: Post,
+    pub(super) hidden: Option<Hidden>,
+    pub(super) is_by_user: bool,
+}
 
 /// Why readers do not get a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,8 +68,10 @@ impl Archive<'_> {
     ///
     /// # Errors
     ///
-    /// A search has no word, the disk cannot return the messages, or the member has left.
+    /// A search has no word, the disk cannot return the messages, the member has just joined and does not know the
+    /// retractions yet, or it has left.
     pub async fn posts(self, mut query: Query) -> Result<Posts, HistoryError> {
+        self.await_facts().await?;
         let (most, goes_forward) = (query.most(), matches!(query, Query::From(..)));
         let mut posts = Vec::new();
         loop {
@@ -65,9 +105,42 @@ impl Archive<'_> {
     ///
     /// # Errors
     ///
-    /// The disk cannot be read, or the member has left.
+    /// Those of [`posts`](Self::posts).
     pub async fn find(self, id: MessageId) -> Result<Option<Post>, HistoryError> {
-        Ok(self.find_any(id).await?.filter(|(_, hidden)| *hidden != Some(Hidden::Retracted)).map(|(post, _)| post))
+        self.await_facts().await?;
+        Ok(self.find_any(id).await?.filter(|found| found.hidden != Some(Hidden::Retracted)).map(|found| found.post))
+    }
+
+    /// Returns an index from `from` on, up to which no message was sent at or after a time. Reading from there spares a
+    /// reader the older history.
+    ///
+    /// # Errors
+    ///
+    /// The disk cannot be read, or the member has left.
+    pub async fn skip_to(self, time: Timestamp, from: Index) -> Result<Index, HistoryError> {
+        let stored =
+            self.0.call(move |cx| Some(cx.outputs.storage.as_ref()?.archive().0.messages().skip_to(time, from)));
+        Ok(OptionFuture::from(stored.await?).await.transpose()?.unwrap_or(from))
+    }
+
+    /// Returns what takes this member's space for files: at most so many of them, each with its messages.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`posts`](Self::posts).
+    pub async fn files(self, most: usize) -> Result<FileSpace, HistoryError> {
+        self.await_facts().await?;
+        let ((used, quota), mut held) = (self.0.shared.files.usage(), self.0.shared.files.list());
+        held.sort_by_key(|(_, size)| Reverse(*size));
+        let mut space = FileSpace { used, quota, files: Vec::new(), more: held.len() > most };
+        for (id, size) in held.into_iter().take(most) {
+            let mut posts = Vec::new();
+            for message in self.0.call(move |cx| cx.member.chat().bringers(id)).await? {
+                posts.extend(self.find_any(message).await?.filter(|it| it.hidden.is_none()).map(|found| found.post));
+            }
+            space.files.push(HeldFile { id, size, posts });
+        }
+        Ok(space)
     }
 
     /// Reads a file from this member or from any other that holds it. If a holder dies, another takes over.
@@ -76,8 +149,29 @@ impl Archive<'_> {
     ///
     /// No reachable member has the file, or it was retracted.
     pub async fn fetch(self, file: FileId) -> Result<Download, FileError> {
+        self.fetch_range(file, |size| 0..size).await
+    }
+
+    /// Reads the part of a file that `choose` picks by its size. The download has the size of the whole.
+    pub(crate) async fn fetch_range(
+        self,
+        file: FileId,
+        choose: impl FnOnce(u64) -> Range<u64> + Send + 'static,
+    ) -> Result<Download, FileError> {
         self.check(file).await?;
-        self.0.shared.files.fetch(file).await
+        self.0.shared.files.fetch(file, choose).await
+    }
+
+    /// Returns a file as a message that is not retracted describes it, if this member has one.
+    ///
+    /// # Errors
+    ///
+    /// The disk cannot return the message, or the member has left.
+    pub async fn attachment(self, file: FileId) -> Result<Option<Attachment>, HistoryError> {
+        let Some(message) = self.0.call(move |cx| cx.member.chat().bringers(file).pop()).await? else {
+            return Ok(None);
+        };
+        Ok(self.find_any(message).await?.and_then(|found| found.post.annotation.file))
     }
 
     /// Writes a file to a path, where it appears once it is whole, and returns its size. After a failure, another call goes
@@ -92,13 +186,22 @@ impl Archive<'_> {
         self.0.shared.files.save(file, path, move |done, total| progress.report(Stage::Fetching, done, total)).await
     }
 
-    pub(super) async fn find_any(self, id: MessageId) -> Result<Option<(Post, Option<Hidden>)>, HistoryError> {
-        let mut line = self.0.call(move |cx| cx.member.group().find(id)).await?;
-        if line.is_none() {
-            let stored = self.0.call(move |cx| Some(cx.outputs.storage.as_ref()?.archive().0.find(id))).await?;
-            line = OptionFuture::from(stored).await.transpose()?.flatten();
-        }
-        Ok(self.reveal(Vec::from_iter(line)).await?.pop())
+    /// Deletes this member's copy of a file as if it had expired, and leaves its messages alone. Returns false if the member
+    /// has no copy.
+    pub fn discard(self, file: FileId) -> bool {
+        self.0.shared.files.has(file).then(|| self.0.shared.files.expire(file)).is_some()
+    }
+
+    pub(super) async fn find_any(self, id: MessageId) -> Result<Option<Found>, HistoryError> {
+        let Some((line, is_by_user)) = self.0.call(move |cx| cx.find(id)).await?.await? else { return Ok(None) };
+        Ok(self.reveal(vec![line]).await?.pop().map(|(post, hidden)| Found { post, hidden, is_by_user }))
+    }
+
+    async fn await_facts(self) -> Result<(), HistoryError> {
+        let arrived = self.0.ask(|cx, reply| cx.outputs.replies.await_facts(reply));
+        let late =
+            || HistoryError::Short("this member is still learning which messages are retracted: try again".into());
+        Ok(runtime::timeout(FACTS_TIMEOUT, arrived).await.ok_or_else(late)??)
     }
 
     /// Adds the annotations to some lines, and says which of them are hidden.

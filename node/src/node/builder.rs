@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::FutureExt as _;
 use futures::channel::oneshot;
 use group::service::{Obstacle, Tag};
+use member::Reading;
 use store::Keep;
 use transport::runtime;
 
@@ -39,10 +40,24 @@ impl Builder {
         self
     }
 
+    /// Limits the bytes of files that one guest may have in the group, when they send another through this member. There is
+    /// no limit by default.
+    pub fn guest_quota(mut self, bytes: impl Into<Option<u64>>) -> Self {
+        self.extras.guest_quota = bytes.into();
+        self
+    }
+
+    /// Deletes this member's copy of each file after it has held it for so long, at least a second. It takes no other copy
+    /// of that file. By default files never expire.
+    pub fn file_expiry(mut self, age: impl Into<Option<Duration>>) -> Self {
+        self.extras.file_expiry = age.into();
+        self
+    }
+
     /// Says that nobody reads private messages on the first stream of events. They then count as delivered only while
     /// somebody has [subscribed](Node::subscribe).
     pub fn unattended(mut self, is_unattended: bool) -> Self {
-        self.extras.is_unattended = is_unattended;
+        self.extras.reading = if is_unattended { Reading::Unattended } else { Reading::AtOnce };
         self
     }
 

@@ -1,8 +1,10 @@
 //! What the group decides together: requests that the leader answers, and proposals that need everybody's consent.
 
 use bytes::Bytes;
+use chat::{Topic, TopicError};
 use group::{
-    CalcError, Ended, LeaderError, Proposal, ProposalState, ProposeError, RequestError, ServeError, VoteError, text,
+    CalcError, Ended, LeaderError, Name, Proposal, ProposalState, ProposeError, RequestError, ServeError, VoteError,
+    text,
 };
 use history::MessageId;
 
@@ -10,6 +12,30 @@ use super::Node;
 use crate::services::handlers::{Handler, Job, Requests};
 
 impl Node {
+    /// Sets the topic, with or without a quorum; an empty text clears it. A message says so too, for the history, older
+    /// members and gateways' clients. Returns the topic, and the members not reached yet.
+    ///
+    /// # Errors
+    ///
+    /// The text has more than 300 bytes, or this member has left.
+    pub async fn set_topic(&self, text: &str) -> Result<(Topic, Vec<Name>), TopicError> {
+        let text = text.to_owned();
+        let set = self.call(move |cx| {
+            let (me, by) = (cx.member.group().me().id, cx.member.group().name().clone());
+            let (topic, receipt) = cx.member.chat_mut().set_topic(&text, by, cx.now)?;
+            let news = if topic.text.is_empty() {
+                "cleared the topic".into()
+            } else {
+                format!("set the topic: {}", topic.text)
+            };
+            // With a full backlog the topic still stands.
+            let _ = cx.member.say(me, news, None, cx.now);
+            Ok::<_, TopicError>((topic, receipt))
+        });
+        let (topic, receipt) = set.await??;
+        Ok((topic, self.settle(receipt).await?))
+    }
+
     /// Asks the leader for the value of an arithmetic expression.
     ///
     /// # Errors

@@ -1,8 +1,11 @@
 //! What a member reports about itself and its group.
 
+use chat::mention::Callee;
+use chat::{Capacity, Topic};
 use group::service::Unready;
 use group::{Ended, Name};
 use member::work::WorkStatus;
+use overlay::PeerId;
 
 use super::Node;
 use crate::services::handlers::Fence;
@@ -27,6 +30,41 @@ impl Node {
     /// This member has left.
     pub async fn details(&self) -> Result<Details, Ended> {
         self.call(|cx| cx.details()).await
+    }
+
+    /// Returns the members in reach at which no person sits, such as those started with `--headless`.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn headless(&self) -> Result<Vec<PeerId>, Ended> {
+        self.call(|cx| {
+            let group = cx.member.group();
+            group.roster().map(|member| member.rank.peer).filter(|peer| group.is_headless(*peer)).collect()
+        })
+        .await
+    }
+
+    /// Returns this member as somebody whom messages may call. The caller keeps it up to date with the events.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn callee(&self) -> Result<Callee, Ended> {
+        self.call(|cx| {
+            let (group, chat) = (cx.member.group(), cx.member.chat());
+            Callee::new(group.me().id, group.name().clone(), |name| chat.is_here(name))
+        })
+        .await
+    }
+
+    /// Returns the topic, if one was ever set. [`Update::Topic`](crate::Update::Topic) announces a change.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn topic(&self) -> Result<Option<Topic>, Ended> {
+        self.call(|cx| cx.member.chat().topic().cloned()).await
     }
 
     /// Returns who does the group's work, or why nobody does, and the state of each member.
@@ -65,6 +103,15 @@ impl Node {
     /// This member has left.
     pub async fn diagnose(&self) -> Result<Vec<Finding>, Ended> {
         self.call(|cx| cx.findings()).await
+    }
+
+    /// Returns the used part of each limit that does not free itself, where 1 is all of it.
+    ///
+    /// # Errors
+    ///
+    /// The member has left.
+    pub async fn usage(&self) -> Result<Vec<(Capacity, f64)>, Ended> {
+        self.call(|cx| cx.usage()).await
     }
 
     /// Returns the names of the people whom this member knows and who are away, the latest first.

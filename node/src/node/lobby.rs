@@ -2,12 +2,14 @@
 
 use std::sync::{Arc, PoisonError};
 
-use chat::{Full, Guests, Person, Role, Token};
+use chat::{Full, Guests, Person, Token};
 use group::{Ended, Name, UserRefusal};
+use member::Removable;
 use overlay::PeerId;
 
 use super::Node;
-use crate::driver::follow_secrets;
+use super::archive::Found;
+use crate::driver::{Context, follow_secrets};
 use crate::messaging::inbox::PrivateLines;
 use crate::messaging::user::User;
 
@@ -53,20 +55,41 @@ impl Lobby<'_> {
         Ok((token, self.0.settle(receipt).await?))
     }
 
-    /// Revokes the token of the guest who has a name, or had it last. Returns their last id and the members not reached
-    /// yet, or `None` if that person is no guest.
+    /// Revokes the token of the guest with a name or an id, and retracts their files and waiting messages. Returns their last
+    /// id and the members not reached yet, or `None` if that means no guest. A name means its present holder, or else an
+    /// absent member that may return to it, or else the guest who had it last.
     ///
     /// # Errors
     ///
     /// The member has left.
     pub async fn remove(self, name: &str) -> Result<Option<(PeerId, Vec<Name>)>, Ended> {
-        let name = name.to_owned();
-        let revoked = self.0.call(move |cx| {
-            let (id, _) = cx.member.chat().find(&name).filter(|(_, role)| *role == Role::Guest)?;
-            Some((id, cx.member.chat_mut().revoke(Person::of(id), cx.now.instant)))
+        let Some(Removable::Guest(id)) = self.0.whom_to_remove(name).await? else { return Ok(None) };
+        Ok(Some((id, self.remove_guest(Person::of(id)).await?.0)))
+    }
+
+    /// Does the same for a known guest. Returns the members not reached yet, and the number of retracted files.
+    pub(crate) async fn remove_guest(self, guest: Person) -> Result<(Vec<Name>, usize), Ended> {
+        let removed = self.0.call(move |cx| {
+            let by = cx.member.group().name().clone();
+            (
+                cx.member.chat_mut().remove_guest(guest, by, cx.now.instant),
+                cx.member.chat().keyless_messages_with_files(),
+            )
         });
-        let Some((id, receipt)) = revoked.await? else { return Ok(None) };
-        Ok(Some((id, self.0.settle(receipt).await?)))
+        let ((receipt, mut files), others) = removed.await?;
+        for id in others {
+            if let Ok(Some(Found { post, .. })) = self.0.archive().find_any(id).await
+                && Person::of(post.line.message.from_id) == guest
+            {
+                let take_down = move |cx: Context<'_>| {
+                    let by = cx.member.group().name().clone();
+                    cx.member.chat_mut().take_down(id, &post.annotation, by, cx.now.instant)
+                };
+                self.0.call(take_down).await?;
+                files += 1;
+            }
+        }
+        Ok((self.0.settle(receipt).await?, files))
     }
 }
 
@@ -90,6 +113,11 @@ impl Lobby<'_> {
     /// Records that this member serves a guest under a name, so that any other lets the guest go.
     pub(crate) async fn host(self, person: Person, name: Name) -> Result<(), Ended> {
         self.0.call(move |cx| _ = cx.member.chat_mut().host(person, name, cx.now.instant)).await
+    }
+
+    /// Returns the member that may return to a name, which guests are therefore refused.
+    pub(crate) async fn absent_owner(self, name: Name) -> Option<PeerId> {
+        self.0.call(move |cx| cx.member.absent_owner(&name)).await.ok()?
     }
 
     /// Brings a guest into the chat as a user of this member.

@@ -1,15 +1,21 @@
 //! The handle of a running member, for a program.
 
+mod alerts;
 mod archive;
 mod builder;
 mod claim;
 mod decide;
+mod hooks;
 mod inspect;
 mod lead;
 mod lobby;
 mod progress;
+mod removal;
 mod speaker;
 mod start;
+#[cfg(feature = "cli")]
+mod unseen;
+pub(crate) mod upload;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -20,16 +26,17 @@ use bytes::Bytes;
 use chat::Receipt;
 use futures::channel::oneshot;
 use group::{
-    AllowError, AppendError, CastError, Delivery, Ended, Entry, Group, HistoryError, HistoryQuery, Leader, LeaderError,
-    Member, Members, MsgError, Name, Now, Page, RemoveError, SayError, TakeoverError, UserRefusal, text,
+    AppendError, CastError, Delivery, Ended, Entry, Group, HistoryError, HistoryQuery, Leader, LeaderError, Member,
+    Members, MsgError, Name, Now, Page, SayError, TakeoverError, UserRefusal, text,
 };
 use history::{Index, MessageId};
 use overlay::{Address, DialError, PeerId};
 use transport::{Mesh, runtime};
 
-pub use self::archive::Archive;
+pub use self::archive::{Archive, FileSpace, HeldFile};
 pub use self::builder::Builder;
 pub use self::claim::{Claim, Turn};
+pub use self::hooks::Hooks;
 pub use self::lobby::Lobby;
 pub use self::speaker::{PostError, SentFile, Speaker};
 use crate::admission::access::Access;
@@ -171,6 +178,11 @@ impl Node {
         Lobby(self)
     }
 
+    /// Returns the control of the incoming webhooks.
+    pub fn hooks(&self) -> Hooks<'_> {
+        Hooks(self)
+    }
+
     /// Dials another address to join through. If a group of the same name and secret is there, the two become one.
     pub fn add_leader(&self, address: Address) {
         self.mesh.add_seed(address);
@@ -305,27 +317,6 @@ impl Node {
     pub async fn rename(&self, name: Name) -> Result<(), UserRefusal> {
         let user = self.id();
         self.ask_group(move |group, id, now| group.rename(id, user, name, now)).await?
-    }
-
-    /// Removes a member for good: everybody ends its links, and refuses its id from now on. If nobody has the name,
-    /// this concerns who had it last, with a data directory. Returns the id.
-    ///
-    /// A removed member that still has the group's secret can join under another id.
-    ///
-    /// # Errors
-    ///
-    /// The leader refuses, no leader answered within 5 s, or this member has left.
-    pub async fn remove(&self, name: Name) -> Result<PeerId, RemoveError> {
-        self.ask_group(move |group, id, now| group.remove(id, name, now)).await.map_err(LeaderError::from)?
-    }
-
-    /// Lets a removed peer join again.
-    ///
-    /// # Errors
-    ///
-    /// The peer is not barred, no leader answered within 5 s, or this member has left.
-    pub async fn allow(&self, peer: PeerId) -> Result<(), AllowError> {
-        self.ask_group(move |group, id, now| group.allow(id, peer, now)).await.map_err(LeaderError::from)?
     }
 
     /// Sends bytes to every reachable member, at most once. No member keeps them: this is for programs that want speed

@@ -3,7 +3,7 @@
 use std::io::Read;
 use std::time::Duration;
 
-use chat::file::{Attachment, FileName};
+use chat::file::Attachment;
 use chat::{Annotation, Full, KeepError, Kept, MessageKey, Person};
 use futures::channel::oneshot;
 use group::{Ended, HistoryError, Name, SayError};
@@ -13,8 +13,9 @@ use thiserror::Error;
 use transport::runtime;
 
 use super::Node;
-use super::progress::Progress;
-use crate::events::update::Stage;
+use super::archive::{Found, Hidden};
+use super::upload::{Offer, Stored};
+use crate::driver::Context;
 use crate::messaging::commands::Submit;
 use crate::messaging::user::User;
 use crate::transfer::files::FileError;
@@ -50,10 +51,12 @@ pub enum PostError {
     /// This member does not have the message that was named.
     #[error("this member has no message {0}")]
     Unknown(MessageId),
-    /// Somebody else wrote it.
-    #[error("only its author can retract a message, and {0} wrote this one")]
+    /// Somebody else wrote it, and the speaker may not take it down.
+    #[error(
+        "only its author can retract this message, and {0} wrote it; members can take down only the messages of guests, gateway clients, hooks and removed members"
+    )]
     NotAuthor(Name),
-    /// The group records no more retractions.
+    /// The guest has used up their share.
     #[error(transparent)]
     Full(#[from] Full),
     /// The message could not be looked up.
@@ -107,21 +110,35 @@ impl<'a> Speaker<'a> {
     /// Retracts one of the author's messages, so that current members no longer show it. Its text stays on their disks, in
     /// log files and at members of version 0.1.0. Returns the members that have not been reached yet.
     ///
+    /// A member can also take down any message of a guest, a gateway's client, a hook or a removed member.
+    ///
     /// # Errors
     ///
     /// See [`PostError`].
     pub async fn retract(self, id: MessageId) -> Result<Vec<Name>, PostError> {
-        let (post, _) = self.node.archive().find_any(id).await?.ok_or(PostError::Unknown(id))?;
-        if Person::of(post.line.message.from_id) != Person::of(self.id()) {
-            return Err(PostError::NotAuthor(post.line.message.from));
-        }
-        let retracted = self.node.call(move |cx| cx.member.chat_mut().retract(id, &post.annotation, cx.now.instant));
+        let Found { post, hidden, is_by_user } =
+            self.node.archive().find_any(id).await?.ok_or(PostError::Unknown(id))?;
+        let (speaker, is_member, message) = (Person::of(self.id()), self.user.is_none(), post.line.message);
+        let retracted = self.node.call(move |Context { member, now, .. }| {
+            let (is_new, by) = (hidden != Some(Hidden::Retracted), member.group().name().clone());
+            let is_by_user = is_by_user || Person::of(message.from_id) == Person::HOOK;
+            let may_take_down = is_by_user || member.group().register().is_barred(message.from_id);
+            let chat = member.chat_mut();
+            match Person::of(message.from_id) == speaker {
+                true if is_new => chat.charge(speaker, now.instant)?,
+                false if !(is_member && may_take_down) => return Err(PostError::NotAuthor(message.from)),
+                false if is_new => return Ok(chat.take_down(id, &post.annotation, by, now.instant)),
+                _ => {}
+            }
+            Ok(chat.retract(id, &post.annotation, now.instant)?)
+        });
         let receipt = retracted.await.map_err(SayError::from)??;
         Ok(self.node.settle(receipt).await.map_err(SayError::from)?)
     }
 
-    /// Sends a private message that waits at this member while its recipient is away. Resolves once it is delivered or
-    /// waits, on disk if there is one. [`Update::Kept`](crate::Update::Kept) then reports its end.
+    /// Sends a private message that waits at this member while its recipient is away. `to` is a name or an id. Resolves
+    /// once it is delivered or waits, on disk if there is one.
+    /// [`Update::Kept`](crate::Update::Kept) then reports its end.
     ///
     /// # Errors
     ///
@@ -141,6 +158,16 @@ impl<'a> Speaker<'a> {
         let kept = outcome.or_else(|| attempt.try_recv().ok().flatten()).unwrap_or(waiting);
         self.node.stored().await?;
         Ok(kept)
+    }
+
+    /// Returns who wrote a recent private message to this speaker, so that [`keep`](Self::keep) can reply to them.
+    ///
+    /// # Errors
+    ///
+    /// The member has left.
+    pub async fn private_author(self, id: MessageId) -> Result<Option<PeerId>, Ended> {
+        let reader = Person::of(self.id());
+        self.node.call(move |cx| cx.member.chat().private_author(id, reader)).await
     }
 
     /// Returns the author's private messages that wait here, after the latest that have been delivered or have expired.
@@ -165,31 +192,15 @@ impl<'a> Speaker<'a> {
         size: u64,
         source: impl Read + Send + 'static,
     ) -> Result<SentFile, FileError> {
-        let (file, copies) = self.store_file(name, size, source, self.user.is_none()).await?;
-        Ok(SentFile { message: self.announce(&file).await?, file, copies })
+        let offer = Offer { author: Person::of(self.id()), name, size, reply_to: self.reply_to, key: self.key };
+        let stored = Stored::store(self.node, offer, source, self.user.is_none()).await?;
+        let sent =
+            SentFile { message: self.announce(&stored.file).await?, file: stored.file.clone(), copies: stored.copies };
+        stored.finish();
+        Ok(sent)
     }
 
-    /// The first half of [`send_file`](Self::send_file), which needs no author. Also returns the number of copies.
-    pub(crate) async fn store_file(
-        self,
-        name: &str,
-        size: u64,
-        source: impl Read + Send + 'static,
-        reports: bool,
-    ) -> Result<(Attachment, usize), FileError> {
-        self.node.call(|cx| cx.member.chat().may_attach()).await??;
-        let (files, name) = (&self.node.shared.files, FileName::from(name.to_owned()));
-        let progress = reports.then(|| Progress::new(self.node, name.as_str().into()));
-        let report = |stage| {
-            let progress = progress.clone();
-            move |done| progress.iter().for_each(|progress| progress.report(stage, done, size))
-        };
-        let file = files.import((name, size), source, report(Stage::Reading)).await?;
-        let copies = files.spread(&file, report(Stage::Copying)).await;
-        Ok((file, copies))
-    }
-
-    /// The second half, which any member can do.
+    /// Sends the message for a file that any member has stored.
     pub(crate) async fn announce(self, file: &Attachment) -> Result<MessageId, SayError> {
         let (id, mut annotation) = (file.id, self.annotation());
         annotation.file = Some(file.clone());

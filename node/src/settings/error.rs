@@ -109,6 +109,9 @@ pub enum BuildError {
     /// A time between checks that is too short or too long.
     #[error("--check-interval is from 10ms to 1h")]
     CheckInterval,
+    /// An age for files that is too short.
+    #[error("--file-expiry is at least 1s; leave it out to keep files for good")]
+    FileExpiry,
 }
 
 impl StartError {

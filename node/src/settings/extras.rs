@@ -5,10 +5,12 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_channel::Sender;
 use group::service::{MAX_STOPPING, Obstacle, Tag};
-use member::{Limit, Setup};
+use member::{Limit, Reading, Setup};
 use store::Keep;
 
+use crate::events::Events;
 use crate::services::checks::Checks;
 use crate::settings::config::Config;
 use crate::settings::error::BuildError;
@@ -24,7 +26,10 @@ const CHECK_INTERVALS: RangeInclusive<Duration> = Duration::from_millis(10)..=Du
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Extras {
     pub(crate) file_quota: Option<u64>,
-    pub(crate) is_unattended: bool,
+    pub(crate) guest_quota: Option<u64>,
+    pub(crate) file_expiry: Option<Duration>,
+    pub(crate) reading: Reading,
+    pub(crate) is_headless: bool,
     pub(crate) voters: Option<usize>,
     pub(crate) stopping: Duration,
     pub(crate) keep: Option<Keep>,
@@ -35,6 +40,8 @@ pub(crate) struct Extras {
     pub(crate) program: Option<String>,
     /// The feature that needs fixed voters, if any, for the error without them.
     pub(crate) needs_voters: Option<&'static str>,
+    /// Gets a second stream of events before the first event. A subscription after the start would miss some.
+    pub(crate) early_subscriber: Option<Sender<Events>>,
     pub(crate) on_obstacle: Option<Listener>,
 }
 
@@ -57,11 +64,15 @@ impl Extras {
             Some(_) => return Err(BuildError::Keep),
             None => None,
         };
+        (setup.files.guest_quota, setup.files.expiry, setup.reading) =
+            (self.guest_quota, self.file_expiry, self.reading);
         (setup.work.has_host_check, setup.work.has_job_check) = (self.checks.host.is_some(), self.checks.job.is_some());
         setup.work.check_interval = self.check_interval.unwrap_or(setup.work.check_interval);
         setup.work.program.clone_from(&self.program);
+        setup.is_headless = self.is_headless || self.reading != Reading::AtOnce;
         match self.voters {
             _ if !CHECK_INTERVALS.contains(&setup.work.check_interval) => Err(BuildError::CheckInterval),
+            _ if self.file_expiry.is_some_and(|age| age < MIN_KEEP.1) => Err(BuildError::FileExpiry),
             _ if self.stopping > MAX_STOPPING => Err(BuildError::Stopping),
             Some(_) if config.data_dir.is_none() => Err(BuildError::NoDataDir),
             _ => Ok(setup),

@@ -62,6 +62,12 @@ pub enum FindingKind {
     MixedCommands,
     /// The group could be raised to a higher level.
     OldLevel,
+    /// This member has used most of a limit that does not free itself.
+    NearLimit,
+    /// The certificate of this member's page has expired or soon will, or its files cannot be used.
+    Certificate,
+    /// This member's `--notify` command has failed, so that somebody may not have been paged.
+    NotifyFailed,
 }
 
 impl FindingKind {
@@ -71,7 +77,7 @@ impl FindingKind {
         (self != Self::NoQuorum, !is_about_work, self)
     }
 
-    fn remedy(self) -> &'static str {
+    pub(crate) fn remedy(self) -> &'static str {
         match self {
             Self::NoQuorum => "bring the missing voters back, or type @takeover if they are gone for good",
             Self::AddressLost => "restart it with --bind 0.0.0.0, which follows changes of address",
@@ -94,6 +100,9 @@ impl FindingKind {
             Self::Resting => "repair its work; it tries again by itself, or at once after `step-down` with its name",
             Self::MixedCommands => "give all members the same command, or run each job in a --group of its own",
             Self::OldLevel => "run `folkmoot upgrade`, once you no longer need a way back to version 0.1.1",
+            Self::NearLimit => "make room before it is full",
+            Self::Certificate => "put a valid certificate and key at --web-cert and --web-key, which needs no restart",
+            Self::NotifyFailed => "check the command, and read the chat for the calls that it missed",
         }
     }
 }
@@ -102,7 +111,10 @@ impl Finding {
     /// Returns true if the member `me` should warn of this without being asked.
     pub(crate) fn is_warning_for(&self, me: &Name) -> bool {
         match self.kind {
-            FindingKind::SinglePointOfFailure | FindingKind::WorkStalled | FindingKind::MixedCommands => true,
+            FindingKind::SinglePointOfFailure
+            | FindingKind::WorkStalled
+            | FindingKind::MixedCommands
+            | FindingKind::NearLimit => true,
             FindingKind::MtuBlackHole | FindingKind::TimeoutTooShort => self.members.contains(me),
             FindingKind::AddressLost | FindingKind::Undialable | FindingKind::Barred => {
                 self.members.first() == Some(me)
@@ -131,6 +143,8 @@ pub(crate) struct Host {
     pub(crate) is_indispensable: bool,
 }
 
+const DROPS_LARGE_PACKETS: &str = "seems to drop large packets (an MTU black hole)";
+
 type Hosts = BTreeMap<PeerId, Host>;
 
 /// Returns all findings, the most serious first. `missing` has the missing voters if there is no quorum.
@@ -156,16 +170,9 @@ pub(crate) fn diagnose(hosts: &Hosts, missing: Option<Vec<Name>>) -> Vec<Finding
         note(has(|own| own.has_slow_disk), FindingKind::SlowDisk, "the disk of {} is slow or has failed");
         all.extend(dial_failures(*id, hosts));
     }
-    all.extend(missing.map(|voters| {
-        finding(FindingKind::NoQuorum, voters.clone(), format!("there is no quorum without {}", list(&voters)))
-    }));
+    all.extend(missing.map(|voters| no_quorum(voters, hosts)));
     all.extend(links(hosts, |own| &own.lossy, FindingKind::LossyLink, "loses or delays packets"));
-    all.extend(links(
-        hosts,
-        |own| &own.black_holes,
-        FindingKind::MtuBlackHole,
-        "seems to drop large packets (an MTU black hole)",
-    ));
+    all.extend(links(hosts, |own| &own.black_holes, FindingKind::MtuBlackHole, DROPS_LARGE_PACKETS));
     all.extend(links(
         hosts,
         |own| &own.distant,
@@ -178,6 +185,24 @@ pub(crate) fn diagnose(hosts: &Hosts, missing: Option<Vec<Name>>) -> Vec<Finding
     all.sort_by(|a, b| (a.kind, &a.members).cmp(&(b.kind, &b.members)));
     all.dedup();
     all
+}
+
+fn no_quorum(voters: Vec<Name>, hosts: &Hosts) -> Finding {
+    if voters.is_empty() {
+        let remedy = "repair this member's disk if that has failed, or else wait for the election to end";
+        return Finding { remedy, ..finding(FindingKind::NoQuorum, voters, "there is no quorum".into()) };
+    }
+    let mut problem = format!("there is no quorum without {}", list(&voters));
+    let present = names(hosts.values().filter(|host| voters.contains(&host.name)));
+    if !present.is_empty() {
+        problem += &format!(" ({}: in reach, but with a new data directory or a failed disk)", list(&present));
+    }
+    finding(FindingKind::NoQuorum, voters, problem)
+}
+
+/// Returns the finding of a newcomer whose link to its group drops large packets.
+pub(crate) fn black_hole_to_group(me: &Name) -> Finding {
+    finding(FindingKind::MtuBlackHole, vec![me.clone()], format!("the link to the group {DROPS_LARGE_PACKETS}"))
 }
 
 pub(super) fn finding(kind: FindingKind, members: Vec<Name>, problem: String) -> Finding {

@@ -2,9 +2,9 @@
 //! in their indexes that the group has overruled.
 
 use futures::FutureExt as _;
-use futures::future::BoxFuture;
-use group::{Group, HistoryError, HistoryQuery, Page, Searchable, own_entry};
-use history::{Entry, Index};
+use futures::future::{BoxFuture, ready};
+use group::{Group, HistoryError, HistoryQuery, Line, Page, Pattern, Searchable, own_entry};
+use history::{Entry, Index, MessageId};
 use overlay::PeerId;
 use store::Store;
 
@@ -29,32 +29,51 @@ impl Archive<'_> {
                 let older = self.0.lines_before(before, most.max(1)).boxed();
                 (HistoryQuery::Last(most), group.lines_before(before, most), older)
             }
-            Query::Search(words, most, before) => return self.search(words, most, before, group).boxed(),
+            Query::Search(words, most, before) => return self.search(Pattern::words(&words), most, before, group),
+            Query::Matching(query, most, before) => return self.search(Pattern::parse(&query), most, before, group),
         };
         async move { Ok(pages::page(&query, memory, last, older.await?)) }.boxed()
+    }
+
+    /// Returns a message, with true if a user wrote it. Memory is searched only for what the disk may lack.
+    pub(crate) fn find(
+        self,
+        id: MessageId,
+        group: &Group,
+    ) -> BoxFuture<'static, Result<Option<(Line, bool)>, HistoryError>> {
+        let unwritten = group.confirmed().abs_diff(self.0.displaced().0);
+        match group.find_recent(id, usize::try_from(unwritten).unwrap_or(usize::MAX)) {
+            Some(found) => ready(Ok(Some(found))).boxed(),
+            None => self.0.messages().find(id).boxed(),
+        }
     }
 
     /// A search takes a while, so it looks at the memory on the thread that searches the disk. Stranded messages have no
     /// index, and come with the first page.
     fn search(
         self,
-        words: String,
+        pattern: Result<Pattern, HistoryError>,
         most: usize,
         before: Option<Index>,
         group: &Group,
-    ) -> impl Future<Output = Result<Page, HistoryError>> + Send + use<> {
+    ) -> BoxFuture<'static, Result<Page, HistoryError>> {
+        let pattern = match pattern {
+            Ok(pattern) => pattern,
+            Err(invalid) => return ready(Err(invalid)).boxed(),
+        };
         let recent = before.into_iter().fold(group.searchable(), Searchable::before);
         let has_stranded = before.is_none() && self.0.displaced().1.stranded > 0;
-        let stranded = has_stranded.then(|| self.0.search_stranded(words.clone(), most));
+        let stranded = has_stranded.then(|| self.0.patterns().search_stranded(pattern.clone(), most));
         let end = before.map_or(u64::MAX, Index::number).min(recent.first());
-        let found = self.0.search(words.clone(), end, most.max(1), move |older| {
-            Ok(pages::page(&HistoryQuery::Last(most), recent.first(), recent.search(&words, most)?, older))
+        let found = self.0.patterns().search(pattern.clone(), end, most.max(1), move |older| {
+            pages::page(&HistoryQuery::Last(most), recent.first(), recent.find(&pattern, most), older)
         });
         async move {
             let found = found.await?;
-            let Some(stranded) = stranded else { return found };
-            Ok(pages::with_stranded(found?, stranded.await?, most))
+            let Some(stranded) = stranded else { return Ok(found) };
+            Ok(pages::with_stranded(found, stranded.await?, most))
         }
+        .boxed()
     }
 
     /// Returns programs' own entries from an index on.

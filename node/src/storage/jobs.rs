@@ -4,7 +4,7 @@ use futures::FutureExt as _;
 use futures::channel::oneshot;
 use futures::future::BoxFuture;
 use group::service::Charter;
-use history::{DisplacedRead, Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Read, Say};
+use history::{DisplacedRead, Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Read, Say};
 use member::state::Outcome;
 use overlay::PeerId;
 use store::{Expired, Keep, Store};
@@ -24,8 +24,12 @@ pub(crate) enum Job {
     DiscardReplaced,
     SaveCharter(Charter),
     Sync,
+    /// Answer once all that is written would survive a loss of power.
+    AwaitSync(oneshot::Sender<()>),
     /// Answer once the chat's records so far are written.
     AwaitRecords(oneshot::Sender<()>),
+    /// The same for the receipt of a private message from a member.
+    Acknowledge(PeerId, MessageId),
 }
 
 /// The result of a [`Job`].
@@ -39,6 +43,8 @@ pub(crate) enum Done {
     /// False if nothing was deleted.
     Deleted(bool),
     CharterSaved,
+    /// A private message from a member, with true if it is on the disk.
+    Kept(PeerId, MessageId, bool),
     Nothing,
 }
 
@@ -52,7 +58,13 @@ impl Job {
     pub(super) fn needs_batch(&self) -> bool {
         matches!(
             self,
-            Self::Delete(_) | Self::DiscardReplaced | Self::SaveCharter(_) | Self::Sync | Self::AwaitRecords(_)
+            Self::Delete(_)
+                | Self::DiscardReplaced
+                | Self::SaveCharter(_)
+                | Self::Sync
+                | Self::AwaitSync(_)
+                | Self::AwaitRecords(_)
+                | Self::Acknowledge(..)
         )
     }
 
@@ -87,6 +99,13 @@ impl Job {
                 then(upkeep.save_charter(charter), |done| done.map_or(Done::Nothing, |_| Done::CharterSaved))
             }
             Self::Sync => then(upkeep.sync(), |confirmed| Done::State(Outcome::Synced(confirmed.unwrap_or(0)))),
+            Self::AwaitSync(caller) => then(upkeep.sync(), |synced| {
+                let _ = synced.map(|_| caller.send(()));
+                Done::Nothing
+            }),
+            Self::Acknowledge(sender, id) => {
+                then(store.save_records(Vec::new()), move |is_stored| Done::Kept(sender, id, is_stored))
+            }
             Self::AwaitRecords(caller) => then(store.save_records(Vec::new()), |_| {
                 let _ = caller.send(());
                 Done::Nothing

@@ -60,6 +60,8 @@ pub(crate) struct Storage {
     salvaged_at: Option<u64>,
     /// The error of a write that the store is trying again.
     error: Option<String>,
+    /// When the last such write succeeded. Those that waited behind it have not hung.
+    recovered_at: Option<Instant>,
     /// The health of the disk, as far as the group knows.
     health: Health,
 }
@@ -90,6 +92,7 @@ impl Storage {
             roster_version: None,
             salvaged_at: None,
             error: None,
+            recovered_at: None,
             health: Health::default(),
         };
         Ok((storage, events, saved))
@@ -112,6 +115,7 @@ impl Storage {
             Output::Group(group::Output::Read(read)) => self.push(Job::ReadForPeer(read)),
             Output::ReadDisplaced(read) => self.push(Job::ReadDisplaced(read)),
             Output::Duty(Duty::Store(charter)) => self.push(Job::SaveCharter(charter)),
+            Output::Acknowledge(sender, id) => self.push(Job::Acknowledge(sender, id)),
             Output::MeasureLog => self.push(Job::Measure(self.keep?)),
             Output::State(Task::Read(index)) => self.push(Job::ReadForState(index)),
             Output::State(Task::Sync) => {
@@ -146,7 +150,7 @@ impl Storage {
     pub(crate) fn handle_event(&mut self, event: &Event) {
         match event {
             Event::WriteFailed { reason } => self.error = Some(reason.clone()),
-            Event::Recovered => self.error = None,
+            Event::Recovered => (self.error, self.recovered_at) = (None, Some(Instant::now())),
             Event::Written { ticket } => self.written = *ticket,
             Event::Damaged { .. } => {}
         }
@@ -174,10 +178,26 @@ impl Storage {
         self.submit(batch);
     }
 
+    /// Submits the unconfirmed messages at once. Returns the time to ask [`has_written`](Self::has_written) about.
+    pub(crate) fn flush_pending(&mut self) -> Instant {
+        let batch = self.pending.take_batch();
+        self.submit(batch);
+        Instant::now()
+    }
+
+    /// Returns true if all that was submitted until a time is written. It may not be synchronised yet.
+    pub(crate) fn has_written(&self, until: Instant) -> bool {
+        self.overflow.is_empty() && self.store.oldest_unwritten().is_none_or(|oldest| oldest > until)
+    }
+
     /// If the health of the disk has changed, returns it before and after.
     pub(crate) fn poll_health(&mut self, now: Instant) -> Option<[Health; 2]> {
-        let health = Health::of(self.error.as_ref(), self.store.oldest_unwritten(), self.timeout, now);
+        let health = Health::of(self.error.as_ref(), self.waiting_since(), self.timeout, now);
         (health != self.health).then(|| [std::mem::replace(&mut self.health, health.clone()), health])
+    }
+
+    fn waiting_since(&self) -> Option<Instant> {
+        self.store.oldest_unwritten().and_then(|oldest| self.recovered_at.max(Some(oldest)))
     }
 
     /// Returns what has become of the displaced entries, if there were any and the outcome is final.
@@ -196,7 +216,7 @@ impl Storage {
 
     /// Returns the time at which a write is due, or the health may change.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        let late = self.store.oldest_unwritten().and_then(|oldest| self.health.worsens_at(oldest, self.timeout));
+        let late = self.waiting_since().and_then(|oldest| self.health.worsens_at(oldest, self.timeout));
         self.flush_at.into_iter().chain(late).min()
     }
 

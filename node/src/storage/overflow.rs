@@ -19,6 +19,10 @@ pub(super) struct Overflow {
 }
 
 impl Overflow {
+    pub(super) fn is_empty(&self) -> bool {
+        self.batches.is_empty() && self.refusal.is_none()
+    }
+
     /// Submits a batch after all that wait.
     pub(super) fn submit(&mut self, batch: Batch, is_failing: bool, store: &Store) {
         if self.refusal.is_some() {

@@ -64,6 +64,8 @@ coverage! {
     unread: "private message that a guest did not take",
     /// A message arrived after its retraction, or was a repeat.
     hidden: "hidden message",
+    /// A member left out older messages, because it lacked its peers' facts.
+    omitted: "omission of older messages",
     /// A guest's token was presented to a member, which served the guest.
     seated: "guest with a token",
     /// A guest who had been served lost their token.

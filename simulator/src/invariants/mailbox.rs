@@ -37,19 +37,19 @@ pub struct Mailbox {
     letters: BTreeMap<String, Letter>,
     /// The ids under which each process has shown one.
     shown: BTreeSet<(u32, MessageId)>,
-    /// The names that people have given up. A message to such a name may still have been under way.
-    former_names: BTreeSet<(PeerId, String)>,
+    /// The names that renamed people have had. A message may arrive after the next rename, or before the news of this one.
+    other_names: BTreeSet<(PeerId, String)>,
 }
 
 impl Mailbox {
-    /// Notes that a process takes a message that may wait.
-    pub fn note_kept(&mut self, run: u32, id: MessageId, to: Recipient, text: String) {
-        self.letters.insert(text, Letter { id, to, holder: Some(run), is_shown: false });
+    /// Notes that a process takes a message that may wait. A guest's has no `holder`, since it may be retracted.
+    pub fn note_kept(&mut self, holder: Option<u32>, id: MessageId, to: Recipient, text: String) {
+        self.letters.insert(text, Letter { id, to, holder, is_shown: false });
     }
 
-    /// Notes that somebody no longer has a name.
-    pub fn note_renamed(&mut self, id: PeerId, from: &Name) {
-        self.former_names.insert((id, from.key()));
+    /// Notes the names that somebody had before and after a rename.
+    pub fn note_renamed(&mut self, id: PeerId, names: [&Name; 2]) {
+        self.other_names.extend(names.map(|name| (id, name.key())));
     }
 
     /// Notes that a process starts from a disk that has all the writes of an earlier one.
@@ -70,7 +70,7 @@ impl Mailbox {
             Role::Guest => Person::of(*id) == Person::of(shown_to),
             Role::Member => *id == shown_to,
             _ => {
-                *id == shown_to || name.key() == private.to.key() || self.former_names.contains(&(shown_to, name.key()))
+                *id == shown_to || name.key() == private.to.key() || self.other_names.contains(&(shown_to, name.key()))
             }
         };
         if !is_recipient {
@@ -117,7 +117,12 @@ mod tests {
 
     fn letter_to_bob() -> (Mailbox, Private) {
         let (mut mailbox, bob) = (Mailbox::default(), "bob".parse::<Name>().unwrap());
-        mailbox.note_kept(1, line(1), Recipient { id: peer(2), name: bob.clone(), role: Role::Member }, "hi".into());
+        mailbox.note_kept(
+            Some(1),
+            line(1),
+            Recipient { id: peer(2), name: bob.clone(), role: Role::Member },
+            "hi".into(),
+        );
         let (from, sent_at) = ("alice".parse().unwrap(), Timestamp::from_millis(0));
         (mailbox, Private { id: line(1), from, from_id: peer(1), to: bob, text: "hi".into(), sent_at })
     }

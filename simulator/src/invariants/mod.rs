@@ -38,8 +38,12 @@
 //! | authenticity | what is shown is what was said, by whom it was said and to whom | [`authors`] |
 //! | private delivery | a private message is shown once or not, and its sender told the truth | [`privates`] |
 //! | final retraction | a process that knows of a retraction never shows the message, and all learn of it | [`retractions`] |
+//! | facts first | a process shows no older message that its peers knew to be retracted, and no earlier one after a live one | [`retractions`] |
 //! | no repeats | a process shows one of the messages with the same key | [`retractions`] |
 //! | final revocation | a process that has refused a token never admits it again | [`revocations`] |
+//! | revocation wins | at rest no token is admitted that was issued without knowing of a replacement of the URL | [`revocations`] |
+//! | owned names | no user keeps a member with a disk from returning, and no guest gets its name meanwhile | [`names`] |
+//! | freed space | guests cannot fill the mailbox, and a removed guest's files and waiting messages go | [`space`] |
 //! | shared guests | at rest all members admit the same tokens, including all that nobody revoked | [`revocations`] |
 //! | waiting message | it goes to its recipient alone, is never lost with a disk, and waits only while they are away | [`mailbox`] |
 //! | running work, staying work | work runs on a member that can do it, and stays there unless that is outranked | [`work`] |
@@ -77,6 +81,7 @@ pub mod kept;
 pub mod leaders;
 pub mod logs;
 pub mod mailbox;
+pub mod names;
 pub mod once;
 mod outputs;
 pub mod owners;
@@ -90,14 +95,15 @@ pub mod revocations;
 pub mod rosters;
 pub mod salvaged;
 pub mod services;
+pub mod space;
 pub mod spread;
 pub mod tables;
 pub mod work;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
-use group::{Group, Proposal, ProposalState};
+use group::{Event, Group, Proposal, ProposalState};
 use history::Index;
 use overlay::{Incarnation, Overlay, PeerId};
 
@@ -164,6 +170,12 @@ pub struct Invariants {
     pub revocations: revocations::Revocations,
     /// Waiting messages.
     pub mailbox: mailbox::Mailbox,
+    /// The events that each process holds back until it has its peers' facts.
+    pub held: BTreeMap<u32, VecDeque<Event>>,
+    /// The names of members with disks.
+    pub names: names::Names,
+    /// The space that guests take.
+    pub space: space::Space,
     /// Keys that run once.
     pub claims: claims::Claims,
     /// Fences.
@@ -231,6 +243,7 @@ impl Invariants {
         let Look { run, group, overlay } = *look;
         let (id, epoch) = (group.me().id, group.newest_epoch());
         self.epochs.note(run, epoch)?;
+        self.retractions.note_omitted(run, 0);
         self.leaders.note(run, id, epoch.filter(|_| group.believes_to_lead()))?;
         if let Some(version) = group.roster_version()
             && self.rosters.is_news(run, version)

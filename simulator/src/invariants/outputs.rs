@@ -1,5 +1,6 @@
 //! Routes each output of a member to the invariants that it concerns.
 
+use std::collections::VecDeque;
 use std::time::Instant;
 
 use chat::{KeptState, Notice};
@@ -20,6 +21,8 @@ impl Invariants {
         match output {
             Output::News(news) => news.clone().try_for_each(|event| self.hear_shown(run, log, &event, now)),
             Output::Admitted(members) => self.owners.admitted(run, members),
+            Output::Refused(_) => self.owners.me(run).map_or(Ok(()), |me| self.names.check_refused(me)),
+            Output::User(user, Ok(name)) => self.names.check_seated(*user, name),
             Output::Delivered(id, delivered) => self.hear_outcome(*id, *delivered, now),
             Output::Members(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
             Output::Calculated(id, answer) => self.requests.note_answer(*id, answer.is_ok()),
@@ -64,11 +67,24 @@ impl Invariants {
             member::Output::Hidden(event) => {
                 if let Event::Message(message) = event {
                     self.coverage.hidden += 1;
-                    self.retractions.check_hidden(message.id)?;
+                    self.retractions.note_hidden(run, message.id)?;
                 }
+                self.hear_unless_held(run, log, event, now)
+            }
+            // The log may have changed by the time that it comes again, so it is compared with the log now.
+            member::Output::Held(event) => {
+                self.held.entry(run).or_default().push_back(event.clone());
                 self.hear_event(run, log, event, now)
             }
-            member::Output::Notice(Notice::Retracted(id)) => self.retractions.note_reported(run, *id),
+            member::Output::Notice(Notice::Retracted(id)) => {
+                self.retractions.note_time(run, *id, now);
+                self.retractions.note_reported(run, *id)
+            }
+            member::Output::Omitted(count) => {
+                self.coverage.omitted += 1;
+                self.retractions.note_omitted(run, *count);
+                Ok(())
+            }
             member::Output::Notice(Notice::Kept(kept)) if kept.state == KeptState::Delivered => {
                 self.coverage.mail += 1;
                 self.mailbox.note_delivered(kept.id)
@@ -86,8 +102,23 @@ impl Invariants {
     fn hear_shown(&mut self, run: u32, log: &Log<PeerId>, event: &Event, now: Instant) -> Verdict {
         if let Event::Message(message) = event {
             self.retractions.note_shown(run, message.id)?;
+            // A peer whose hello was lost passes for one of version 0.1.0, which has no facts, until it is repeated.
+            let peers = if self.spread.was_lossy(now) { Vec::new() } else { self.spread.reached(run) };
+            self.retractions.check_order(run, (message.id, message.earlier), &peers)?;
         }
-        self.hear_event(run, log, event, now)
+        self.names.hear(run, event);
+        self.hear_unless_held(run, log, event, now)
+    }
+
+    /// Events that were held must come again in their order, and no other about a message may overtake them.
+    fn hear_unless_held(&mut self, run: u32, log: &Log<PeerId>, event: &Event, now: Instant) -> Verdict {
+        let is_about_a_message =
+            matches!(event, Event::Message(_) | Event::Confirmed { .. } | Event::Unconfirmed { .. });
+        match self.held.get_mut(&run).filter(|_| is_about_a_message).and_then(VecDeque::pop_front) {
+            Some(held) if held == *event => Ok(()),
+            Some(held) => Err(format!("facts first: {event:?} has overtaken {held:?}")),
+            None => self.hear_event(run, log, event, now),
+        }
     }
 
     fn hear_event(&mut self, run: u32, log: &Log<PeerId>, event: &Event, now: Instant) -> Verdict {
@@ -127,7 +158,7 @@ impl Invariants {
                 let history = log.lineage().at(was.number()).filter(|_| !begins_anew);
                 self.logs.causes.note_unconfirmed(run, *id, *was, history)?;
             }
-            Event::Renamed { id, from, .. } => self.mailbox.note_renamed(*id, from),
+            Event::Renamed { id, from, to } => self.mailbox.note_renamed(*id, [from, to]),
             Event::Left { id, .. } => self.privates.note_lost(run, *id, now),
             Event::Entry(entry) => self.services.note_entry(log.lineage(), entry.index.number(), entry.id),
             Event::Alarm(what) => return Err(format!("an alarm: {what}")),

@@ -1,12 +1,18 @@
 //! A retraction is final: a process that knows of it never shows the message, and the whole group learns of it. Nothing
 //! else is hidden, except the repeats of a message with a key, of which each process shows one.
+//!
+//! A process that joins or returns has its peers' retractions before it shows older messages.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
 
 use chat::{Annotation, MessageKey, Person};
 use history::MessageId;
 
 use super::Verdict;
+
+/// The age from which a message counts as an older one. It leaves room for a slow link.
+const OLD: Duration = Duration::from_secs(3);
 
 /// The retractions and keyed messages of a run.
 #[derive(Debug, Default)]
@@ -15,6 +21,12 @@ pub struct Retractions {
     made: BTreeSet<MessageId>,
     /// The retractions that each process has made, has reported, or has found on its disk.
     known: BTreeMap<u32, BTreeSet<MessageId>>,
+    /// When each process came to know each of them.
+    known_since: BTreeMap<(u32, MessageId), Instant>,
+    /// The processes that have shown a live message.
+    live: BTreeSet<u32>,
+    /// The number of messages that each process has said it is about to omit.
+    omitted: BTreeMap<u32, u64>,
     keys: BTreeMap<MessageId, (Person, MessageKey)>,
     shown_keys: BTreeSet<(u32, (Person, MessageKey))>,
 }
@@ -23,6 +35,11 @@ impl Retractions {
     /// Notes the annotation of a message that was sent.
     pub fn note_sent(&mut self, id: MessageId, annotation: &Annotation) {
         self.keys.extend(annotation.key.map(|key| (id, key)));
+    }
+
+    /// Notes the message of a guest's file, which the guest's removal retracts.
+    pub fn note_file(&mut self, id: MessageId) {
+        self.made.insert(id);
     }
 
     /// Notes that a process retracts a message.
@@ -39,6 +56,30 @@ impl Retractions {
     pub fn note_reported(&mut self, run: u32, id: MessageId) -> Verdict {
         self.known.entry(run).or_default().insert(id);
         if self.made.contains(&id) { Ok(()) } else { Err(format!("final retraction: nobody has retracted {id}")) }
+    }
+
+    /// Notes the time at which a process reports a retraction.
+    pub fn note_time(&mut self, run: u32, id: MessageId, now: Instant) {
+        self.known_since.entry((run, id)).or_insert(now);
+    }
+
+    /// Checks a message that a process shows. `peers` are the processes that it reaches, and since when.
+    ///
+    /// # Errors
+    ///
+    /// It is an earlier one after a live one, or all those peers have known of its retraction from before they were reached.
+    pub fn check_order(&mut self, run: u32, (id, earlier): (MessageId, bool), peers: &[(u32, Instant)]) -> Verdict {
+        if earlier && self.live.contains(&run) {
+            return Err(format!("facts first: the earlier message {id} follows a live one"));
+        }
+        self.live.extend((!earlier).then_some(run));
+        let age = if earlier { Duration::ZERO } else { OLD };
+        let knew =
+            |(peer, since): &(u32, Instant)| self.known_since.get(&(*peer, id)).is_some_and(|at| *at + age < *since);
+        if !peers.is_empty() && peers.iter().all(knew) {
+            return Err(format!("facts first: {id} is shown, although every peer knew of its retraction"));
+        }
+        Ok(())
     }
 
     /// Notes that a process starts from a disk that has all the writes of an earlier one.
@@ -59,6 +100,23 @@ impl Retractions {
             return Err(format!("no repeats: {id} is the second message with its key to be shown"));
         }
         Ok(())
+    }
+
+    /// Notes that a process says that it omits so many messages in this step.
+    pub fn note_omitted(&mut self, run: u32, count: u64) {
+        self.omitted.insert(run, count);
+    }
+
+    /// Notes that a process hides a message.
+    ///
+    /// # Errors
+    ///
+    /// It has not said that it omits it, and has no [other reason](Self::check_hidden).
+    pub fn note_hidden(&mut self, run: u32, id: MessageId) -> Verdict {
+        self.check_hidden(id).or_else(|unexplained| {
+            let left = self.omitted.entry(run).or_default();
+            left.checked_sub(1).map(|rest| *left = rest).ok_or(unexplained)
+        })
     }
 
     /// Checks a message that a process hides.

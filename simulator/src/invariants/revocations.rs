@@ -1,5 +1,6 @@
 //! A revocation is final: a process that has revoked a token, or has stopped admitting it, never admits it again. At rest
-//! all members judge each token alike, and admit those that nobody has revoked.
+//! all members judge each token alike, and admit those that nobody has revoked. A replacement of the URL voids every token
+//! that was issued without knowing of it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +15,8 @@ pub struct Revocations {
     issued: BTreeMap<Token, u32>,
     /// The tokens that anybody has revoked by name.
     revoked: BTreeSet<Token>,
-    /// The URLs that have replaced all others. One that was issued in a partition may void later ones too.
-    replacements: Vec<Token>,
+    /// The URLs that have replaced all others, each with the tokens that were certainly issued without knowing of it.
+    replacements: Vec<(Token, BTreeSet<Token>)>,
     /// For each process and token that it has known: true while it admits it.
     judged: BTreeMap<(u32, Token), bool>,
 }
@@ -23,6 +24,12 @@ pub struct Revocations {
 impl Revocations {
     /// Notes a new token.
     pub fn note_issued(&mut self, run: u32, token: Token) {
+        // A process that still admits a void token does not know of the replacement that has voided it.
+        for (_, void) in &mut self.replacements {
+            if void.iter().any(|other| self.judged.get(&(run, *other)) == Some(&true)) {
+                void.insert(token);
+            }
+        }
         self.issued.insert(token, run);
     }
 
@@ -34,9 +41,10 @@ impl Revocations {
 
     /// Notes that a process replaces the URL, which revokes every token that it admits.
     pub fn note_replaced(&mut self, run: u32, token: Token) {
-        self.judged.iter_mut().filter(|((by, _), _)| *by == run).for_each(|(_, admits)| *admits = false);
-        self.replacements.push(token);
+        let earlier = self.issued.keys().copied().collect();
         self.note_issued(run, token);
+        self.judged.iter_mut().filter(|((by, _), _)| *by == run).for_each(|(_, admits)| *admits = false);
+        self.replacements.push((token, earlier));
     }
 
     /// Notes that a process starts from a disk that has all the writes of an earlier one.
@@ -70,11 +78,17 @@ impl Revocations {
     ///
     /// # Errors
     ///
-    /// They disagree about a token, or refuse one that one of them has issued and nobody can have revoked.
+    /// They disagree about a token, refuse one that one of them has issued and nobody can have revoked, or admit one
+    /// that a replacement by one of them has voided.
     pub fn check_at_rest(&self, runs: &[u32]) -> Verdict {
+        let is_admitted = |token: &&Token| runs.iter().any(|run| self.judged.get(&(*run, **token)) == Some(&true));
+        let in_force = self.replacements.iter().filter(|(new, _)| runs.contains(&self.issued[new]));
+        if let Some(token) = in_force.flat_map(|(_, void)| void).find(is_admitted) {
+            return Err(format!("revocation wins: the token {token} has outlived a replacement of the URL"));
+        }
         for (token, issuer) in &self.issued {
             let admitting = runs.iter().filter(|run| self.judged.get(&(**run, *token)) == Some(&true)).count();
-            let is_valid = !self.revoked.contains(token) && self.replacements.iter().all(|latest| latest == token);
+            let is_valid = !self.revoked.contains(token) && self.replacements.iter().all(|(latest, _)| latest == token);
             if admitting < runs.len() && (admitting > 0 || is_valid && runs.contains(issuer)) {
                 return Err(format!("shared guests: {admitting} of {} members admit the token {token}", runs.len()));
             }

@@ -152,6 +152,16 @@ impl Spread {
         reached.map(|((_, other), _)| *other).filter(awake).chain([run]).collect()
     }
 
+    /// Returns true if queues lose messages, or did within the time that a repeated hello may take.
+    pub fn was_lossy(&self, now: Instant) -> bool {
+        self.lossy || self.lossy_until.is_some_and(|until| now < until + WITHIN)
+    }
+
+    /// Returns the processes that one reaches, each with the time since which it does.
+    pub fn reached(&self, run: u32) -> Vec<(u32, Instant)> {
+        self.reach.range((run, 0)..=(run, u32::MAX)).map(|((_, other), way)| (*other, way.since)).collect()
+    }
+
     fn pair(&self, run: u32, peer: PeerId) -> Option<(u32, u32)> {
         let other = *self.ids.get(&peer)?;
         (bit(run) != 0 && bit(other) != 0).then_some((run, other))

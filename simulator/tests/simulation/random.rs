@@ -85,6 +85,15 @@ fn rare_schedules_with_the_chat_come_to_rest() {
     }
 }
 
+/// Hellos are lost, so that two members would never exchange facts, and the only holder of a revocation leaves while it
+/// spreads.
+#[test]
+fn rare_schedules_with_guests_come_to_rest() {
+    for seed in [1_798_320_006_567, 1_798_320_009_092, 1_798_320_008_396] {
+        played(seed).unwrap();
+    }
+}
+
 /// A failure in a line.
 fn in_short(seed: u64, story: &str) -> String {
     format!("SIM_SEED={seed}: {}\n", story.trim_end().lines().last().unwrap_or_default())

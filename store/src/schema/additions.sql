@@ -28,7 +28,7 @@ CREATE TABLE IF NOT EXISTS address_book (
   address TEXT NOT NULL
 ) STRICT;
 
--- What the chat keeps beside the history: retractions, guests, waiting private messages and known names.
+-- What the chat keeps beside the history: retractions, guests, private messages that wait or are unseen, and known names.
 CREATE TABLE IF NOT EXISTS chat (
   kind TEXT NOT NULL,
   key BLOB NOT NULL,
@@ -39,3 +39,7 @@ CREATE TABLE IF NOT EXISTS chat (
 -- Finds an annotation by its session and number, which follow the four bytes of the entry's variant. SQLite keeps the index
 -- right through merges, and while 0.1.0 uses the directory.
 CREATE INDEX IF NOT EXISTS annotations ON entries (substr(entry, 5, 24)) WHERE session IS NULL AND kind = 'line';
+
+-- Find a message by its id, and the messages since a time.
+CREATE INDEX IF NOT EXISTS messages ON entries (session, number) WHERE session IS NOT NULL;
+CREATE INDEX IF NOT EXISTS times ON entries (sent_at) WHERE sent_at IS NOT NULL;

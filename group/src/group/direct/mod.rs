@@ -32,12 +32,14 @@ pub(super) struct DirectMessages {
     received: Received,
     /// False while nobody would ever read a message to this member itself.
     is_attended: bool,
+    /// True if the application acknowledges messages to this member itself.
+    defers_receipts: bool,
 }
 
 impl DirectMessages {
     /// Creates an empty set. `session` is for private messages only: the numbers of lines to everybody have no gaps.
     pub(super) fn new(session: Session) -> Self {
-        Self { sent: Sent::new(session), received: Received::default(), is_attended: true }
+        Self { sent: Sent::new(session), received: Received::default(), is_attended: true, defers_receipts: false }
     }
 
     /// Sends a text from a user of this peer to the user of a name.
@@ -69,6 +71,10 @@ impl DirectMessages {
 
     pub(super) fn set_attended(&mut self, is_attended: bool) {
         self.is_attended = is_attended;
+    }
+
+    pub(super) fn defer_receipts(&mut self) {
+        self.defers_receipts = true;
     }
 
     fn send(&mut self, home: PeerId, line: PrivateLine, name: Option<Name>, members: &Members, cx: &mut Context) {
@@ -103,12 +109,12 @@ impl DirectMessages {
     /// Delivers a line here. `sender` is the peer that waits for the outcome, and `from` the author's name.
     fn hand_over(&mut self, line: PrivateLine, (sender, from): (PeerId, Name), members: &Members, cx: &mut Context) {
         let PrivateLine { id, from: from_id, to: user, sent_at, text } = line;
-        let has_reader = self.is_attended || user != members.me().id;
+        let has_reader = self.is_attended || self.defers_receipts || user != members.me().id;
         let Some(to) = members.name_of(UserId { home: members.me().id, user }).filter(|_| has_reader).cloned() else {
             return self.handle_handed(sender, id, false, members, cx);
         };
         let private = Private { id, from, from_id, to, text, sent_at };
-        if user == members.me().id {
+        if user == members.me().id && !self.defers_receipts {
             cx.outbox.emit(Event::Private(private));
             self.handle_handed(sender, id, true, members, cx);
         } else if self.received.handle_handing(id, user) {

@@ -5,7 +5,7 @@ use overlay::PeerId;
 use tracing::{debug, trace};
 
 use super::Engine;
-use crate::envelope::Envelope;
+use crate::envelope::{Envelope, IDENTITIES};
 use crate::extension::Extension;
 use crate::group::{admission, membership, requests};
 use crate::message::{self, Claim, Incoming, Message, Request, Response};
@@ -75,7 +75,10 @@ impl Engine {
         }
         self.layers.pre_vote.handle_contact(from);
         match message {
-            Message::Have(version) => membership.handle_version(from, version, members, cx),
+            Message::Have(version) => {
+                self.layers.versions.remind(from, &mut cx.outbox);
+                membership.handle_version(from, version, members, cx);
+            }
             Message::Pull => membership.send_roster(from),
             Message::Roster(roster) => membership.handle_roster(from, roster, members, cx),
             Message::Change(change) => membership.handle_change(from, &change, members, cx),
@@ -86,7 +89,9 @@ impl Engine {
                     membership::begin(&mut self.members, &mut self.cx);
                 }
             }
-            Message::Refused { user, refusal, .. } if user == members.me().id => membership.handle_refused(refusal, cx),
+            Message::Refused { user, refusal, .. } if user == members.me().id => {
+                membership.handle_refused(refusal, self.layers.versions.supports(from, IDENTITIES), members, cx);
+            }
             Message::Refused { user, name, refusal } if members.election().leader() == Some(from) => {
                 self.users.handle_refused(user, &name, refusal, members, cx);
             }

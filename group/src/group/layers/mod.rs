@@ -82,7 +82,7 @@ impl Layers {
 
     /// Sends the hello, and what follows it.
     pub(super) fn greet(&self, peer: PeerId, members: &Members, cx: &mut Context) {
-        Versions::greet(peer, &mut cx.outbox);
+        self.versions.greet(peer, &mut cx.outbox);
         self.recovery.greet(peer, members, cx);
         self.survey.greet(peer, members, cx);
         if self.versions.supports(peer, EXTENSIONS) {

@@ -99,7 +99,7 @@ impl Recovery {
         self.offer(versions, members, cx);
         if *self.refreshed.get_or_insert(cx.now.instant) + REFRESH <= cx.now.instant {
             self.refreshed = Some(cx.now.instant);
-            members.peers().reachable().for_each(|peer| Versions::greet(peer, &mut cx.outbox));
+            members.peers().reachable().for_each(|peer| versions.greet(peer, &mut cx.outbox));
             self.reports.remove(&members.me().id);
         }
         self.report(members, cx);

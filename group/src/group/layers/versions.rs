@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use overlay::PeerId;
 
-use crate::envelope::{EXTENSIONS, Envelope, Hello, NETWORKS, RECOVERY};
+use crate::envelope::{EXTENSIONS, Envelope, HEADLESS, Hello, IDENTITIES, NETWORKS, RECOVERY, UNANSWERED};
 use crate::group::outbox::Outbox;
 use crate::message::Message;
 use crate::text;
@@ -16,31 +16,45 @@ pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 const BASE_VERSION: &str = "0.1.0";
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Versions(BTreeMap<PeerId, Hello>);
+pub(crate) struct Versions {
+    peers: BTreeMap<PeerId, Hello>,
+    /// True if this member says that it is [`HEADLESS`].
+    pub(crate) is_headless: bool,
+}
 
 impl Versions {
-    pub(super) fn greet(peer: PeerId, outbox: &mut Outbox) {
+    pub(super) fn greet(&self, peer: PeerId, outbox: &mut Outbox) {
         let extensions = if outbox.has_extensions() { EXTENSIONS } else { 0 };
-        let hello = Hello { version: VERSION.into(), features: RECOVERY | NETWORKS | extensions };
+        let unanswered = if self.peers.contains_key(&peer) { 0 } else { UNANSWERED };
+        let headless = if self.is_headless { HEADLESS } else { 0 };
+        let features = RECOVERY | NETWORKS | IDENTITIES | extensions | unanswered | headless;
+        let hello = Hello { version: VERSION.into(), features };
         outbox.send(peer, Message::Envelope(Envelope::Hello(hello)));
     }
 
-    /// Returns true for the peer's first hello. It needs an answer, because a peer drops what arrives before it knows
+    /// Greets a peer again whose hello has not arrived. A full queue may have lost it, or the peer is of version 0.1.0.
+    pub(crate) fn remind(&self, peer: PeerId, outbox: &mut Outbox) {
+        if !self.peers.contains_key(&peer) {
+            self.greet(peer, outbox);
+        }
+    }
+
+    /// Returns true if the hello needs an answer. The first one does, because a peer drops what arrives before it knows
     /// that it reaches the sender.
     pub(super) fn handle_hello(&mut self, peer: PeerId, hello: &Hello) -> bool {
         let version = text::quote(&hello.version).into_owned();
-        self.0.insert(peer, Hello { version, ..*hello }).is_none()
+        self.peers.insert(peer, Hello { version, ..*hello }).is_none() || hello.features & UNANSWERED != 0
     }
 
     pub(super) fn handle_unreachable(&mut self, peer: PeerId) {
-        self.0.remove(&peer);
+        self.peers.remove(&peer);
     }
 
     pub(crate) fn of(&self, peer: PeerId) -> &str {
-        self.0.get(&peer).map_or(BASE_VERSION, |hello| &hello.version)
+        self.peers.get(&peer).map_or(BASE_VERSION, |hello| &hello.version)
     }
 
-    pub(super) fn supports(&self, peer: PeerId, feature: u64) -> bool {
-        self.0.get(&peer).is_some_and(|hello| hello.features & feature != 0)
+    pub(crate) fn supports(&self, peer: PeerId, feature: u64) -> bool {
+        self.peers.get(&peer).is_some_and(|hello| hello.features & feature != 0)
     }
 }

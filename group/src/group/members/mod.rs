@@ -221,7 +221,9 @@ impl Members {
 
     /// Returns the holder of a name, if it is here.
     pub(super) fn find(&self, name: &str) -> Option<UserId> {
-        self.roster.as_ref()?.holder(name).filter(|id| self.presence.name(*id).is_some())
+        let roster = self.roster.as_ref()?;
+        let by_id = |wanted| roster.everybody().map(|(id, _)| id).find(|id| id.user == wanted);
+        Name::id_in(name).map_or_else(|| roster.holder(name), by_id).filter(|id| self.presence.name(*id).is_some())
     }
 
     // The users of this peer's gateway.

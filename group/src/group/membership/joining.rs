@@ -12,7 +12,8 @@ use overlay::{Address, DialError, PeerId, Refusal};
 use tracing::{info, warn};
 
 use crate::group::settings::Settings;
-use crate::roster::{Change, Roster, RosterVersion};
+use crate::name::Name;
+use crate::roster::{Change, Roster, RosterVersion, UserId};
 
 /// The time for which peers that reach only each other wait for a group to show itself.
 const GO_ALONE_AFTER: Duration = Duration::from_secs(2);
@@ -23,8 +24,8 @@ pub(super) enum Step {
     /// Found a group.
     Found,
     GiveUp,
-    /// Ask this leader for admission, and the others for theirs.
-    Ask(Option<PeerId>),
+    /// Ask this leader for admission, as a former member if true, and the others for theirs.
+    Ask(Option<PeerId>, bool),
 }
 
 /// The state of a peer on its way into a group.
@@ -55,6 +56,8 @@ pub(super) struct Joining {
     /// The leader that it asked last. The roster changes many times while others join: only another leader is a reason
     /// to ask at once.
     asked: Option<PeerId>,
+    /// The last leader that refused it because a user has its name, and whether that leader can rename the user.
+    refused_by: Option<(Option<PeerId>, bool)>,
 }
 
 impl Joining {
@@ -74,6 +77,7 @@ impl Joining {
             roster: None,
             ask_at: now,
             asked: None,
+            refused_by: None,
         }
     }
 
@@ -148,6 +152,28 @@ impl Joining {
         }
     }
 
+    /// Handles a refusal of its name. Returns true if it goes on asking, which a returning member does unless another
+    /// member has the name. A leader that does not remember it renames the user once it asks as a former member. Under an
+    /// older leader it waits, however long that takes.
+    pub(super) fn insists_on(&mut self, name: &Name, can_rename: bool, now: Instant) -> bool {
+        let is_owner = |roster: &Roster| roster.register().last_holder(name.as_str()) == Some(self.me);
+        let holder = self.roster.as_ref().and_then(|roster| roster.holder(name.as_str()));
+        if !(self.returns || self.roster.as_ref().is_some_and(is_owner)) || holder.is_some_and(UserId::is_member) {
+            return false;
+        }
+        // Without a holder, this peer's roster is behind the leader's, and the next refusal decides.
+        if holder.is_some() {
+            if self.refused_by.replace((self.asked, can_rename)) != Some((self.asked, can_rename)) && !can_rename {
+                warn!(
+                    "a guest or gateway client has the name {name}, and the leader is too old to rename them: this member \
+                     waits until they leave or take another name"
+                );
+            }
+            (self.deadline, self.began) = (now + (self.deadline - self.began), now);
+        }
+        true
+    }
+
     /// Returns the last error of each address.
     pub(super) fn attempts(&self) -> Vec<(Address, Option<DialError>)> {
         self.attempts.clone().into_iter().collect()
@@ -198,7 +224,7 @@ impl Joining {
         } else if self.ask_at <= now {
             self.ask_at = now + self.heartbeat;
             self.asked = self.roster.as_ref().map(Roster::leader);
-            Some(Step::Ask(self.asked))
+            Some(Step::Ask(self.asked, self.refused_by == Some((self.asked, true))))
         } else {
             None
         }

@@ -214,9 +214,9 @@ impl Membership {
         match step {
             Some(Step::Found) => found(members, cx),
             Some(Step::GiveUp) => self.give_up(cx),
-            Some(Step::Ask(leader)) => {
+            Some(Step::Ask(leader, as_member)) => {
                 if let Some(leader) = leader.filter(|leader| members.peers().reaches(*leader)) {
-                    cx.outbox.send(leader, Message::Join(request(members, false)));
+                    cx.outbox.send(leader, Message::Join(request(members, as_member)));
                 }
                 self.exchange.send_versions(members, cx);
             }
@@ -274,9 +274,17 @@ impl Membership {
         }
     }
 
-    /// Handles the leader's refusal of a newcomer.
-    pub(super) fn handle_refused(&mut self, refusal: NameRefusal, cx: &mut Context) {
-        if let Stage::Joining(_) = self.stage {
+    /// Handles the leader's refusal of a newcomer. `can_rename` is false for a leader of version 0.1.1 or before.
+    pub(super) fn handle_refused(
+        &mut self,
+        refusal: NameRefusal,
+        can_rename: bool,
+        members: &Members,
+        cx: &mut Context,
+    ) {
+        if let Stage::Joining(joining) = &mut self.stage
+            && !(refusal == NameRefusal::InUse && joining.insists_on(members.name(), can_rename, cx.now.instant))
+        {
             self.stage = Stage::Gone;
             cx.outbox.push(Output::Refused(refusal));
         }

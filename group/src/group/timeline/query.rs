@@ -9,9 +9,9 @@ use super::recent::Recent;
 use crate::body::{Body, own_entry};
 use crate::error::HistoryError;
 use crate::event;
+use crate::pattern::Pattern;
 use crate::reply::{Line, Page};
 use crate::text;
-use crate::words::Words;
 
 /// A query for lines of the history.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -94,14 +94,20 @@ impl<'a> Lookup<'a> {
     }
 
     /// Returns a message, if memory has it.
-    pub(crate) fn find(self, id: MessageId) -> Option<Line> {
+    pub(crate) fn find(self, id: MessageId, batches: usize) -> Option<(Line, bool)> {
         let holds = |lines: &Batch| lines.session() == id.session && lines.numbers().contains(&id.number);
-        let known =
-            self.log.lines().rev().filter(|(_, lines)| holds(lines)).flat_map(|(index, lines)| placed(index, lines));
+        let known = self
+            .log
+            .lines()
+            .rev()
+            .take(batches)
+            .filter(|(_, lines)| holds(lines))
+            .flat_map(|(index, lines)| placed(index, lines));
         let missing = self.recent.missing(self.log.decided()).map(|(index, say)| (index, say.clone()));
         let mut all =
             known.chain(missing).map(|(index, say)| (Some(index), say)).chain(self.pool.lines().map(|say| (None, say)));
-        all.find(|(_, say)| say.id == id).and_then(|(index, say)| line(index, &say))
+        let (index, say) = all.find(|(_, say)| say.id == id)?;
+        Some((line(index, &say)?, say.author.is_some_and(|author| author.is_user())))
     }
 
     /// Returns the first place in memory, and the part of a page from there on.
@@ -186,19 +192,18 @@ impl Searchable {
     ///
     /// The text has no word, or too many.
     pub fn search(&self, wanted_text: &str, last: usize) -> Result<Page, HistoryError> {
-        let wanted = Words::of(wanted_text);
-        let wanted = wanted.wanted()?;
-        let has_all = |line: &Line| {
-            let said = Words::of(&line.message.text);
-            wanted.is_subset(&said.iter().collect())
-        };
+        Ok(self.find(&Pattern::words(wanted_text)?, last))
+    }
+
+    /// Returns the last lines that match a pattern, at most `last`.
+    pub fn find(&self, pattern: &Pattern, last: usize) -> Page {
         let places = self.lines.iter().rev().flat_map(|(index, lines)| placed(*index, lines).rev());
         let said = places.filter_map(|(index, say)| line(Some(index), &say));
-        let mut lines: Vec<_> = said.filter(has_all).take(last + 1).collect();
+        let mut lines: Vec<_> = said.filter(|line| pattern.matches(&line.message)).take(last + 1).collect();
         let more = lines.len() > last;
         lines.truncate(last);
         lines.reverse();
-        Ok(Page { lines, more })
+        Page { lines, more }
     }
 }
 

@@ -147,12 +147,14 @@ async fn ask<T>(
     config: &Config,
     question: impl AsyncFn(&Address, Duration) -> Result<Result<T, Failure>, DialError>,
 ) -> Result<T, Failure> {
-    let deadline = Instant::now() + config.join_timeout;
-    let mut limit = config.timeout;
+    let (mut left, mut limit) = (config.join_timeout, config.timeout);
     loop {
         let (mut attempts, mut failure) = (Vec::new(), None);
         for address in invitation.addresses() {
-            match question(address, limit).await {
+            let (began, answer) = (Instant::now(), question(address, limit).await);
+            // A question that has taken far longer than its limit was suspended with the process, and does not count.
+            left = left.saturating_sub(Some(began.elapsed()).filter(|taken| *taken <= limit * 2).unwrap_or_default());
+            match answer {
                 Ok(Ok(answer)) => return Ok(answer),
                 Ok(Err(why)) => failure = Some(why),
                 Err(error) => attempts.push((address.clone(), Some(error))),
@@ -162,11 +164,11 @@ async fn ask<T>(
             return Err(failure);
         }
         let is_hopeless = attempts.iter().flat_map(|(_, error)| error).all(|error| error.is_final());
-        if is_hopeless || Instant::now() + RETRY > deadline {
+        if is_hopeless || left < RETRY {
             return Err(StartError::NotJoined { limit: config.join_timeout, attempts }.into());
         }
         sleep(RETRY).await;
-        limit = (limit * 2).min(config.timeout * PATIENCE);
+        (left, limit) = (left - RETRY, (limit * 2).min(config.timeout * PATIENCE));
     }
 }
 

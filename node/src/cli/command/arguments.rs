@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use crate::{Index, MessageId, text};
+use crate::{Index, MessageId, Name, text};
 
 /// The arguments of a command, in the form of a front end: programs name them, and a person types them in their order.
 ///
@@ -20,6 +20,12 @@ pub(crate) trait Arguments {
 
     /// Returns a text, which ends a typed line.
     fn text(&mut self, field: &str) -> Result<String, String>;
+
+    /// Returns such a text, or `None` without one.
+    fn text_if_any(&mut self, field: &str) -> Result<Option<String>, String>;
+
+    /// Returns a name that a person types after the name of its field, as in `new NAME`, or `None` without one.
+    fn keyword(&mut self, field: &str) -> Result<Option<String>, String>;
 
     /// Returns the path of a file, which ends a typed line.
     fn path(&mut self, field: &str) -> Result<PathBuf, String>;
@@ -72,4 +78,12 @@ impl FromStr for Target {
             format!("`{}` is no message: give its id, or its number in the history, such as #12", text::quote(given))
         })
     }
+}
+
+/// What a member does with the group's hooks.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum HookCommand {
+    List,
+    New(Name),
+    Revoke(String),
 }

@@ -4,9 +4,9 @@ use thiserror::Error;
 
 use crate::text::{self, TextError};
 use crate::{
-    AllowError, CalcError, ClaimError, Ended, FileError, Full, HistoryError, InviteOnceError, KeepError, LeaderError,
-    MsgError, Name, NameRefusal, PostError, ProposeError, RemoveError, RemoveRefusal, SayError, StepDownError,
-    TakeoverError, UpgradeError, UserRefusal, VoteError,
+    AllowError, CalcError, ClaimError, Ended, FileError, FileId, Full, HistoryError, Hook, HookError, InviteOnceError,
+    KeepError, LeaderError, MsgError, Name, NameRefusal, PeerId, PostError, ProposeError, RemoveError, RemoveRefusal,
+    SayError, StepDownError, TakeoverError, TopicError, UpgradeError, UserRefusal, VoteError,
 };
 
 /// The reasons why a command failed.
@@ -33,8 +33,26 @@ pub(crate) enum CommandError {
     NoMessage(String),
     #[error("this member has no page: start it with --web PORT")]
     NoPage,
+    #[error("no member in reach could take a hook's alerts: start one of this version with --web PORT")]
+    NoReceiver,
+    #[error("this member has no copy of the file {0}: @files lists those that it has")]
+    NoCopy(FileId),
+    #[error("nobody was removed: a gateway's client has that name now; the absent member's id is {0}")]
+    NameInUse(PeerId),
+    #[error("nobody was removed: the leader is too old to tell that member from another {0}: upgrade the leader")]
+    Ambiguous(Name),
     #[error("the name `{}` is refused: {refusal}: choose another", text::quote(name))]
     NameRefused { name: String, refusal: NameRefusal },
+    #[error("the name `{}` is refused, because it looks like a hook's: choose another", text::quote(.0))]
+    HookName(String),
+    #[error(
+        "nobody could use an invitation, because this member listens on {0}, which this machine no longer has: {1}"
+    )]
+    AddressLost(crate::Address, &'static str),
+    #[error("this member has no --data-dir, so there is nothing to back up: ask one that has")]
+    NoDisk,
+    #[error("{0}")]
+    Backup(String),
     #[error(transparent)]
     Ended(#[from] Ended),
     #[error(transparent)]
@@ -76,6 +94,10 @@ pub(crate) enum CommandError {
     #[error(transparent)]
     Keep(#[from] KeepError),
     #[error(transparent)]
+    Hook(#[from] HookError),
+    #[error(transparent)]
+    Topic(#[from] TopicError),
+    #[error(transparent)]
     Post(PostError),
     #[error(transparent)]
     File(FileError),
@@ -101,6 +123,9 @@ impl CommandError {
     /// Returns the error of somebody who does not get a name.
     pub(crate) fn of_name(name: String, refusal: UserRefusal) -> Self {
         match refusal {
+            UserRefusal::Name(NameRefusal::InUse) if name.parse().is_ok_and(|name| Hook::is_author(&name)) => {
+                Self::HookName(name)
+            }
             UserRefusal::Name(refusal) => Self::NameRefused { name, refusal },
             UserRefusal::NoLeader => LeaderError::NoLeader.into(),
             UserRefusal::Ended(ended) => ended.into(),
@@ -138,38 +163,35 @@ impl CommandError {
             Self::Remove(RemoveError::Refused(_)) => "not_removable",
             Self::Allow(AllowError::NotBarred(_)) => "not_barred",
             Self::Invite(InviteOnceError::Full) => "busy",
-            Self::Invite(_) => "no_invitation",
+            Self::Invite(_) | Self::AddressLost(..) => "no_invitation",
+            Self::NoDisk => "no_disk",
+            Self::Backup(_) => "disk_failed",
             Self::NameRefused { refusal: NameRefusal::Invalid(_), .. } => "bad_name",
-            Self::NameRefused { .. } => "name_in_use",
+            Self::NameRefused { .. } | Self::HookName(_) => "name_in_use",
             Self::Calc(CalcError::Expression(_)) => "bad_expression",
             Self::Propose(ProposeError::NoQuorum) | Self::Vote(VoteError::NoQuorum) => "no_quorum",
-            Self::NoPage => "no_page",
+            Self::NoCopy(_) => "unknown_file",
+            Self::NoPage | Self::NoReceiver => "no_page",
             Self::NoMessage(_) | Self::Post(PostError::Unknown(_)) => "unknown_message",
             Self::Post(PostError::NotAuthor(_)) => "not_author",
             Self::Keep(KeepError::Unknown(_)) => "unknown_member",
             Self::Keep(KeepError::Ended(_)) => "left",
-            Self::File(FileError::TooLarge(_)) => "too_large",
-            Self::File(FileError::Unavailable(_) | FileError::Retracted(_)) => "unknown_file",
-            Self::File(FileError::Thread(_)) => "busy",
-            Self::File(FileError::Quota { .. } | FileError::Full(_))
-            | Self::Post(_)
-            | Self::Keep(_)
-            | Self::Full(_) => "quota",
-            Self::File(_) => "bad_file",
+            Self::Post(_) | Self::Keep(_) | Self::Full(_) => "quota",
             Self::Propose(ProposeError::TooMany) => "too_many_proposals",
             Self::NoProposal(_) | Self::Vote(VoteError::UnknownProposal(_)) => "unknown_proposal",
             Self::Vote(VoteError::NotAnElector) => "not_an_elector",
             Self::History(HistoryError::Words(_)) => "no_words",
             Self::History(HistoryError::Disk(_)) => "disk_failed",
             Self::History(HistoryError::Gone(_)) => "gone",
-            Self::NeededVoter(_) => "not_removable",
+            Self::NeededVoter(_) | Self::Ambiguous(_) | Self::NameInUse(_) => "not_removable",
             Self::TooFewDisks(_) => "too_few_disks",
             Self::StepDown(error) => step_down_code(error),
             Self::Claim(error) => claim_code(error),
             Self::Upgrade(error) => upgrade_code(error),
-            Self::Takeover(TakeoverError::Held) => "quorum_held",
-            Self::Takeover(TakeoverError::NotLeader(_)) => "not_leader",
-            Self::Takeover(TakeoverError::Others(_)) => "wrong_lost",
+            Self::Takeover(error) => takeover_code(error),
+            Self::File(error) => file_code(error),
+            Self::Hook(error) => hook_code(error),
+            Self::Topic(TopicError::TooLong(_)) => "too_long",
             Self::Ended(_)
             | Self::Say(SayError::Ended(_))
             | Self::Msg(MsgError::Ended(_))
@@ -180,8 +202,38 @@ impl CommandError {
             | Self::Allow(AllowError::Leader(LeaderError::Ended(_)))
             | Self::Propose(ProposeError::Ended(_))
             | Self::Vote(VoteError::Ended(_))
-            | Self::Takeover(TakeoverError::Ended(_)) => "left",
+            | Self::Topic(_) => "left",
         }
+    }
+}
+
+fn file_code(error: &FileError) -> &'static str {
+    match error {
+        FileError::UnknownReply(_) => "unknown_message",
+        FileError::TooLarge(_) => "too_large",
+        FileError::Unavailable(_) | FileError::Retracted(_) | FileError::Expired(_) => "unknown_file",
+        FileError::Thread(_) => "busy",
+        FileError::Quota { .. } | FileError::Full(_) => "quota",
+        _ => "bad_file",
+    }
+}
+
+fn hook_code(error: &HookError) -> &'static str {
+    match error {
+        HookError::LongName => "bad_name",
+        HookError::Exists(_) => "name_in_use",
+        HookError::Unknown(_) => "unknown_hook",
+        HookError::Ended(_) => "left",
+        _ => "quota",
+    }
+}
+
+fn takeover_code(error: &TakeoverError) -> &'static str {
+    match error {
+        TakeoverError::Held => "quorum_held",
+        TakeoverError::NotLeader(_) => "not_leader",
+        TakeoverError::Others(_) => "wrong_lost",
+        TakeoverError::Ended(_) => "left",
     }
 }
 

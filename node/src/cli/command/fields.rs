@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use secure::Invitation;
 use serde::{Serialize, Serializer};
+use serde_json::json;
 
 use crate::{
-    Annotation, Attachment, FileId, Kept, KeptState, Leader, Line, Member, Members, MessageId, Name, PeerId, Posts,
-    Tags, Timestamp, text,
+    Annotation, Attachment, FileId, FileSpace, Hook, Kept, KeptState, Leader, Line, Member, Members, MessageId, Name,
+    PeerId, Person, Post, Posts, Tags, Timestamp, Topic, text,
 };
 
 /// Serializes a leader. While nobody leads, `me` is false and all other fields are null.
@@ -78,6 +79,29 @@ pub(super) fn number<S: Serializer>(value: &f64, serializer: S) -> Result<S::Ok,
     }
 }
 
+/// Serializes the topic. Without one, the text is empty and the other fields are null.
+pub(super) fn of_topic<S: Serializer>(topic: &Option<Topic>, serializer: S) -> Result<S::Ok, S::Error> {
+    topic.as_ref().map(TopicFields::from).unwrap_or_default().serialize(serializer)
+}
+
+#[derive(Default, Serialize)]
+pub(super) struct TopicFields<'a> {
+    text: &'a str,
+    by: Option<&'a Name>,
+    set_at: Option<String>,
+}
+
+impl<'a> From<&'a Topic> for TopicFields<'a> {
+    fn from(topic: &'a Topic) -> Self {
+        Self { text: &topic.text, by: Some(&topic.by), set_at: Some(topic.at.to_string()) }
+    }
+}
+
+pub(super) fn of_hooks<S: Serializer>(hooks: &[Hook], serializer: S) -> Result<S::Ok, S::Error> {
+    let fields = |hook: &Hook| json!({ "name": hook.name, "by": hook.by, "created": hook.created.to_string() });
+    serializer.collect_seq(hooks.iter().map(fields))
+}
+
 /// The fields that an annotation adds to its message.
 #[derive(Serialize)]
 pub(super) struct Annotated<'a> {
@@ -87,6 +111,8 @@ pub(super) struct Annotated<'a> {
     file: Option<File<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     key: Option<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    hook: bool,
 }
 
 #[derive(Serialize)]
@@ -111,8 +137,9 @@ pub(super) struct KeptFields<'a> {
 
 impl<'a> From<&'a Annotation> for Annotated<'a> {
     fn from(Annotation { reply_to, file, key, .. }: &'a Annotation) -> Self {
+        let hook = key.is_some_and(|(author, _)| author == Person::HOOK);
         let key = key.map(|(_, key)| key.to_string());
-        Self { reply_to: reply_to.map(|id| id.to_string()), file: file.as_ref().map(File::from), key }
+        Self { reply_to: reply_to.map(|id| id.to_string()), file: file.as_ref().map(File::from), key, hook }
     }
 }
 
@@ -136,19 +163,45 @@ pub(super) fn of_kept<S: Serializer>(all: &[Kept], serializer: S) -> Result<S::O
     serializer.collect_seq(all.iter().map(KeptFields::from))
 }
 
-pub(super) fn of_posts<S: Serializer>(posts: &Posts, serializer: S) -> Result<S::Ok, S::Error> {
+pub(super) fn of_space<S: Serializer>(space: &FileSpace, serializer: S) -> Result<S::Ok, S::Error> {
     #[derive(Serialize)]
-    struct Entry<'a> {
-        #[serde(flatten)]
-        line: &'a Line,
-        #[serde(flatten)]
-        annotation: Annotated<'a>,
+    struct Held<'a> {
+        #[serde(serialize_with = "text::display")]
+        id: FileId,
+        size: u64,
+        messages: Vec<Entry<'a>>,
     }
+    #[derive(Serialize)]
+    struct Fields<'a> {
+        used: u64,
+        quota: u64,
+        files: Vec<Held<'a>>,
+        more: bool,
+    }
+    let FileSpace { used, quota, ref files, more } = *space;
+    let files =
+        files.iter().map(|file| Held { id: file.id, size: file.size, messages: entries(&file.posts) }).collect();
+    Fields { used, quota, files, more }.serialize(serializer)
+}
+
+/// A message of the history.
+#[derive(Serialize)]
+struct Entry<'a> {
+    #[serde(flatten)]
+    line: &'a Line,
+    #[serde(flatten)]
+    annotation: Annotated<'a>,
+}
+
+fn entries(posts: &[Post]) -> Vec<Entry<'_>> {
+    posts.iter().map(|post| Entry { line: &post.line, annotation: (&post.annotation).into() }).collect()
+}
+
+pub(super) fn of_posts<S: Serializer>(posts: &Posts, serializer: S) -> Result<S::Ok, S::Error> {
     #[derive(Serialize)]
     struct Fields<'a> {
         entries: Vec<Entry<'a>>,
         more: bool,
     }
-    let entries = posts.posts.iter().map(|post| Entry { line: &post.line, annotation: (&post.annotation).into() });
-    Fields { entries: entries.collect(), more: posts.more }.serialize(serializer)
+    Fields { entries: entries(&posts.posts), more: posts.more }.serialize(serializer)
 }

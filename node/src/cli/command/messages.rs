@@ -11,8 +11,8 @@ use super::error::CommandError;
 use super::paging::{self, MAX_LINES};
 use super::reply::{Outcome, Reply};
 use crate::{
-    FileError, HistoryError, Index, Kept, KeptState, MessageId, Node, Person, PostError, Posts, Query, SentFile,
-    Speaker,
+    FileError, HistoryError, Index, Kept, KeptState, MessageId, Name, Node, Person, PostError, Posts, Query, SentFile,
+    Speaker, Timestamp,
 };
 
 pub(super) async fn post(node: &Node, speaker: Speaker<'_>, text: &str, reply_to: Option<Target>) -> Outcome {
@@ -20,6 +20,11 @@ pub(super) async fn post(node: &Node, speaker: Speaker<'_>, text: &str, reply_to
         Some(target) => Some(resolve(node, speaker, target).await?),
         None => None,
     };
+    if let Some(id) = reply_to
+        && let Some(author) = speaker.private_author(id).await?
+    {
+        return keep(speaker, author.to_string(), text.into()).await;
+    }
     Ok(Reply::Said { message: speaker.replying_to(reply_to).say(text).await? })
 }
 
@@ -29,7 +34,8 @@ pub(super) async fn retract(node: &Node, speaker: Speaker<'_>, target: Target) -
 }
 
 pub(super) async fn keep(speaker: Speaker<'_>, to: String, text: String) -> Outcome {
-    let Kept { id: message, state, .. } = speaker.keep(&to, &text).await?;
+    let Kept { id: message, state, to: name, .. } = speaker.keep(&to, &text).await?;
+    let to = if Name::id_in(&to).is_some() { name.to_string() } else { to };
     Ok(Reply::Sent { message, delivered: state == KeptState::Delivered, state: Some(state), to, text })
 }
 
@@ -47,12 +53,24 @@ pub(super) async fn send(speaker: Speaker<'_>, path: PathBuf) -> Outcome {
     Ok(Reply::Stored { file, message, copies })
 }
 
-pub(super) async fn history(node: &Node, query: Query) -> Outcome {
-    let Query::From(from, _) = query else {
+/// Sets the topic if there is a `text`, and replies with it.
+pub(super) async fn topic(node: &Node, text: Option<String>) -> Outcome {
+    let (topic, unreached) = match text {
+        Some(text) => node.set_topic(&text).await.map(|(topic, unreached)| (Some(topic), Some(unreached)))?,
+        None => (node.topic().await?, None),
+    };
+    Ok(Reply::Topic { topic, unreached })
+}
+
+pub(super) async fn history(node: &Node, query: Query, since: Option<Timestamp>) -> Outcome {
+    let Query::From(mut from, most) = query else {
         return Ok(Reply::History { posts: paging::keep_last(node.archive().posts(query).await?), first: None });
     };
     let first = if let Err(HistoryError::Gone(first)) = node.entries(from, 0).await { Index::new(first) } else { None };
-    Ok(Reply::History { posts: paging::keep_first(node.archive().posts(query).await?), first })
+    if let Some(time) = since {
+        from = node.archive().skip_to(time, from).await?;
+    }
+    Ok(Reply::History { posts: paging::keep_first(node.archive().posts(Query::From(from, most)).await?), first })
 }
 
 pub(super) async fn find(node: &Node, id: MessageId) -> Outcome {

@@ -3,13 +3,17 @@
 //! A front end reads the [`Arguments`] in its own form, and shows the [`Outcome`] in its own way.
 
 mod arguments;
+pub(crate) mod backup;
 mod error;
 mod fields;
+mod hooks;
 pub(crate) mod json;
 mod messages;
 pub(crate) mod paging;
 pub(crate) mod plain;
+mod removal;
 pub(crate) mod reply;
+pub(crate) mod reports;
 mod table;
 pub(crate) mod text;
 pub(crate) mod typed;
@@ -17,6 +21,7 @@ pub(crate) mod typed;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use self::arguments::HookCommand;
 pub(crate) use self::arguments::{Arguments, Motion, Target};
 pub(crate) use self::error::CommandError;
 use self::fields::Tagged;
@@ -26,7 +31,7 @@ use crate::cli::display::links::links;
 use crate::cli::display::qr;
 use crate::{
     Delivery, FileId, Index, MessageId, MessageKey, Name, NameRefusal, Node, PeerId, Proposal, ProposalState, Query,
-    RemoveError, RemoveRefusal, RunKey, Status, Token, User, UserRefusal, VoteError,
+    RunKey, Status, Timestamp, Token, User, UserRefusal, VoteError,
 };
 
 /// A command with its arguments.
@@ -61,6 +66,8 @@ pub(crate) enum Command {
         file: FileId,
         output: PathBuf,
     },
+    Files,
+    Discard(FileId),
     Nick {
         name: String,
     },
@@ -72,13 +79,15 @@ pub(crate) enum Command {
     },
     Upgrade,
     Held(Held),
+    Streamed(Streamed),
     History(Query),
+    /// The history from an index on, which skips what was sent before a time as far as that is cheap.
+    Since(Timestamp, Index, usize),
     Find(MessageId),
-    Search {
-        words: String,
-        last: usize,
-        before: Option<Index>,
-    },
+    Search(Query),
+    /// Sets the topic, or asks for it.
+    Topic(Option<String>),
+    Hook(HookCommand),
     Calc {
         expression: String,
     },
@@ -127,6 +136,14 @@ pub(crate) enum Held {
     FinishEarlier(RunKey, MessageId, u8),
 }
 
+/// A command whose bytes travel on its connection. Only the control socket carries these out.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Streamed {
+    Upload { name: String, size: u64 },
+    Download { file: FileId, offset: u64 },
+    Backup,
+}
+
 /// What a command means for a user who takes part through this member.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Permission {
@@ -146,15 +163,28 @@ impl Command {
             Self::Msg { .. } | Self::Keep { .. } | Self::Retract { .. } | Self::Nick { .. } | Self::Vote { .. } => {
                 (Personal, true)
             }
-            Self::Leader | Self::Leaders | Self::Proposals | Self::Status | Self::Web | Self::Events => {
-                (Question, false)
+            Self::Topic(Some(_)) | Self::Hook(_) => (MembersOnly, true),
+            Self::Leader
+            | Self::Leaders
+            | Self::Proposals
+            | Self::Status
+            | Self::Web
+            | Self::Events
+            | Self::Topic(None) => (Question, false),
+            Self::Members
+            | Self::History(_)
+            | Self::Since(..)
+            | Self::Find(_)
+            | Self::Search { .. }
+            | Self::Calc { .. } => (Question, true),
+            Self::Invite { .. } | Self::Takeover { .. } | Self::Doctor | Self::Held(_) | Self::Discard(_) => {
+                (MembersOnly, false)
             }
-            Self::Members | Self::History(_) | Self::Find(_) | Self::Search { .. } | Self::Calc { .. } => {
-                (Question, true)
-            }
-            Self::Invite { .. } | Self::Takeover { .. } | Self::Doctor | Self::Held(_) => (MembersOnly, false),
+            Self::Streamed(_) => (MembersOnly, false),
             Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } | Self::Upgrade => (MembersOnly, true),
-            Self::Send { .. } | Self::Fetch { .. } | Self::NewWeb | Self::StepDown { .. } => (MembersOnly, true),
+            Self::Send { .. } | Self::Fetch { .. } | Self::Files | Self::NewWeb | Self::StepDown { .. } => {
+                (MembersOnly, true)
+            }
         }
     }
 
@@ -196,7 +226,7 @@ impl Command {
 
     /// Returns true if the reply is a page of the history, which may be long.
     pub(crate) fn returns_page(&self) -> bool {
-        matches!(self, Self::History(_) | Self::Search { .. })
+        matches!(self, Self::History(_) | Self::Since(..) | Self::Search { .. } | Self::Files)
     }
 
     /// Carries out the command.
@@ -219,31 +249,33 @@ impl Command {
             },
             Self::Nick { name } => rename(name, |name| node.rename(name)).await?,
             Self::Members => Reply::Members(Tagged { list: node.members().await?, tags: node.tags().await? }),
-            Self::Leader => {
-                let Status { leader, fence, .. } = node.status().await?;
-                let mut tags = node.tags().await?;
-                let tags = leader.as_ref().and_then(|leader| tags.remove(&leader.id)).unwrap_or_default();
-                Reply::Leader { leader, fence, lease: node.lease().await?.is_some(), tags }
-            }
+            Self::Leader => reports::leader(node).await?,
             Self::StepDown { heir } => Reply::SteppedDown { leader: node.step_down(heir.as_deref()).await? },
             Self::Upgrade => Reply::Upgraded { level: node.upgrade().await? },
-            Self::Held(_) => return Err(CommandError::Invalid("only the control socket takes this command".into())),
-            Self::Leaders => Reply::Leaders { leaders: node.leaders().await? },
-            Self::History(query) => messages::history(node, query).await?,
-            Self::Find(id) => messages::find(node, id).await?,
-            Self::Search { words, last, before } => {
-                Reply::Found(paging::keep_last(node.archive().posts(Query::Search(words, last, before)).await?))
+            Self::Held(_) | Self::Streamed(_) => {
+                return Err(CommandError::Invalid("only the control socket takes this command".into()));
             }
+            Self::Leaders => Reply::Leaders { leaders: node.leaders().await? },
+            Self::History(query) => messages::history(node, query, None).await?,
+            Self::Since(time, from, most) => messages::history(node, Query::From(from, most), Some(time)).await?,
+            Self::Discard(file) if node.archive().discard(file) => Reply::Discarded {},
+            Self::Discard(file) => return Err(CommandError::NoCopy(file)),
+            Self::Files => Reply::Files(node.archive().files(paging::MAX_FILES).await?),
+            Self::Find(id) => messages::find(node, id).await?,
+            Self::Search(query) => Reply::Found(paging::keep_last(node.archive().posts(query).await?)),
+            Self::Topic(text) => messages::topic(node, text).await?,
+            Self::Hook(command) => command.run(node).await?,
             Self::Calc { expression } => Reply::Calculated { value: node.calc(&expression).await? },
             Self::Propose { text } => Reply::Proposed { proposal: node.propose(&text).await? },
             Self::Vote { on, consent } => vote(node, on, consent).await?,
             Self::Proposals => Reply::Proposals { proposals: node.proposals().await? },
-            Self::Remove { name } => remove(node, name).await?,
+            Self::Remove { name } => removal::remove(node, name).await?,
             Self::Allow { peer } => {
                 node.allow(peer).await?;
                 Reply::Allowed { peer }
             }
             Self::Invite { seconds } => {
+                reports::check_address(node).await?;
                 Reply::Invited { invitation: node.access().invite_once(Duration::from_secs(seconds))?, seconds }
             }
             Self::Takeover { lost } => {
@@ -253,21 +285,10 @@ impl Command {
                 node.takeover(lost.clone()).await?;
                 Reply::TakenOver { lost }
             }
-            Self::Status => Reply::Status {
-                group: node.group().to_owned(),
-                status: node.status().await?.into(),
-                work: node.work().await?.into(),
-                details: Some(node.details().await?),
-            },
-            Self::Doctor => Reply::Diagnosis { findings: node.diagnose().await? },
+            Self::Status => reports::status(node, node.status().await?, Some(node.details().await?)).await?,
+            Self::Doctor => reports::diagnosis(node).await?,
             Self::Web => web(&links().ok_or(CommandError::NoPage)?.page, node.lobby().link().await?, None),
-            Self::NewWeb => {
-                // A member without a page revokes as well, and shows the new link to another's.
-                let other = node.lobby().pages().await?.pop().map(|(_, url)| url);
-                let page = links().map(|links| links.page.clone()).or(other).ok_or(CommandError::NoPage)?;
-                let (token, unreached) = node.lobby().replace_link().await?;
-                web(&page, token, Some(unreached))
-            }
+            Self::NewWeb => new_web(node).await?,
             Self::Events => Reply::Following {},
             Self::Leave => Reply::Leaving,
         })
@@ -294,17 +315,12 @@ async fn vote(node: &Node, on: Motion, consent: bool) -> Outcome {
     Ok(Reply::Voted { state: node.vote(id, consent).await? })
 }
 
-async fn remove(node: &Node, name: String) -> Outcome {
-    if let Some((id, unreached)) = node.lobby().remove(&name).await? {
-        return Ok(Reply::GuestRemoved { id, notice: LINK_KEPT, unreached, name });
-    }
-    let wanted: Name = name.parse().map_err(|_| RemoveError::from(RemoveRefusal::Unknown))?;
-    if wanted.key() != node.status().await?.name.key() && node.needs_vote_of(wanted.clone()).await? {
-        return Err(CommandError::NeededVoter(wanted));
-    }
-    let id = node.remove(wanted).await?;
-    let is_open = node.status().await?.secrets.is_empty();
-    Ok(Reply::Removed { id, notice: if is_open { OPEN_GROUP } else { SECRET_KEPT }, name })
+/// Replaces the guest URL. A member without a page revokes as well, and shows the new link to another's.
+async fn new_web(node: &Node) -> Outcome {
+    let other = node.lobby().pages().await?.pop().map(|(_, url)| url);
+    let page = links().map(|links| links.page.clone()).or(other).ok_or(CommandError::NoPage)?;
+    let (token, unreached) = node.lobby().replace_link().await?;
+    Ok(web(&page, token, Some(unreached)))
 }
 
 pub(crate) fn web(page: &str, token: Token, unreached: Option<Vec<Name>>) -> Reply {
@@ -326,17 +342,6 @@ where
         Err(refusal) => Err(CommandError::of_name(name, refusal)),
     }
 }
-
-/// The notice about a removed guest.
-const LINK_KEPT: &str = "whoever has the guest URL can join again: @web new revokes it";
-
-/// The notice about a removed member of a group with a secret.
-const SECRET_KEPT: &str = "it still has the group's secret, and can join under another id: change the secret, as \
-                           `folkmoot secret --help` says";
-
-/// The notice about a removed member of a group without a secret.
-const OPEN_GROUP: &str = "this group has no secret, so anybody can join under another id: `folkmoot secret new` makes \
-                          one";
 
 #[cfg(test)]
 mod tests;

@@ -8,6 +8,9 @@ pub(crate) const USUAL_LINES: usize = 20;
 /// The most lines on a page.
 pub(crate) const MAX_LINES: usize = 10_000;
 
+/// The most files in a list of them.
+pub(crate) const MAX_FILES: usize = 1000;
+
 /// The most text on one page, in bytes. With every character escaped, and the other fields of 10,000 lines, the output
 /// is less than ten times as long. So it fits the output's buffer.
 pub(crate) const MAX_PAGE_BYTES: usize = 1 << 20;

@@ -6,12 +6,12 @@ use serde::Serialize;
 use super::error::CommandError;
 use super::fields::{self, Tagged};
 use super::text::shown::Shown;
-use super::text::{format, history, notices, phrases, proposals};
+use super::text::{files, format, history, notices, phrases, proposals};
 use crate::cli::display::qr;
 use crate::text::{self, escape};
 use crate::{
-    Address, Attachment, Details, Fence, Finding, Index, Kept, KeptState, Leader, Level, MessageId, Name, Node, PeerId,
-    Posts, Proposal, ProposalState, Status, Tags, Timestamp, WorkStatus,
+    Address, Attachment, Details, Fence, FileSpace, Finding, Hook, Index, Kept, KeptState, Leader, Level, MessageId,
+    Name, Node, PeerId, Posts, Proposal, ProposalState, Status, Tags, Timestamp, Topic, WorkStatus,
 };
 
 /// The outcome of a command.
@@ -60,11 +60,16 @@ pub(crate) enum Reply {
         output: String,
         size: u64,
     },
+    Files(#[serde(serialize_with = "fields::of_space")] FileSpace),
+    Discarded {},
     GuestRemoved {
         #[serde(serialize_with = "text::display")]
         id: PeerId,
-        notice: &'static str,
+        notice: String,
+        /// The number of retracted files.
+        files: usize,
         unreached: Vec<Name>,
+        hooks: Vec<Name>,
         #[serde(skip)]
         name: String,
     },
@@ -122,7 +127,8 @@ pub(crate) enum Reply {
         #[serde(serialize_with = "text::display")]
         id: PeerId,
         /// The way back that is still open, and the commands that close it.
-        notice: &'static str,
+        notice: String,
+        hooks: Vec<Name>,
         #[serde(skip)]
         name: String,
     },
@@ -144,12 +150,40 @@ pub(crate) enum Reply {
         #[serde(flatten)]
         status: Box<Status>,
         work: Box<WorkStatus>,
+        /// The ids of the members at which no person sits.
+        headless: Vec<String>,
         /// Guests of the page do not get these.
         #[serde(flatten)]
         details: Option<Details>,
     },
     Diagnosis {
         findings: Vec<Finding>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        certificate_expires: Option<String>,
+    },
+    Topic {
+        #[serde(flatten, serialize_with = "fields::of_topic")]
+        topic: Option<Topic>,
+        /// After a change, the members that do not have it yet.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        unreached: Option<Vec<Name>>,
+    },
+    Hooks {
+        #[serde(serialize_with = "fields::of_hooks")]
+        hooks: Vec<Hook>,
+    },
+    HookCreated {
+        token: String,
+        /// At this member if it has a page, and otherwise at another.
+        url: String,
+        /// At each reachable member with a page.
+        urls: Vec<String>,
+        unreached: Vec<Name>,
+    },
+    HookRevoked {
+        unreached: Vec<Name>,
+        #[serde(skip)]
+        name: String,
     },
     Web {
         link: String,
@@ -209,22 +243,28 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         }
         Ok(Reply::Stored { file, copies, .. }) => notices::stored(file, *copies),
         Ok(Reply::Fetched { output, size }) => format!("saved {} ({})", escape(output), chat::file::size(*size)),
+        Ok(Reply::Discarded {}) => "this member's copy is deleted; other members keep theirs".into(),
+        Ok(Reply::Files(space)) => files::space(space),
         Ok(Reply::GuestRemoved { name, notice, unreached, .. }) => {
             format!("{} is removed; {notice}{}", escape(name), notices::unreached(unreached))
         }
         Ok(Reply::Calculated { value }) => value.to_string(),
         Ok(Reply::Proposals { proposals }) => proposals::all(proposals),
-        Ok(Reply::Removed { id, notice, name }) => {
+        Ok(Reply::Removed { id, notice, name, .. }) => {
             format!("{} is removed (@allow {id} lets it back in); {notice}", escape(name))
         }
-        Ok(Reply::Diagnosis { findings }) if findings.is_empty() => "no findings: the group looks healthy".into(),
-        Ok(Reply::Diagnosis { findings }) => {
-            let shown = |found: &Finding| format!("{}\n  remedy: {}", escape(&found.problem), found.remedy);
-            findings.iter().map(shown).collect::<Vec<_>>().join("\n")
+        Ok(Reply::Diagnosis { findings, certificate_expires }) => {
+            notices::diagnosis(findings, certificate_expires.as_deref())
+        }
+        Ok(Reply::Topic { topic, unreached }) => notices::topic(topic.as_ref(), unreached.as_deref()),
+        Ok(Reply::Hooks { hooks }) => notices::hooks(hooks),
+        Ok(Reply::HookCreated { urls, unreached, .. }) => return Some(notices::hook_created(urls, unreached)),
+        Ok(Reply::HookRevoked { name, unreached }) => {
+            format!("the hook {} is revoked{}", escape(name), notices::unreached(unreached))
         }
         Ok(Reply::Allowed { peer }) => format!("{peer} may join again"),
         Ok(Reply::TakenOver { lost }) => format!("going on without {}", lost.join(", ")),
-        Ok(Reply::Status { group, status, work, details }) => {
+        Ok(Reply::Status { group, status, work, details, .. }) => {
             format::status(status, work, details.as_ref(), group, node.gateway())
         }
         Err(error @ CommandError::NoProposal(_)) => return complaint(format!("{error}: @proposals lists them")),
@@ -238,7 +278,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
 
 /// The notice below a link to a page that only this machine reaches.
 const LOCAL_PAGE: &str =
-    "\n**it works on this machine only: with --web-bind and --insecure-web, phones can use it too**";
+    "\n**it works on this machine only: with --web-bind and --web-cert or --insecure-web, phones can use it too**";
 
 /// Returns true if a link leads each machine to itself.
 fn is_local(link: &str) -> bool {

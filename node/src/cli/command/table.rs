@@ -5,8 +5,8 @@ use std::str::FromStr;
 
 use super::arguments::{Arguments, Target};
 use super::paging::{MAX_LINES, USUAL_LINES};
-use super::{Command, Held};
-use crate::Query;
+use super::{Command, Held, HookCommand, Streamed};
+use crate::{Query, Timestamp};
 
 /// The definition of a command.
 pub(crate) struct Definition {
@@ -62,16 +62,22 @@ pub(crate) static COMMANDS: &[Definition] = &[
     define("reply", "MESSAGE TEXT", "replies to everyone; MESSAGE is a number from @history, such as #12", |given| {
         Ok(Command::Post { reply_to: Some(given.message("message")?), text: given.text("text")?, key: None })
     }),
-    define("retract", "[MESSAGE]", "takes back a message of yours, by default the last", |given| {
+    define("retract", "[MESSAGE]", "takes back your message, by default the last, or takes down a guest's", |given| {
         Ok(Command::Retract { message: given.message("message")? })
     })
-    .in_shell(&["message"], "Take back one of this member's messages, by its id or number"),
+    .in_shell(&["message"], "Take back a message of this member or of a guest, by its id or number"),
     define("send", "PATH", "sends a file of up to 100 MiB to everyone", |given| {
         Ok(Command::Send { path: given.path("path")? })
     }),
     define("fetch", "ID PATH", "saves a file that somebody sent", |given| {
         Ok(Command::Fetch { file: parse(&given.name("file")?, "the id of a file")?, output: given.path("output")? })
     }),
+    define("files", "", "the files that take this member's space, the largest first", |_| Ok(Command::Files))
+        .in_shell(&[], "List the files that take this member's space"),
+    define("discard", "ID", "deletes this member's copy of a file, and no other", |given| {
+        Ok(Command::Discard(parse(&given.name("file")?, "the id of a file")?))
+    })
+    .in_shell(&["file"], "Delete this member's copy of a file, by the id that `files` shows"),
     define("nick", "NAME", "asks for another name, which everybody sees", |given| {
         Ok(Command::Nick { name: given.name("name")? })
     }),
@@ -91,14 +97,12 @@ pub(crate) static COMMANDS: &[Definition] = &[
         .in_shell(&[], "Raise the group to level 2; there is no way back to version 0.1.1"),
     define("history", "[N]", "the last N lines (20) with their places and times; · marks one without a place", history)
         .in_shell(&["last"], "Show the last N lines [default: 20]"),
-    define("search", "WORDS", "the last 20 lines that have all the words", |given| {
-        Ok(Command::Search {
-            words: given.text("words")?,
-            last: lines(given.number("last")?),
-            before: given.place("before")?,
-        })
+    define("search", "WORDS", "the last 20 lines with all the words, \"phrases\", prefix* and from:NAME", search)
+        .in_shell(&["query"], "Show the last 20 lines with all the words, \"phrases\", prefix* and from:NAME"),
+    define("topic", "[TEXT]", "shows the topic, or sets it for everyone; - clears it", |given| {
+        Ok(Command::Topic(given.text_if_any("text")?.map(|text| if text.trim() == "-" { String::new() } else { text })))
     })
-    .in_shell(&["words"], "Show the last 20 lines that have all the words"),
+    .in_shell(&["text"], "Show the topic, or set it; - clears it"),
     define("calc", "EXPRESSION", "asks the leader for the value of an expression, such as 2*(3+4)", |given| {
         Ok(Command::Calc { expression: given.text("expression")? })
     }),
@@ -112,10 +116,10 @@ pub(crate) static COMMANDS: &[Definition] = &[
         Ok(Command::Vote { on: given.proposal("proposal")?, consent: false })
     }),
     define("proposals", "", "open and decided proposals", |_| Ok(Command::Proposals)),
-    define("remove", "NAME", "removes a member or a guest for good, from everybody", |given| {
+    define("remove", "NAME", "removes a member for good, or a guest with their files; also by id", |given| {
         Ok(Command::Remove { name: given.name("name")? })
     })
-    .in_shell(&["name"], "Remove a member or a guest for good, from everybody"),
+    .in_shell(&["name"], "Remove a member for good, or a guest with their files, by name or id"),
     define("allow", "ID", "lets a removed member back in; @status lists them", |given| {
         let id = given.name("id")?;
         let peer = id.parse().map_err(|_| {
@@ -150,6 +154,8 @@ pub(crate) static COMMANDS: &[Definition] = &[
         |given| Ok(if given.switch("new")? { Command::NewWeb } else { Command::Web }),
     )
     .in_shell(&["new"], "Print the guest URL; with `new`, first revoke the old one and its guests"),
+    define("hook", "[new|revoke NAME]", "lists the incoming webhooks, creates one, or revokes one", hook)
+        .in_shell(&["action", "name"], "List the incoming webhooks, create one and print its URLs, or revoke one"),
     define("events", "", "shows what happens from now on", |_| Ok(Command::Events))
         .in_shell(&[], "Show what happens, until the member leaves"),
     define("lead", "", "waits for the lease, and guards it while the connection lasts", |_| {
@@ -172,6 +178,15 @@ pub(crate) static COMMANDS: &[Definition] = &[
             None => Held::Finish(Some(code)),
         }))
     }),
+    define("upload", "NAME SIZE", "sends a file whose bytes follow on this connection", |given| {
+        let size = given.number("size")?.ok_or("the field \"size\" is missing")?;
+        Ok(Command::Streamed(Streamed::Upload { name: given.text("name")?, size }))
+    }),
+    define("download", "ID", "writes a file to this connection", |given| {
+        let (file, offset) = (parse(&given.name("file")?, "the id of a file")?, given.number("offset")?);
+        Ok(Command::Streamed(Streamed::Download { file, offset: offset.unwrap_or(0) }))
+    }),
+    define("backup", "", "writes a backup to this connection", |_| Ok(Command::Streamed(Streamed::Backup))),
     define("leave", "", "leaves the group and ends the program", |_| Ok(Command::Leave)),
 ];
 
@@ -196,6 +211,24 @@ fn say(given: &mut dyn Arguments) -> Result<Command, String> {
     Ok(if reply_to.is_none() && key.is_none() { Command::Say { text } } else { Command::Post { text, reply_to, key } })
 }
 
+/// Reads the command `search`. Programs may give plain `words` instead of a `query`.
+fn search(given: &mut dyn Arguments) -> Result<Command, String> {
+    let (text, query): (_, fn(_, _, _) -> _) = match given.text_if_any("query")? {
+        Some(query) => (query, Query::Matching),
+        None => (given.text("words")?, Query::Search),
+    };
+    Ok(Command::Search(query(text, lines(given.number("last")?), given.place("before")?)))
+}
+
+fn hook(given: &mut dyn Arguments) -> Result<Command, String> {
+    Ok(Command::Hook(match (given.keyword("new")?, given.keyword("revoke")?) {
+        (None, None) => HookCommand::List,
+        (Some(name), None) => HookCommand::New(parse(&name, "a name")?),
+        (None, Some(name)) => HookCommand::Revoke(name),
+        (Some(_), Some(_)) => return Err("a hook is either new or revoked: give one of the two".into()),
+    }))
+}
+
 /// Reads the command `history`, which returns the last lines, those from or before a place, or a single one.
 fn history(given: &mut dyn Arguments) -> Result<Command, String> {
     if let Some(id) = given.option("message")? {
@@ -204,7 +237,13 @@ fn history(given: &mut dyn Arguments) -> Result<Command, String> {
     let query = match (given.number("last"), given.place("from"), given.place("before")?) {
         (last, Ok(None), None) => Query::Last(lines(last?)),
         (last, Ok(None), Some(before)) => Query::Before(before, lines(last?)),
-        (Ok(None), Ok(Some(from)), None) => Query::From(from, lines(given.number("limit")?.or(Some(u64::MAX)))),
+        (Ok(None), Ok(Some(from)), None) => {
+            let most = lines(given.number("limit")?.or(Some(u64::MAX)));
+            match given.number("since_ms")? {
+                Some(time) => return Ok(Command::Since(Timestamp::from_millis(time), from, most)),
+                None => Query::From(from, most),
+            }
+        }
         (Ok(None), Err(invalid), _) => return Err(invalid),
         _ => return Err("the field \"from\" excludes \"last\" and \"before\"".into()),
     };

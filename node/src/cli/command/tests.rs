@@ -55,8 +55,9 @@ fn each_reply_has_its_fields() {
     has(Reply::Decided { state: ProposalState::Rejected, number: 3 }, json!({ "state": "rejected" }));
     has(Reply::Proposals { proposals: Vec::new() }, json!({ "proposals": [] }));
     has(Reply::Leaders { leaders: Vec::new() }, json!({ "leaders": [] }));
-    let removed = Reply::Removed { id: id(), notice: "change the secret", name: "bob".into() };
-    has(removed, json!({ "id": ID, "notice": "change the secret" }));
+    let removed =
+        Reply::Removed { id: id(), notice: "change the secret".into(), hooks: Vec::new(), name: "bob".into() };
+    has(removed, json!({ "id": ID, "notice": "change the secret", "hooks": [] }));
     has(Reply::Allowed { peer: id() }, json!({}));
     has(Reply::TakenOver { lost: vec!["bob".into()] }, json!({}));
 }
@@ -144,11 +145,17 @@ fn a_status_has_every_link_and_null_for_what_is_not_measured() {
         shown("relayed", json!("eve"), Value::Null),
     ];
     has(
-        Reply::Status { group: "ops".into(), status: status.into(), work: Box::default(), details: None },
+        Reply::Status {
+            group: "ops".into(),
+            status: status.into(),
+            work: Box::default(),
+            headless: vec![ID.into()],
+            details: None,
+        },
         json!({
             "group": "ops", "id": ID, "name": "carol", "address": "localhost:8000", "fence": null,
             "links": links, "leader": null, "epoch": 4, "members": 3, "confirmed": 7, "unconfirmed": 2, "voters": 3, "quorum": false,
-            "missing": ["dave"], "secrets": [{ "id": "aaaa-aaaa", "members": 2 }],
+            "headless": [ID], "missing": ["dave"], "secrets": [{ "id": "aaaa-aaaa", "members": 2 }],
             "barred": [{ "id": ID, "name": "eve" }], "mesh": [{ "name": "carol", "linked": [false, true] }],
             "work": {
                 "at": null, "since": null, "expected": false, "stalled": false, "down_s": 0, "why": null, "unproved": false,

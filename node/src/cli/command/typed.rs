@@ -4,7 +4,7 @@ use std::iter::once;
 use std::path::PathBuf;
 
 use crate::cli::command::{self, Arguments, COMMANDS, Command, Form, Motion, Target};
-use crate::{Index, Name, text};
+use crate::{Index, Name, mention, text};
 
 /// The meaning of a typed line.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -27,7 +27,9 @@ static TAKEOVER: Form = Form {
 };
 
 /// The other commands that only a person has, or types in another form than programs.
-static OWN: [Form; 3] = [
+static OWN: [Form; 5] = [
+    Form { name: "all", arguments: "TEXT", does: "says a text that calls everyone" },
+    Form { name: "here", arguments: "TEXT", does: "the same" },
     Form {
         name: "invite",
         arguments: "[once]",
@@ -38,8 +40,13 @@ static OWN: [Form; 3] = [
 ];
 
 /// The commands of programs for which a person types something else, or nothing.
-const REPLACED: [&str; 10] =
-    ["say", "invite", "takeover", "events", "leave", "upgrade", "lead", "release", "once", "finish"];
+const REPLACED: [&str; 13] = [
+    "say", "invite", "takeover", "events", "leave", "upgrade", "lead", "release", "once", "finish", "upload",
+    "download", "backup",
+];
+
+/// The commands that were names before they were commands. After an `@`, a known person of that name wins.
+const ALSO_NAMES: [&str; 5] = ["all", "here", "topic", "hook", "files"];
 
 /// Returns the forms of all commands that a person can type, without their sign.
 pub(crate) fn forms() -> impl Iterator<Item = &'static Form> {
@@ -85,8 +92,15 @@ pub(crate) fn parse_among(draft: &str, began_command: bool, names: &[Name]) -> R
         names.iter().any(|name| forms.contains(&name.key()))
     };
     let (word, rest) = first_word(draft);
-    let is_command = |word: &str| forms().any(|form| form.name.eq_ignore_ascii_case(word));
+    let is_command =
+        |word: &str| forms().any(|form| form.name.eq_ignore_ascii_case(word) && !ALSO_NAMES.contains(&form.name));
     let mentions = word.strip_prefix('@').is_some_and(|word| is_name(word) && !is_command(word));
+    // Readers would take `@all` for that person.
+    if let Some((_, mark)) =
+        call_of(word).filter(|(name, _)| word.starts_with('/') && is_name(name) && !rest.is_empty())
+    {
+        return Ok(Typed::Command(Command::Say { text: format!("{mark} {}", rest.trim_end_matches(['\r', '\n'])) }));
+    }
     // With a colleague called Meg, `@meg bob the password` is still far more likely a mistyped `@msg`.
     let may_be_private = private_start(draft).is_some() && is_name(first_word(rest.trim_start()).0);
     if mentions && !may_be_private {
@@ -109,6 +123,12 @@ pub(crate) fn parse_piped(line: &str, names: &[Name]) -> Result<Typed, String> {
         }
         _ => parse_among(line, false, names),
     }
+}
+
+/// If a first word calls everyone, returns it without its sign and punctuation, and the mark that means the same.
+fn call_of(word: &str) -> Option<(&'static str, &'static str)> {
+    let name = word.strip_prefix(['@', '/'])?.trim_end_matches([',', ':', ';', '.', '!', '?']);
+    mention::EVERYONE.into_iter().zip(mention::BROADCASTS).find(|(known, _)| known.eq_ignore_ascii_case(name))
 }
 
 /// Returns the text from its first word on, if that word is `@msg` or was probably meant to be.
@@ -139,6 +159,14 @@ pub(crate) fn parse(line: &str) -> Result<Typed, String> {
     let name = word[1..].to_lowercase();
     if sign == '/' && name.contains('/') && !name.starts_with("msg/") {
         return say(line);
+    }
+    if call_of(word).is_some() {
+        let has_text = sign == '@' || !rest.trim().is_empty();
+        return if has_text {
+            say(&format!("@{}", &line[1..]))
+        } else {
+            Err(format!("nothing was sent: type `{word} TEXT`"))
+        };
     }
     let Some(form) = forms().find(|form| form.name == name) else { return Err(unknown(word, sign)) };
     let mut words = Words { rest: rest.trim_start(), form };
@@ -204,6 +232,15 @@ impl Arguments for Words<'_> {
             "" => Err(self.usage()),
             text => Ok(text.into()),
         }
+    }
+
+    fn text_if_any(&mut self, field: &str) -> Result<Option<String>, String> {
+        Ok(self.text(field).ok())
+    }
+
+    fn keyword(&mut self, field: &str) -> Result<Option<String>, String> {
+        let is_given = first_word(self.rest).0.eq_ignore_ascii_case(field);
+        is_given.then(|| self.name(field).and_then(|_| self.name(field))).transpose()
     }
 
     /// Takes a path as people type it, or as a terminal writes it when a file is dropped there.

@@ -101,7 +101,7 @@ fn each_command_is_known() {
         ("@history", Command::History(Query::Last(20))),
         ("@history 7 ", Command::History(Query::Last(7))),
         ("@history 1000000", Command::History(Query::Last(10_000))),
-        ("@search two words", Command::Search { words: "two words".into(), last: 20, before: None }),
+        ("@search two words", Command::Search(Query::Matching("two words".into(), 20, None))),
         ("@takeover", Command::Takeover { lost: Vec::new() }),
         ("@takeover yes ", Command::Takeover { lost: vec!["yes".into()] }),
         ("@calc 1 + 1", Command::Calc { expression: "1 + 1".into() }),
@@ -196,5 +196,30 @@ fn a_draft_may_begin_with_a_mention_unless_it_looks_like_a_mistyped_private_mess
 fn a_path_may_be_quoted_or_escaped_as_terminals_drop_it() {
     for line in ["@send My Notes.txt", "@send 'My Notes.txt' ", r"@send My\ Notes.txt"] {
         assert_eq!(parse(line), Ok(Typed::Command(Command::Send { path: "My Notes.txt".into() })), "{line}");
+    }
+}
+
+#[test]
+fn after_an_at_sign_a_known_person_wins_and_after_a_slash_the_command_does() {
+    let names = ["all", "here", "topic", "hook", "files"].map(|name| name.parse::<Name>().unwrap());
+    let say = |text: &str| Command::Say { text: text.into() };
+    for (line, known, command) in [
+        ("@topic db down", &names[..], say("@topic db down")),
+        ("@hook new prom", &names, say("@hook new prom")),
+        ("@files", &names, say("@files")),
+        ("/files", &names, Command::Files),
+        ("/topic db down", &names, Command::Topic(Some("db down".into()))),
+        ("/all look", &names, say("<!channel> look")),
+        ("@all look", &names, say("@all look")),
+        ("@topic", &[], Command::Topic(None)),
+        ("/topic -", &[], Command::Topic(Some(String::new()))),
+        ("@hook new prom", &[], Command::Hook(command::HookCommand::New("prom".parse().unwrap()))),
+        ("@Here: look", &[], say("@Here: look")),
+        ("/here look", &[], say("@here look")),
+    ] {
+        assert_eq!(parse_among(line, false, known), Ok(Typed::Command(command)), "{line}");
+    }
+    for line in ["/all", "@hook new", "@hook prom", "@hook new a b"] {
+        assert!(parse_among(line, false, &[]).is_err(), "{line}");
     }
 }

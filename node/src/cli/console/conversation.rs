@@ -7,7 +7,8 @@ use super::quorum::Quorum;
 use crate::cli::command::text::format;
 use crate::cli::command::text::proposals::Read;
 use crate::cli::command::text::shown::Shown;
-use crate::{Event, Name, PeerId, mention};
+use crate::mention::{self, Callee};
+use crate::{Event, Name, PeerId};
 
 /// The silence that ends the lines from before the member joined. They come all at once.
 const EARLIER_ENDS: Duration = Duration::from_millis(100);
@@ -16,8 +17,7 @@ const EARLIER_ENDS: Duration = Duration::from_millis(100);
 #[derive(Debug)]
 pub(super) struct Conversation {
     me: PeerId,
-    /// The member's own name, which may change when two groups meet.
-    name: Name,
+    callee: Callee,
     ticks: WaitingLines,
     quorum: Quorum,
     proposals: Read,
@@ -26,14 +26,14 @@ pub(super) struct Conversation {
 }
 
 impl Conversation {
-    pub(super) fn new(me: PeerId, name: Name) -> Self {
+    pub(super) fn new(me: PeerId, callee: Callee) -> Self {
         let (ticks, quorum, proposals) = (WaitingLines::default(), Quorum::default(), Read::default());
-        Self { me, name, ticks, quorum, proposals, earlier: None }
+        Self { me, callee, ticks, quorum, proposals, earlier: None }
     }
 
     /// Returns the member's own name.
     pub(super) fn name(&self) -> &Name {
-        &self.name
+        self.callee.name()
     }
 
     /// Handles an event, and returns the lines to show.
@@ -58,8 +58,8 @@ impl Conversation {
                 shown.extend(line);
             }
         }
+        self.callee.handle_event(event);
         match event {
-            Event::Renamed { id, to, .. } if *id == self.me => self.name = to.clone(),
             Event::Message(message) => self.ticks.said(message.id, now),
             Event::Confirmed { id, index } => shown.extend(self.ticks.confirmed(id, *index, now).map(Shown::News)),
             Event::Unconfirmed { id, was } => self.ticks.unconfirmed(*id, *was, now),
@@ -95,7 +95,11 @@ impl Conversation {
     fn heed(&self, event: &Event) -> Option<Shown> {
         let mut shown = format::event(event, self.me)?;
         if let Shown::Said(said) = &mut shown {
-            said.calls = said.name != self.name.as_str() && mention::calls(&said.text, &self.name);
+            said.calls = said.name != self.name().as_str()
+                && match event {
+                    Event::Message(message) => self.callee.is_addressed(message),
+                    _ => mention::calls(&said.text, self.name()),
+                };
         }
         Some(shown)
     }
@@ -113,7 +117,7 @@ mod tests {
     }
 
     fn talk() -> Conversation {
-        Conversation::new(me(), "Me".parse().unwrap())
+        Conversation::new(me(), Callee::new(me(), "Me".parse().unwrap(), |_| false))
     }
 
     fn id(number: u64) -> MessageId {

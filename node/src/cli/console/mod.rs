@@ -7,6 +7,7 @@ mod complete;
 mod confirmations;
 mod conversation;
 mod draft;
+mod numbering;
 mod present;
 mod printer;
 mod prompt;
@@ -24,6 +25,7 @@ use conversation::Conversation;
 use futures::StreamExt as _;
 use futures::channel::mpsc;
 use futures::future::{Either, select};
+use numbering::Numbering;
 use printer::Printer;
 use terminal::Terminal;
 use thread::Thread;
@@ -44,7 +46,7 @@ use crate::cli::session::tasks::Tasks;
 use crate::cli::session::{self, FrontEnd, Member, Start};
 use crate::cli::stdio::stdin::{self, Input, MAX_LINE_BYTES};
 use crate::cli::stdio::stdout::Output;
-use crate::{Name, Node, PeerId, StartError, Update, text};
+use crate::{Event, Name, Node, PeerId, StartError, Update, text};
 
 /// Joins the group, talks with the person, and leaves.
 ///
@@ -63,7 +65,7 @@ async fn through_pipes(start: Start, options: &Options, mut signals: Signals) ->
     let output = Output::stdout().map_err(Failure::no_thread)?;
     let Some(member) = session::admit(start, wanted, &mut signals, &output).await? else { return Ok(()) };
     let input = stdin::lines().map_err(Failure::no_thread)?.boxed();
-    let mut console = Console::new(member.node.clone(), Printer::piped(output.clone()), None);
+    let mut console = Console::new(&member, Printer::piped(output.clone()), None);
     console.greet();
     session::run(member, input, signals, output, &mut console).await
 }
@@ -82,7 +84,7 @@ async fn on_terminal(
     let admitted = admit(start, options, &terminal, &mut typed, &output, &printer, &mut signals).await?;
     let Some(member) = admitted else { return Ok(()) };
     terminal.present.begin(member.node.admitted_with(), member.node.id());
-    let mut console = Console::new(member.node.clone(), printer, Some(terminal));
+    let mut console = Console::new(&member, printer, Some(terminal));
     console.greet();
     console.prompt();
     session::run(member, typed.boxed(), signals, output, &mut console).await
@@ -135,6 +137,8 @@ struct Console {
     is_typed: bool,
     conversation: Conversation,
     thread: Thread,
+    /// `None` for pipes, whose lines keep their form.
+    numbering: Option<Numbering>,
     /// The takeover that the person began, and must confirm.
     asked: Option<takeover::Asked>,
     /// The unsent draft with which the next prompt begins.
@@ -147,22 +151,27 @@ impl FrontEnd for Console {
             terminal.present.follow(&event, self.me);
         }
         let now = Instant::now();
+        let is_answer = self.thread.answers(&update, self.me);
         let (line, event) = self.thread.handle(update, now);
-        let mut shown = event.map(|event| self.conversation.handle(&event, now)).unwrap_or_default();
+        let mut shown = event.as_ref().map(|event| self.conversation.handle(event, now)).unwrap_or_default();
+        if let Some(Shown::Said(said)) = shown.last_mut() {
+            said.calls |= is_answer;
+        }
         // A quote stands right above its reply, below any heading.
         let at = shown.iter().position(|shown| matches!(shown, Shown::Said(_))).unwrap_or(0);
         shown.splice(at..at, line);
-        shown.iter().for_each(|shown| self.printer.show(shown));
+        self.print(event.as_ref(), shown, now);
     }
 
     fn poll_timeout(&self) -> Option<Instant> {
-        self.conversation.poll_timeout().into_iter().chain(self.thread.poll_timeout()).min()
+        let held = self.numbering.as_ref().and_then(Numbering::poll_timeout);
+        [self.conversation.poll_timeout(), self.thread.poll_timeout(), held].into_iter().flatten().min()
     }
 
     fn handle_timeout(&mut self, now: Instant) {
         let mut shown = self.conversation.handle_timeout(now);
         shown.extend(self.thread.handle_timeout(now).iter().flat_map(|left| self.conversation.handle(left, now)));
-        shown.iter().for_each(|shown| self.printer.show(shown));
+        self.print(None, shown, now);
     }
 
     async fn act(&mut self, input: Input, tasks: &mut Tasks) -> Option<ExitReason> {
@@ -182,6 +191,7 @@ impl FrontEnd for Console {
     }
 
     fn bye(&mut self, _: &ExitReason) {
+        self.numbering.take().into_iter().flat_map(Numbering::finish).for_each(|shown| self.printer.show(&shown));
         if let Some(terminal) = &mut self.terminal {
             terminal.finish();
         }
@@ -189,11 +199,31 @@ impl FrontEnd for Console {
 }
 
 impl Console {
-    fn new(node: Node, printer: Printer, terminal: Option<Terminal>) -> Self {
-        let me = node.id();
-        let conversation = Conversation::new(me, node.name().clone());
+    fn new(member: &Member, printer: Printer, terminal: Option<Terminal>) -> Self {
+        let (node, me) = (member.node.clone(), member.node.id());
+        let conversation = Conversation::new(me, member.callee.clone());
+        let numbering = terminal.is_some().then(Numbering::default);
         let (thread, is_typed) = (Thread::new(terminal.is_some()), io::stdin().is_terminal());
-        Self { node, me, printer, terminal, is_typed, conversation, thread, asked: None, kept: String::new() }
+        Self {
+            node,
+            me,
+            printer,
+            terminal,
+            is_typed,
+            conversation,
+            thread,
+            numbering,
+            asked: None,
+            kept: String::new(),
+        }
+    }
+
+    /// Prints the lines about an event, or those that are due without one.
+    fn print(&mut self, event: Option<&Event>, mut shown: Vec<Shown>, now: Instant) {
+        if let Some(numbering) = &mut self.numbering {
+            shown = numbering.handle(event, shown, now);
+        }
+        shown.iter().for_each(|shown| self.printer.show(shown));
     }
 
     /// Prints the gateway's address, since the system may have chosen the port. On a terminal, tells a person who is

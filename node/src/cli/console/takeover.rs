@@ -33,13 +33,18 @@ pub(super) fn ask(status: &Status, now: Instant) -> Result<(Asked, String), Stri
         return Err("nobody is missing: a quorum is being found, wait a little".into());
     }
     let missing = list(&status.missing);
+    let namesakes = if status.mesh.iter().any(|row| status.missing.contains(&row.name)) {
+        " (a member here that has such a name has a new data directory or a failed disk, and cannot vote)"
+    } else {
+        ""
+    };
     let waiting = match status.unconfirmed {
         0 => String::new(),
         1 => ", and the line that waits here is confirmed".into(),
         lines => format!(", and the {} that wait here are confirmed", count(lines as u64)),
     };
     let question = format!(
-        "{missing} cannot be reached. Take over only if you know that they are dead:\n\
+        "{missing} cannot be reached{namesakes}. Take over only if you know that they are dead:\n\
          - if they are, the group goes on without them{waiting}; what only they had is lost, even lines that they saw confirmed\n\
          - if they live, one of the two histories gives way when they are back: its lines are kept, and get other places\n\
          Type `@takeover yes` within {} s to go on without them; anything else leaves it.",

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::cli::command::text::notices;
 use crate::cli::command::text::shown::Shown;
-use crate::{Event, Message, MessageId, Name, Person, Update, text};
+use crate::{Event, Message, MessageId, Name, PeerId, Person, Update, text};
 
 /// The number of messages that the console can quote, or report as retracted.
 const MAX_REMEMBERED: usize = 1000;
@@ -20,8 +20,8 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 pub(super) struct Thread {
     /// False for pipes, whose lines keep their form.
     is_for_a_person: bool,
-    /// The last messages, each with its author and its beginning.
-    recent: VecDeque<(MessageId, Name, String)>,
+    /// The last messages, each with its author, its beginning and its author's id.
+    recent: VecDeque<(MessageId, Name, String, PeerId)>,
     /// The departures that are held back.
     moving: VecDeque<(Instant, Person, Event)>,
     next_progress: Option<Instant>,
@@ -48,10 +48,13 @@ impl Thread {
             }
             Update::Event(event) | Update::Moving(event) => (None, self.pass(event)),
             Update::Retracted(id) => {
-                let at = self.recent.iter().position(|(known, ..)| *known == id);
-                let author = at.and_then(|at| self.recent.remove(at)).map(|(_, author, _)| author);
-                (author.map(|author| Shown::News(format!("**{author} retracted a message**"))), None)
+                (self.forget(id).map(|author| Shown::News(format!("**{author} retracted a message**"))), None)
             }
+            Update::TakenDown(id, by) => {
+                (self.forget(id).map(|author| Shown::News(format!("**{by} took down a message from {author}**"))), None)
+            }
+            Update::Topic(topic) => (Some(Shown::News(notices::new_topic(&topic))), None),
+            Update::Omitted(count) => (Some(Shown::Complaint(notices::omitted(count))), None),
             Update::Kept(kept) => (Some(notices::kept(kept.to.as_str(), kept.state)), None),
             Update::Transfer(transfer) if self.is_for_a_person && self.next_progress <= Some(now) => {
                 self.next_progress = Some(now + PROGRESS_INTERVAL);
@@ -60,6 +63,14 @@ impl Thread {
             Update::Report(report) => (Some(Shown::Complaint(report.to_string())), None),
             Update::Transfer(_) | Update::Guests | Update::Pages | Update::Lease { .. } => (None, None),
         }
+    }
+
+    /// Returns true if an update is a live reply to a recent message of `me`.
+    pub(super) fn answers(&self, update: &Update, me: PeerId) -> bool {
+        let Update::Annotated(message, annotation) = update else { return false };
+        let is_replied_to =
+            |(id, .., author): &(MessageId, _, _, PeerId)| Some(*id) == annotation.reply_to && *author == me;
+        !message.earlier && self.recent.iter().any(is_replied_to)
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
@@ -86,9 +97,15 @@ impl Thread {
         Some(event)
     }
 
+    /// Forgets a message, and returns its author.
+    fn forget(&mut self, id: MessageId) -> Option<Name> {
+        let at = self.recent.iter().position(|(known, ..)| *known == id)?;
+        self.recent.remove(at).map(|(_, author, ..)| author)
+    }
+
     fn remember(&mut self, message: &Message) {
         let start = if self.is_for_a_person { text::quote(&message.text).into() } else { String::new() };
-        self.recent.push_back((message.id, message.from.clone(), start));
+        self.recent.push_back((message.id, message.from.clone(), start, message.from_id));
         if self.recent.len() > MAX_REMEMBERED {
             self.recent.pop_front();
         }
@@ -96,7 +113,7 @@ impl Thread {
 
     fn quote(&self, id: MessageId, by: &Name) -> Shown {
         Shown::News(match self.recent.iter().rfind(|(known, ..)| *known == id) {
-            Some((_, author, start)) => format!("**{by} replies to {author}: {start}**"),
+            Some((_, author, start, _)) => format!("**{by} replies to {author}: {start}**"),
             None => format!("**{by} replies to an earlier message**"),
         })
     }
@@ -105,7 +122,7 @@ impl Thread {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Annotation, LeftReason, PeerId, Timestamp, Token, Via};
+    use crate::{Annotation, LeftReason, Timestamp, Token, Via};
 
     fn message(number: u64, text: &str) -> Message {
         let (id, from) = (format!("{}:{number}", uuid::Uuid::nil()).parse().unwrap(), "al".parse().unwrap());

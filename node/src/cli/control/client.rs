@@ -12,7 +12,9 @@ use serde_json::json;
 use transport::runtime::{self, UnixStream};
 
 use super::held::{Holders, Holdings};
+use super::streams::{self, Piece, Transfer};
 use crate::cli::command::json::{EventLines, Object, Request, line};
+use crate::cli::command::text::notices;
 use crate::cli::command::{Command, Held};
 use crate::cli::display::announcement::{self, Reporter};
 use crate::cli::stdio::stdin::{Input, Partial};
@@ -32,8 +34,10 @@ pub(super) struct Client<'a> {
     events: Option<(Updates, Form)>,
     holdings: Holdings,
     holders: &'a Holders,
-    /// True while the answer is that to `lead`, which may take for ever. The end of the input cancels it.
-    awaits_lead: bool,
+    /// True if the end of the input cancels the last command, because that may take long: `lead`, or a transfer.
+    is_cancellable: bool,
+    /// The last command, if it is a transfer.
+    transfer: Option<Transfer>,
     unread: Vec<u8>,
 }
 
@@ -49,6 +53,7 @@ enum Form {
 enum Happening {
     Written(usize),
     Answer(String),
+    Piece(Piece),
     Event(Option<Update>),
     Input(Input),
     /// The member has left.
@@ -67,7 +72,8 @@ impl<'a> Client<'a> {
             events: None,
             holdings: Holdings::default(),
             holders,
-            awaits_lead: false,
+            is_cancellable: false,
+            transfer: None,
             unread: Vec::new(),
         }
     }
@@ -97,7 +103,12 @@ impl<'a> Client<'a> {
                 Happening::Answer(line) => {
                     // The client first hears what happened before the answer.
                     self.show(None);
+                    self.write_piece(self.transfer.as_ref().and_then(|transfer| transfer.pieces.try_recv().ok()));
                     self.tell(&line);
+                }
+                Happening::Piece(piece) => {
+                    self.write_piece(Some(piece));
+                    runtime::yield_now().await;
                 }
                 Happening::Event(Some(event)) => {
                     self.show(Some(event));
@@ -124,7 +135,8 @@ impl<'a> Client<'a> {
 
     /// Waits for the next thing to do. The client first gets its answer, and only then may the rest go on.
     async fn next(&mut self, closed: &Receiver<Infallible>) -> io::Result<Happening> {
-        let Self { stream, input, partial, answer, events, holdings, awaits_lead, unread, .. } = self;
+        let Self { stream, input, partial, answer, events, holdings, is_cancellable, transfer, unread, .. } = self;
+        let (pieces, intake) = transfer.as_mut().map(|transfer| (&transfer.pieces, &mut transfer.intake)).unzip();
         let is_answering = !answer.is_terminated();
         let mut news = pin!(holdings.news().fuse());
         let mut written =
@@ -132,18 +144,34 @@ impl<'a> Client<'a> {
         let mut event =
             pin!(async { if let Some((events, _)) = events { events.next().await } else { pending().await } }.fuse());
         let read = async {
-            match (is_answering, *awaits_lead) {
+            if let Some(intake) = intake
+                && !intake.take(input).await?
+            {
+                return Ok(Input::End);
+            }
+            match (is_answering, *is_cancellable) {
                 (false, _) => read(input, partial).await,
                 (true, true) if input.fill_buf().await?.is_empty() => Ok(Input::End),
                 (true, _) => pending().await,
             }
         };
         let mut read = pin!(read.fuse());
+        // The next piece waits until the client has read the last one.
+        let piece = async {
+            if let Some(pieces) = pieces.filter(|_| unread.is_empty())
+                && let Ok(piece) = pieces.recv().await
+            {
+                return piece;
+            }
+            pending().await
+        };
+        let mut piece = pin!(piece.fuse());
         let mut closed = pin!(async { if is_answering { pending().await } else { closed.recv().await } }.fuse());
         Ok(select_biased! {
             written = written => Happening::Written(written?),
             line = &mut *answer => Happening::Answer(line),
             line = news => Happening::Answer(line),
+            piece = piece => Happening::Piece(piece),
             input = read => Happening::Input(input?),
             _ = closed => Happening::Closed,
             event = event => Happening::Event(event),
@@ -152,8 +180,12 @@ impl<'a> Client<'a> {
 
     /// Begins a command.
     async fn begin(&mut self, request: Request) {
-        self.awaits_lead = request.command == Ok(Command::Held(Held::Lead));
-        if let Ok(Command::Held(command)) = request.command {
+        self.is_cancellable = matches!(request.command, Ok(Command::Held(Held::Lead) | Command::Streamed(_)));
+        self.transfer = None;
+        if let Ok(Command::Streamed(command)) = request.command {
+            let (transfer, answer) = streams::begin(command, request.wishes, self.node);
+            (self.transfer, self.answer) = (Some(transfer), answer.boxed_local().fuse());
+        } else if let Ok(Command::Held(command)) = request.command {
             self.answer =
                 self.holdings.clone().answer(command, request.wishes, self.node, self.holders).boxed_local().fuse();
         } else if request.command == Ok(Command::Events) {
@@ -170,8 +202,20 @@ impl<'a> Client<'a> {
     /// Shows an event, if any, and those that already wait behind it.
     fn show(&mut self, event: Option<Update>) {
         let Some((events, form)) = &mut self.events else { return };
-        let lines: Vec<_> = event.into_iter().chain(events.all_ready()).flat_map(|event| form.lines(&event)).collect();
+        let shows_private = matches!(form, Form::Fields(_));
+        let updates = event.into_iter().chain(events.all_ready()).inspect(|update| {
+            if let (Update::Event(Event::Private(private)), true) = (update, shows_private) {
+                self.node.mark_seen(private.id);
+            }
+        });
+        let lines: Vec<_> = updates.flat_map(|update| form.lines(&update)).collect();
         lines.iter().for_each(|line| self.tell(line));
+    }
+
+    fn write_piece(&mut self, piece: Option<Piece>) {
+        if let Some((transfer, piece)) = self.transfer.as_ref().zip(piece) {
+            transfer.write(piece, &mut self.unread);
+        }
     }
 
     fn tell(&mut self, line: &str) {
@@ -194,8 +238,12 @@ async fn read(input: &mut BufReader<&UnixStream>, partial: &mut Partial) -> io::
 async fn follow(node: &Node, shown: bool) -> Option<(Updates, Form)> {
     let events = node.subscribe().await.ok()?.updates();
     let Status { id, epoch, name, .. } = node.status().await.ok()?;
-    let me = Reporter { id, name };
-    Some((events, if shown { Form::Shown(me) } else { Form::Fields(EventLines { epoch, me: Some(me) }) }))
+    let form = if shown {
+        Form::Shown(Reporter { id, name })
+    } else {
+        Form::Fields(EventLines::new(epoch, node.callee().await.ok()?))
+    };
+    Some((events, form))
 }
 
 impl Form {
@@ -206,6 +254,9 @@ impl Form {
                 let kind = if matches!(update, Update::Event(Event::Bye(_))) { "bye" } else { "shown" };
                 let text = match update {
                     Update::Report(report) => Some(format!("**{report}**")),
+                    Update::TakenDown(id, by) => Some(format!("**{by} takes down the message {id}**")),
+                    Update::Topic(topic) => Some(notices::new_topic(topic)),
+                    Update::Omitted(count) => Some(format!("**{}**", notices::omitted(*count))),
                     Update::Retracted(id) => Some(format!("**the message {id} is retracted**")),
                     update => update.event().and_then(|event| {
                         me.follow(&event);

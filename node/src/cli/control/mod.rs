@@ -6,6 +6,7 @@
 mod client;
 mod held;
 mod server;
+mod streams;
 
 use std::convert::Infallible;
 use std::io;

@@ -2,5 +2,6 @@
 
 pub(crate) mod announcement;
 pub(crate) mod clock;
+pub(crate) mod concerns;
 pub(crate) mod links;
 pub(crate) mod qr;

@@ -4,11 +4,14 @@ use std::borrow::Cow;
 use std::io::{self, IsTerminal as _, Write};
 use std::sync::OnceLock;
 
+use tracing::{Level, Metadata};
+use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer as _};
 
 use crate::cli::logs;
+use crate::cli::stdio::journal::{self, Priority};
 use crate::cli::stdio::stderr;
 use crate::cli::stdio::stdout::Output;
 
@@ -24,7 +27,8 @@ pub(crate) fn start(verbosity: u8, colours: bool) {
         filter = filter.add_directive(directive);
     }
     let lines = tracing_subscriber::fmt::layer()
-        .with_writer(|| Lines)
+        .with_writer(Lines)
+        .with_target(!*journal::IS_STDERR)
         .with_ansi(colours && io::stderr().is_terminal())
         // The alternative is `eprintln!`, which panics when stderr is closed.
         .log_internal_errors(false)
@@ -55,16 +59,38 @@ pub(crate) fn tell(line: &str) {
     }
 }
 
-/// A writer that takes one formatted diagnostic per write.
+/// Makes a [`Line`] for each diagnostic.
 struct Lines;
 
-impl Write for Lines {
+impl MakeWriter<'_> for Lines {
+    type Writer = Line;
+
+    fn make_writer(&self) -> Line {
+        Line(Priority::Info)
+    }
+
+    fn make_writer_for(&self, diagnostic: &Metadata<'_>) -> Line {
+        Line(match *diagnostic.level() {
+            Level::ERROR => Priority::Error,
+            Level::WARN => Priority::Warning,
+            Level::INFO => Priority::Info,
+            _ => Priority::Debug,
+        })
+    }
+}
+
+/// A writer that takes one formatted diagnostic: its time, its level and the rest.
+struct Line(Priority);
+
+impl Write for Line {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let text = String::from_utf8_lossy(bytes);
-        let is_warning =
-            [" WARN", "ERROR"].iter().any(|level| text.chars().take(60).collect::<String>().contains(level));
-        let text = if is_warning { stderr::once(&text).map(Cow::Owned) } else { Some(text) };
-        text.into_iter().for_each(|text| tell(text.trim_end_matches('\n')));
+        let is_warning = matches!(self.0, Priority::Error | Priority::Warning);
+        if let Some(text) = if is_warning { stderr::once(&text).map(Cow::Owned) } else { Some(text) } {
+            let skip_word = |text| str::trim_start(text).split_once(' ').map_or("", |(_, rest)| rest);
+            let text = if *journal::IS_STDERR { skip_word(skip_word(&text)) } else { &text };
+            tell(&self.0.mark(text.trim_end_matches('\n')));
+        }
         Ok(bytes.len())
     }
 

@@ -11,7 +11,7 @@ use super::help::{HELP_WIDTH, SETTINGS};
 use super::network::NetworkOptions;
 use super::page::PageOptions;
 use super::service::ServiceOptions;
-use super::values::{mode, path, size};
+use super::values::{Age, age, command, mode, path, size};
 use super::{Mode, Options};
 use crate::cli::admission::invitation::InvitationAt;
 use crate::cli::process::exit::Failure;
@@ -29,6 +29,8 @@ EXAMPLES:
 
 OTHER COMMANDS:
     folkmoot status                             ask a member: see folkmoot help
+    folkmoot init GROUP HOST...                 set up a service on some hosts
+    folkmoot check FILE                         check a service's settings
     folkmoot secret new PATH                    make a secret for a group
     folkmoot invite --once                      invite one person
     folkmoot join --name carol --data-dir PATH  join by pasting an invitation
@@ -88,6 +90,14 @@ pub(super) struct Arguments {
     #[structopt(long, value_name = "SIZE", parse(try_from_str = size))]
     file_quota: Option<u64>,
 
+    /// The most that each guest of the page may have of the group's files, such as 50MiB [default: no limit]
+    #[structopt(long, value_name = "SIZE", parse(try_from_str = size))]
+    guest_quota: Option<u64>,
+
+    /// Delete this member's copy of each file at this age, such as 12h or 30d [default: never]
+    #[structopt(long, value_name = "AGE", parse(try_from_str = age))]
+    file_expiry: Option<Age>,
+
     /// The directory for connections.log and chat.log, a file per day each. The program creates it [default: none]
     #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
     log_dir: Option<PathBuf>,
@@ -104,6 +114,10 @@ pub(super) struct Arguments {
 
     #[structopt(flatten)]
     page: PageOptions,
+
+    /// A shell command that gets each live message which calls this member, as JSON on stdin [default: none]
+    #[structopt(long, value_name = "CMD", parse(try_from_str = command))]
+    notify: Option<String>,
 
     /// Speak newline-delimited JSON on stdin and stdout instead of the console
     #[structopt(long)]
@@ -143,11 +157,26 @@ impl Arguments {
         let mut config = Config { data_dir: self.data_dir, ..Config::new("somebody".parse().expect("a valid name")) };
         let discovery = self.network.apply(&mut config)?;
         let page = self.page.settings(config.advertise.as_ref(), config.data_dir.as_deref())?;
-        let builder = Node::builder(config).file_quota(self.file_quota).unattended(mode == Mode::Headless);
+        let builder = Node::builder(config)
+            .file_quota(self.file_quota)
+            .guest_quota(self.guest_quota)
+            .file_expiry(self.file_expiry.flatten());
         let checks = self.service.checks();
         let (builder, control) = (self.service.apply(builder), self.control.unwrap_or_default());
-        let mut wanted =
-            Wanted { builder, admission: Admission::Open, allow_file: None, control, page, discovery, checks };
+        let mut wanted = Wanted {
+            builder,
+            admission: Admission::Open,
+            allow_file: None,
+            control,
+            page,
+            discovery,
+            checks,
+            notify: self.notify,
+        };
+        wanted.builder.extras.is_headless = self.headless;
+        if mode == Mode::Headless {
+            wanted.leave_unattended();
+        }
         let (invitation, new_secret_file) = self.admission.apply(pasted, &mut wanted)?;
         let warnings = self.gateway.apply(&mut wanted.builder.config)?.into_iter().collect();
         let Self { log_dir, log_mode, name, no_color, verbose: verbosity, .. } = self;

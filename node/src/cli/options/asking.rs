@@ -14,7 +14,8 @@ use crate::cli::command::{COMMANDS, Definition};
 use crate::cli::display::clock;
 use crate::cli::settings::place::{Place, Target};
 
-const ABOUT: &str = "Asks a member that you run on this machine. The other members do not notice.";
+const ABOUT: &str = "Asks a member that you run on this machine. The other members do not notice. \
+                     `folkmoot --help` lists further commands, such as init and join.";
 
 const EXIT_CODES: &str = "\
 EXIT CODES:
@@ -81,14 +82,19 @@ pub(crate) enum Question {
 pub(crate) enum Own {
     /// Send a file of up to 100 MiB to everyone, and print its id once it is stored
     Send {
+        /// The file, or - for stdin
         #[structopt(value_name = "PATH", parse(try_from_str = path))]
         path: PathBuf,
+        /// The name that others see [default: that of the file]
+        #[structopt(long, value_name = "NAME")]
+        name: Option<String>,
     },
     /// Save a file that somebody sent
     Fetch {
+        /// The id of the file, which `files` lists
         #[structopt(value_name = "ID")]
         file: String,
-        /// Where to save it. A file with other content there is never replaced
+        /// Where to save it, or - for stdout. A file with other content there is never replaced
         #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
         output: PathBuf,
     },
@@ -96,6 +102,7 @@ pub(crate) enum Own {
     Export(Export),
     /// Copy the confirmed history to a new file
     Backup {
+        /// The new file, or - for stdout
         #[structopt(value_name = "PATH", parse(try_from_str = path))]
         path: PathBuf,
         /// The data directory, whose member need not be running [default: that of the running member]
@@ -115,6 +122,9 @@ pub(crate) struct Export {
     /// Leave out what was sent at this time or later
     #[structopt(long, value_name = "TIME", parse(try_from_str = moment))]
     pub(crate) until: Option<Timestamp>,
+    /// Save the files of these messages in this directory, and link to them. The program creates it
+    #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
+    pub(crate) files: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -161,8 +171,11 @@ impl StructOpt for Asking {
                 Some((field, value))
             });
             let reply_to = given.value_of("reply-to").map(|id| ("reply_to", json!(id)));
-            let fields =
-                fields.chain(reply_to).chain(given.is_present("keep").then_some(("keep", json!(true)))).collect();
+            let keep = given.is_present("keep").then_some(("keep", json!(true)));
+            // `hook new NAME` has the field `new`, and a member of version 0.1.1 searches only for `words`.
+            let keyword = given.value_of("action").map(|action| (action, json!(given.value_of("name"))));
+            let words = given.values_of("query").map(|words| ("words", json!(words.collect::<Vec<_>>().join(" "))));
+            let fields = fields.chain(reply_to).chain(keep).chain(keyword).chain(words).collect();
             let (check, stdin) = (given.is_present("check"), given.is_present("stdin"));
             Question::Command { name: command.form.name, fields, check, stdin }
         } else {
@@ -187,6 +200,9 @@ fn subcommand<'a, 'b>(command: &Definition) -> Option<App<'a, 'b>> {
         "[N]" => Arg::with_name(field).value_name("N").validator(|text| count(&text).map(drop)),
         "[NAME]" => Arg::with_name(field).value_name("NAME"),
         "[new]" => Arg::with_name(field).possible_value("new"),
+        "[new|revoke" => Arg::with_name(field).possible_values(&["new", "revoke"]).requires("name"),
+        "NAME]" => Arg::with_name(field).value_name("NAME"),
+        "[TEXT]" => Arg::with_name(field).value_name("TEXT").multiple(true),
         "TEXT" => {
             Arg::with_name(field).value_name(kind).required_unless("stdin").conflicts_with("stdin").multiple(true)
         }
@@ -195,6 +211,7 @@ fn subcommand<'a, 'b>(command: &Definition) -> Option<App<'a, 'b>> {
             .required(true)
             .multiple(["WORDS", "NAMES"].contains(&kind)),
     };
+    let operand = |(field, kind): (&'static str, &'static str)| operand((field, kind)).help(meaning(kind));
     let stdin = "--stdin 'Take the text from stdin, as one message'";
     let options: &[&str] = match command.form.name {
         "leader" => &["--check 'Print nothing, and end with 0 if this member leads'"],
@@ -206,13 +223,27 @@ fn subcommand<'a, 'b>(command: &Definition) -> Option<App<'a, 'b>> {
     Some(arguments.fold(App::new(command.form.name).about(command.shell?.1), App::arg))
 }
 
+/// Describes an operand by its placeholder.
+fn meaning(placeholder: &str) -> &'static str {
+    match placeholder.trim_matches(['[', ']']) {
+        "N" => "The number of messages",
+        "NAME" => "The name",
+        "NAMES" => "The names of all voters that are gone",
+        "TEXT" => "The text; several words are joined by spaces",
+        "WORDS" => "The words to look for",
+        "MESSAGE" => "The id or number of the message",
+        "ID" => "The id",
+        _ => "What to do",
+    }
+}
+
 /// The options that may stand before a command, and take a value.
 const BEFORE: [&str; 3] = ["--control", "--member", "--group"];
 
-/// Returns true if a command line that begins with options has a command behind them. A member takes no such word.
-pub(super) fn has_command(arguments: &[OsString]) -> bool {
-    let mut rest = arguments.iter().skip(1).map(|argument| argument.to_string_lossy());
-    while let Some(argument) = rest.next() {
+/// Returns the position of the command, which may follow a few options. A member takes no such word.
+pub(super) fn find_command(arguments: &[OsString]) -> Option<usize> {
+    let mut rest = arguments.iter().map(|argument| argument.to_string_lossy()).enumerate().skip(1);
+    while let Some((position, argument)) = rest.next() {
         let (option, value) =
             argument.split_once('=').map_or((&*argument, None), |(option, value)| (option, Some(value)));
         if BEFORE.contains(&option) {
@@ -220,8 +251,8 @@ pub(super) fn has_command(arguments: &[OsString]) -> bool {
                 rest.next();
             }
         } else if option != "--json" {
-            return !option.starts_with('-');
+            return (!option.starts_with('-')).then_some(position);
         }
     }
-    false
+    None
 }

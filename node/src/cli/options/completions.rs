@@ -6,7 +6,7 @@ use structopt::clap::{App, AppSettings, Shell};
 use super::arguments::Arguments;
 use super::help::HELP_WIDTH;
 use super::run::JobArguments;
-use super::{InviteOptions, SecretCommand, asking};
+use super::{CheckOptions, InitOptions, InviteOptions, SecretCommand, asking};
 
 /// Prints a script with which a shell completes this program's commands and options
 #[derive(StructOpt)]
@@ -28,6 +28,8 @@ impl Completions {
             named("secret", SecretCommand::clap()),
             named("invite", InviteOptions::clap()),
             named("completions", Self::clap()),
+            named("init", InitOptions::clap()),
+            named("check", CheckOptions::clap()),
         ];
         generate(asking::with_commands(Arguments::clap()).subcommands([run, join]).subcommands(others), self.shell)
     }
@@ -39,7 +41,45 @@ fn generate(mut program: App<'_, '_>, shell: Shell) -> String {
     }
     let mut script = Vec::new();
     program.gen_completions_to("folkmoot", shell, &mut script);
-    String::from_utf8_lossy(&script).into_owned()
+    let script = String::from_utf8_lossy(&script);
+    let paths = path_options(&program);
+    let has_path = |line: &str, before: &str, after: char| {
+        let option = line.split_once(before).and_then(|(_, rest)| rest.split(after).next());
+        option.is_some_and(|option| paths.iter().any(|path| path == option))
+    };
+    let mend = |line: &str| match shell {
+        Shell::Bash => without_placeholders(line),
+        Shell::Fish if has_path(line, " -l ", ' ') => format!("{line} --require-parameter --force-files"),
+        Shell::Zsh if has_path(line, "'--", '=') => line.replace("]' \\", "]:path:_files' \\"),
+        _ => line.into(),
+    };
+    script.lines().map(|line| mend(line) + "\n").collect()
+}
+
+/// The placeholders that stand for a path.
+const PATHS: [&str; 3] = ["PATH", "FILE", "DIR"];
+
+/// Removes the placeholders of operands, which clap lets bash offer as words. Where one is a path, bash offers options only
+/// after a hyphen, and otherwise falls back on file names.
+fn without_placeholders(line: &str) -> String {
+    let Some((indent, words)) = line.split_once("opts=\"").filter(|(indent, _)| indent.trim().is_empty()) else {
+        return line.into();
+    };
+    let (placeholders, words): (Vec<_>, Vec<_>) =
+        words.trim_end_matches('"').split_whitespace().partition(|word| word.starts_with('<'));
+    let takes_path = placeholders.iter().any(|word| PATHS.contains(&word.trim_matches(['<', '>', '.'])));
+    let fallback = if takes_path { "; [[ ${cur} == -* ]] || opts=" } else { "" };
+    format!("{indent}opts=\"{}\"{fallback}", words.join(" "))
+}
+
+/// Returns the options that take a path, in a command and all below it. Clap completes no file names after them.
+fn path_options(command: &App<'_, '_>) -> Vec<String> {
+    let own =
+        command.p.opts.iter().filter(|option| {
+            option.v.val_names.iter().flat_map(|names| names.values()).any(|name| PATHS.contains(name))
+        });
+    let own = own.filter_map(|option| option.s.long.map(str::to_owned));
+    own.chain(command.p.subcommands.iter().flat_map(path_options)).collect()
 }
 
 /// Escapes the texts that clap copies into a zsh script as they are: those of commands, between double quotes, and those

@@ -9,7 +9,7 @@ use super::values::boolean;
 use crate::text::quote;
 
 /// The beginning of the variables' names.
-const PREFIX: &str = "FOLKMOOT_";
+pub(super) const PREFIX: &str = "FOLKMOOT_";
 
 /// The options that may stand several times. Their variables have commas between the values.
 const LISTS: [&str; 2] = ["leader", "tag"];
@@ -20,8 +20,8 @@ const WITH_VALUE: [&str; 1] = ["discover"];
 /// The options without a variable. Many systems set a variable to the version of a program.
 const TYPED_ONLY: [&str; 2] = ["help", "version"];
 
-/// The variables that are meant for other commands, or for programs that a member starts.
-const OTHERS: [&str; 2] = ["MEMBER", "FENCE"];
+/// The variables that are meant for other commands, for the unit of jobs, or for programs that a member starts.
+const OTHERS: [&str; 3] = ["MEMBER", "FENCE", "JOB"];
 
 /// The kinds of options.
 enum Kind {
@@ -103,7 +103,9 @@ fn switch(variable: &str, option: &str, value: &OsString) -> Result<Vec<OsString
 /// Returns an option with its value, or with each value of a list.
 fn values<C: StructOpt>(variable: &str, option: &str, value: &OsString) -> Result<Vec<OsString>, Error> {
     let values = match value.to_str() {
-        Some(list) if LISTS.contains(&option) => list.split(',').map(OsString::from).collect(),
+        Some(list) if LISTS.contains(&option) => {
+            list.split(',').filter(|item| !item.trim().is_empty()).map(OsString::from).collect()
+        }
         _ => vec![value.clone()],
     };
     let with_value = |value| {
@@ -146,6 +148,7 @@ mod tests {
         let variables = [("FOLKMOOT_LEADER", "a:1,b:2")];
         assert_eq!(complete("", &variables).unwrap(), "--leader=a:1 --leader=b:2");
         assert_eq!(complete("--leader c:3", &variables).unwrap(), "--leader c:3");
+        assert_eq!(complete("", &[("FOLKMOOT_LEADER", "a:1,, b:2, ")]).unwrap(), "--leader=a:1 --leader= b:2");
     }
 
     #[test]

@@ -13,7 +13,9 @@ mod page;
 mod run;
 mod secret;
 mod service;
+mod setup;
 mod values;
+pub(crate) mod variables;
 
 use std::env;
 use std::ffi::OsString;
@@ -32,6 +34,7 @@ pub(crate) use self::invite::InviteOptions;
 pub(crate) use self::run::{CommandLine, Job, Once, Restart};
 use self::run::{JobArguments, OnceArguments};
 pub(crate) use self::secret::SecretCommand;
+pub(crate) use self::setup::{CheckOptions, InitOptions, host};
 use self::values::path;
 use crate::admission::input;
 use crate::cli::admission::invitation::InvitationAt;
@@ -39,6 +42,7 @@ use crate::cli::admission::joining::{Guest, tell_that_it_has_the_secret};
 use crate::cli::process::exit::Failure;
 use crate::cli::process::program;
 use crate::cli::settings::{Admission, Wanted};
+use crate::platform::process::is_managed;
 use crate::{Builder, Config, Name, Secrets};
 
 /// The outcome of parsing the command line.
@@ -57,6 +61,10 @@ pub(crate) enum Parsed {
     Secret(SecretCommand),
     /// The wishes for an invitation, to print.
     Invite(InviteOptions),
+    /// A group whose secret and settings are to be written.
+    Init(InitOptions),
+    /// A settings file to check.
+    Check(CheckOptions),
 }
 
 /// The interface of the member.
@@ -141,10 +149,11 @@ impl Options {
     }
 
     /// Returns true if SIGHUP makes the member read its secret file again. It ends a member that a person uses, since a
-    /// closed terminal sends it.
+    /// closed terminal sends it. From a service manager it always means a reload.
     pub(crate) fn reads_on_hangup(&self) -> bool {
         let is_headless = matches!(self.mode, Mode::Headless | Mode::Json { events_only: true });
-        is_headless && (self.new_secret_file.is_some() || matches!(self.wanted.admission, Admission::SecretFile(_)))
+        let has_file = self.new_secret_file.is_some() || matches!(self.wanted.admission, Admission::SecretFile(_));
+        is_headless && (has_file || is_managed())
     }
 
     /// Returns true if a terminal shows more than plain text. `--no-color` and `NO_COLOR` prevent it: see
@@ -160,6 +169,7 @@ pub(crate) fn parse(
     environment: impl IntoIterator<Item = (OsString, OsString)>,
 ) -> Result<Parsed, Failure> {
     let mut arguments: Vec<_> = arguments.into_iter().collect();
+    put_command_first(&mut arguments);
     let runs = arguments.get(1).is_some_and(|word| word == "run");
     let command = runs.then(|| run::take_command(&mut arguments)).flatten();
     if arguments.iter().any(|argument| tells_a_secret(&argument.to_string_lossy())) {
@@ -171,7 +181,7 @@ pub(crate) fn parse(
     let program = arguments.first().map_or_else(program::name, |path| program::name_in(path));
     let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default().to_owned();
     let help = format!("{program} {word} --help");
-    if ["secret", "invite", "join", "run", "completions"].contains(&&*word) {
+    if SEPARATE.contains(&&*word) {
         arguments.remove(1);
         arguments[0] = format!("{program} {word}").into();
     }
@@ -185,12 +195,36 @@ pub(crate) fn parse(
             parse_command(arguments, concerning, &help, Parsed::Invite)
         }
         "completions" => parse_command(arguments, [], &help, |wanted: Completions| Parsed::Told(wanted.script())),
+        "init" => parse_command(arguments, [], &help, Parsed::Init),
+        "check" => parse_command(arguments, [], &help, Parsed::Check),
         "run" => parse_run(arguments, command, environment.into_iter().collect(), &help),
         "join" => parse_member(&program, arguments, environment, Some(InvitationAt::Stdin)),
-        option if option.is_empty() || option.starts_with('-') && !asking::has_command(&arguments) => {
+        option if option.is_empty() || option.starts_with('-') && asking::find_command(&arguments).is_none() => {
             parse_member(&program, arguments, environment, None)
         }
         _ => parse_command(arguments, environment, &format!("{program} help"), Parsed::Ask),
+    }
+}
+
+/// The commands that have a parser of their own.
+const SEPARATE: [&str; 7] = ["secret", "invite", "join", "run", "completions", "init", "check"];
+
+fn is_command(word: &str) -> bool {
+    let asking = Asking::clap();
+    SEPARATE.contains(&word) || asking.p.subcommands.iter().any(|command| command.get_name() == word)
+}
+
+/// Lets these commands be typed like the others: `--control PATH invite` becomes `invite --control PATH`, and
+/// `help invite` becomes `invite --help`.
+fn put_command_first(arguments: &mut Vec<OsString>) {
+    let is_separate = |word: &OsString| SEPARATE.iter().any(|command| word == command);
+    match asking::find_command(arguments) {
+        Some(position) if is_separate(&arguments[position]) => arguments[1..=position].rotate_right(1),
+        Some(1) if arguments[1] == "help" && arguments.get(2).is_some_and(is_separate) => {
+            arguments.remove(1);
+            arguments.push("--help".into());
+        }
+        _ => {}
     }
 }
 
@@ -225,8 +259,16 @@ fn parse_member(
         Ok(Arguments { version: true, .. }) => Ok(Parsed::Told(version)),
         Ok(arguments) => checked::<Arguments>(arguments.into_options(invitation)?, &environment).map(Parsed::Run),
         Err(error) => match error.kind {
+            ErrorKind::HelpDisplayed if invitation.is_some() => {
+                let usage = grouped(&error.message);
+                Ok(Parsed::Told(format!("{JOIN_ABOUT}\n\n{}", &usage[usage.find("USAGE:").unwrap_or_default()..])))
+            }
             ErrorKind::HelpDisplayed => {
                 Ok(Parsed::Told(format!("{version}{}", grouped(&error.message).trim_start_matches(CLAPS_VERSION))))
+            }
+            ErrorKind::UnknownArgument if error.info.iter().flatten().any(|word| is_command(word)) => {
+                let word = error.info.unwrap_or_default().concat();
+                Err(Failure::Arguments(format!("`{word}` is a command: put it first; see {program} {word} --help")))
             }
             _ => Err(Failure::Arguments(one_line(&error, &format!("{program} --help")))),
         },
@@ -263,7 +305,8 @@ fn parse_run(
     let (extras, program) = (&mut options.wanted.builder.extras, Path::new(&command.program));
     options.mode = Mode::Headless;
     extras.program = Some(program.file_name().unwrap_or_default().to_string_lossy().into());
-    (extras.is_unattended, extras.needs_voters) = (true, Some("run --on-leader"));
+    extras.needs_voters = Some("run --on-leader");
+    options.wanted.leave_unattended();
     Ok(Parsed::Job(options, Job { command, restart: restart.unwrap_or_default(), stop_after }))
 }
 
@@ -281,6 +324,10 @@ fn parse_both<C: StructOpt>(
 ) -> Result<C, Error> {
     C::from_iter_safe(environment::complete::<C>(arguments, environment)?)
 }
+
+const JOIN_ABOUT: &str = "\
+Reads an invitation from stdin, where you can paste it, and joins its group. With
+--data-dir, the member needs no invitation the next time.";
 
 /// The first line of clap's help.
 const CLAPS_VERSION: &str = concat!("node ", env!("CARGO_PKG_VERSION"));

@@ -1,15 +1,15 @@
 //! The options of the page for browsers.
 
 use std::net::{IpAddr, Ipv4Addr};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use structopt::StructOpt;
 
-use super::values::{ip, port};
+use super::values::{ip, path, port};
 use crate::Address;
 use crate::cli::process::exit::Failure;
-use crate::cli::settings::PageSettings;
 use crate::cli::settings::public_url::PublicUrl;
+use crate::cli::settings::{PageSettings, TlsFiles};
 
 #[derive(StructOpt)]
 pub(super) struct PageOptions {
@@ -17,11 +17,19 @@ pub(super) struct PageOptions {
     #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
     web: Option<u16>,
 
-    /// The address for browsers, whatever --bind says. Anything but loopback needs --insecure-web [default: 127.0.0.1]
+    /// The address for browsers, whatever --bind says. Anything but loopback needs --web-cert or --insecure-web [default: 127.0.0.1]
     #[structopt(long, value_name = "IP", parse(try_from_str = ip))]
     web_bind: Option<IpAddr>,
 
-    /// The address at which a reverse proxy serves the page, for the URL that guests get [default: none]
+    /// Serve the page by HTTPS, with the certificate chain in this PEM file. A change takes effect at once [default: none]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
+    web_cert: Option<PathBuf>,
+
+    /// The PEM file with that certificate's private key [default: none]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
+    web_key: Option<PathBuf>,
+
+    /// The page's public address, such as that of a reverse proxy, for the URL that guests get [default: none]
     #[structopt(long, value_name = "URL")]
     web_url: Option<PublicUrl>,
 
@@ -41,18 +49,30 @@ impl PageOptions {
         advertise: Option<&Address>,
         data_dir: Option<&Path>,
     ) -> Result<Option<PageSettings>, Failure> {
+        let tls = match (self.web_cert.clone(), self.web_key.clone()) {
+            (None, None) => None,
+            _ if self.web.is_none() => {
+                return Err(Failure::Arguments("--web-cert and --web-key are for the page: add --web PORT".into()));
+            }
+            (Some(certificate), Some(key)) => Some(TlsFiles { certificate, key }),
+            _ => {
+                return Err(Failure::Arguments(
+                    "HTTPS needs both --web-cert and --web-key, which may be the same file".into(),
+                ));
+            }
+        };
         if self.web.is_none() && self.web_url.is_some() {
             return Err(Failure::Arguments("--web-url names a page that is not served: add --web PORT".into()));
         }
         let Some(port) = self.web else { return Ok(None) };
         let ip = self.web_bind.unwrap_or(Ipv4Addr::LOCALHOST.into());
-        if !ip.is_loopback() && !self.insecure_web {
+        if !ip.is_loopback() && tls.is_none() && !self.insecure_web {
             let what = "everybody on the way between it and a browser could read and say anything";
-            let remedy = "add --insecure-web if that is meant";
+            let remedy = "give it --web-cert and --web-key, or add --insecure-web if that is meant";
             return Err(Failure::Arguments(format!("the page would listen on {ip}, and {what}: {remedy}")));
         }
         let host = |address: &Address| address.as_str().rsplit_once(':').map(|(host, _)| host.to_owned());
         let (advertised, data_dir) = (advertise.and_then(host), data_dir.map(Path::to_owned));
-        Ok(Some(PageSettings { address: (ip, port).into(), advertised, url: self.web_url.clone(), data_dir }))
+        Ok(Some(PageSettings { address: (ip, port).into(), advertised, url: self.web_url.clone(), data_dir, tls }))
     }
 }

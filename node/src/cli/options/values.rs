@@ -17,6 +17,9 @@ const MAX_SECONDS: f64 = 86_400.0;
 /// The longest time in milliseconds, an hour, for the same reasons.
 const MAX_MILLISECONDS: u64 = 3_600_000;
 
+/// An age, or `None` for never.
+pub(super) type Age = Option<Duration>;
+
 pub(super) fn port(text: &str) -> Result<u16, String> {
     text.parse().map_err(|_| format!("`{text}` is not a port: it is a number from 0 to 65535"))
 }
@@ -72,6 +75,15 @@ pub(super) fn keep(text: &str) -> Result<Keep, String> {
     keep.ok_or_else(|| format!("`{text}` is neither a size nor an age: write it like 100MiB, 2GB, 12h or 30d"))
 }
 
+/// Parses the age at which files expire. A bare `M` could be either months or minutes, and a wrong guess deletes data.
+pub(super) fn age(text: &str) -> Result<Age, String> {
+    let age = duration(text).filter(|_| !text.trim().ends_with('M')).map(Some);
+    let age = age.or(text.trim().eq_ignore_ascii_case("never").then_some(None));
+    age.ok_or_else(|| {
+        format!("`{text}` is not an age: write minutes, hours or days, such as 30m, 12h or 30d, or never")
+    })
+}
+
 pub(super) fn voters(text: &str) -> Result<usize, String> {
     text.parse().map_err(|_| format!("`{text}` is not a number of voters: write 1, 3, 5 or 7"))
 }
@@ -88,6 +100,7 @@ pub(super) fn address(text: &str, port: u16) -> Result<Address, String> {
     let is_ipv6 = |text: &str| text.parse::<Ipv6Addr>().is_ok();
     let may_have_port = text.rsplit_once(':').is_some_and(|(host, last)| is_ipv6(host) && last.parse::<u16>().is_ok());
     let host = match text.parse() {
+        _ if text.is_empty() => return Err("an empty text is not an address: write HOST or HOST:PORT".into()),
         _ if text.contains('/') => return Err(format!("`{text}` is a URL or a path: write HOST or HOST:PORT")),
         _ if text.parse::<u64>().is_ok() => {
             return Err(format!("`{text}` has no host: write HOST:PORT, such as localhost:{text}"));
@@ -132,6 +145,10 @@ pub(super) fn stopping_time(text: &str) -> Result<Duration, String> {
 }
 
 /// Refuses an empty command, which would always pass. It is usually a variable that was not set.
+pub(super) fn command(text: &str) -> Result<String, String> {
+    (!text.trim().is_empty()).then(|| text.into()).ok_or_else(|| "the command is empty".into())
+}
+
 pub(super) fn check_command(text: &str) -> Result<String, String> {
     (!text.trim().is_empty()).then(|| text.into()).ok_or_else(|| "the command of a check is empty".into())
 }

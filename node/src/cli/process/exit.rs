@@ -13,12 +13,17 @@ use transport::{DialError, ListenError};
 
 use crate::cli::logs::LogError;
 use crate::cli::process::program;
+use crate::cli::stdio::journal::Priority;
+use crate::cli::stdio::stderr;
 use crate::cli::stdio::stdout::OutputError;
 use crate::settings::error::outcomes;
 use crate::{
     Address, AllowFileError, BuildError, GatewayTokenError, NameError, PrivateFileError, SecretFileError, Shortage,
     StartError, text,
 };
+
+/// How the operator of a systemd unit gets an empty data directory.
+const START_OVER: &str = "; to delete that history, stop this unit and run `systemctl clean --what=state` on it";
 
 /// The reasons why a member leaves.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -99,6 +104,9 @@ pub(crate) enum Failure {
     /// A backup that was not written.
     #[error(transparent)]
     Backup(#[from] crate::backup::BackupError),
+    /// A file that was not saved.
+    #[error(transparent)]
+    File(#[from] crate::FileError),
     /// Logs that the program cannot keep.
     #[error(transparent)]
     Logs(#[from] LogError),
@@ -193,6 +201,7 @@ impl Failure {
         match self {
             Self::History(_)
             | Self::Backup(_)
+            | Self::File(_)
             | Self::Output(_)
             | Self::Short(_)
             | Self::System { .. }
@@ -222,13 +231,18 @@ impl Failure {
 
     /// Prints the failure on one line, and returns the exit code.
     pub(crate) fn report(&self) -> ExitCode {
-        crate::cli::stdio::stderr::write(&format!("{}: {}", program::name(), self.line()));
+        stderr::write(&Priority::Error.mark(&format!("{}: {}", program::name(), self.line())));
         ExitCode::from(self.code())
     }
 
     /// Returns the failure, its value and the remedy on one line, whatever the person typed.
-    fn line(&self) -> String {
-        text::escape(&self.to_string()).into_owned()
+    pub(crate) fn line(&self) -> String {
+        let is_unit = std::env::var_os("STATE_DIRECTORY").is_some();
+        let remedy = match self {
+            Self::Service(BuildError::Unfixed(_) | BuildError::OtherVoters(..)) if is_unit => START_OVER,
+            _ => "",
+        };
+        text::escape(&format!("{self}{remedy}")).into_owned()
     }
 }
 
@@ -250,6 +264,12 @@ pub(crate) enum AskError {
     /// A path where the member of another user listens.
     #[error("cannot ask the member at {}: {source}: run this as the user who started it", path.display())]
     OfOtherUser { path: PathBuf, source: io::Error },
+    /// A service that this user may not ask.
+    #[error("you have no member here, and only root may ask the service at {}: run this with sudo", .0.display())]
+    OfService(PathBuf),
+    /// A machine with services, none of which is the wanted one.
+    #[error("no such member or service runs here: see systemctl status 'folkmoot*', or give a member's --control")]
+    NoService,
     /// No member, or none of the wanted name.
     #[error("no such member runs here: start one, or give the --control that it has")]
     Nobody,
@@ -283,6 +303,10 @@ impl AskError {
         }
     }
 
+    pub(crate) fn is_refusal(&self) -> bool {
+        matches!(self, Self::Refused { .. })
+    }
+
     /// Returns the exit code that scripts see.
     pub(crate) fn exit_code(&self) -> u8 {
         match self {
@@ -290,7 +314,7 @@ impl AskError {
             Self::Refused { .. } | Self::Undelivered(_) => 1,
             Self::Several(_) => 2,
             Self::Unserved { .. } | Self::OfOtherUser { .. } | Self::Nobody | Self::NoDirectory | Self::Silent(_) => 4,
-            Self::Unanswered(_) => 4,
+            Self::Unanswered(_) | Self::OfService(_) | Self::NoService => 4,
         }
     }
 }

@@ -20,6 +20,7 @@ use crate::cli::session::tasks::Tasks;
 use crate::cli::settings::Wanted;
 use crate::cli::stdio::stdin::Input;
 use crate::cli::stdio::stdout::{Output, OutputError};
+use crate::mention::Callee;
 use crate::time::timer::Timer;
 use crate::{Address, ByeReason, Event, Events, Node, StartError, Update, Updates};
 
@@ -46,6 +47,8 @@ pub(crate) type Start = fn(Wanted) -> LocalBoxFuture<'static, Result<Member, Fai
 pub(crate) struct Member {
     pub(crate) node: Node,
     pub(crate) events: Events,
+    /// The member as its first event finds it.
+    pub(crate) callee: Callee,
     /// The path of its control socket.
     pub(crate) socket: Option<PathBuf>,
     /// What runs beside the session until this is dropped.

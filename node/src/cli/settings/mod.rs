@@ -1,5 +1,6 @@
 //! What the command line asks of a member.
 
+pub(crate) mod env_file;
 pub(crate) mod place;
 pub(crate) mod public_url;
 
@@ -27,6 +28,8 @@ pub(crate) struct Wanted {
     /// The settings of its page, if it has one.
     pub(crate) page: Option<PageSettings>,
     pub(crate) checks: CheckCommands,
+    /// The shell command that gets the messages which call the member.
+    pub(crate) notify: Option<String>,
     /// The search on the local network, if the person wants it.
     pub(crate) discovery: Option<discovery::Settings>,
 }
@@ -60,4 +63,22 @@ pub(crate) struct PageSettings {
     pub(crate) url: Option<PublicUrl>,
     /// The directory that keeps the links.
     pub(crate) data_dir: Option<PathBuf>,
+    /// The files for HTTPS.
+    pub(crate) tls: Option<TlsFiles>,
+}
+
+/// The PEM files of the page's certificate chain and of its key, which may be the same file.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct TlsFiles {
+    pub(crate) certificate: PathBuf,
+    pub(crate) key: PathBuf,
+}
+
+impl Wanted {
+    /// Says that no console or program reads the member's private messages. With a page and a disk, they are kept for the
+    /// page's owner.
+    pub(crate) fn leave_unattended(&mut self) {
+        let can_keep = self.page.is_some() && self.builder.config.data_dir.is_some();
+        self.builder.extras.reading = if can_keep { member::Reading::Later } else { member::Reading::Unattended };
+    }
 }

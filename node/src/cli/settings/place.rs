@@ -9,6 +9,9 @@ use sha2::{Digest as _, Sha256};
 /// The number of bytes of the hash in a file's name. No user runs so many members that two would share it.
 const HASH_BYTES: usize = 8;
 
+/// The directory in which each systemd unit has one for its socket.
+pub(crate) const SERVICES: &str = "/run/folkmoot";
+
 /// The place of a control socket.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) enum Place {

@@ -6,7 +6,7 @@ use secure::Invitation;
 use serde_json::{Value, json};
 
 use super::find::{Member, find};
-use super::{files, pages};
+use super::{fetch, pages, send};
 use crate::admission::input;
 use crate::cli::command::paging::USUAL_LINES;
 use crate::cli::options::{Asking, Own, Question};
@@ -31,8 +31,8 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
         Question::Own(own) => {
             let done = match own {
                 Own::Backup { path, from } => super::backup::run(&target, from.as_deref(), &path, json),
-                Own::Send { path } => files::send(&target, &path, json),
-                Own::Fetch { file, output } => files::fetch(&target, &file, &output, json),
+                Own::Send { path, name } => send::run(&target, &path, name.as_deref(), json),
+                Own::Fetch { file, output } => fetch::run(&target, &file, &output, json),
                 Own::Export(export) => super::export::run(&target, &export, json),
             };
             return done.map(|()| 0);

@@ -1,50 +1,109 @@
-//! `folkmoot backup`. It reads the database itself, so the member does no work for it and need not be running.
+//! `folkmoot backup`. A running member streams its backup; otherwise this process reads the data directory itself.
 
+use std::fs::{self, File};
+use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::{env, process, thread};
 
 use serde_json::json;
+use transport::runtime::block_on;
 
-use super::find::find;
-use super::progress::show;
-use crate::backup;
+use super::find::{Member, find};
+use super::progress::Meter;
+use super::streams;
+use crate::backup::{self, BackupError};
+use crate::cli::command::backup::{Unnamed, by_way_of, wait_for_mark};
 use crate::cli::process::exit::Failure;
+use crate::cli::process::signals::Signals;
 use crate::cli::settings::place::Target;
 use crate::cli::stdio::{stderr, stdout};
 
-/// The longest wait for a member's disk to mark all that the member has confirmed.
-const MARK_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The pause between two looks at that mark.
-const POLL: Duration = Duration::from_millis(20);
+/// The exit code after Ctrl-C, as a shell reports it.
+const INTERRUPTED: i32 = 130;
 
 /// Backs up the directory `from`, or else that of a running member.
 pub(super) fn run(target: &Target, from: Option<&Path>, path: &Path, json: bool) -> Result<(), Failure> {
-    let directory = from.map_or_else(|| directory_of(target), |from| Ok(from.into()))?;
-    let written = backup::write(&directory, path, |done, all| show(&format!("{done} of {all} entries copied")));
-    show("");
-    let (index, path) = (written?, path.to_string_lossy());
-    let text = if json {
-        json!({ "path": path, "confirmed": index }).to_string()
-    } else {
-        format!("{path} holds the history up to #{index}")
+    let file = (!streams::means_stdout(path, json)?).then_some(path);
+    let scratch =
+        file.map_or_else(|| env::temp_dir().join(format!("folkmoot-{}", uuid::Uuid::new_v4())), backup::partial);
+    remove_at_signal(scratch.clone())?;
+    let index = match from {
+        Some(directory) => copy(directory, file, &scratch)?,
+        None => of_member(&mut find(target)?.for_transfer()?, file, &scratch)?,
     };
-    stdout::print(&text).map_err(Failure::Output)
+    let path = path.to_string_lossy();
+    match (file, json) {
+        (None, _) => stderr::write(&format!("the backup holds the history up to #{index}")),
+        (Some(_), true) => stdout::print(&json!({ "path": path, "confirmed": index }).to_string())?,
+        (Some(_), false) => stdout::print(&format!("{path} holds the history up to #{index}"))?,
+    }
+    Ok(())
 }
 
-/// Returns a member's data directory, once it has everything that was confirmed before the call.
-fn directory_of(target: &Target) -> Result<PathBuf, Failure> {
-    let status = find(target)?.ask(&json!({ "do": "status" }))?.reply()?;
+/// Returns the last index of the backup, which goes to `file` or else to stdout.
+fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result<u64, Failure> {
+    let status = member.ask(&json!({ "do": "status" }))?.reply()?;
     let none = || Failure::Arguments("this member reports no --data-dir: name a data directory with --from".into());
-    let directory = PathBuf::from(status["disk"]["path"].as_str().ok_or_else(none)?);
-    let deadline = Instant::now() + MARK_TIMEOUT;
-    while Some(backup::decided(&directory)?) < status["confirmed"].as_u64() {
-        if deadline <= Instant::now() {
-            stderr::write("the member's disk is behind, so the backup lacks the latest messages");
-            break;
+    let directory = Path::new(status["disk"]["path"].as_str().ok_or_else(none)?);
+    let wanted = status["confirmed"].as_u64().unwrap_or_default();
+    let mut has_begun = false;
+    let mut stream = |write: &mut dyn FnMut(&[u8]) -> Result<(), Failure>| {
+        let answer = streams::receive(member, json!({ "do": "backup" }), ("copied", 0), |bytes| {
+            has_begun = true;
+            write(bytes)
+        });
+        Ok(answer?.reply()?["confirmed"].as_u64().unwrap_or_default())
+    };
+    let streamed = match file {
+        Some(path) => backup::create(path, |mut file: &File, _| {
+            stream(&mut |bytes| file.write_all(bytes).map_err(|error| BackupError::Write(path.into(), error).into()))
+        }),
+        None => stream(&mut streams::to_stdout),
+    };
+    let index = match streamed {
+        // The member is too old to stream, or its disk has no room for a copy. Its directory may be in reach from here.
+        Err(Failure::Ask(refused)) if refused.is_refusal() && !has_begun && is_of(directory, &status["id"]) => {
+            wait_for_mark(directory, wanted)?;
+            copy(directory, file, scratch)?
         }
-        thread::sleep(POLL);
+        other => other?,
+    };
+    if index < wanted {
+        stderr::write("the member's disk is behind, so the backup lacks the latest messages");
     }
-    Ok(directory)
+    Ok(index)
+}
+
+/// Returns true if a directory is that of a member. In a container, the member's path may name another one here.
+fn is_of(directory: &Path, member: &serde_json::Value) -> bool {
+    let identity = fs::read_to_string(directory.join("identity")).map(secure::Zeroizing::new);
+    identity.is_ok_and(|text| text.trim().parse::<secure::Identity>().is_ok_and(|own| *member == own.id().to_string()))
+}
+
+/// Backs up a directory without its member.
+fn copy(directory: &Path, file: Option<&Path>, scratch: &Path) -> Result<u64, Failure> {
+    let mut meter = Meter::new();
+    let progress = |done, total| meter.show_entries(done, total);
+    if let Some(path) = file {
+        return Ok(backup::write(directory, path, progress)?);
+    }
+    let Unnamed { file, confirmed } = by_way_of(scratch, directory, progress)?;
+    let (mut file, unreadable) = (BufReader::new(file), |error: io::Error| Failure::History(error.to_string()));
+    while let bytes @ [_, ..] = file.fill_buf().map_err(unreadable)? {
+        streams::to_stdout(bytes)?;
+        let length = bytes.len();
+        file.consume(length);
+    }
+    Ok(confirmed)
+}
+
+/// Makes Ctrl-C remove an unfinished backup, which has the whole history.
+fn remove_at_signal(scratch: PathBuf) -> Result<(), Failure> {
+    let mut signals = Signals::listen(true).map_err(|source| Failure::System { what: "listen for signals", source })?;
+    let wait = move || {
+        block_on(signals.next());
+        let _ = fs::remove_file(&scratch).or_else(|_| fs::remove_dir_all(&scratch));
+        process::exit(INTERRUPTED);
+    };
+    thread::Builder::new().spawn(wait).map(drop).map_err(Failure::no_thread)
 }

@@ -1,10 +1,12 @@
 //! `folkmoot export`. It holds one page of the history at a time, however long that is.
 
+mod attachments;
 mod render;
 
 use serde_json::json;
 use serde_json::value::RawValue;
 
+use self::attachments::Attachments;
 use self::render::Entry;
 use super::find::find;
 use super::pages::{Page, unreadable};
@@ -13,21 +15,29 @@ use crate::cli::process::exit::Failure;
 use crate::cli::settings::place::Target;
 use crate::cli::stdio::{stderr, stdout};
 
-pub(super) fn run(target: &Target, &Export { format, since, until }: &Export, json: bool) -> Result<(), Failure> {
+pub(super) fn run(
+    target: &Target,
+    &Export { format, since, until, ref files }: &Export,
+    json: bool,
+) -> Result<(), Failure> {
     if since.zip(until).is_some_and(|(since, until)| until <= since) {
         return Err(Failure::Arguments("--until is not after --since, so there is nothing to export".into()));
     }
     let format = format.unwrap_or(if json { Format::Jsonl } else { Format::Markdown });
+    let mut question = json!({ "do": "history" });
+    since.into_iter().for_each(|time| question["since_ms"] = json!(time.as_millis()));
     // All times have one form, in which they compare as text. Authors' clocks may differ, so each message is looked at.
     let [since, until] = [since, until].map(|time| time.map(|time| time.to_string()));
     let is_wanted =
         |at: &String| since.as_ref().is_none_or(|since| since <= at) && until.as_ref().is_none_or(|until| at < until);
     let mut member = find(target)?;
     let status = member.ask(&json!({ "do": "status" }))?.reply()?;
+    let mut attachments = files.as_deref().map(Attachments::create).transpose()?;
     let mut text = render::head(format, status["group"].as_str().unwrap_or_default());
     let mut next = Some(1);
     while let Some(from) = next {
-        let answer = member.ask(&json!({ "do": "history", "from": from }))?;
+        question["from"] = json!(from);
+        let answer = member.ask(&question)?;
         answer.reply()?;
         let page: Page<&RawValue> = serde_json::from_str(&answer.line).map_err(unreadable)?;
         if let Some(first) = page.first {
@@ -40,7 +50,9 @@ pub(super) fn run(target: &Target, &Export { format, since, until }: &Export, js
             let entry: Entry = serde_json::from_str(raw.get()).map_err(unreadable)?;
             next = entry.index.filter(|_| page.more).map(|index| index + 1);
             if is_wanted(&entry.sent_at) {
-                text += &render::entry(format, &entry, raw.get());
+                let file = attachments.as_mut().zip(entry.file.as_ref());
+                let link = file.map(|(attachments, file)| attachments.save(target, file)).transpose()?.flatten();
+                text += &render::entry(format, &entry, link.as_deref(), raw.get());
             }
         }
         if next.is_none() {
@@ -56,5 +68,5 @@ pub(super) fn run(target: &Target, &Export { format, since, until }: &Export, js
             return Err(unreadable("more messages await confirmation than fit one reply: try again with a quorum"));
         }
     }
-    Ok(())
+    attachments.map_or(Ok(()), Attachments::finish)
 }

@@ -1,26 +1,24 @@
 //! The connection of a command to a running member.
 
 use std::fs;
-use std::io::{self, BufRead as _, BufReader, Write as _};
-use std::path::Path;
+use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::connection::{ANSWER_TIMEOUT, Connection};
 use crate::Name;
 use crate::cli::process::exit::AskError;
 use crate::cli::settings::place::{self, Place, Target};
-use crate::platform::socket::{self, UnixStream};
-
-/// The longest wait for an answer. The member itself waits up to 5 s for other members.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(7);
+use crate::platform::socket;
 
 /// The longest wait for the name of a member. One that takes longer is stopped.
 const NAME_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A connection to a running member.
 #[derive(Debug)]
-pub(super) struct Member(BufReader<UnixStream>);
+pub(super) struct Member(BufReader<Connection>);
 
 /// The answer to a command.
 #[derive(Debug)]
@@ -31,7 +29,7 @@ pub(super) struct Answer {
     pub(super) fields: Value,
 }
 
-/// Connects to the member that a person means.
+/// Connects to the member that a person means: one of their own, or else that of a service.
 ///
 /// # Errors
 ///
@@ -40,7 +38,43 @@ pub(super) fn find(target: &Target) -> Result<Member, AskError> {
     if let Place::At(path) = &target.control {
         return Member::connect(path).map_err(|source| AskError::at(path.clone(), source));
     }
-    let mut found = running(&place::directory().ok_or(AskError::NoDirectory)?);
+    let own = place::directory().ok_or(AskError::NoDirectory);
+    match own.and_then(|directory| choose(entries(&directory), target)) {
+        Err(AskError::Nobody | AskError::NoDirectory)
+            if target.control == Place::Usual && Path::new(place::SERVICES).exists() =>
+        {
+            find_service(target)
+        }
+        found => found,
+    }
+}
+
+/// Connects to the member of a systemd unit, whose directory has the name of its group.
+fn find_service(target: &Target) -> Result<Member, AskError> {
+    let mut running = Vec::new();
+    for unit in entries(Path::new(place::SERVICES)) {
+        let (group, path) = (unit.file_name().unwrap_or_default().to_string_lossy().into_owned(), unit.join("control"));
+        match socket::connect(&path) {
+            _ if target.group.as_ref().is_some_and(|wanted| *wanted != group) => {}
+            Ok(_) => running.push((group, path)),
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => return Err(AskError::OfService(path)),
+            Err(_) => {}
+        }
+    }
+    running.sort();
+    let (groups, sockets): (Vec<_>, _) = running.into_iter().unzip();
+    match groups.len() {
+        0 => Err(AskError::NoService),
+        // Even one that hangs counts, or a command would go to another group.
+        2.. if target.member.is_none() => Err(AskError::Several(format!("the services of {}", groups.join(", ")))),
+        _ => choose(sockets, &Target { group: None, ..target.clone() }),
+    }
+}
+
+/// Connects to the one of these sockets that has the wanted member.
+fn choose(sockets: Vec<PathBuf>, target: &Target) -> Result<Member, AskError> {
+    let connect = |path: &PathBuf| Some((Member::connect(path).ok()?, None));
+    let mut found: Vec<(Member, Option<Who>)> = sockets.iter().filter_map(connect).collect();
     if found.len() > 1 || target.member.is_some() || target.group.is_some() {
         found.retain_mut(|(member, who)| member.who().is_ok_and(|named| target.means(who.insert(named))));
     }
@@ -59,10 +93,8 @@ pub(super) fn find(target: &Target) -> Result<Member, AskError> {
 /// The name of a member, and that of its group.
 type Who = (String, String);
 
-/// Returns the members with a socket in this directory, whose names are not known yet.
-fn running(directory: &Path) -> Vec<(Member, Option<Who>)> {
-    let files = fs::read_dir(directory).into_iter().flatten().flatten();
-    files.filter_map(|file| Some((Member::connect(&file.path()).ok()?, None))).collect()
+fn entries(directory: &Path) -> Vec<PathBuf> {
+    fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }
 
 impl Target {
@@ -74,9 +106,18 @@ impl Target {
 
 impl Member {
     fn connect(path: &Path) -> io::Result<Self> {
-        let stream = socket::connect(path)?;
-        stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
-        Ok(Self(BufReader::new(stream)))
+        Connection::open(path).map(BufReader::new).map(Self)
+    }
+
+    /// Prepares for a transfer, which may take any time but must not outlast a member that hangs.
+    ///
+    /// # Errors
+    ///
+    /// The member does not answer at all.
+    pub(super) fn for_transfer(mut self) -> Result<Self, AskError> {
+        self.ask(&json!({ "do": "leader" }))?.reply()?;
+        self.0.get_mut().watch()?;
+        Ok(self)
     }
 
     /// Asks for the names of the member and of its group.
@@ -125,8 +166,24 @@ impl Member {
     /// # Errors
     ///
     /// The member ends first.
-    pub(super) fn ask_at_length(&mut self, command: &Value, watch: impl Fn(&Value)) -> Result<Answer, AskError> {
-        self.0.get_mut().write_all(format!("{command}\n").as_bytes())?;
+    pub(super) fn ask_at_length(&mut self, command: &Value, watch: impl FnMut(&Value)) -> Result<Answer, AskError> {
+        self.write(format!("{command}\n").as_bytes())?;
+        self.next_answer(command, watch)
+    }
+
+    pub(super) fn write(&mut self, bytes: &[u8]) -> Result<(), AskError> {
+        Ok(self.0.get_mut().write_all(bytes)?)
+    }
+
+    /// Reads the bytes that follow a `chunk` line.
+    pub(super) fn bytes(&mut self, count: u64) -> Result<Vec<u8>, AskError> {
+        let mut bytes = Vec::new();
+        let read = self.0.by_ref().take(count).read_to_end(&mut bytes)?;
+        if read as u64 == count { Ok(bytes) } else { Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()) }
+    }
+
+    /// Waits for the next line with the `ref` of a command.
+    pub(super) fn next_answer(&mut self, command: &Value, mut watch: impl FnMut(&Value)) -> Result<Answer, AskError> {
         loop {
             let line = self.event()?.ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))?;
             let fields: Value = serde_json::from_str(&line).map_err(io::Error::from)?;
@@ -156,6 +213,11 @@ impl Member {
 }
 
 impl Answer {
+    /// Takes a line that this process has made in the member's place.
+    pub(super) fn of(line: String) -> Self {
+        Self { fields: serde_json::from_str(&line).unwrap_or_default(), line }
+    }
+
     /// Returns the fields of a reply.
     ///
     /// # Errors

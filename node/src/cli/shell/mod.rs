@@ -2,13 +2,18 @@
 
 mod ask;
 mod backup;
+pub(crate) mod check;
+mod connection;
 mod export;
-mod files;
+mod fetch;
 mod find;
+pub(crate) mod init;
 pub(crate) mod invite;
 pub(crate) mod once;
 mod pages;
 mod progress;
 pub(crate) mod secret;
+mod send;
+mod streams;
 
 pub(crate) use self::ask::ask;

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use futures::StreamExt as _;
 use futures::future::{OptionFuture, join, pending, select};
 use tracing::warn;
 
@@ -15,21 +16,27 @@ use crate::cli::admission::{joining, knock};
 use crate::cli::control::{self, Control};
 use crate::cli::discovery::Search;
 use crate::cli::logs::diagnostics;
+use crate::cli::notify;
 use crate::cli::process::exit::Failure;
 use crate::cli::session::Member;
 use crate::cli::settings::place::{self, Place};
 use crate::cli::settings::{Admission, USUAL_PORT, Wanted};
 use crate::cli::web::Page;
-use crate::platform::process::{hangups, report_ready};
+use crate::platform::process::{hangups, is_managed, report_ready};
 use crate::settings::extras::Listener;
 use crate::text::escape;
 use crate::{BuildError, Builder, Config, Events, Node, StartError, runtime};
 
+/// The answer to a service manager's SIGHUP. A file that is not usable gets a warning of its own.
+const RELOADING: &str = "reading the secret, the allow list and the certificate again; other settings need a restart";
+
 /// Starts a member with the secrets that it was given, and with its control socket and its page.
 pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
-    let Wanted { mut builder, admission, allow_file, control: place, page, checks, discovery } = wanted;
+    let Wanted { mut builder, admission, allow_file, control: place, page, checks, notify, discovery } = wanted;
     let runs_job = builder.extras.program.is_some();
     builder.extras.checks = checks::of(checks, &builder.config, &place)?;
+    let (subscriber, calls) = async_channel::bounded(1);
+    builder.extras.early_subscriber = notify.is_some().then_some(subscriber);
     let config = &mut builder.config;
     if config.insecure && config.has_secret() {
         warn!("--insecure does nothing beside a secret: leave it out");
@@ -53,6 +60,10 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
         join(on_page, control::explain_wait(socket.as_ref(), &place, &config, why)).await;
     });
     let (node, events) = report_start(started.await, &config).await?;
+    let callee = node.callee().await.map_err(|_| Failure::Fault)?;
+    if let Some(command) = notify {
+        notify::start(command, calls.try_recv().map_err(|_| Failure::Fault)?, &node, callee.clone())?;
+    }
     let file = match admission {
         Admission::Open => None,
         Admission::SecretFile(file) => Some(file),
@@ -60,6 +71,11 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     };
     if let Some(file) = file {
         runtime::spawn(follow(file, hangups, node.clone()));
+    }
+    if is_managed() {
+        let reloads = crate::platform::process::hangups();
+        let reloads = reloads.map_err(|source| Failure::System { what: "listen for signals", source })?;
+        runtime::spawn(reloads.for_each(|()| async { diagnostics::tell(RELOADING) }));
     }
     if let Some(file) = allow_file {
         runtime::spawn(follow_list(file, node.clone()));
@@ -75,7 +91,7 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     let socket = control.as_ref().map(|control| control.path().to_owned());
     report_ready(&escape(&format!("a member of the group {} at {}", node.group(), node.address())));
     runtime::spawn(watchdog::feed(Some(node.clone())));
-    Ok(Member { node, events, socket, services: Box::new((discovery, control)) })
+    Ok(Member { node, events, callee, socket, services: Box::new((discovery, control)) })
 }
 
 /// Starts a member. If it has to wait for the founding of its group, `explain` runs meanwhile with the latest reason.

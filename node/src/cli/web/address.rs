@@ -4,6 +4,7 @@ use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 
+use super::tls::Tls;
 use crate::Token;
 use crate::cli::display::links::Links;
 
@@ -18,7 +19,7 @@ pub(super) fn kept_tokens(data_dir: Option<&Path>) -> Option<(Token, Token)> {
 }
 
 /// Returns the links to a page. `advertised` is the host that others dial, if the owner named one.
-pub(super) fn links(owner: Token, page: SocketAddr, advertised: Option<&str>) -> Links {
+pub(super) fn links(owner: Token, page: SocketAddr, advertised: Option<&str>, tls: Option<&Tls>) -> Links {
     let host = |ip: IpAddr| match ip {
         IpAddr::V6(ip) => format!("[{ip}]"),
         IpAddr::V4(Ipv4Addr::LOCALHOST) => "localhost".into(),
@@ -33,8 +34,11 @@ pub(super) fn links(owner: Token, page: SocketAddr, advertised: Option<&str>) ->
         }
         ip => advertised.map_or_else(|| host(ip), Into::into),
     };
-    let port = page.port();
-    Links { owner: format!("http://{here}:{port}/#{owner}"), page: format!("http://{others}:{port}/") }
+    let url = |host| match tls {
+        Some(tls) => format!("https://{}:{}/", tls.certified(host), page.port()),
+        None => format!("http://{host}:{}/", page.port()),
+    };
+    Links { owner: format!("{}#{owner}", url(here)), page: url(others) }
 }
 
 /// Writes the links into the data directory, for a person without a terminal and for the next run.
@@ -54,7 +58,7 @@ mod tests {
     #[test]
     fn each_link_leads_where_its_readers_are() {
         let of = |page: &str, advertised| {
-            let links = links(OWNER, page.parse().unwrap(), advertised);
+            let links = links(OWNER, page.parse().unwrap(), advertised, None);
             let host = |link: &str| link.split_once(":80/#").unwrap().0.to_owned();
             [host(&links.owner), host(&links.for_guests(OWNER))]
         };
@@ -68,7 +72,7 @@ mod tests {
     fn a_member_with_a_directory_keeps_its_links() {
         let (folder, guests) = (tempfile::tempdir().unwrap(), Token([2; 16]));
         assert_eq!(kept_tokens(Some(folder.path())), None);
-        keep(&links(OWNER, "127.0.0.1:80".parse().unwrap(), None), guests, folder.path());
+        keep(&links(OWNER, "127.0.0.1:80".parse().unwrap(), None, None), guests, folder.path());
         assert_eq!(kept_tokens(Some(folder.path())), Some((OWNER, guests)));
     }
 }

@@ -18,7 +18,9 @@ use super::files::{File, PROBE};
 use super::guard::Refusal;
 use super::stream::EventStream;
 use super::tally::Share;
-use crate::Download;
+use crate::cli::command::CommandError;
+use crate::cli::command::json::{Wishes, error};
+use crate::{Download, FileError};
 
 /// A browser takes code and styles from this member alone, and shows the page in no other.
 const POLICY: HeaderValue = HeaderValue::from_static(
@@ -40,7 +42,8 @@ pub(super) enum Content {
         _unread: Option<Share>,
     },
     Events(EventStream),
-    File(Download),
+    /// A file or a part of one, and the length of that.
+    File(Download, u64),
     /// Content that ends as soon as its reader is revoked.
     Restricted(Box<Self>, Box<Pass>),
 }
@@ -54,7 +57,7 @@ impl Body for Content {
             Self::Whole { text, .. } => Pin::new(text).poll_frame(cx),
             Self::Events(events) => Pin::new(events).poll_frame(cx),
             // After an error the content is shorter than announced, and hyper breaks the connection.
-            Self::File(file) => file.poll_next_unpin(cx).map(|chunk| Some(Ok(Frame::data(chunk?.ok()?)))),
+            Self::File(file, _) => file.poll_next_unpin(cx).map(|chunk| Some(Ok(Frame::data(chunk?.ok()?)))),
             Self::Restricted(content, pass) if pass.is_valid() => Pin::new(&mut **content).poll_frame(cx),
             Self::Restricted(..) => Poll::Ready(None),
         }
@@ -68,7 +71,7 @@ impl Body for Content {
         match self {
             Self::Whole { text, .. } => text.size_hint(),
             Self::Events(_) => SizeHint::default(),
-            Self::File(file) => SizeHint::with_exact(file.size()),
+            Self::File(_, length) => SizeHint::with_exact(*length),
             Self::Restricted(content, _) => content.size_hint(),
         }
     }
@@ -105,9 +108,15 @@ pub(super) fn events(events: EventStream) -> Response<Content> {
     answer
 }
 
-/// Returns a file that somebody sent, in a form that no browser renders.
-pub(super) fn download(file: Download) -> Response<Content> {
-    let mut answer = new(StatusCode::OK, "application/octet-stream", Content::File(file));
+/// Returns the `error` line about a file.
+pub(super) fn failure(failed: FileError) -> String {
+    let failed = CommandError::from(failed);
+    error(&Wishes::default(), failed.code(), &failed)
+}
+
+/// Returns so many bytes of a file that somebody sent, in a form that no browser renders.
+pub(super) fn download(file: Download, length: u64) -> Response<Content> {
+    let mut answer = new(StatusCode::OK, "application/octet-stream", Content::File(file, length));
     answer.headers_mut().insert(CONTENT_DISPOSITION, HeaderValue::from_static("attachment"));
     answer.headers_mut().insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static("default-src 'none'; sandbox"));
     answer

@@ -26,7 +26,7 @@ use crate::cli::command::json::{Object, Request, Wishes, answer, error, outcome}
 use crate::cli::command::paging::MAX_BEFORE_PAGE_BYTES;
 use crate::cli::command::text::format;
 use crate::cli::command::typed::Typed;
-use crate::cli::command::{self, Command, CommandError, Outcome, Permission, Reply, plain};
+use crate::cli::command::{self, Command, CommandError, Outcome, Permission, Reply, plain, reports};
 use crate::cli::display::links::links;
 use crate::transfer::exchange::Asked;
 use crate::{Attachment, Guest, MessageId, MessageKey, Name, NameRefusal, Node, Person, Token, UserRefusal};
@@ -126,6 +126,11 @@ impl Commands {
         pass.is_leaving.set(matches!(parsed, Ok(Command::Leave)));
         let done = match (parsed, caller) {
             (Ok(command), Caller::Guest(guest)) if command.permission() == Permission::Personal && from.is_some() => {
+                if !matches!(command, Command::Waiting | Command::Leave)
+                    && let Ok(seat) = self.seats.visit(guest.person, from)
+                {
+                    seat.pace().await;
+                }
                 match self.forward(guest, &Forwarded::Command(line.into())).await {
                     Some(Some(answer)) => return answer,
                     Some(None) if !command.is_repeatable() => Err(CommandError::Unanswered),
@@ -198,13 +203,7 @@ impl Commands {
                 invalid("on the page, drop or paste a file to send it, and click one to save it")
             }
             (Caller::Guest(_), Command::Status) => {
-                let (group, status) = (self.node.group().to_owned(), self.latest.status().await?);
-                Ok(Reply::Status {
-                    group,
-                    status: Box::new(status.as_ref().clone()),
-                    work: self.node.work().await?.into(),
-                    details: None,
-                })
+                reports::status(&self.node, self.latest.status().await?.as_ref().clone(), None).await
             }
             // Passes are checked against this view of the guests. The driver may already know the URL that replaces it.
             (Caller::Guest(_), Command::Web) => {

@@ -7,7 +7,9 @@ use std::time::{Duration, Instant};
 
 use futures::{AsyncRead as _, AsyncWrite as _};
 use hyper::rt::{Read, ReadBufCursor, Sleep, Timer, Write};
-use transport::{PlainStream, runtime};
+use transport::runtime;
+
+use super::tls::Duplex;
 
 /// The most bytes of one read. Only an upload needs that many.
 const READ: usize = 16 * 1024;
@@ -20,7 +22,7 @@ const HALF_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A connection that ends when its client stops reading.
 pub(super) struct Connection {
-    stream: PlainStream,
+    stream: Box<dyn Duplex>,
     /// The deadline of a write that waits.
     stalled: Option<Pin<Box<dyn Sleep>>>,
     /// True from the first byte of a request to the first byte of its answer.
@@ -30,8 +32,17 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    pub(super) fn new(stream: PlainStream) -> Self {
+    pub(super) fn new(stream: Box<dyn Duplex>) -> Self {
         Self { stream, stalled: None, is_unanswered: false, half_closed: None }
+    }
+
+    /// Passes on the outcome of sending, or fails once that has waited for too long.
+    fn unless_stalled<T>(&mut self, cx: &mut Context<'_>, outcome: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+        if outcome.is_pending() {
+            ready!(self.stalled.get_or_insert_with(|| Clock.sleep(WRITE_TIMEOUT)).as_mut().poll(cx));
+            return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
+        }
+        outcome
     }
 }
 
@@ -39,7 +50,11 @@ impl Read for Connection {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, mut into: ReadBufCursor<'_>) -> Poll<io::Result<()>> {
         let mut buffer = [0; READ];
         let most = into.remaining().min(READ);
-        let read = ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer[..most]))?;
+        let read = match ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer[..most])) {
+            // Many clients end TLS without a word. HTTP itself notices a request that is cut short.
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => 0,
+            read => read?,
+        };
         // At the end of input hyper drops the request. Its `half_close` option would leave abandoned streams open.
         if read == 0 && self.is_unanswered {
             ready!(self.half_closed.get_or_insert_with(|| Clock.sleep(HALF_CLOSE_TIMEOUT)).as_mut().poll(cx));
@@ -59,17 +74,20 @@ impl Write for Connection {
             }
             return Poll::Ready(written);
         }
-        let stalled = self.stalled.get_or_insert_with(|| Clock.sleep(WRITE_TIMEOUT));
-        ready!(stalled.as_mut().poll(cx));
-        Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
+        self.unless_stalled(cx, Poll::Pending)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(cx)
+        let flushed = Pin::new(&mut self.stream).poll_flush(cx);
+        if flushed.is_ready() {
+            self.stalled = None;
+        }
+        self.unless_stalled(cx, flushed)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_close(cx)
+        let closed = Pin::new(&mut self.stream).poll_close(cx);
+        self.unless_stalled(cx, closed)
     }
 }
 

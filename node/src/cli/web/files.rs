@@ -28,8 +28,10 @@ macro_rules! files {
 }
 
 static FILES: &[File] = &files!(
-    "api" "complete" "compose" "connection" "dom" "events" "files" "group" "log" "message" "notify" "outbox" "page"
-    "picture" "probe" "proposals" "search" "session" "text" "whispers"
+    "alerts" "api" "attachment" "attention" "calls" "clock" "complete" "compose" "connection" "dom" "emphasis" "events"
+    "files" "group" "hits" "log" "markup" "message" "notifications" "notifier" "outbox" "page" "photo" "picture"
+    "presence" "probe" "proposals" "reading" "search" "session" "sound" "syntax" "text" "ticker" "topic" "unread"
+    "whispers"
 );
 
 /// Returns the file at a path.

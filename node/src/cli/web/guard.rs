@@ -11,6 +11,7 @@ use hyper::http::request::Parts;
 use hyper::http::uri::Authority;
 use hyper::{Method, StatusCode};
 
+use super::tls::Tls;
 use crate::Token;
 use crate::cli::settings::public_url::PublicUrl;
 
@@ -23,12 +24,14 @@ pub(super) struct Refusal(pub(super) StatusCode, pub(super) &'static str);
 pub(super) struct Guard {
     names: Vec<String>,
     public: Option<PublicUrl>,
+    /// Its certificate names further hosts.
+    tls: Option<Tls>,
 }
 
 impl Guard {
-    pub(super) fn new(mut names: Vec<String>, public: Option<PublicUrl>) -> Self {
+    pub(super) fn new(mut names: Vec<String>, public: Option<PublicUrl>, tls: Option<Tls>) -> Self {
         names.extend(public.iter().map(|url| url.host.clone()));
-        Self { names, public }
+        Self { names, public, tls }
     }
 
     /// Returns a path without the prefix of the public URL, which a proxy may or may not have removed.
@@ -55,7 +58,20 @@ impl Guard {
     /// Checks that a request means this member, and comes from its own page or from a program. `local` is the address
     /// to which the client connected.
     pub(super) fn check(&self, request: &Parts, local: IpAddr) -> Result<(), Refusal> {
-        let host = self.check_host(request, local)?;
+        self.check_host(request, local)?;
+        self.check_origin(request)?;
+        if request.method == Method::POST && !declares_json(&request.headers) {
+            return Err(Refusal(
+                StatusCode::UNSUPPORTED_MEDIA_TYPE,
+                "send JSON, with the content type application/json",
+            ));
+        }
+        Ok(())
+    }
+
+    /// Checks only that a request comes from a page of the host that it names, or from a program.
+    pub(super) fn check_origin(&self, request: &Parts) -> Result<(), Refusal> {
+        let host = only(&request.headers, HOST).unwrap_or_default();
         // A proxy may encrypt the page.
         let is_ours = |origin: &str| {
             let own = origin.strip_prefix("http://").or_else(|| origin.strip_prefix("https://"));
@@ -65,21 +81,13 @@ impl Guard {
         if request.headers.contains_key(ORIGIN) && !only(&request.headers, ORIGIN).is_some_and(is_ours) {
             return Err(Refusal(StatusCode::FORBIDDEN, "pages of other origins may ask for nothing here"));
         }
-        let json =
-            |given: &str| given.split(';').next().unwrap_or(given).trim().eq_ignore_ascii_case("application/json");
-        if request.method == Method::POST && !only(&request.headers, CONTENT_TYPE).is_some_and(json) {
-            return Err(Refusal(
-                StatusCode::UNSUPPORTED_MEDIA_TYPE,
-                "send JSON, with the content type application/json",
-            ));
-        }
         Ok(())
     }
 
-    /// Checks only that a request means this member, and returns the name by which it does.
-    pub(super) fn check_host<'a>(&self, request: &'a Parts, local: IpAddr) -> Result<&'a str, Refusal> {
+    /// Checks only that a request means this member.
+    pub(super) fn check_host(&self, request: &Parts, local: IpAddr) -> Result<(), Refusal> {
         let host = only(&request.headers, HOST).filter(|_| request.uri.authority().is_none());
-        host.filter(|host| self.is_ours(host, local)).ok_or(Refusal(
+        host.is_some_and(|host| self.is_ours(host, local)).then_some(()).ok_or(Refusal(
             StatusCode::MISDIRECTED_REQUEST,
             "this member has another name: open the page by its link, or give the member a --web-url",
         ))
@@ -95,9 +103,19 @@ impl Guard {
             // No name resolves to what is an address already. And a client that connected to it means it.
             Ok(address) if address.is_loopback() || address.to_canonical() == local.to_canonical() => true,
             // Others may call this machine by an address that it does not have itself.
-            _ => host == "localhost" || self.names.contains(&host),
+            _ => {
+                host == "localhost"
+                    || self.names.contains(&host)
+                    || self.tls.as_ref().is_some_and(|tls| tls.covers(&host))
+            }
         }
     }
+}
+
+/// Returns true if a request says that its body is JSON.
+pub(super) fn declares_json(headers: &HeaderMap<HeaderValue>) -> bool {
+    let kind = only(headers, CONTENT_TYPE).and_then(|given| given.split(';').next());
+    kind.is_some_and(|kind| kind.trim().eq_ignore_ascii_case("application/json"))
 }
 
 /// Returns the token of a request.
@@ -121,7 +139,7 @@ mod tests {
     const LOCAL: &str = "192.168.1.5";
 
     fn verdict(request: hyper::http::request::Builder) -> u16 {
-        let guard = Guard::new(vec!["alice.lan".into(), "203.0.113.7".into()], None);
+        let guard = Guard::new(vec!["alice.lan".into(), "203.0.113.7".into()], None, None);
         let (parts, ()) = request.body(()).unwrap().into_parts();
         guard.check(&parts, LOCAL.parse().unwrap()).map_or_else(|refusal| refusal.0.as_u16(), |()| 200)
     }
@@ -196,7 +214,7 @@ mod tests {
 
     #[test]
     fn behind_a_public_url_an_unmarked_http_1_0_request_is_forwarded() {
-        let guard = Guard::new(Vec::new(), "https://ops.example".parse().ok());
+        let guard = Guard::new(Vec::new(), "https://ops.example".parse().ok(), None);
         let request = |version| http::Request::builder().version(version).body(()).unwrap().into_parts().0;
         assert!(guard.is_forwarded(&request(http::Version::HTTP_10)));
         assert!(!guard.is_forwarded(&request(http::Version::HTTP_11)));

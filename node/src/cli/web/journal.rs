@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::task::Waker;
 
-use crate::{MessageId, Person, PrivateLine};
+use crate::{MessageId, Node, Person, PrivateLine};
 
 /// The most bytes of events that wait for slow or broken streams. A stream that is further behind begins anew.
 const MAX_BYTES: usize = 4 * 1024 * 1024;
@@ -13,6 +13,9 @@ const OVERHEAD: usize = 64;
 
 /// The size of one part of a stream, in bytes: more follows once that is written.
 const PART: usize = 16 * 1024;
+
+/// The most private messages to the owner whose receipts are awaited. The member keeps fewer than these unseen.
+const MAX_OWNER_RECEIPTS: usize = 4096;
 
 /// The beginning of the event for a private line.
 const PRIVATE: &str = r#"{"event":"private","#;
@@ -36,6 +39,15 @@ struct Entry {
     line: String,
 }
 
+/// What to do once a reader has a private message.
+#[derive(Debug)]
+pub(super) enum Receipt {
+    /// Tell its sender.
+    Guest(PrivateLine),
+    /// Tell the member, which may be keeping it.
+    Owner(Node, MessageId),
+}
+
 /// The events, and the streams that wait for more.
 #[derive(Debug, Default)]
 pub(super) struct Journal {
@@ -46,7 +58,7 @@ pub(super) struct Journal {
     entries: VecDeque<Entry>,
     bytes: usize,
     /// The private messages that their readers have not acknowledged, by the numbers of their events.
-    unseen: BTreeMap<(Reader, u64), PrivateLine>,
+    unseen: BTreeMap<(Reader, u64), Receipt>,
     /// The owner's private messages from before `first`, and their bytes. Their senders were told that they are delivered, so
     /// public chat must not push them out.
     owners: (VecDeque<String>, usize),
@@ -102,21 +114,33 @@ impl Journal {
     }
 
     /// Holds back the acknowledgement of the private message in the last event until its reader has it.
-    pub(super) fn await_receipt(&mut self, reader: Reader, line: PrivateLine) {
-        self.unseen.insert((reader, self.end() - 1), line);
+    pub(super) fn await_receipt(&mut self, reader: Reader, receipt: Receipt) {
+        self.unseen.insert((reader, self.end() - 1), receipt);
+        if reader == Reader::Owner && self.unseen.len() > MAX_OWNER_RECEIPTS {
+            // The owner's sort first.
+            self.unseen.pop_first();
+        }
     }
 
     /// Acknowledges a reader's private messages before the event `next`.
     pub(super) fn acknowledge(&mut self, reader: Reader, next: u64) {
         while let Some((&key, _)) = self.unseen.range((reader, 0)..(reader, next)).next() {
-            self.unseen.remove(&key).into_iter().for_each(PrivateLine::accept);
+            match self.unseen.remove(&key) {
+                Some(Receipt::Guest(line)) => line.accept(),
+                Some(Receipt::Owner(node, id)) => node.mark_seen(id),
+                None => {}
+            }
         }
     }
 
     /// Acknowledges a reader's private messages up to this one.
     pub(super) fn acknowledge_message(&mut self, reader: Reader, id: MessageId) {
         let mut own = self.unseen.range((reader, 0)..(reader, self.end()));
-        if let Some((&(_, number), _)) = own.rfind(|(_, line)| line.private().id == id) {
+        let is_it = |receipt: &Receipt| match receipt {
+            Receipt::Guest(line) => line.private().id == id,
+            Receipt::Owner(_, other) => *other == id,
+        };
+        if let Some((&(_, number), _)) = own.rfind(|(_, receipt)| is_it(receipt)) {
             self.acknowledge(reader, number + 1);
         }
     }

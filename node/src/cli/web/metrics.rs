@@ -15,7 +15,10 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use super::process;
-use crate::{Event, Link, Member, MessageId, Name, Node, PeerId, Status, Syncs, Traffic, WorkState, WorkStatus};
+use crate::status::capacity;
+use crate::{
+    Capacity, Event, Link, Member, MessageId, Name, Node, PeerId, Status, Syncs, Traffic, WorkState, WorkStatus,
+};
 
 /// The most of this member's lines whose confirmation is timed at once. One more takes the place of the oldest: that may
 /// have been confirmed in an event that came too fast, or in a snapshot.
@@ -68,6 +71,7 @@ pub(super) struct Scrape<'a> {
     pub(super) status: &'a Status,
     pub(super) members: &'a [Member],
     pub(super) work: &'a WorkStatus,
+    pub(super) usage: &'a [(Capacity, f64)],
     pub(super) is_ready: bool,
     pub(super) streams: usize,
     /// True if the caller may know names. Otherwise ids take their place.
@@ -193,6 +197,9 @@ impl Scrape<'_> {
         let info =
             vec![("version", env!("CARGO_PKG_VERSION").to_owned()), ("member", member), ("id", status.id.to_string())];
         several(registry, "info", "This member", [(info, 1.0)]);
+        let usage =
+            self.usage.iter().map(|(limit, used)| (vec![("limit", capacity::describe(*limit).0.to_owned())], *used));
+        several(registry, "limit_used_ratio", "The used part of each limit that does not free itself", usage);
         let of_kind = |via: &str| members.iter().filter(|member| member.via.as_str() == via).count() as f64;
         let kinds = ["peer", "gateway"].map(|via| (vec![("via", via.to_owned())], of_kind(via)));
         several(registry, "members", "Members in reach, by the way in which they take part", kinds);

@@ -4,7 +4,8 @@
 //! links do not wait for them. All tasks of the page share its thread, and none of them needs a lock.
 //!
 //! `GET /` returns the page and `GET /events` a stream of what happens, in the lines of [`json`](crate::cli::json).
-//! `POST /do` takes the commands of [`command`](crate::cli::command). `docs/guide/web.md` describes them for authors of
+//! `POST /do` takes the commands of [`command`](crate::cli::command), and [`hooks`] take alerts.
+//! `docs/guide/web.md` describes them for authors of
 //! clients, and [`guard`] explains who may ask.
 
 mod address;
@@ -13,9 +14,11 @@ mod callers;
 mod commands;
 mod connection;
 mod doors;
+mod downloads;
 mod files;
 mod guard;
 mod health;
+mod hooks;
 mod journal;
 mod latest;
 mod metrics;
@@ -26,7 +29,8 @@ mod server;
 mod serving;
 mod stream;
 mod tally;
-mod transfers;
+mod tls;
+mod uploads;
 mod waiting;
 
 use std::thread;
@@ -34,14 +38,18 @@ use std::thread;
 use futures::executor::LocalPool;
 use transport::PlainListener;
 
+use self::tls::Tls;
+pub(crate) use self::tls::check_certificate;
 use crate::cli::display::links::set_links;
 use crate::cli::process::exit::Failure;
 use crate::cli::settings::PageSettings;
+use crate::cli::settings::public_url::PublicUrl;
 use crate::{Node, Token};
 
 /// The socket of a page whose member may not have started yet.
 pub(crate) struct Page {
     listener: PlainListener,
+    tls: Option<Tls>,
     settings: PageSettings,
 }
 
@@ -50,20 +58,21 @@ impl Page {
     ///
     /// # Errors
     ///
-    /// The operating system refuses the address.
+    /// The certificate is not usable, or the operating system refuses the address.
     pub(crate) fn listen(settings: PageSettings) -> Result<Self, Failure> {
+        let tls = settings.tls.clone().map(Tls::open).transpose().map_err(Failure::Arguments)?;
         let listener = PlainListener::bind(settings.address).map_err(Failure::Page)?;
-        Ok(Self { listener, settings })
+        Ok(Self { listener, tls, settings })
     }
 
     /// Answers probes for a member that has not started yet, until this is dropped.
     pub(crate) async fn explain_wait(&self, why: impl Fn() -> String) {
-        waiting::serve(&self.listener, &self.guard(), why).await;
+        waiting::serve(&self.listener, self.tls.as_ref(), &self.guard(), why).await;
     }
 
     fn guard(&self) -> guard::Guard {
         let PageSettings { advertised, url, .. } = &self.settings;
-        guard::Guard::new(advertised.iter().map(|host| host.to_lowercase()).collect(), url.clone())
+        guard::Guard::new(advertised.iter().map(|host| host.to_lowercase()).collect(), url.clone(), self.tls.clone())
     }
 
     /// Serves the page of a member until it leaves.
@@ -76,9 +85,15 @@ impl Page {
         let PageSettings { advertised, url, data_dir, .. } = self.settings;
         let (kept, lobby) = (address::kept_tokens(data_dir.as_deref()), node.lobby());
         let owner = kept.map_or_else(|| Token(rand::random()), |(owner, _)| owner);
-        let mut links = address::links(owner, self.listener.local(), advertised.as_deref());
+        let mut links = address::links(owner, self.listener.local(), advertised.as_deref(), self.tls.as_ref());
         if let Some(url) = &url {
             links.page = format!("{}{}/", url.origin, url.prefix);
+        }
+        let host = links.page.parse().map(|page: PublicUrl| page.host).unwrap_or_default();
+        if url.is_none() && self.tls.as_ref().is_some_and(|tls| !tls.covers(&host)) {
+            tracing::warn!(
+                "the certificate is not valid for {host}, so browsers and senders will refuse this page's URLs: give --web-url a name that it covers"
+            );
         }
         // After an error the member has left already, which its session reports.
         if let Some((_, guests)) = kept {
@@ -89,7 +104,7 @@ impl Page {
             address::keep(&links, guests, data_dir);
         }
         set_links(links);
-        let (node, listener) = (node.clone(), self.listener);
+        let (node, listener) = (node.clone(), (self.listener, self.tls));
         let serve = move || {
             let mut pool = LocalPool::new();
             let spawner = pool.spawner();

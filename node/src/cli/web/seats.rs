@@ -14,9 +14,10 @@ use futures::StreamExt as _;
 use futures::executor::LocalSpawner;
 use futures::lock::Mutex;
 use futures::task::LocalSpawnExt as _;
+use secure::TokenBucket;
 use transport::{OtherEnd, runtime};
 
-use super::journal::{Journal, Reader};
+use super::journal::{Journal, Reader, Receipt};
 use crate::cli::command::CommandError;
 use crate::cli::command::json::{EventLines, Object, line};
 use crate::clients::budget::Budget;
@@ -34,6 +35,12 @@ const HANDOVER_TIMEOUT: Duration = Duration::from_secs(4);
 /// The least cost of a request, in bytes.
 const REQUEST_COST: usize = 1024;
 
+/// The messages, files and other acts that a guest may send each second in the long run. More wait for their turn.
+const ACTS_A_SECOND: u32 = 20;
+
+/// The number that a guest may send at once after a pause.
+const ACTS_AT_ONCE: u32 = 1000;
+
 /// A guest who has used this page lately.
 #[derive(Debug)]
 pub(super) struct Seat {
@@ -49,6 +56,9 @@ pub(super) struct Seat {
     /// The time since which there is none, and no request.
     absent_since: Cell<Instant>,
     budget: RefCell<Budget>,
+    acts: RefCell<TokenBucket>,
+    /// Held during an upload, so that one guest leaves the other turns to the others.
+    pub(super) uploading: Mutex<()>,
 }
 
 /// All guests at this page.
@@ -81,9 +91,10 @@ impl Seats {
             return Ok(seat.clone());
         }
         self.check_room()?;
-        let (user, joining, streams) = Default::default();
+        let (user, joining, streams, uploading) = Default::default();
         let (absent_since, budget) = (now.into(), Budget::new(now).into());
-        let seat = Rc::new(Seat { person, from, user, joining, streams, absent_since, budget });
+        let acts = TokenBucket::new(ACTS_A_SECOND, ACTS_AT_ONCE, now).into();
+        let seat = Rc::new(Seat { person, from, user, joining, streams, absent_since, budget, acts, uploading });
         self.seats.borrow_mut().insert(person, seat.clone());
         Ok(seat)
     }
@@ -124,6 +135,19 @@ impl Seats {
         self.reviews.replace(async_channel::bounded(1));
     }
 
+    /// Gives a guest their name back after their visit at another member has ended, which may have held it.
+    pub(super) fn reclaim_name(&self, person: Person) {
+        let user = self.seats.borrow().get(&person).and_then(|seat| seat.user());
+        let name = self.node.lobby().guests().get(person).map(|guest| guest.name.clone());
+        let Some((user, name)) = user.zip(name) else { return };
+        let _ = self.spawner.spawn_local(async move {
+            let present = user.members().await.unwrap_or_default();
+            if present.iter().any(|member| member.id == user.id() && member.name != name) {
+                let _ = user.rename(name).await;
+            }
+        });
+    }
+
     /// Returns a channel that closes at the next [review](Self::review).
     pub(super) fn next_review(&self) -> Receiver<()> {
         self.reviews.borrow().1.clone()
@@ -153,10 +177,11 @@ impl Seats {
         }
     }
 
-    /// Returns true if somebody other than `person` has a name.
+    /// Returns true if somebody other than `person` has a name, or a member may return to it.
     pub(super) async fn is_taken(&self, name: &Name, person: Option<Person>) -> bool {
         let (key, present) = (name.key(), self.node.present().await.unwrap_or_default());
         present.iter().any(|member| member.name.key() == key && Some(Person::of(member.id)) != person)
+            || self.node.lobby().absent_owner(name.clone()).await.is_some()
     }
 }
 
@@ -170,6 +195,16 @@ impl Seat {
         let now = Instant::now();
         self.budget.borrow_mut().spend(bytes.max(REQUEST_COST), now);
         let ready_at = self.budget.borrow().next_read(now);
+        if ready_at > now {
+            runtime::sleep_until(ready_at).await;
+        }
+    }
+
+    /// Waits for the guest's turn to do something that others see.
+    pub(super) async fn pace(&self) {
+        let now = Instant::now();
+        self.acts.borrow_mut().spend(1, now);
+        let ready_at = self.acts.borrow().ready_at(now);
         if ready_at > now {
             runtime::sleep_until(ready_at).await;
         }
@@ -204,7 +239,7 @@ async fn deliver(mut lines: PrivateLines, journal: Rc<RefCell<Journal>>, to: Rea
         let mut journal = journal.borrow_mut();
         let shown = EventLines::default().of(&Event::Private(line.private().clone()));
         shown.for_each(|shown| journal.push(Some(to), shown));
-        journal.await_receipt(to, line);
+        journal.await_receipt(to, Receipt::Guest(line));
         journal.wake();
     }
 }

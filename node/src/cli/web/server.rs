@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use futures::future::try_join3;
+use futures::future::try_join4;
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
 use hyper::header::{HeaderMap, IF_NONE_MATCH};
@@ -19,18 +19,18 @@ use super::callers::{Caller, Pass};
 use super::commands::Commands;
 use super::guard::{self, Guard, Refusal};
 use super::health::{Question, facts};
-use super::journal::{Journal, Reader};
+use super::journal::{Journal, Reader, Receipt};
 use super::latest::Latest;
 use super::metrics::{Metrics, Scrape};
 use super::news::News;
 use super::seats::Presence;
 use super::stream::{EventStream, Opening};
 use super::tally::Tally;
-use super::{files, transfers};
+use super::{downloads, files, hooks, uploads};
 use crate::cli::command::CommandError;
-use crate::cli::command::json::{Object, Ways, line, ready};
+use crate::cli::command::json::{self, Object, Ways, line, ready};
 use crate::cli::command::paging::MAX_PAGE_BYTES;
-use crate::{Ended, Node, Person, Status, Token, Update};
+use crate::{Ended, Event, Node, Person, Status, Token, Update};
 
 /// The longest command, in bytes: as on stdin.
 const MAX_BODY_BYTES: usize = 1024 * 1024;
@@ -45,7 +45,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 const MAX_OPENING_BYTES: usize = 64 << 20;
 
 /// The questions whose replies begin a stream, so that a page shows everything at once.
-const OPENING: [&str; 5] = [
+const OPENING: [&str; 6] = [
+    r#"{"do":"topic","ref":"topic"}"#,
     r#"{"do":"waiting","ref":"waiting"}"#,
     r#"{"do":"history","last":100,"ref":"history"}"#,
     r#"{"do":"proposals","ref":"proposals"}"#,
@@ -99,6 +100,8 @@ pub(super) struct Server {
     /// The bytes of their beginnings that users have not taken yet.
     pub(super) openings: Tally,
     pub(super) uploads: Tally,
+    /// The bytes of the alerts that are being read.
+    pub(super) alerts: Tally,
 }
 
 impl Server {
@@ -128,10 +131,17 @@ impl Server {
             None if path == "/metrics" && is_read => return self.measure(names).await,
             None => {}
         }
+        // Monitoring systems call this member by any name too, and label their bodies at will.
+        if let Some(token) = path.strip_prefix("/hooks/") {
+            return match self.guard.check_origin(&head) {
+                Ok(()) => Box::pin(hooks::answer(&self.node, &self.alerts, token, &head, body)).await,
+                Err(refusal) => answer::refusal(refusal),
+            };
+        }
         // Only the pages of this group know a member's id, so no other origin learns anything here.
         let asked_for = path.strip_prefix("/alive/").and_then(|id| id.parse().ok());
         if asked_for.is_some_and(|id| self.news.borrow().serves_page(id)) && is_read {
-            return self.guard.check_host(&head, ends.local.ip()).map_or_else(answer::refusal, |_| answer::alive());
+            return self.guard.check_host(&head, ends.local.ip()).map_or_else(answer::refusal, |()| answer::alive());
         }
         if let Err(refusal) = checked {
             return answer::refusal(refusal);
@@ -142,7 +152,7 @@ impl Server {
             ("/events", _) if head.method != Method::GET => answer::other_method("GET"),
             ("/do", _) if head.method != Method::POST => answer::other_method("POST"),
             ("/files", _) if head.method != Method::PUT => answer::other_method("PUT"),
-            _ if path.starts_with("/files/") && head.method != Method::GET => answer::other_method("GET"),
+            _ if path.starts_with("/files/") && !is_read => answer::other_method("GET, HEAD"),
             _ if ["/events", "/do", "/files"].contains(&path) || path.starts_with("/files/") => {
                 self.restricted(pass, &head, body, ends).await.unwrap_or_else(answer::refusal)
             }
@@ -170,9 +180,9 @@ impl Server {
             self.charge(&pass.caller, 0, ends).await?;
             if path == "/files" {
                 let query = head.uri.query().unwrap_or_default();
-                return transfers::upload((&self.commands, &self.uploads), (&pass, ends.remote), query, body).await;
+                return uploads::answer((&self.commands, &self.uploads), (&pass, ends.remote), query, body).await;
             }
-            transfers::download(&self.node, path.trim_start_matches("/files/")).await
+            downloads::answer(&self.node, path.trim_start_matches("/files/"), head).await
         };
         let answer = pass.authorize(&self.commands.seats, Box::pin(work)).await.ok_or(NO_TOKEN)??;
         Ok(answer.map(|content| Content::Restricted(content.into(), pass.into())))
@@ -187,6 +197,9 @@ impl Server {
             journal.retract(*id);
         }
         lines.into_iter().for_each(|line| journal.push(only, line));
+        if let Update::Event(Event::Private(private)) = update {
+            journal.await_receipt(Reader::Owner, Receipt::Owner(self.node.clone(), private.id));
+        }
     }
 
     async fn health(&self, question: Question, names: impl Fn() -> bool) -> Response<Content> {
@@ -202,14 +215,15 @@ impl Server {
 
     async fn measure(&self, names: impl Fn() -> bool) -> Response<Content> {
         let Some(status) = self.status().await else { return answer::refusal(GONE) };
-        let asked = try_join3(self.node.present(), self.node.work(), self.node.unready()).await;
-        let Ok((members, work, unready)) = asked else { return answer::refusal(GONE) };
+        let asked = try_join4(self.node.present(), self.node.work(), self.node.unready(), self.node.usage()).await;
+        let Ok((members, work, unready, usage)) = asked else { return answer::refusal(GONE) };
         let (streams, names) = (self.streams.sum(), names());
         let scrape = Scrape {
             node: &self.node,
             status: &status,
             members: &members,
             work: &work,
+            usage: &usage,
             is_ready: unready.is_none(),
             streams,
             names,
@@ -279,7 +293,9 @@ impl Server {
         self.charge(&pass.caller, command.len(), ends).await?;
         let line = self.commands.act(pass, Some(ends.remote), &command).await;
         let unread = matches!(pass.caller, Caller::Guest(_)).then(|| self.commands.unread.add(line.len()));
-        Ok(answer::json(StatusCode::OK, line, unread))
+        // A monitor that posts its own JSON here must not hear of a success. A command's error is in its reply.
+        let status = if json::Request::names_command(&command) { StatusCode::OK } else { StatusCode::BAD_REQUEST };
+        Ok(answer::json(status, line, unread))
     }
 
     /// Lets a guest wait who asks too much.

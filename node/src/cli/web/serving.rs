@@ -15,6 +15,7 @@ use hyper::service::service_fn;
 use transport::{PlainListener, PlainStream, next_connection, runtime};
 
 use super::address;
+use super::callers::Caller;
 use super::commands::Commands;
 use super::connection::{Clock, Connection};
 use super::doors::Doors;
@@ -26,9 +27,10 @@ use super::news::News;
 use super::seats::Seats;
 use super::server::{Ends, Server};
 use super::tally::Tally;
+use super::tls::{self, Tls};
 use crate::cli::display::links::links;
 use crate::clients::descriptors;
-use crate::{Ended, Event, Node, Token, Update, Updates};
+use crate::{Ended, Event, Node, Person, Token, Update, Updates};
 
 /// The longest time for the head of a connection's first request, the silence before it included.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
@@ -56,22 +58,23 @@ const LINGER: Duration = Duration::from_secs(1);
 
 /// Serves the page until the member leaves.
 pub(super) async fn run(
-    listener: PlainListener,
+    (listener, tls): (PlainListener, Option<Tls>),
     node: Node,
     (owner, data_dir): (Token, Option<PathBuf>),
     guard: Guard,
     spawner: LocalSpawner,
 ) -> Result<(), Ended> {
-    let events = node.subscribe().await?.updates();
+    let (events, unseen) = node.subscribe_with_unseen().await?;
     let server = Rc::new(server(node, owner, guard, spawner.clone()).await?);
+    unseen.into_iter().for_each(|private| server.handle_update(&Event::Private(private).into()));
     // The pool ends with this function, and takes all its tasks along.
-    let _ = spawner.spawn_local(accept(listener, server.clone(), spawner.clone()));
+    let _ = spawner.spawn_local(accept(listener, tls, server.clone(), spawner.clone()));
     let _ = spawner.spawn_local(sweep(server.clone()));
     let _ = spawner.spawn_local(serve_members(server.clone()));
     let (changes, changed) = async_channel::bounded(1);
     let _ = changes.try_send(());
     let _ = spawner.spawn_local(follow_lobby(changed, server.clone(), data_dir));
-    follow(events, &server, &changes).await;
+    follow(events.updates(), &server, &changes).await;
     runtime::sleep(PARTING).await;
     Ok(())
 }
@@ -96,8 +99,8 @@ async fn server(node: Node, owner: Token, guard: Guard, spawner: LocalSpawner) -
         unread: Tally::default(),
     };
     let (news, metrics) = (RefCell::new(news), RefCell::new(metrics));
-    let (streams, openings, uploads) = Default::default();
-    Ok(Server { node, guard, owner, commands, journal, news, latest, metrics, streams, openings, uploads })
+    let (streams, openings, uploads, alerts) = Default::default();
+    Ok(Server { node, guard, owner, commands, journal, news, latest, metrics, streams, openings, uploads, alerts })
 }
 
 /// Puts all events into the journal, until the member leaves.
@@ -108,6 +111,9 @@ async fn follow(mut updates: Updates, server: &Server, changes: &Sender<()>) {
             if matches!(update, Update::Guests | Update::Pages | Update::Event(Event::Lagged { .. })) {
                 server.commands.seats.review();
                 let _ = changes.try_send(());
+            }
+            if let Update::Moving(Event::Left { id, .. }) = &update {
+                server.commands.seats.reclaim_name(Person::of(*id));
             }
             server.handle_update(&update);
         }
@@ -144,7 +150,7 @@ async fn serve_members(server: Rc<Server>) {
     requests.for_each_concurrent(MAX_FORWARDED, |asked| server.commands.serve(asked)).await;
 }
 
-async fn accept(listener: PlainListener, server: Rc<Server>, spawner: LocalSpawner) {
+async fn accept(listener: PlainListener, tls: Option<Tls>, server: Rc<Server>, spawner: LocalSpawner) {
     let doors = Rc::new(RefCell::new(Doors::new(descriptors::for_page())));
     loop {
         let (stream, remote) = next_connection("a browser", || listener.accept()).await;
@@ -153,39 +159,54 @@ async fn accept(listener: PlainListener, server: Rc<Server>, spawner: LocalSpawn
         let Ok((number, ended)) = doors.borrow_mut().open(remote.ip(), stream.clone(), &guests) else { continue };
         ended.iter().for_each(PlainStream::abort);
         let ends = Ends { number, local, remote };
-        let _ = spawner.spawn_local(attend(stream, ends, server.clone(), doors.clone()));
+        let _ = spawner.spawn_local(attend(stream, tls.clone(), ends, server.clone(), doors.clone()));
         // An evicted connection frees its descriptor only when its task has run.
         runtime::yield_now().await;
     }
 }
 
-/// Serves one connection, request by request.
-async fn attend(stream: PlainStream, ends: Ends, server: Rc<Server>, doors: Rc<RefCell<Doors<PlainStream>>>) {
-    let is_used = Cell::new(false);
-    let answer = service_fn(|request| {
-        is_used.set(true);
-        let recognize = |caller| doors.borrow_mut().recognize(ends.number, caller, stream.clone());
-        let answer = server.answer(request, ends, recognize);
-        async { Ok::<_, Infallible>(answer.await) }
-    });
-    let mut connection = http1::Builder::new()
-        .timer(Clock)
-        .header_read_timeout(KEEP_ALIVE)
-        .max_buf_size(MAX_HEAD_BYTES)
-        .serve_connection(Connection::new(stream.clone()), answer);
-    let mut outcome = runtime::timeout(HEAD_TIMEOUT, &mut connection).await;
-    if outcome.is_none() && is_used.get() {
-        outcome = Some((&mut connection).await);
-    }
-    drop(connection);
-    if let Some(Err(error)) = outcome {
-        tracing::debug!(from = %ends.remote, %error, "a browser's connection ended");
+/// Serves one connection from its handshake to its end.
+async fn attend(
+    stream: PlainStream,
+    tls: Option<Tls>,
+    ends: Ends,
+    server: Rc<Server>,
+    doors: Rc<RefCell<Doors<PlainStream>>>,
+) {
+    let recognize = |caller| doors.borrow_mut().recognize(ends.number, caller, stream.clone());
+    match runtime::timeout(HEAD_TIMEOUT, Box::pin(tls::accept(tls.as_ref(), stream.clone()))).await {
+        Some(Ok(ready)) => converse(Connection::new(ready), ends, &server, recognize).await,
+        failed => {
+            tracing::debug!(from = %ends.remote, error = ?failed.and_then(Result::err), "a browser's handshake failed")
+        }
     }
     // If a connection closes with unread bytes, its client loses the last answer.
     let mut rest = vec![0; MAX_HEAD_BYTES];
     let discard = async { while stream.read(&mut rest).await.is_ok_and(|read| read > 0) {} };
     let _ = runtime::timeout(LINGER, discard).await;
     doors.borrow_mut().close(ends.number);
+}
+
+/// Answers the requests of a connection. Calls `recognize` for each that has a token.
+async fn converse(connection: Connection, ends: Ends, server: &Server, recognize: impl Fn(Caller)) {
+    let is_used = Cell::new(false);
+    let answer = service_fn(|request| {
+        is_used.set(true);
+        let answer = server.answer(request, ends, &recognize);
+        async { Ok::<_, Infallible>(answer.await) }
+    });
+    let mut connection = http1::Builder::new()
+        .timer(Clock)
+        .header_read_timeout(KEEP_ALIVE)
+        .max_buf_size(MAX_HEAD_BYTES)
+        .serve_connection(connection, answer);
+    let mut outcome = runtime::timeout(HEAD_TIMEOUT, &mut connection).await;
+    if outcome.is_none() && is_used.get() {
+        outcome = Some((&mut connection).await);
+    }
+    if let Some(Err(error)) = outcome {
+        tracing::debug!(from = %ends.remote, %error, "a browser's connection ended");
+    }
 }
 
 /// Takes users out of the chat whose browsers do not come back.

@@ -14,6 +14,7 @@ use super::answer;
 use super::connection::Connection;
 use super::guard::Guard;
 use super::health::Question;
+use super::tls::{self, Tls};
 
 /// The most connections that are served at once.
 const MAX_WAITING_CONNECTIONS: usize = 64;
@@ -22,7 +23,7 @@ const MAX_WAITING_CONNECTIONS: usize = 64;
 const WAITING_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Answers requests until it is dropped. Only callers on this machine learn `why`, which has addresses.
-pub(super) async fn serve(listener: &PlainListener, guard: &Guard, why: impl Fn() -> String) {
+pub(super) async fn serve(listener: &PlainListener, tls: Option<&Tls>, guard: &Guard, why: impl Fn() -> String) {
     let accept = |()| async { Some((next_connection("a browser", || listener.accept()).await, ())) };
     let attend = |(stream, remote): (PlainStream, std::net::SocketAddr)| {
         let why = &why;
@@ -38,7 +39,10 @@ pub(super) async fn serve(listener: &PlainListener, guard: &Guard, why: impl Fn(
                 let facts = json!({ "epoch": 0, "fence": null, "quorum": false, "waiting": why });
                 std::future::ready(Ok::<_, Infallible>(answer::json(status, facts.to_string(), None)))
             });
-            let connection = http1::Builder::new().keep_alive(false).serve_connection(Connection::new(stream), answer);
+            let connection = async {
+                let stream = Connection::new(tls::accept(tls, stream).await.ok()?);
+                http1::Builder::new().keep_alive(false).serve_connection(stream, answer).await.ok()
+            };
             runtime::timeout(WAITING_TIMEOUT, connection).await;
         }
     };

@@ -1,5 +1,6 @@
 //! The start of a member: it acquires its disk, port and threads, and then joins them to a driver.
 
+mod expiry;
 mod founding;
 mod ports;
 mod seeds;
@@ -14,11 +15,12 @@ use futures::channel::oneshot;
 use futures::future::{BoxFuture, Either, OptionFuture, select};
 use group::{Memory, Settings};
 use member::state::Snapshot;
-use member::{Member, Setup};
+use member::{Member, Reading, Setup};
 use overlay::{Address, Farewell};
 use store::{OpenError, Shortage, Unusable};
 use transport::{ListenError, Mesh, PlainListener, runtime};
 
+use super::alerts::Courier;
 use super::{About, Node};
 use crate::admission::tickets;
 use crate::driver::{Driver, Handle, Inputs, Layers, Outputs, Reader, Readers, Replies, Shared, follow_secrets};
@@ -109,7 +111,11 @@ async fn start_holding(
 
     let (gateway, (reader, events)) = (listener.as_ref().map(PlainListener::local), Reader::new());
     let (gateway_reader, gateway_end) = start_gateway(listener, config, &users).map_err(StartError::Gateway)?;
-    let readers = gateway_reader.into_iter().chain([reader]).collect();
+    let subscriber = extras.early_subscriber.as_ref().and_then(|subscriber| {
+        let (reader, events) = Reader::subscriber();
+        subscriber.try_send(events).ok().map(|()| reader)
+    });
+    let readers = gateway_reader.into_iter().chain([reader]).chain(subscriber).collect();
 
     let member = new_member(config, &mesh, seeds, setup, saved);
     for (file, _) in stored_files.into_iter().filter(|(file, _)| member.chat().is_withdrawn(*file)) {
@@ -120,11 +126,13 @@ async fn start_holding(
     let (storage, storage_events) = std::mem::take(held).storage.unzip();
     let inputs = Inputs::new(storage_events, machine_inputs, links, (call_inputs, message_inputs), user_inputs);
     let (casts, (started, admitted)) = (Arc::new(Casts::new(mesh.clone())), oneshot::channel());
-    let readers = Readers::new(readers, config.timeout / 5, extras.is_unattended);
+    let readers = Readers::new(readers, config.timeout / 5, extras.reading != Reading::AtOnce);
     let outputs = Outputs::new((mesh.clone(), casts.clone()), storage, layers, readers, Replies::new(started));
     runtime::spawn(Driver::new(member, inputs, outputs, config.clone()).run(gateway_end));
 
     let (handle, report) = (Handle(calls.downgrade()), |obstacle: &_, why: &_| extras.report(obstacle, why));
+    runtime::spawn(Courier { me: me.id, driver: handle.clone(), exchange: shared.exchange.clone() }.serve());
+    expiry::start(extras, handle.clone(), &shared.files);
     let Either::Left((admitted, _)) =
         select(admitted, pin!(founding::follow(&config.leaders, may_found, (&mesh, &handle), &report))).await;
     let admitted_with = admitted.unwrap_or(Err(StartError::Interrupted.into()))?;

@@ -1,5 +1,6 @@
 //! This process: its limits, the signals that it gets, and what it tells systemd.
 
+use std::os::unix::process::CommandExt as _;
 use std::process::Command;
 use std::time::Duration;
 use std::{io, thread};
@@ -8,6 +9,7 @@ use async_signal::Signal;
 use futures::StreamExt as _;
 use futures::stream::{BoxStream, Fuse, Stream, select};
 use nix::sys::signal::{SIGINT, SIGXFSZ, SigSet};
+use nix::unistd::{User, setgid, setuid};
 use rustix::process::{Resource, Rlimit, setrlimit, umask};
 use sd_notify::NotifyState;
 
@@ -24,9 +26,42 @@ pub(crate) fn prepare() -> io::Result<()> {
     Ok(SigSet::from(SIGXFSZ).thread_block()?)
 }
 
+/// Prepares a person's command line for the shell. It leads a process group, so that it can be ended with all it starts.
+pub(crate) fn shell(line: &str) -> Command {
+    let mut shell = Command::new("/bin/sh");
+    shell.args(["-c", "--", line]).env_remove("NOTIFY_SOCKET").process_group(0);
+    shell
+}
+
 /// Tells a service manager that the start is over, and what the member is doing. Without one, nobody hears it.
 pub(crate) fn report_ready(status: &str) {
     let _ = sd_notify::notify(&[NotifyState::Ready, NotifyState::Status(status)]);
+}
+
+/// Replaces the status, which a service manager goes on showing after the end.
+pub(crate) fn report_end(status: &str) {
+    let _ = sd_notify::notify(&[NotifyState::Status(status)]);
+}
+
+/// Returns true if a service manager listens to this process's reports.
+pub(crate) fn is_managed() -> bool {
+    std::env::var_os("NOTIFY_SOCKET").is_some_and(|socket| !socket.is_empty())
+}
+
+/// Returns true if stderr is systemd's journal. The variable alone may be inherited past a redirection.
+pub(crate) fn logs_to_journal() -> bool {
+    let stderr = rustix::fs::fstat(io::stderr()).map(|found| format!("{}:{}", found.st_dev, found.st_ino));
+    stderr.is_ok_and(|stderr| std::env::var("JOURNAL_STREAM") == Ok(stderr))
+}
+
+/// Gives up root's rights for those of a user, if that user exists.
+pub(crate) fn become_if_root(name: &str) -> io::Result<()> {
+    if let (true, Some(user)) = (rustix::process::geteuid().is_root(), User::from_name(name)?) {
+        #[cfg(target_os = "linux")]
+        nix::unistd::initgroups(&std::ffi::CString::new(name)?, user.gid)?;
+        setgid(user.gid).and_then(|()| setuid(user.uid))?;
+    }
+    Ok(())
 }
 
 /// Returns the time after which a service manager ends a member that has not [reported](report_alive), if it does.

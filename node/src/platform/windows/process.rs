@@ -1,6 +1,8 @@
 //! This process, and the one signal that it can get.
 
 use std::io;
+use std::os::windows::process::CommandExt as _;
+use std::process::Command;
 use std::time::Duration;
 
 use async_signal::{Signal, Signals};
@@ -16,8 +18,30 @@ pub(crate) fn prepare() -> io::Result<()> {
     Ok(())
 }
 
+/// Prepares a person's command line for the shell, which has its own rules for quotes.
+pub(crate) fn shell(line: &str) -> Command {
+    let mut shell = Command::new("cmd.exe");
+    shell.args(["/D", "/S", "/C"]).raw_arg(format!("\"{line}\""));
+    shell
+}
+
 /// No service manager listens.
 pub(crate) fn report_ready(_: &str) {}
+
+pub(crate) fn report_end(_: &str) {}
+
+pub(crate) fn is_managed() -> bool {
+    false
+}
+
+pub(crate) fn logs_to_journal() -> bool {
+    false
+}
+
+/// There is no service, and so no user for it.
+pub(crate) fn become_if_root(_: &str) -> io::Result<()> {
+    Ok(())
+}
 
 pub(crate) fn watchdog() -> Option<Duration> {
     None

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use chat::file::{MAX_FILE_BYTES, size};
 use chat::{FileId, Full};
 use group::{Ended, SayError};
+use history::MessageId;
 use thiserror::Error;
 
 /// The reasons why a file was not sent or fetched.
@@ -17,7 +18,7 @@ pub enum FileError {
     TooLarge(u64),
     /// The file does not fit into what is left of this member's quota.
     #[error(
-        "a file of {} does not fit: {} of {} are free at this member: retract earlier files, or raise --file-quota{}",
+        "a file of {} does not fit: {} of {} are free at this member: retract files that @files lists, or raise --file-quota{}",
         size(*wanted), size(*free), size(*quota), if *has_disk { "" } else { " or add --data-dir" }
     )]
     Quota {
@@ -48,12 +49,18 @@ pub enum FileError {
     /// The system has no thread for the transfer.
     #[error("cannot start a transfer: {0}")]
     Thread(#[source] io::Error),
-    /// The group records no more files.
+    /// The guest has used up their quota or their share.
     #[error(transparent)]
     Full(#[from] Full),
     /// The file's message cannot be sent.
     #[error(transparent)]
     Say(#[from] SayError),
+    /// This member's copy has expired, and no reachable member has another.
+    #[error("the file {0} has expired")]
+    Expired(FileId),
+    /// This member does not have the message that the file replies to.
+    #[error("nothing was sent: this member has no message {0}")]
+    UnknownReply(MessageId),
 }
 
 impl From<Ended> for FileError {

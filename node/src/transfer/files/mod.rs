@@ -12,15 +12,17 @@ mod serve;
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write as _};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use async_channel::{Receiver, Sender};
 use bytes::Bytes;
 use chat::FileId;
-use chat::file::{Attachment, FileName, Manifest};
+use chat::file::{Attachment, CHUNK_BYTES, FileName, Manifest};
 use futures::channel::oneshot;
 use futures::{Stream, StreamExt as _};
 use overlay::PeerId;
@@ -68,23 +70,52 @@ impl Files {
         let _ = self.changes.try_send(());
     }
 
+    /// Deletes this member's copy of a file that no message brings.
     pub(crate) fn remove(&self, id: FileId) {
-        let blobs = self.blobs.clone();
-        runtime::spawn(async move { drop(runtime::spawn_blocking(move || blobs.remove(id)).await) });
+        self.delete(id, false);
+    }
+
+    /// Deletes this member's copy of a file, and takes no other.
+    pub(crate) fn expire(&self, id: FileId) {
+        self.delete(id, true);
+    }
+
+    pub(crate) fn expire_older_than(&self, age: Duration) {
+        self.blobs.older_than(age).into_iter().for_each(|id| self.expire(id));
+    }
+
+    pub(crate) fn has(&self, id: FileId) -> bool {
+        self.blobs.has(id)
+    }
+
+    /// Returns the id and size of each file that this member holds.
+    pub(crate) fn list(&self) -> Vec<(FileId, u64)> {
+        self.blobs.list()
+    }
+
+    /// Returns the bytes that count against the quota, and the quota.
+    pub(crate) fn usage(&self) -> (u64, u64) {
+        self.blobs.usage()
+    }
+
+    /// Checks that this member has room for a file.
+    pub(crate) fn check(&self, size: u64) -> Result<(), FileError> {
+        self.blobs.check(size)
     }
 
     pub(crate) fn close(&self) {
         self.changes.close();
     }
 
-    /// Puts a new file of exactly `size` bytes in this member's blob store.
-    pub(crate) async fn import(
+    /// Puts a new file of exactly `size` bytes in this member's blob store. `stored` runs then, even if the caller no
+    /// longer waits.
+    pub(crate) async fn import<T: Send + 'static>(
         self: &Arc<Self>,
         (name, size): (FileName, u64),
         mut source: impl Read + Send + 'static,
         progress: impl Fn(u64) + Send + 'static,
-    ) -> Result<Attachment, FileError> {
-        self.blobs.check(size)?;
+        stored: impl FnOnce(Attachment) -> T + Send + 'static,
+    ) -> Result<T, FileError> {
         self.transfer(&self.writes, move |files| {
             let (mut incoming, mut manifest, mut start) = (files.blobs.begin(size, None)?, Manifest::default(), None);
             loop {
@@ -101,7 +132,7 @@ impl Files {
                 return Err(FileError::Source(io::Error::other("its size changed while it was read")));
             }
             incoming.finish(&manifest)?;
-            Ok(Attachment::new(&manifest, name, &start.unwrap_or_default()))
+            Ok(stored(Attachment::new(&manifest, name, &start.unwrap_or_default())))
         })
         .await
     }
@@ -111,17 +142,28 @@ impl Files {
         copies::spread(&self.exchange, (file.id, file.size), progress).await
     }
 
-    /// Reads a file without keeping a copy.
-    pub(crate) async fn fetch(self: &Arc<Self>, id: FileId) -> Result<Download, FileError> {
+    /// Reads a range of a file without keeping a copy. `choose` gets the size of the whole.
+    pub(crate) async fn fetch(
+        self: &Arc<Self>,
+        id: FileId,
+        choose: impl FnOnce(u64) -> Range<u64> + Send + 'static,
+    ) -> Result<Download, FileError> {
         let (files, (found, size), (sender, chunks)) =
             (self.clone(), oneshot::channel(), async_channel::bounded(READ_AHEAD));
         let errors = sender.clone();
         let read = async move |files: &Self| {
             let mut pull = Pull::begin(id, &files.blobs, &files.exchange).await?;
+            let range = choose(pull.manifest.size());
             let _ = found.send(pull.manifest.size());
-            while let Some(chunk) = pull.next().await?
-                && sender.send(Ok(chunk)).await.is_ok()
-            {}
+            pull.skip((range.start / CHUNK_BYTES as u64) as usize);
+            while let (start, false) = (pull.done(), range.is_empty() || pull.done() >= range.end)
+                && let Some(chunk) = pull.next().await?
+            {
+                let offset = |at: u64| at.saturating_sub(start).min(chunk.len() as u64) as usize;
+                if sender.send(Ok(chunk.slice(offset(range.start)..offset(range.end)))).await.is_err() {
+                    break;
+                }
+            }
             Ok(())
         };
         runtime::spawn(async move {
@@ -161,6 +203,13 @@ impl Files {
             fs::rename(&partial, &path).map(|()| size).map_err(failed)
         };
         self.transfer(&self.reads, move |files| runtime::block_on(save(files))).await
+    }
+
+    fn delete(&self, id: FileId, has_expired: bool) {
+        if self.blobs.remove(id, has_expired) {
+            let blobs = self.blobs.clone();
+            runtime::spawn(async move { drop(runtime::spawn_blocking(move || blobs.delete_doomed()).await) });
+        }
     }
 
     /// Runs a transfer on a thread of its own, once there is room for it.

@@ -50,12 +50,14 @@ impl<'a> Pull<'a> {
         blobs: &'a BlobStore,
         exchange: &'a Arc<Exchange>,
     ) -> Result<Self, FileError> {
-        let own = blobs.manifest(id);
+        let (own, has_expired) = (blobs.manifest(id), blobs.has_expired(id));
         let blobs = own.is_some().then_some(blobs);
         let mut sources = Sources { id, blobs, exchange, holder: None, distrusted: BTreeSet::new(), searches: 0 };
         let manifest = match own {
             Some(manifest) => manifest,
-            None => sources.manifest().await?,
+            None => {
+                sources.manifest().await.map_err(|error| if has_expired { FileError::Expired(id) } else { error })?
+            }
         };
         Ok(Self { sources, manifest, next: 0, pipeline: Pipeline::default() })
     }

@@ -79,6 +79,9 @@ impl Server {
         if self.files.blobs.has(id) {
             return Copying::Stored;
         }
+        if self.files.blobs.has_expired(id) {
+            return Copying::Failed;
+        }
         let Some(Copy { done, is_stored, .. }) = self.copy(id, size) else { return Copying::Failed };
         match runtime::timeout(PROGRESS_INTERVAL, is_stored).await {
             Some(true) => Copying::Stored,

@@ -1,11 +1,15 @@
-//! The commands of the chat's features: keyed messages, retractions, waiting messages and guests.
+//! The commands of the chat's features: keyed messages, retractions, waiting messages, guests and their files.
 
+use chat::file::{Attachment, Manifest};
 use chat::{Annotation, Bearer, MessageKey, Person, Token};
 use group::Name;
+use history::{MessageId, Session};
+use overlay::PeerId;
 
 use super::{Client, pick};
 use crate::invariants::authors::Said;
 use crate::invariants::mailbox::Recipient;
+use crate::invariants::space::Space;
 use crate::sim::plan::Chat;
 
 /// The number of keys that messages have, and of the latest messages that may be retracted.
@@ -18,13 +22,30 @@ impl Client<'_, '_> {
         self.driver.log(format_args!("at {}: {what:?} {number}", self.driver.host()));
         match what {
             Chat::SayWithKey => self.say_with_key(number),
-            Chat::Keep => self.keep(run, number),
-            Chat::Enrol => self.enrol(run),
+            Chat::Keep => self.keep(run, None, number),
+            Chat::KeepAsGuest => self.own_guest(number).and_then(|(guest, _)| self.keep(run, Some(guest), number)),
+            Chat::Upload => self.upload(run, number),
+            Chat::Enrol => self.enrol(run, None),
+            Chat::Squat => {
+                let away: Vec<_> = self.driver.invariants().names.away(run).map(|(_, name)| name.parse()).collect();
+                self.enrol(run, pick(&away, number)?.clone().ok())
+            }
             Chat::Return => self.pick_guest(number).map(|(token, name)| self.seat(token.person(), name)),
             Chat::Retract => {
-                let id = *self.serials.sent.iter().nth_back(number % FEW)?;
-                self.driver.invariants().retractions.note_made(run, id);
-                self.driver.call_member(|it, now| it.chat_mut().retract(id, &Annotation::default(), now.instant)).ok();
+                self.retract(run, *self.serials.sent.iter().nth_back(number % FEW)?);
+                Some(())
+            }
+            Chat::RetractOld => {
+                let session = Session::new(uuid::Uuid::from_u128(self.driver.scheduler.random()));
+                (0..number as u64).for_each(|number| self.retract(run, MessageId { session, number }));
+                Some(())
+            }
+            Chat::RemoveGuest => {
+                let (token, _) = self.pick_guest(number)?;
+                self.driver.invariants().revocations.note_revoked(run, token);
+                self.driver.invariants().space.note_removed(run, token.person());
+                let (_, by) = self.me();
+                self.driver.call_member(|it, now| it.chat_mut().remove_guest(token.person(), by, now.instant));
                 Some(())
             }
             Chat::Revoke => {
@@ -45,6 +66,26 @@ impl Client<'_, '_> {
         Some(())
     }
 
+    fn retract(&mut self, run: u32, id: MessageId) {
+        self.driver.invariants().retractions.note_made(run, id);
+        let done = self.driver.call_member(|it, now| it.chat_mut().retract(id, &Annotation::default(), now.instant));
+        self.driver.check(done.map(drop).map_err(|full| format!("freed space: {full}")));
+    }
+
+    /// Sends a file of a guest's.
+    fn upload(&mut self, run: u32, number: usize) -> Option<()> {
+        let ((author, name), mut manifest, mut annotation) =
+            (self.own_guest(number)?, Manifest::default(), Annotation::default());
+        manifest.push(&self.driver.scheduler.random::<[u8; 16]>());
+        let file = Attachment::new(&manifest, "photo".to_owned().into(), &[]);
+        annotation.file = Some(file.clone());
+        let id = self.driver.call_member(|it, now| it.say(author, file.text(), Some(&annotation), now)).ok()?;
+        self.driver.invariants().space.note_sent(run, Person::of(author), file.id);
+        self.driver.invariants().retractions.note_file(id);
+        self.note_said(id, Said { author, name, text: file.text(), to: None, by_user: true, to_user: false });
+        Some(())
+    }
+
     /// Sends a message as a page does that may already have sent it through another member.
     fn say_with_key(&mut self, number: usize) -> Option<()> {
         let ((author, name), text, mut annotation) =
@@ -59,29 +100,33 @@ impl Client<'_, '_> {
     }
 
     /// Writes to somebody whom this member knows, preferably one who is away.
-    fn keep(&mut self, run: u32, number: usize) -> Option<()> {
-        let (member, (me, _)) = (self.driver.process.member(), self.me());
+    fn keep(&mut self, run: u32, guest: Option<PeerId>, number: usize) -> Option<()> {
+        let (member, author) = (self.driver.process.member(), guest.unwrap_or(self.me().0));
         let away = member.chat().away();
         let present = member.group().members().into_iter().map(|member| member.name);
         let name = pick(&away.iter().chain(&away).cloned().chain(present).collect::<Vec<_>>(), number)?.clone();
         let (id, role) = member.chat().find(name.as_str())?;
         self.serials.messages += 1;
-        let text = format!("letter {}", self.serials.messages);
-        let kept = self.driver.call_member(|member, now| member.keep(me, name.as_str(), text.clone(), now)).ok()?;
+        let text = format!("letter {:<1$}", self.serials.messages, guest.map_or(0, |_| 64 * number));
+        let kept = self.driver.call_member(|member, now| member.keep(author, name.as_str(), text.clone(), now));
+        if let (Err(refusal), None) = (&kept, guest) {
+            self.driver.check(Space::check_refusal(refusal));
+        }
+        let (kept, holder) = (kept.ok()?, guest.is_none().then_some(run));
         self.driver.invariants().coverage.waited += u64::from(away.contains(&name));
-        self.driver.invariants().mailbox.note_kept(run, kept.id, Recipient { id, name, role }, text);
+        self.driver.invariants().mailbox.note_kept(holder, kept.id, Recipient { id, name, role }, text);
         Some(())
     }
 
     /// Gives a new guest a token, after issuing the guest URL if this member knows of none.
-    fn enrol(&mut self, run: u32) -> Option<()> {
+    fn enrol(&mut self, run: u32, name: Option<Name>) -> Option<()> {
         let [new_link, token] = [(); 2].map(|()| Token(self.driver.scheduler.random()));
         let link = self.driver.process.application.guests.link().unwrap_or_else(|| {
             self.driver.invariants().revocations.note_issued(run, new_link);
             self.driver.call_member(|it, now| it.chat_mut().issue_link(new_link, false, now.instant));
             new_link
         });
-        let name: Name = format!("visitor{}", token.0[0] % 4).parse().expect("a valid name");
+        let name = name.or_else(|| format!("visitor{}", token.0[0] % 4).parse().ok())?;
         self.driver.call_member(|it, now| it.chat_mut().enrol(token, link, name.clone(), now.instant)).ok()?;
         self.driver.invariants().revocations.note_issued(run, token);
         self.seat(token.person(), name);
@@ -98,6 +143,12 @@ impl Client<'_, '_> {
         pick(&tokens.into_iter().filter_map(guest).collect::<Vec<_>>(), number).cloned()
     }
 
+    /// Picks one of the guests who are users of this member.
+    fn own_guest(&self, number: usize) -> Option<(PeerId, Name)> {
+        let named = |user: &PeerId| Some((*user, self.driver.group().user_name(*user)?.clone()));
+        pick(&self.driver.process.application.seated.iter().filter_map(named).collect::<Vec<_>>(), number).cloned()
+    }
+
     /// Brings a guest into the chat as a user of this member, unless it serves them already.
     fn seat(&mut self, person: Person, name: Name) {
         let (home, seated) = (self.driver.process.info.clone(), &mut self.driver.process.application.seated);
@@ -109,9 +160,14 @@ impl Client<'_, '_> {
         seated.insert(id);
         self.driver.invariants().note_user(id, home.id, home.incarnation);
         self.driver.invariants().coverage.seated += 1;
+        let barred: Vec<_> = self.driver.group().register().barred().map(|barred| barred.id).collect();
+        let (run, names) = (self.driver.process.pid.run, &mut self.driver.invariants().names);
+        if names.away(run).any(|(owner, key)| key == name.key() && !barred.contains(&owner)) {
+            names.note_squatter(id);
+        }
         self.driver.call_member(|member, now| {
             member.chat_mut().host(person, name.clone(), now.instant);
-            member.group_mut().admit_user(id, name, now);
+            member.admit_user(id, name, now);
         });
     }
 }

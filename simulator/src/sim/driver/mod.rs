@@ -334,7 +334,7 @@ impl Driver<'_> {
     }
 
     /// Fails the run on a violation, unless a hostile member excuses it.
-    fn check(&self, verdict: Verdict) {
+    pub(super) fn check(&self, verdict: Verdict) {
         if self.mutations.hostile().is_none() {
             verdict.unwrap_or_else(|what| self.fail(&what));
         }

@@ -61,6 +61,10 @@ impl Driver<'_> {
                 let takes = self.scheduler.between(REQUEST_TIME);
                 self.input_after(takes, Input::Done(task.from, task.id, Done::Answer(task.bytes.clone())));
             }
+            Output::Admitted(_) if self.disks.get(self.process.info.id).is_some() => {
+                let id = self.process.info.id;
+                self.invariants().names.note_admitted(id);
+            }
             Output::Bar(ref peers) => self.bar(peers.iter().copied().collect::<BTreeSet<_>>()),
             _ => {}
         }

@@ -34,6 +34,12 @@ impl Driver<'_> {
         {
             self.check(durable::check(&disk.log, message));
         }
+        if let Some((newcomer, _)) = outgoing.refusal()
+            && let Some(wanted) = self.others.iter().find(|other| other.info.id == newcomer).map(|it| it.group().name())
+        {
+            let is_for_a_user = self.group().roster_users().any(|(_, name, _)| name.key() == wanted.key());
+            self.invariants().names.note_refusal(newcomer, is_for_a_user);
+        }
         self.observer.trace().echo_message(outgoing);
         let bytes = outgoing.to_frame().unwrap_or_else(|error| self.fail(&format!("{kind} cannot be sent: {error}")));
         let kind = if bytes.starts_with(&group::extension::header(TAG_LEVELS)) { "Levels" } else { kind };
@@ -43,7 +49,7 @@ impl Driver<'_> {
     /// Sends an envelope of a layer above the group.
     pub(super) fn send_envelope(&mut self, to: &[PeerId], tag: u16, content: &[u8]) {
         let kind = match tag {
-            chat::TAG_CHAT => "Chat",
+            chat::TAG_CHAT | chat::TAG_LATER_FACTS => "Chat",
             member::TAG_WORK => "Candidacy",
             member::TAG_CLOCK => "Clock",
             _ => "Offer",

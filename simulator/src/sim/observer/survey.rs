@@ -71,9 +71,15 @@ impl<'a> Survey<'a> {
             let is_retracted = |run, id| chat(run).is_some_and(|chat| chat.is_retracted(id, &Annotation::default()));
             invariants.retractions.check_at_rest(&runs, is_retracted)?;
             invariants.revocations.check_at_rest(&runs)?;
+            runs.iter()
+                .filter_map(|run| chat(*run))
+                .try_for_each(|chat| invariants.space.check_at_rest(&runs, chat))?;
         }
         for process in self.processes.iter() {
             let (group, me) = (process.group(), &process.info);
+            if let Some(event) = invariants.held.get(&process.pid.run).and_then(|held| held.front()) {
+                return Err(format!("facts first: {} still holds back {event:?}", me.id));
+            }
             let mut kept = process.member().chat().kept(Person::of(me.id));
             kept.retain(|kept| kept.state == KeptState::Waiting);
             let waiting: Vec<_> = kept.iter().map(|kept| kept.id).collect();

@@ -87,6 +87,16 @@ pub enum Chat {
     Keep,
     /// A new guest joins by the guest URL.
     Enrol,
+    /// The same under the name of a member that is away.
+    Squat,
+    /// A guest of this member leaves a waiting message, of 64 bytes for each unit of the number.
+    KeepAsGuest,
+    /// A guest of this member sends a file.
+    Upload,
+    /// A guest is removed, with their files and waiting messages.
+    RemoveGuest,
+    /// So many retractions of messages from long ago, which push the others out of a greeting.
+    RetractOld,
     /// A guest presents their token, which may be from another member or revoked.
     Return,
     /// A guest's token is revoked.

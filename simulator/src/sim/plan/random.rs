@@ -59,6 +59,7 @@ impl Plan {
         dice.removals(seed);
         dice.story(seed);
         dice.chat(seed);
+        dice.moderation(seed);
         // One host is for a newcomer, when all is over.
         let disks = [0.0, 0.5, 1.0][dice.random.random_range(0..3)];
         Self { hosts: peers + 1, disks, memory: memory(seed), slow_clients: 0.1, steps: dice.steps }
@@ -194,6 +195,20 @@ impl Dice {
             let (whom, what) = (Whom::Any(random.random_range(0..self.peers)), MIX[random.random_range(0..MIX.len())]);
             let act = Act::Chat(whom, what, random.random_range(0..1024));
             self.steps.insert(at, (Duration::from_millis(random.random_range(0..20)), act));
+        }
+    }
+
+    /// Adds guests who take names and space, and members who clean up, to one plan of three.
+    fn moderation(&mut self, seed: u64) {
+        use Chat::{Enrol, KeepAsGuest, RemoveGuest, ReplaceLink, Retract, RetractOld, Squat, Upload};
+        const MIX: [Chat; 11] =
+            [Enrol, Enrol, Squat, Upload, Upload, KeepAsGuest, RemoveGuest, ReplaceLink, Retract, Retract, RetractOld];
+        let mut random = SmallRng::seed_from_u64(seed ^ 41);
+        // Few members take part, so that a guest is often there for the next step.
+        for _ in 0..random.random_range(0..3) / 2 * random.random_range(10..30) {
+            let at = random.random_range(self.peers..=self.steps.len());
+            let (whom, what) = (Whom::Any(random.random_range(0..2)), MIX[random.random_range(0..MIX.len())]);
+            self.steps.insert(at, (Duration::ZERO, Act::Chat(whom, what, random.random_range(0..400))));
         }
     }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use chat::{Bearer, Token};
 use group::{Group, Name};
 use overlay::PeerId;
 
@@ -93,6 +94,13 @@ impl World {
     /// Names a message that was not.
     pub fn all_heard(&self) -> Verdict {
         Survey::new(&self.processes, &self.network, &self.disks).check_delivered(self.invariants())
+    }
+
+    /// Returns the number of guests whose tokens a member admits.
+    pub fn guests(&self, host: HostId) -> usize {
+        let admits = |token: &Token| self.processes.get(host)?.application.guests.admit(*token);
+        let bearers = self.invariants().revocations.tokens();
+        bearers.iter().filter(|token| matches!(admits(token), Some(Bearer::Guest(_)))).count()
     }
 
     /// Returns the simulated time since the start.

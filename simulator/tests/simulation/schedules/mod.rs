@@ -2,6 +2,8 @@
 //!
 //! On top of what each expects, all [invariants](simulator::invariants) are looked at after every step.
 
+mod access;
+mod alerts;
 mod bounds;
 mod deaths;
 mod history;

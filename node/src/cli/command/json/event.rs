@@ -8,9 +8,10 @@ use serde_json::Value::{self, Null};
 use serde_json::json;
 
 use super::line::{Object, Wishes, error, line};
-use crate::cli::command::fields::{Annotated, KeptFields};
-use crate::cli::display::announcement::Reporter;
-use crate::{Address, Annotation, ByeReason, Entry, Event, Member, Message, Name, Node, Report, Update, mention};
+use crate::cli::command::fields::{Annotated, KeptFields, TopicFields};
+use crate::cli::command::text::notices;
+use crate::mention::Callee;
+use crate::{Address, Annotation, ByeReason, Entry, Event, Member, Message, MessageId, Name, Node, Report, Update};
 
 /// The lines for the events of one member, in order.
 #[derive(Debug, Default)]
@@ -18,13 +19,20 @@ pub(crate) struct EventLines {
     /// The greatest epoch seen.
     pub(crate) epoch: u64,
     /// The member whose mentions are marked.
-    pub(crate) me: Option<Reporter>,
+    pub(crate) me: Option<Callee>,
+    /// The message of the last update, if that was a takedown. Its retraction needs no second line.
+    taken_down: Option<MessageId>,
 }
 
 impl EventLines {
+    pub(crate) fn new(epoch: u64, me: Callee) -> Self {
+        Self { epoch, me: Some(me), taken_down: None }
+    }
+
     /// Returns the lines for an update.
     pub(crate) fn of_update(&mut self, update: &Update) -> impl Iterator<Item = String> + use<> {
         let (mut rest, none) = (None, Annotation::default());
+        let taken_down = self.taken_down.take();
         let first = match update {
             Update::Event(Event::Message(message)) if !self.is_mentioned(message) => Some(line("message", message)),
             Update::Event(Event::Message(message)) => Some(self.message(message, &none)),
@@ -44,6 +52,12 @@ impl EventLines {
                 rest = Some(self.of(event));
                 None
             }
+            Update::TakenDown(id, by) => {
+                self.taken_down = Some(*id);
+                Some(line("retracted", Object([("id", text(id)), ("by", text(by))])))
+            }
+            Update::Omitted(count) => Some(error(&Wishes::default(), "omitted", &notices::omitted(*count))),
+            Update::Retracted(id) if taken_down == Some(*id) => None,
             Update::Retracted(id) => Some(line("retracted", Object([("id", text(id))]))),
             Update::Kept(kept) => Some(line("kept", KeptFields::from(kept))),
             Update::Transfer(transfer) => Some(line("transfer", transfer)),
@@ -52,6 +66,7 @@ impl EventLines {
             Update::Lease { fence, held } => {
                 Some(line("lease", Object([("held", json!(held)), ("fence", json!(fence))])))
             }
+            Update::Topic(topic) => Some(line("topic", TopicFields::from(topic))),
             Update::Guests | Update::Pages => None,
         };
         first.into_iter().chain(rest.into_iter().flatten())
@@ -71,7 +86,7 @@ impl EventLines {
     }
 
     fn is_mentioned(&self, message: &Message) -> bool {
-        self.me.as_ref().is_some_and(|me| me.id != message.from_id && mention::mentions(&message.text, &me.name))
+        self.me.as_ref().is_some_and(|me| me.is_mentioned(message))
     }
 
     /// Returns the lines for an event. Most have one.
@@ -80,7 +95,7 @@ impl EventLines {
             self.epoch = self.epoch.max(leader.epoch);
         }
         if let Some(me) = &mut self.me {
-            me.follow(happened);
+            me.handle_event(happened);
         }
         event(happened, self.epoch).into_iter().chain(complaint(happened))
     }

@@ -12,7 +12,7 @@ use crate::cli::display::clock::now;
 use crate::{Node, Timestamp, text};
 
 /// The wishes of a program for the answer to its command.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Wishes {
     /// The `ref` of the command, as the program wrote it. The answer repeats it digit by digit.
     pub(crate) reference: Option<Box<RawValue>>,

@@ -58,6 +58,11 @@ impl Request {
         Self { wishes, command }
     }
 
+    /// Returns true if a line names a command, whether or not that exists and has its fields.
+    pub(crate) fn names_command(line: &str) -> bool {
+        serde_json::from_str(line).is_ok_and(|fields| Fields(fields).get::<String>("do").is_ok())
+    }
+
     /// Carries out the command, and returns the line with its answer. A member that is asked to leave has left by then.
     pub(crate) async fn answer(self, node: &Node) -> String {
         let outcome = match self.command {
@@ -103,6 +108,14 @@ impl Arguments for Fields {
 
     fn text(&mut self, field: &str) -> Result<String, String> {
         self.get(field)
+    }
+
+    fn text_if_any(&mut self, field: &str) -> Result<Option<String>, String> {
+        self.optional(field)
+    }
+
+    fn keyword(&mut self, field: &str) -> Result<Option<String>, String> {
+        self.optional(field)
     }
 
     fn path(&mut self, field: &str) -> Result<PathBuf, String> {
@@ -162,8 +175,9 @@ mod tests {
             (r#"{"do":"history","last":3}"#, Command::History(Query::Last(3))),
             (r#"{"do":"history","last":18446744073709551615}"#, Command::History(Query::Last(10_000))),
             (r#"{"do":"history","from":7}"#, Command::History(Query::From(Index::new(7).unwrap(), 10_000))),
-            (r#"{"do":"search","words":"a b"}"#, Command::Search { words: "a b".into(), last: 20, before: None }),
-            (r#"{"do":"search","words":"","last":1}"#, Command::Search { words: String::new(), last: 1, before: None }),
+            (r#"{"do":"search","words":"a b"}"#, Command::Search(Query::Search("a b".into(), 20, None))),
+            (r#"{"do":"search","words":"a","query":"b*"}"#, Command::Search(Query::Matching("b*".into(), 20, None))),
+            (r#"{"do":"search","words":"","last":1}"#, Command::Search(Query::Search(String::new(), 1, None))),
             (r#"{"do":"calc","expression":"1"}"#, Command::Calc { expression: "1".into() }),
             (r#"{"do":"propose","text":"tea?"}"#, Command::Propose { text: "tea?".into() }),
             (

@@ -38,9 +38,7 @@ pub(crate) fn event(event: &Event, me: PeerId) -> Option<Shown> {
             complaint(format!("{events} lines are lost: they came faster than they could be shown"))
         }
         Event::Disk { trouble: None } => news("**the disk works again: lines are kept**".into()),
-        Event::Disk { trouble: Some(trouble) } => {
-            complaint(format!("the disk takes nothing, lines are not kept: {}", escape(trouble)))
-        }
+        Event::Disk { trouble: Some(trouble) } => complaint(super::notices::disk_trouble(trouble)),
         Event::Alarm(detail) => {
             complaint(format!("the history is not as it must be, somebody should look: {}", escape(detail)))
         }
@@ -52,13 +50,13 @@ pub(crate) fn event(event: &Event, me: PeerId) -> Option<Shown> {
 
 fn said(from: &Name, after: &'static str, text: &str, at: Timestamp) -> Shown {
     let (name, text) = (from.to_string(), text.to_owned());
-    Shown::Said(Said { before: "", name, after, text, at, calls: false })
+    Shown::Said(Said { before: "", name, after, text, at, calls: false, index: None })
 }
 
 /// Formats a private message that this member sent, after its delivery.
 pub(crate) fn delivered(to: &str, text: &str, at: Timestamp) -> Shown {
     let (name, text) = (escape(to).into_owned(), text.to_owned());
-    Shown::Said(Said { before: "you -> ", name, after: "", text, at, calls: false })
+    Shown::Said(Said { before: "you -> ", name, after: "", text, at, calls: false, index: None })
 }
 
 /// Returns the command with which others join a member that is alone.
@@ -227,13 +225,25 @@ fn secrets(status: &Status) -> Vec<[String; 2]> {
     texts.into_iter().map(|text| ["secret".to_owned(), text]).collect()
 }
 
-/// Says if the group can confirm lines, and names the missing voters.
-fn quorum(status: &Status, failed: &[Name]) -> String {
+/// Says what has become of the missing voters, of which the `failed` ones are in reach.
+fn missing(status: &Status, failed: &[Name]) -> String {
     let (failed, absent): (Vec<_>, Vec<_>) = status.missing.iter().cloned().partition(|name| failed.contains(name));
-    let kinds = [(absent, "cannot be reached"), (failed, "cannot write to disk")];
+    // After a restore or the loss of a disk, a new member has the name of a voter that is gone.
+    let is_taken = |name: &Name| *name == status.name || status.links.iter().any(|link| link.name == *name);
+    let (replaced, absent): (Vec<_>, Vec<_>) = absent.into_iter().partition(is_taken);
+    let kinds = [
+        (absent, "cannot be reached"),
+        (failed, "cannot write to disk"),
+        (replaced, "came back with a new data directory, which cannot vote for the old one"),
+    ];
     let kinds =
         kinds.iter().filter(|(names, _)| !names.is_empty()).map(|(names, why)| format!("{} {why}", list(names)));
-    let missing = kinds.collect::<Vec<_>>().join(", and ");
+    kinds.collect::<Vec<_>>().join(", and ")
+}
+
+/// Says if the group can confirm lines, and names the missing voters.
+pub(crate) fn quorum(status: &Status, failed: &[Name]) -> String {
+    let missing = missing(status, failed);
     match (status.quorum, missing.is_empty()) {
         (true, true) => "yes".into(),
         (true, false) => format!("yes, though {missing}"),
@@ -270,7 +280,7 @@ Everybody sees a line at once. Soon it also has a place in the history, the same
 @history shows the places, such as #812, or · for a line that still waits.";
 
 /// Aligns the columns of rows, with two spaces between them. There is no newline at the end.
-fn table<const COLUMNS: usize>(rows: &[[String; COLUMNS]]) -> String {
+pub(super) fn table<const COLUMNS: usize>(rows: &[[String; COLUMNS]]) -> String {
     let mut widths = [0; COLUMNS];
     for row in rows {
         for (width, cell) in widths.iter_mut().zip(row) {

@@ -219,7 +219,7 @@ fn a_status_says_whether_lines_are_confirmed() {
     let stands = |confirmed, unconfirmed, quorum, missing: &[&str]| {
         let missing = missing.iter().map(|missing| name(missing)).collect();
         let (links, mesh, secrets, leader, fence) = (Vec::new(), Vec::new(), Vec::new(), None, None);
-        let (id, name, address) = (id('0'), name("Bob"), "127.0.0.1:8000".parse().unwrap());
+        let (id, name, address) = (id('0'), name("Alice"), "127.0.0.1:8000".parse().unwrap());
         let (epoch, members, voters) = (3, 1, 3);
         let status = Status {
             id,

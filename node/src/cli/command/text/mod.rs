@@ -1,5 +1,6 @@
 //! Events and replies as text for people, on any front end.
 
+pub(crate) mod files;
 pub(crate) mod format;
 pub(crate) mod history;
 pub(crate) mod layout;

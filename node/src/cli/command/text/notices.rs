@@ -1,16 +1,18 @@
-//! What a person reads about waiting messages, revocations and files (pure).
+//! What a person reads about waiting messages, revocations, hooks, the topic and files (pure).
 
 use chat::file::size;
 
 use super::phrases::list;
 use super::shown::Shown;
-use crate::{Attachment, Kept, KeptState, Name, Stage, Transfer};
+use crate::text::escape;
+use crate::{Attachment, Finding, Hook, Kept, KeptState, Name, Stage, Topic, Transfer};
 
 /// `to` is already escaped.
 pub(crate) fn kept(to: &str, state: KeptState) -> Shown {
     match state {
         KeptState::Delivered => Shown::News(format!("**your waiting message is delivered to {to}**")),
         KeptState::Expired => Shown::Complaint(format!("your message to {to} has expired: {to} did not come back")),
+        KeptState::Retracted => Shown::Complaint(format!("your waiting message to {to} is retracted")),
         _ => Shown::Answer(format!(
             "waiting: {to} gets your message on returning, while this member runs (see @waiting)"
         )),
@@ -28,8 +30,52 @@ pub(crate) fn unreached(names: &[Name]) -> String {
     if names.is_empty() { String::new() } else { format!("; not reached yet: {}", list(names)) }
 }
 
+pub(crate) fn omitted(count: u64) -> String {
+    let older = if count == 1 { "1 older message is".into() } else { format!("{count} older messages are") };
+    format!("{older} omitted, because this member did not learn in time what is retracted: see the history")
+}
+
 pub(crate) fn link_revoked(names: &[Name]) -> String {
     format!("\n**the earlier URL and its guests are revoked{}**", unreached(names))
+}
+
+pub(crate) fn diagnosis(findings: &[Finding], certificate_expires: Option<&str>) -> String {
+    let shown = |found: &Finding| format!("{}\n  remedy: {}", escape(&found.problem), found.remedy);
+    let healthy = findings.is_empty().then(|| "no findings: the group looks healthy".into());
+    let certificate = certificate_expires.map(|time| format!("expiry of the page's certificate: {time}"));
+    findings.iter().map(shown).chain(healthy).chain(certificate).collect::<Vec<_>>().join("\n")
+}
+
+/// Returns the answer about the topic. `unreached_by` is there if this member has just set it.
+pub(crate) fn topic(topic: Option<&Topic>, unreached_by: Option<&[Name]>) -> String {
+    match (topic.filter(|topic| !topic.text.is_empty()), unreached_by) {
+        (Some(_), Some(names)) => format!("the topic is set{}", unreached(names)),
+        (None, Some(names)) => format!("the topic is cleared{}", unreached(names)),
+        (Some(Topic { text, by, at, .. }), None) => format!("{} (set by {by} at {at})", escape(text)),
+        (None, None) => "there is no topic: a member sets one with /topic TEXT".into(),
+    }
+}
+
+pub(crate) fn new_topic(topic: &Topic) -> String {
+    if topic.text.is_empty() {
+        "**there is no topic now**".into()
+    } else {
+        format!("**topic: {}**", escape(&topic.text))
+    }
+}
+
+pub(crate) fn hooks(all: &[Hook]) -> String {
+    let row = |Hook { name, by, created, .. }: &Hook| format!("{name}  created by {by} at {created}");
+    if all.is_empty() {
+        "there is no hook: @hook new NAME creates one".into()
+    } else {
+        all.iter().map(row).collect::<Vec<_>>().join("\n")
+    }
+}
+
+pub(crate) fn hook_created(urls: &[String], names: &[Name]) -> Shown {
+    let advice = "whoever has one of these URLs can post, and they are not shown again; give a sender all of them";
+    Shown::Command(format!("{}\n**{advice}{}**", urls.join("\n"), unreached(names)))
 }
 
 pub(crate) fn stored(file: &Attachment, copies: usize) -> String {
@@ -48,5 +94,15 @@ pub(crate) fn transfer(Transfer { name, stage, done, total }: &Transfer) -> Stri
         Stage::Copying => "copied to other members",
         Stage::Fetching => "fetched",
     };
-    format!("{}: {} of {} {stage}", crate::text::escape(name), size(*done), size(*total))
+    format!("{}: {} of {} {stage}", escape(name), size(*done), size(*total))
+}
+
+/// The end of a [trouble with the disk](disk_trouble).
+pub(crate) const DISK_WORKS: &str = "the disk works again";
+
+pub(crate) fn disk_trouble(trouble: &str) -> String {
+    format!(
+        "the disk takes nothing, so this member stops voting, and holds new lines in memory until it can write: {}",
+        escape(trouble)
+    )
 }

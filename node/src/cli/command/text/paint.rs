@@ -13,7 +13,7 @@ use super::layout::Layout;
 use super::shown::{Said, Shown};
 use super::wrap;
 use crate::cli::display::clock::Clock;
-use crate::{Name, Timestamp};
+use crate::{Index, Name, Timestamp};
 
 /// The indent of the rows that continue a line, in columns.
 const INDENT: usize = 2;
@@ -47,14 +47,14 @@ impl Paint {
         let text = shown.to_string();
         match (shown, &self.clock) {
             (Shown::Command(_), _) => text,
-            (Shown::Said(said), Some(clock)) => Timed::new(columns, clock.at(said.at)).said(said),
-            (Shown::Said(said), None) => message(&said.head(), &said.text, columns, INDENT),
+            (Shown::Said(said), Some(clock)) => Timed::new(columns, said.index, clock.at(said.at)).said(said),
+            (Shown::Said(said), None) => numbered(said, columns),
             (Shown::Messages(note, messages), _) => {
                 let rows =
                     messages.iter().map(|(head, text)| message(head, text, columns, indent_below(head, columns)));
                 note.map(String::from).into_iter().chain(rows).collect::<Vec<_>>().join("\n")
             }
-            (Shown::News(_), Some(clock)) => Timed::new(columns, clock.at(now)).news(&text),
+            (Shown::News(_), Some(clock)) => Timed::new(columns, None, clock.at(now)).news(&text),
             (Shown::Heading(_), Some(_)) => format!("{DIM}{text}{PLAIN}"),
             _ => text.lines().map(|line| untimed(line, columns)).collect::<Vec<_>>().join("\n"),
         }
@@ -63,6 +63,18 @@ impl Paint {
 
 fn message(head: &str, text: &str, columns: usize, indent: usize) -> String {
     Layout { columns, margin: 0, indent }.rows(head, text).join(&format!("\n{:indent$}", ""))
+}
+
+/// Returns a plain line of the conversation, with its index at the right edge.
+fn numbered(said: &Said, columns: usize) -> String {
+    let label =
+        said.index.map(|index| format!(" #{index}")).filter(|label| 2 * label.len() < columns).unwrap_or_default();
+    let mut rows = Layout { columns, margin: label.len(), indent: INDENT }.rows(&said.head(), &said.text);
+    if let Some(first) = rows.first_mut().filter(|_| !label.is_empty()) {
+        let room = columns.saturating_sub(wrap::width(first));
+        *first += &format!("{label:>room$}");
+    }
+    rows.join(&format!("\n{:INDENT$}", ""))
 }
 
 /// Returns the indent of the rows that continue a line. In a table they begin below its second column.
@@ -78,16 +90,18 @@ fn untimed(line: &str, columns: usize) -> String {
     wrap::rows(line, columns, columns.saturating_sub(indent), wrap::at_gap).join(&format!("\n{:indent$}", ""))
 }
 
-/// The layout of lines with their time at the right edge.
+/// The layout of lines with their index and time at the right edge.
 struct Timed {
     columns: usize,
-    /// The time, if the terminal has room for it.
-    time: Option<String>,
+    /// The index and the time, as far as the terminal has room for them.
+    label: Option<String>,
 }
 
 impl Timed {
-    fn new(columns: usize, time: String) -> Self {
-        Self { columns, time: (columns >= MIN_FOR_TIMES).then_some(time) }
+    fn new(columns: usize, index: Option<Index>, time: String) -> Self {
+        let index = index.map(|index| format!("#{index}")).filter(|label| 2 * label.len() < columns);
+        let parts = index.into_iter().chain((columns >= MIN_FOR_TIMES).then_some(time));
+        Self { columns, label: parts.reduce(|index, time| format!("{index} {time}")) }
     }
 
     /// Paints an announcement, or several.
@@ -111,7 +125,7 @@ impl Timed {
     }
 
     fn edge(&self) -> usize {
-        self.time.as_ref().map_or(0, |_| Clock::WIDTH + 1)
+        self.label.as_ref().map_or(0, |label| label.len().max(Clock::WIDTH) + 1)
     }
 
     fn rows<'a>(&self, line: &'a str) -> Vec<&'a str> {
@@ -119,7 +133,7 @@ impl Timed {
         wrap::rows(line, self.columns - edge, (self.columns - edge).saturating_sub(INDENT), wrap::at_blank)
     }
 
-    /// Joins painted rows, and puts the time at the end of the first.
+    /// Joins painted rows, and puts the label at the end of the first.
     fn join(&self, rows: impl Iterator<Item = String>) -> String {
         let mut joined = String::new();
         for (number, row) in rows.enumerate() {
@@ -127,10 +141,10 @@ impl Timed {
                 joined.push_str(&format!("\n{:INDENT$}", ""));
             }
             joined.push_str(&row);
-            if let (0, Some(time)) = (number, &self.time) {
+            if let (0, Some(label)) = (number, &self.label) {
                 // This sequence names the column: a terminal may draw the row narrower than `wrap` measured it.
-                let column = self.columns - Clock::WIDTH + 1;
-                joined.push_str(&format!("\x1b[{column}G{DIM}{time}{PLAIN}"));
+                let column = self.columns - label.len() + 1;
+                joined.push_str(&format!("\x1b[{column}G{DIM}{label}{PLAIN}"));
             }
         }
         joined

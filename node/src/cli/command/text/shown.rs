@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use crate::Timestamp;
 use crate::text::escape;
+use crate::{Index, Timestamp};
 
 /// One line, or several that belong together. The text of a message is raw; all other text is already escaped.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,12 +39,17 @@ pub(crate) struct Said {
     pub(crate) at: Timestamp,
     /// True if the text calls the reader by name.
     pub(crate) calls: bool,
+    /// Its place in the history, which only a terminal shows.
+    pub(crate) index: Option<Index>,
 }
 
 impl fmt::Display for Shown {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Said(said) => write!(f, "{} {}", said.head(), escape(&said.text)),
+            Self::Said(said) => {
+                write!(f, "{} {}", said.head(), escape(&said.text))?;
+                said.index.map_or(Ok(()), |index| write!(f, "  #{index}"))
+            }
             Self::Messages(note, messages) => {
                 let rows = messages.iter().map(|(head, text)| format!("{head} {}", escape(text)));
                 f.write_str(&note.map(String::from).into_iter().chain(rows).collect::<Vec<_>>().join("\n"))

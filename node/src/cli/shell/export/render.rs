@@ -1,8 +1,9 @@
-//! The history as a document (pure). Whatever people wrote stays text in it: no markup, link, image or script.
+//! The history as a document (pure). Whatever people wrote stays text or code in it: no link, image or script.
 
+use chat::markup::{Span, spans};
 use serde::Deserialize;
 
-use crate::cli::command::text::history::File;
+use super::attachments::File;
 use crate::cli::options::Format;
 use crate::text;
 
@@ -15,7 +16,7 @@ pub(super) struct Entry {
     from: String,
     text: String,
     reply_to: Option<String>,
-    file: Option<File>,
+    pub(super) file: Option<File>,
 }
 
 const HTML_HEAD: &str = r#"<!doctype html>
@@ -26,7 +27,8 @@ const HTML_HEAD: &str = r#"<!doctype html>
 <style>
 :root { color-scheme: light dark; font: 16px/1.45 system-ui, sans-serif; max-width: 50rem; margin: auto; padding: 1rem; }
 article { margin: 1rem 0; } :target { outline: 2px solid; outline-offset: .5rem; }
-p { margin: 0; white-space: pre-wrap; overflow-wrap: anywhere; unicode-bidi: plaintext; border-left: 2px solid gray; padding-left: .75rem; }
+pre { margin: 0; overflow-x: auto; } pre, code { background: #8882; }
+div { white-space: pre-wrap; overflow-wrap: anywhere; unicode-bidi: plaintext; border-left: 2px solid gray; padding-left: .75rem; }
 </style>
 "#;
 
@@ -42,40 +44,96 @@ pub(super) fn foot(format: Format) -> &'static str {
     if format == Format::Html { "</main>\n</html>\n" } else { "" }
 }
 
-/// `json` is the same entry as the member wrote it.
-pub(super) fn entry(format: Format, entry: &Entry, json: &str) -> String {
+/// `link` leads to the copy of its file, and `json` is the same entry as the member wrote it.
+pub(super) fn entry(format: Format, entry: &Entry, link: Option<&str>, json: &str) -> String {
     let Entry { index, sent_at, id, from, text, reply_to, file } = entry;
     let place = index.map_or("unconfirmed".into(), |index| format!("#{index}"));
     let escape = if format == Format::Html { html } else { markdown };
-    let file = file.as_ref().map(|file| format!(" · file {}", escape(&file.id))).unwrap_or_default();
+    let file = match (file, link) {
+        (Some(file), Some(link)) if format == Format::Html => {
+            format!(r#" · <a href="{link}" download>file {}</a>"#, html(&file.id))
+        }
+        (Some(file), Some(link)) => format!(" · [file {}]({link})", escape(&file.id)),
+        (file, _) => file.as_ref().map(|file| format!(" · file {}", escape(&file.id))).unwrap_or_default(),
+    };
     let about = format!("{} · {place}{file}", escape(sent_at));
     match format {
         Format::Jsonl => format!("{json}\n"),
         Format::Markdown => {
             let reply = reply_to.as_ref().map(|id| format!(" · in reply to {}", markdown(id))).unwrap_or_default();
-            let lines: Vec<_> = text.lines().map(markdown).collect();
-            format!("**{}** · {about} · {}{reply}\n\n> {}\n\n", markdown(from), markdown(id), lines.join("  \n> "))
+            format!(
+                "**{}** · {about} · {}{reply}\n\n> {}\n\n",
+                markdown(from),
+                markdown(id),
+                markdown_text(text).replace('\n', "\n> ")
+            )
         }
         Format::Html => {
             let reply =
                 reply_to.as_ref().map(|id| format!(r##" · <a href="#{}">in reply</a>"##, html(id))).unwrap_or_default();
-            let lines: Vec<_> = text.split('\n').map(|line| html(line.trim_end_matches('\r'))).collect();
             let head = format!("<b><bdi>{}</bdi></b> <small>{about}{reply}</small>", html(from));
-            format!("<article id=\"{}\">{head}<p>{}</p></article>\n", html(id), lines.join("\n"))
+            format!("<article id=\"{}\">{head}<div>{}</div></article>\n", html(id), html_text(text))
         }
     }
 }
 
-/// Escapes one line. Tabs and direction marks stay, and other invisible characters are written out.
+fn html_text(text: &str) -> String {
+    let span = |span| match span {
+        Span::Inline(code) => format!("<code>{}</code>", html(code)),
+        Span::Block(code) => format!("<pre><code>{}</code></pre>", lines(trimmed(code), html, "\n")),
+        Span::Prose(prose) => lines(prose, html, "\n"),
+        _ => String::new(),
+    };
+    spans(text).into_iter().map(span).collect()
+}
+
+/// Markdown has no escapes within code, so the marks around it must hold: none touches another backtick.
+fn markdown_text(text: &str) -> String {
+    let mut written = String::new();
+    for span in spans(text.trim_end_matches(['\r', '\n'])) {
+        match span {
+            Span::Prose(prose) => {
+                // A blank after code is no indentation.
+                let (gap, rest) = prose.split_at(usize::from(written.ends_with('`') && prose.starts_with(' ')));
+                written += &format!("{gap}{}", lines(rest, markdown, "  \n"));
+            }
+            Span::Inline(code) => {
+                let gap = if written.ends_with('`') { " " } else { "" };
+                written += &format!("{gap}`{}`", visible(code));
+            }
+            // No block contains three backticks in a row.
+            Span::Block(code) => written += &format!("\n```\n{}\n```\n", lines(trimmed(code), visible, "\n")),
+            _ => {}
+        }
+    }
+    written
+}
+
+fn lines(text: &str, escape: fn(&str) -> String, separator: &str) -> String {
+    text.split('\n').map(|line| escape(line.trim_end_matches('\r'))).collect::<Vec<_>>().join(separator)
+}
+
+fn trimmed(code: &str) -> &str {
+    code.trim_matches(['\r', '\n'])
+}
+
+fn visible(line: &str) -> String {
+    line.chars().map(|c| written_out(c).unwrap_or_else(|| c.into())).collect()
+}
+
+/// Tabs and direction marks stay, and other invisible characters are written out.
+fn written_out(c: char) -> Option<String> {
+    let stays = matches!(c, '\t' | '\u{61c}' | '\u{200e}' | '\u{200f}');
+    (text::acts_unseen(c) && !stays).then(|| c.escape_unicode().to_string())
+}
+
+/// Escapes one line.
 fn escape_with(line: &str, special: impl Fn(usize, char) -> Option<String>) -> String {
     let escape = |(at, c): (usize, char)| match c {
         '&' => "&amp;".into(),
         '<' => "&lt;".into(),
         '>' => "&gt;".into(),
-        _ if text::acts_unseen(c) && !matches!(c, '\t' | '\u{61c}' | '\u{200e}' | '\u{200f}') => {
-            c.escape_unicode().to_string()
-        }
-        _ => special(at, c).unwrap_or_else(|| c.into()),
+        _ => written_out(c).or_else(|| special(at, c)).unwrap_or_else(|| c.into()),
     };
     line.char_indices().map(escape).collect()
 }
@@ -103,20 +161,29 @@ mod tests {
 
     fn rendered(format: Format, text: &str) -> String {
         let entry = serde_json::json!({"index": 1, "sent_at": "t", "id": "i", "from": "<b>\"*", "text": text});
-        super::entry(format, &serde_json::from_value(entry).unwrap(), "")
+        super::entry(format, &serde_json::from_value(entry).unwrap(), None, "")
     }
 
     #[test]
     fn markup_stays_text_in_html() {
         let shown = rendered(Format::Html, "</p><script>a</script>\n\u{202e}&amp;");
         assert!(shown.contains("<bdi>&lt;b&gt;&#34;*</bdi>"), "{shown}");
-        assert!(shown.contains("<p>&lt;/p&gt;&lt;script&gt;a&lt;/script&gt;\n\\u{202e}&amp;amp;</p>"), "{shown}");
+        assert!(shown.contains("<div>&lt;/p&gt;&lt;script&gt;a&lt;/script&gt;\n\\u{202e}&amp;amp;</div>"), "{shown}");
+    }
+
+    #[test]
+    fn code_stays_code_and_cannot_break_out() {
+        let text = "see `<b>``<i>`:```DELETE *\n  </pre>\r~~~\n```<u>";
+        let html = "<code>&lt;b&gt;</code><code>&lt;i&gt;</code>:<pre><code>DELETE *\n  &lt;/pre&gt;\\u{d}~~~</code></pre>&lt;u&gt;";
+        assert!(rendered(Format::Html, text).contains(html));
+        let markdown = "> see `<b>` `<i>`:\n> ```\n> DELETE *\n>   </pre>\\u{d}~~~\n> ```\n> &lt;u&gt;\n\n";
+        assert!(rendered(Format::Markdown, text).ends_with(markdown));
     }
 
     #[test]
     fn no_line_of_a_text_leaves_its_quote_or_becomes_markup_in_markdown() {
         let shown = rendered(Format::Markdown, "![x](http://a)\n\n**bob** <i>\r# h\n1. `a`\n  b\n---");
-        let quote = "> !\\[x\\](http://a)  \n>   \n> \\*\\*bob\\*\\* &lt;i&gt;\\u{d}# h  \n> 1\\. \\`a\\`  \n> &nbsp;&nbsp;b  \n> \\---\n\n";
+        let quote = "> !\\[x\\](http://a)  \n>   \n> \\*\\*bob\\*\\* &lt;i&gt;\\u{d}# h  \n> 1\\. `a`  \n> &nbsp;&nbsp;b  \n> \\---\n\n";
         assert_eq!(shown, format!("**&lt;b&gt;\"\\*** · t · #1 · i\n\n{quote}"));
     }
 }

@@ -1,11 +1,12 @@
 // Requests to the member, and the shapes of what it sends.
 
-import { guest, tab } from './session.js';
+import { guest, parseJson, tab } from './session.js';
 
 /** @typedef {{ id: string, name: string, size: number, image: boolean }} Attachment */
 /**
- * @typedef {{ id: string, from: string, from_id?: string, text: string, sent_at: string, to?: string, earlier?: boolean,
- *   index?: number | null, reply_to?: string, key?: string, file?: Attachment }} Message
+ * @typedef {{ id: string, from: string, from_id?: string, text: string, sent_at: string, to?: string, to_id?: string,
+ *   earlier?: boolean, index?: number | null, reply_to?: string, key?: string, file?: Attachment, hook?: boolean }} Message
+ *   Only the page's own private lines have `to_id`, and they have no `from_id`.
  */
 /** @typedef {{ entries: Message[], more: boolean }} Page */
 /** @typedef {{ id: string, name: string, address: string, via: string }} Member */
@@ -17,7 +18,7 @@ import { guest, tab } from './session.js';
  * @typedef {{ at: string | null, since: string | null, expected: boolean, stalled: boolean, why: string | null,
  *   members: MemberWork[] }} Work
  */
-/** @typedef {{ name: string, links: Link[], mesh: Row[], work?: Work }} Status */
+/** @typedef {{ name: string, links: Link[], mesh: Row[], work?: Work, headless?: string[] }} Status */
 /**
  * @typedef {{ id: string, number: number, from: string, text: string, state: string, consents: string[],
  *   waiting: string[], reason?: string | null }} Proposal
@@ -26,6 +27,15 @@ import { guest, tab } from './session.js';
 /** A request that may or may not have been carried out. */
 export class Unanswered extends Error {
   message = 'the member does not answer: this may or may not have been done. Look before you do it again';
+}
+
+/** A command that the member has answered with an error. */
+export class Refused extends Error {
+  /** @param {{ code: string, message: string }} reply */
+  constructor({ code, message }) {
+    super(message);
+    this.code = code;
+  }
 }
 
 let requests = new AbortController();
@@ -47,10 +57,11 @@ export const reason = error => (error instanceof Error ? error.message : String(
  * @returns {any} the fields of the reply
  */
 function replyOf(status, text) {
+  const reply = parseJson(text);
+  if (reply?.event === 'error') throw new Refused(reply);
   if (status >= 500) throw status === 503 && !text.startsWith('<') ? Object.assign(new Unanswered(), { message: text.trim() }) : new Unanswered();
-  if (status >= 400 && status !== 404) throw new Error(text.startsWith('<') ? `a proxy refused this with status ${status}` : text.trim());
-  const reply = JSON.parse(text);
-  if (reply.event === 'error') throw new Error(reply.message);
+  if (status >= 400) throw new Error(text.startsWith('<') ? `a proxy refused this with status ${status}` : text.trim());
+  if (!reply) throw new Error('the answer is not one of a member');
   return reply;
 }
 

@@ -1,48 +1,70 @@
-// Completion of names behind an `@`.
+// Completion of names behind an `@`, and of commands behind a `/` that begins the draft.
 
 import { $, face, find, make } from './dom.js';
 import { me, names } from './group.js';
+import { EVERYONE } from './syntax.js';
 
-const MAX_CHOICES = 6;
+/** @typedef {{ word: string, hint?: string }} Choice The word has its sign. Only people have no hint. */
+
+const MAX_CHOICES = 8;
+
+const COMMANDS = [
+  { word: '/topic', hint: 'Show or set the topic' },
+  { word: '/hook', hint: 'Manage incoming webhooks', isForOwner: true },
+  { word: '/msg', hint: 'Write to one person' },
+  { word: '/nick', hint: 'Change your name' },
+  { word: '/help', hint: 'List all commands' },
+];
 
 const text = find(HTMLTextAreaElement, '#text'), box = $('#names');
 
-/** @type {string[]} */
+/** @type {Choice[]} */
 let choices = [];
 
 let chosen = 0;
 
-/** Returns the part of a name that stands before the caret, or undefined. */
-const begun = () => text.value.slice(0, text.selectionStart).match(/(?:^|[\s(])@([^\s@]*)$/)?.[1];
+/** Returns the part of a word that stands before the caret, with its sign, or undefined. */
+const begun = () => text.value.slice(0, text.selectionStart).match(/^\/\w*$|(?<=^|[\s(])@[^\s@]*$/)?.[0];
 
-/** @param {string[]} next */
+/** @returns {Choice[]} */
+function candidates() {
+  const known = names(), free = EVERYONE.filter(word => !known.some(name => name.toLowerCase() === word));
+  return [
+    ...known.filter(name => name !== me.name).map(name => ({ word: `@${name}` })),
+    ...free.map(word => ({ word: `@${word}`, hint: 'Calls everyone' })),
+    ...COMMANDS.filter(({ isForOwner }) => me.isOwner || !isForOwner),
+  ];
+}
+
+/** @param {Choice[]} next */
 function offer(next, number = 0) {
   [choices, chosen] = [next, number];
   box.hidden = choices.length === 0;
-  box.replaceChildren(...choices.map((name, at) => {
-    const option = make('li', { id: `name-${at}`, role: 'option', ariaSelected: String(at === chosen) }, face(name), name);
+  box.replaceChildren(...choices.map(({ word, hint }, at) => {
+    const content = hint ? [word, make('small', {}, hint)] : [face(word.slice(1)), word.slice(1)];
+    const option = make('li', { id: `name-${at}`, role: 'option', ariaSelected: String(at === chosen) }, ...content);
     // The focus stays in the draft, and so does a phone's keyboard.
     option.onmousedown = event => event.preventDefault();
-    option.onclick = () => accept(name);
+    option.onclick = () => accept(word);
     return option;
   }));
   if (box.hidden) text.removeAttribute('aria-activedescendant');
   else text.setAttribute('aria-activedescendant', `name-${chosen}`);
 }
 
-/** @param {string} name */
-function accept(name) {
-  text.setRangeText(`${name} `, text.selectionStart - (begun()?.length ?? 0), text.selectionStart, 'end');
+/** @param {string} word */
+function accept(word) {
+  text.setRangeText(`${word} `, text.selectionStart - (begun()?.length ?? 0), text.selectionStart, 'end');
   text.dispatchEvent(new Event('input'));
 }
 
 /**
- * Handles a key that is meant for the list of names. Returns false for any other.
+ * Handles a key that is meant for the list of choices. Returns false for any other.
  * @param {string} key
  */
 export function completes(key) {
   if (choices.length === 0 || begun() === undefined) return false;
-  if (key === 'Tab' || key === 'Enter') accept(choices[chosen]);
+  if (key === 'Tab' || key === 'Enter') accept(choices[chosen].word);
   else if (key === 'Escape') offer([]);
   else if (key === 'ArrowDown') offer(choices, (chosen + 1) % choices.length);
   else if (key === 'ArrowUp') offer(choices, (chosen + choices.length - 1) % choices.length);
@@ -52,7 +74,7 @@ export function completes(key) {
 
 text.addEventListener('input', () => {
   const start = begun()?.toLowerCase();
-  const fitting = start === undefined ? [] : names().filter(name => name !== me.name && name.toLowerCase().startsWith(start));
-  offer(fitting.some(name => name.toLowerCase() === start) ? [] : fitting.slice(0, MAX_CHOICES));
+  const fitting = start === undefined ? [] : candidates().filter(({ word }) => word.toLowerCase().startsWith(start));
+  offer(fitting.some(({ word }) => word.toLowerCase() === start) ? [] : fitting.slice(0, MAX_CHOICES));
 });
 text.addEventListener('blur', () => offer([]));

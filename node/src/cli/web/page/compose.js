@@ -6,14 +6,15 @@ import { Unanswered, act, newKey, reason } from './api.js';
 import { completes } from './complete.js';
 import { share } from './connection.js';
 import { $, ask, find, make } from './dom.js';
-import { me, memberCalled, names, writeTo } from './group.js';
+import { me, memberCalled, members, names, personOf, writeTo } from './group.js';
 import { answer, attempt, toEnd } from './log.js';
 import { onAction, quote } from './message.js';
-import { clearMarker } from './notify.js';
 import { post, whenRefused } from './outbox.js';
 import { progress } from './picture.js';
 import { save, signOut, tab } from './session.js';
-import { list, mentionAt } from './text.js';
+import { EVERYONE, mentionAt } from './syntax.js';
+import { list } from './text.js';
+import { clearMarker } from './unread.js';
 
 /** The key code of a key that an input method has taken. Safari reports it after the composition has ended. */
 const COMPOSING = 229;
@@ -37,6 +38,8 @@ async function send({ text: line, command, to, replyTo }) {
   if (name && (!to || !isBlock || command)) return sendPrivately(isBlock ? rest : rest.trimStart(), name);
   if (name && name.toLowerCase() !== to?.name.toLowerCase()) throw new Error(`Nothing was sent: this names ${name}, but you chose ${to?.name}.`);
   if (/^[@/]exit\s*$/i.test(line)) return leave();
+  // A guest who has moved to another member has another id.
+  if (to?.id) return sendPrivately(line, to.name, members.get(to.person)?.id ?? to.id);
   if (to?.person && !memberCalled(to.name)) {
     // The next attempt is for somebody who is known to be away.
     to.person = '';
@@ -45,7 +48,7 @@ async function send({ text: line, command, to, replyTo }) {
   if (to) return sendPrivately(line, to.name);
   const typed = { line, command, key: newKey(), reply_to: replyTo ?? undefined };
   // A command must not run twice, so it does not go through the outbox.
-  if (/^\s*[@/](?![@/])/.test(line) && (command || !isBlock) && !mentionAt(line, 0, names())) {
+  if (/^\s*[@/](?![@/])/.test(line) && (command || !isBlock) && !mentionAt(line, 0, [...names(), ...EVERYONE])) {
     const { shown } = await act({ do: 'type', ...typed });
     return shown && answer(shown);
   }
@@ -56,10 +59,12 @@ async function send({ text: line, command, to, replyTo }) {
 /**
  * @param {string} line
  * @param {string} to
+ * @param {string} [reader] an id, which takes the place of the name
  */
-async function sendPrivately(line, to) {
-  const sent_at = new Date().toISOString(), { message: id, state } = await act({ do: 'msg', to, text: line, keep: true });
-  share({ event: 'whispered', message: { id, from: me.name, to, text: line, sent_at }, own: true, state });
+async function sendPrivately(line, to, reader) {
+  const sent_at = new Date().toISOString(), to_id = reader ?? memberCalled(to)?.id;
+  const { message: id, state } = await act({ do: 'msg', to: reader ?? to, text: line, keep: true });
+  share({ event: 'whispered', message: { id, from: me.name, to, to_id, text: line, sent_at }, own: true, state });
 }
 
 /** Leaves the chat. The owner's page is the member itself, and ends with it. */
@@ -81,8 +86,9 @@ async function leave() {
  * @param {unknown} error
  */
 function giveBack(draft, error) {
+  const { to } = tab.draft;
   answer(reason(error), true);
-  if (text.value || tab.draft.to?.name !== draft.to?.name) answer(`You wrote:\n${draft.text}`, true);
+  if (text.value || to?.name !== draft.to?.name || to?.id !== draft.to?.id) answer(`You wrote:\n${draft.text}`, true);
   else edit(draft);
 }
 
@@ -95,23 +101,36 @@ function submit() {
   send(draft).catch(error => giveBack(draft, error));
 }
 
-/** @param {Message} message */
-async function retract({ id }) {
+/**
+ * @param {string} id
+ * @param {string} question
+ * @param {string} yes
+ */
+async function retract(id, question, yes) {
   const what = 'It leaves the page, the history, search and export at every current member. Disks, log files, terminals and ' +
     'members of version 0.1.0 keep the text, so change any password in it.';
-  if (!(await ask('Retract this message?', [make('p', {}, what)], 'Retract'))) return;
+  if (!(await ask(question, [make('p', {}, what)], yes))) return;
   const unreached = (await attempt({ do: 'retract', message: id }))?.unreached ?? [];
   if (unreached.length) answer(`The retraction has not reached ${list(unreached)} yet.`);
 }
 
+/**
+ * Addresses the draft to the readers of a message: everyone, or the other person of a private line. Its text stays.
+ * @param {Message} message
+ */
+function reply({ id, from, from_id, to, to_id }) {
+  const [name, reader] = !to ? [''] : from_id ? [from, from_id] : [to, to_id], chosen = tab.draft.to;
+  const isSame = reader && chosen?.person ? personOf(reader) === chosen.person : name === chosen?.name;
+  // A private draft must not get other readers by a click.
+  if (chosen && text.value && !isSame) return answer(`Your draft is for ${chosen.name} alone, and this reply goes to ${name || 'everyone'}.`, true);
+  edit({ replyTo: to ? null : id });
+  return writeTo(name, reader);
+}
+
 whenRefused(({ line, command, reply_to }, error) => giveBack({ text: line, command, to: null, replyTo: reply_to ?? null }, error));
-onAction('retract', retract);
-onAction('reply', ({ id }) => {
-  // A reply is public, and a private draft must not become so by a click.
-  if (tab.draft.to && text.value) return answer(`Your draft is for ${tab.draft.to.name} alone, and a reply goes to everyone.`, true);
-  edit({ replyTo: id });
-  return writeTo('');
-});
+onAction('retract', ({ id }) => retract(id, 'Retract this message?', 'Retract'));
+onAction('takedown', ({ id, from }) => retract(id, `Take down this message from ${from}?`, 'Take down'));
+onAction('reply', reply);
 $('#replying button').addEventListener('click', () => cancelReply());
 $('#to').addEventListener('change', () => {
   writeTo(find(HTMLSelectElement, '#to').value);

@@ -4,7 +4,8 @@
 // it opens, comes into view or stops hearing from the holder, and the latest claim wins.
 
 import { abandonRequests, authorization } from './api.js';
-import { guest, moveTo, tab } from './session.js';
+import { after, sleep } from './clock.js';
+import { guest, tab } from './session.js';
 
 /** @typedef {'here' | 'gone' | 'nameless' | 'stranger'} State `nameless` has to join, and `stranger` has no valid token. */
 /** @typedef {{ event: string } & Record<string, any>} ChatEvent */
@@ -30,13 +31,17 @@ const prober = new Worker('probe.js', { type: 'module' });
 /** @type {{ id: string, url: string }[]} */
 let pages = [];
 
-/** @type {{ onEvent: (event: ChatEvent, id?: string) => void, onState: (state: State) => void }} */
+/**
+ * `beforeMove` is called in one tab, and `onMove` in all.
+ * @type {{ onEvent: (event: ChatEvent, id?: string) => void, onState: (state: State) => void,
+ *   beforeMove: (url: string) => Promise<void>, onMove: (url: string) => void }}
+ */
 let listener;
 
 /** @type {AbortController | null} Set while this tab holds the stream. */
 let holding = null;
 
-let latestClaim = 0, lastId = '', watchdog = 0, isDisplaced = false;
+let latestClaim = 0, lastId = '', isDisplaced = false, stopWatchdog = () => {};
 
 export const holdsStream = () => holding !== null;
 
@@ -62,7 +67,7 @@ export const share = event => publish({ event });
 
 /** Opens the stream in this tab, at once. */
 export function claim() {
-  clearTimeout(watchdog);
+  stopWatchdog();
   holding?.abort();
   holding = new AbortController();
   isDisplaced = false;
@@ -85,8 +90,8 @@ function receive(signal) {
     holding?.abort();
     holding = null;
   }
-  clearTimeout(watchdog);
-  if (!holding) watchdog = setTimeout(claim, signal.release ? 0 : SILENCE + GRACE + LONGEST_PAUSE);
+  stopWatchdog();
+  if (!holding) stopWatchdog = after(signal.release ? 0 : SILENCE + GRACE + LONGEST_PAUSE, claim);
   apply(signal);
 }
 
@@ -94,7 +99,7 @@ function receive(signal) {
 function apply({ state, move, id, event }) {
   if (state === 'gone') abandonRequests();
   if (state) listener.onState(state);
-  if (move) moveTo(move);
+  if (move) listener.onMove(move);
   if (id) lastId = id;
   if (event?.event === 'pages') pages = event.pages;
   if (event?.event === 'moved') {
@@ -120,6 +125,7 @@ async function hold(yielded) {
     publish({ state });
     if (state === 'gone' && guest && (failures >= MAX_REFUSALS || !(await answers()))) {
       const move = await another();
+      if (move && !yielded.aborted) await listener.beforeMove(move);
       if (move && !yielded.aborted) publish({ move });
       // A second navigation would cancel this one, so it gets time.
       if (move) await sleep(SILENCE);
@@ -127,9 +133,6 @@ async function hold(yielded) {
     await sleep(state === 'gone' ? Math.min(250 * failures, LONGEST_PAUSE) : LONGEST_PAUSE);
   }
 }
-
-/** @param {number} time */
-const sleep = time => new Promise(resolve => setTimeout(resolve, time));
 
 /**
  * Relays one stream until it ends, and returns why it did.
@@ -139,7 +142,7 @@ const sleep = time => new Promise(resolve => setTimeout(resolve, time));
  */
 async function read(yielded, opened) {
   const broken = new AbortController(), abort = () => broken.abort();
-  let timer = setTimeout(abort, SILENCE);
+  let stopTimer = after(SILENCE, abort);
   yielded.addEventListener('abort', abort);
   try {
     yielded.throwIfAborted();
@@ -150,8 +153,8 @@ async function read(yielded, opened) {
     publish({ state: 'here' });
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
     for (let rest = '', chunk; (chunk = (await reader.read()).value) !== undefined;) {
-      clearTimeout(timer);
-      timer = setTimeout(abort, SILENCE);
+      stopTimer();
+      stopTimer = after(SILENCE, abort);
       const parts = (rest + chunk).split('\n\n');
       rest = parts.pop() ?? '';
       for (const part of parts) {
@@ -162,15 +165,18 @@ async function read(yielded, opened) {
   } catch {
     // The member has gone, or hangs.
   } finally {
-    clearTimeout(timer);
+    stopTimer();
     yielded.removeEventListener('abort', abort);
   }
   return 'gone';
 }
 
 /** Returns true if this page's address still answers, as it does behind a load balancer. */
-const answers = () =>
-  fetch('./', { method: 'HEAD', cache: 'no-store', signal: AbortSignal.timeout(GRACE) }).then(({ ok }) => ok, () => false);
+function answers() {
+  const request = new AbortController();
+  after(GRACE, () => request.abort());
+  return fetch('./', { method: 'HEAD', cache: 'no-store', signal: request.signal }).then(({ ok }) => ok, () => false);
+}
 
 /**
  * Returns the first listed page that answers and is no less secure than this one.
@@ -182,6 +188,6 @@ function another() {
   return new Promise(resolve => {
     prober.onmessage = ({ data }) => resolve(data);
     prober.postMessage(allowed);
-    setTimeout(resolve, SILENCE, null);
+    after(SILENCE, () => resolve(null));
   });
 }

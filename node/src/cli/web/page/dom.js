@@ -1,4 +1,4 @@
-// Elements, dialogs and the banner. Children are nodes or strings, so what others wrote never becomes markup.
+// Elements, dialogs, the title and the banner. Children are nodes or strings, so what others wrote never becomes markup.
 
 /** @typedef {Node | string} Child */
 
@@ -29,6 +29,22 @@ export function make(name, properties = {}, ...children) {
   const element = Object.assign(document.createElement(name), properties);
   element.append(...children);
   return element;
+}
+
+/**
+ * Appends any number of children, and joins strings that follow each other.
+ * @template {ParentNode} T
+ * @param {T} parent
+ * @param {Child[]} children
+ */
+export function fill(parent, children) {
+  let text = '';
+  for (const child of children) {
+    if (typeof child !== 'string') parent.append(...(text ? [text, child] : [child]));
+    text = typeof child === 'string' ? text + child : '';
+  }
+  if (text) parent.append(text);
+  return parent;
 }
 
 /**
@@ -72,6 +88,9 @@ export function coloured(element, name) {
  */
 export const face = name => coloured(make('span', { className: 'face', ariaHidden: 'true' }, [...name][0].toUpperCase()), name);
 
+/** @param {HTMLDialogElement} dialog */
+const closing = dialog => new Promise(resolve => dialog.addEventListener('close', resolve, { once: true }));
+
 /**
  * Opens a dialog and waits until it closes.
  * @param {HTMLDialogElement} dialog
@@ -79,7 +98,7 @@ export const face = name => coloured(make('span', { className: 'face', ariaHidde
 export async function modal(dialog) {
   dialog.returnValue = '';
   dialog.showModal();
-  await new Promise(resolve => dialog.addEventListener('close', resolve, { once: true }));
+  await closing(dialog);
   return dialog.returnValue;
 }
 
@@ -90,10 +109,13 @@ export async function modal(dialog) {
  * @param {string} [yes]
  */
 export async function ask(title, content, yes = '') {
+  const dialog = find(HTMLDialogElement, '#ask');
+  // A question that comes late, such as after reading a file, must not share the answer to an open one.
+  while (dialog.open) await closing(dialog);
   $('#ask h2').textContent = title;
   $('#ask div').replaceChildren(...content);
   Object.assign($('#ask [value=yes]'), { hidden: !yes, textContent: yes });
-  return (await modal(find(HTMLDialogElement, '#ask'))) === 'yes';
+  return (await modal(dialog)) === 'yes';
 }
 
 /**
@@ -103,6 +125,19 @@ export async function ask(title, content, yes = '') {
 export function show(view) {
   document.body.dataset.view = view;
   for (const tab of document.querySelectorAll('nav button')) tab.ariaPressed = String(tab.getAttribute('data-view') === view);
+}
+
+const title = { unread: '', alerts: '', name: document.title };
+
+/**
+ * Sets one part of the tab's title.
+ * @param {'unread' | 'alerts'} part
+ * @param {string} text
+ */
+export function entitle(part, text) {
+  if (title[part] === text) return;
+  title[part] = text;
+  document.title = Object.values(title).filter(Boolean).join(' ');
 }
 
 /** @type {Record<'member' | 'quorum' | 'work', Child[]>} */

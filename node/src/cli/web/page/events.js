@@ -2,21 +2,33 @@
 
 /** @import { Leader, Member, Message, Page } from './api.js' */
 /** @import { ChatEvent } from './connection.js' */
-import { act } from './api.js';
+import { Refused, Unanswered, act, reason } from './api.js';
+import { expectBacklog, notice, recover } from './attention.js';
+import { isOwn } from './calls.js';
+import { sleep } from './clock.js';
 import { holdsStream } from './connection.js';
 import { $, ask, button, make, warn } from './dom.js';
-import { away, crown, hostOf, isMe, leader, look, me, members, personOf, recall, reset, see, showPeople } from './group.js';
-import { announce, answer, attempt, catchUp, confirm, hear, lineOf, retract } from './log.js';
-import { isRetracted } from './message.js';
-import { notice, withdraw } from './notify.js';
+import {
+  arrive, away, crown, endVisit, hostOf, isMe, leader, look, me, members, personOf, recall, reset, see, showPeople, visits,
+} from './group.js';
+import { announce, answer, attempt, catchUp, confirm, hear, lineIds, lineOf, retract } from './log.js';
+import { isRetracted, offerTakedown } from './message.js';
+import { withdraw } from './notifications.js';
 import * as outbox from './outbox.js';
 import { progress, travel } from './picture.js';
 import { resetProposals, updateProposal } from './proposals.js';
+import { openReading } from './reading.js';
+import { tab } from './session.js';
 import { list, span, visible } from './text.js';
-import { addWhisper, settle, settleAll } from './whispers.js';
+import { showTopic } from './topic.js';
+import { discount, placed } from './unread.js';
+import { acknowledge, addWhisper, settle, settleAll } from './whispers.js';
 
 /** The time in ms that a guest has to turn up at another member before the page says that they are gone. */
 const MOVING_TIME = 15_000;
+
+/** The pause before the page asks a busy member for the history again, in ms. */
+const RETRY = 1000;
 
 /** The changes of the group that show at once. */
 const ABOUT_PEOPLE = ['you', 'joined', 'left', 'renamed', 'leader'];
@@ -24,32 +36,39 @@ const ABOUT_PEOPLE = ['you', 'joined', 'left', 'renamed', 'leader'];
 /** @type {string | undefined} The id of the events that describe the state before the stream began. */
 let opening;
 
+/** The number of streams that have begun anew. */
+let openings = 0;
+
 /** The last line on its way, and when it was heard. */
 let onItsWay = { id: '', at: 0 };
-
-/** @type {Set<string> | null} The last messages, to tell which ones are new after a break. */
-let recent = null;
 
 /** @param {string} name */
 const bold = name => make('b', {}, name);
 
 /**
- * Returns true the first time that it sees a message.
- * @param {Message} message
+ * @param {Page} page
+ * @param {string[]} [known]
  */
-function isFresh({ id }) {
-  if (!recent || recent.has(id)) return false;
-  if (recent.add(id).size > 1000) recent.delete(recent.values().next().value ?? '');
-  return true;
+async function begin(page, known) {
+  outbox.resume(page.entries);
+  await catchUp(page, known);
+  // The tab may have kept unread private lines through a reload or a move.
+  for (const { message, own } of tab.whispers) if (!own) notice(message);
+  await recover(page);
 }
 
-/** @param {Page} page */
-async function begin(page) {
-  const missed = page.entries.filter(isFresh).filter(({ from_id }) => !isMe(from_id));
-  recent ??= new Set(page.entries.map(({ id }) => id));
-  outbox.resume(page.entries);
-  await catchUp(page);
-  for (const message of missed) notice(message, lineOf(message.id)?.element);
+/**
+ * Asks for the history that an opening lacked. A member that has just joined holds it back until it knows the retractions.
+ * @param {number} stream
+ */
+async function beginLater(stream) {
+  await sleep(RETRY);
+  const known = lineIds(), page = await act({ do: 'history', last: 100 }).catch(error => error);
+  // A later opening brings a history of its own.
+  if (stream !== openings) return;
+  if (page instanceof Unanswered || (page instanceof Refused && page.code === 'busy')) beginLater(stream);
+  else if (page instanceof Error) answer(reason(page), true);
+  else begin(page, known);
 }
 
 /** @param {{ id: string, name: string, reason: string, detail: string }} event */
@@ -74,6 +93,7 @@ const replies = {
   proposals: resetProposals,
   leaders: recall,
   status: see,
+  topic: showTopic,
   waiting: settleAll,
 };
 
@@ -82,30 +102,34 @@ const handlers = {
   /** @param {{ group: string, members: Member[] }} event */
   ready({ group, members: present }) {
     $('#group').textContent = group === 'default' ? 'Folkmoot' : group;
+    openings += 1;
     reset(present);
     warn('quorum');
     outbox.pause();
+    expectBacklog();
   },
   /** @param {{ person: string, guest: boolean, away: string[] }} event */
   you({ person, guest, away: absent }) {
     Object.assign(me, { person, isOwner: !guest });
+    openReading(person);
     for (const name of absent) away.add(name);
   },
   reply: reply => replies[reply.ref]?.(reply),
   /** @param {Member} member */
   joined(member) {
     if (!members.has(personOf(member.id))) announce(bold(member.name), ' is joining the chat');
-    members.set(personOf(member.id), member);
+    arrive(member);
   },
   left(event) {
+    endVisit(event.id);
     const before = members.get(personOf(event.id));
     if (!event.moving) depart(event);
     else setTimeout(() => members.get(personOf(event.id)) === before && depart(event), MOVING_TIME);
   },
   /** @param {{ id: string, from: string, to: string }} event */
   renamed({ id, from, to }) {
-    const member = members.get(personOf(id));
-    if (member && member.name !== to) announce(bold(from), ' is now called ', bold(to));
+    const member = visits.get(id), isShown = member === members.get(personOf(id));
+    if (member && isShown && member.name !== to) announce(...(isMe(id) ? [bold('You'), ' are'] : [bold(from), ' is']), ' now called ', bold(to));
     if (member) member.name = to;
   },
   /** @param {Leader & { at: string }} event */
@@ -115,11 +139,12 @@ const handlers = {
   },
   /** @param {Message} message */
   message(message) {
-    if (isMe(message.from_id)) outbox.heard(message);
+    if (isOwn(message)) outbox.heard(message);
     if (lineOf(message.id) || isRetracted(message.id)) return;
     hear(message);
-    if (isFresh(message) && !isMe(message.from_id)) notice(message, lineOf(message.id)?.element);
-    if (message.earlier) return;
+    // Only its index tells whether this person has read a message from before the member joined.
+    if (message.earlier) return void recover();
+    notice(message);
     onItsWay = { id: message.id, at: performance.now() };
     travel(hostOf(message.from));
     progress(2);
@@ -127,36 +152,43 @@ const handlers = {
   /** @param {{ id: string, index: number }} event */
   confirmed({ id, index }) {
     confirm(id, index);
+    placed(id, index);
     outbox.settled(id);
     if (id === onItsWay.id) progress(3, `#${index} after ${span(performance.now() - onItsWay.at)}`);
   },
   unconfirmed: ({ id }) => confirm(id, null),
-  /** @param {{ id: string }} event */
-  retracted({ id }) {
-    retract(id);
+  /** @param {{ id: string, by?: string }} event */
+  retracted({ id, by }) {
+    retract(id, by);
+    discount(id);
     withdraw(id);
     outbox.settled(id);
   },
   /** @param {Message} message */
   private(message, isNew) {
-    const line = addWhisper({ message, own: false }, isNew);
-    if (line) notice(message, line);
+    if (addWhisper({ message, own: false }, isNew)) notice(message);
+    if (me.isOwner) acknowledge(message.id);
     // Without this receipt, the sender hears that the message may not have arrived.
     if (!me.isOwner && holdsStream()) act({ do: 'seen', message: message.id }).catch(() => {});
   },
   whispered: addWhisper,
   kept: settle,
   proposal: updateProposal,
+  topic: showTopic,
+  missed: () => recover(),
   /** @param {{ held: boolean, missing: string[] }} event */
   quorum({ held, missing }) {
     const who = missing.length ? ` (${list(missing)} cannot be reached)` : '';
     const way = missing.length && me.isOwner && leader() === me.name ? button('Go on without them', () => takeOver(missing), '') : '';
     warn('quorum', ...(held ? [] : [`No quorum: lines are shown but not confirmed${who}`, way]));
   },
-  /** @param {{ ref?: string, message: string }} event */
-  error({ ref, message }) {
+  /** @param {{ ref?: string, code: string, message: string }} event */
+  error({ ref, code, message }) {
     if (ref === 'history') outbox.resume();
-    answer(message, true);
+    if (ref === 'history' && code === 'busy') beginLater(openings);
+    // The page reads the history itself, so it misses nothing that the member has omitted.
+    else if (code === 'omitted') recover();
+    else answer(message, true);
   },
   bye: () => warn('member', 'This member has left the chat'),
 };
@@ -171,5 +203,6 @@ export function handle(event, id) {
   handlers[event.event]?.(event, isNew);
   if (!ABOUT_PEOPLE.includes(event.event)) return;
   showPeople();
+  for (const line of $('#log').children) offerTakedown(line);
   if (isNew) look();
 }

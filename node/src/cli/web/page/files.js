@@ -1,13 +1,19 @@
 // Sending files: by paste, by drop or with the button.
 
+/** @import { Prepared } from './photo.js' */
 import { newKey, reason, upload } from './api.js';
+import { picture } from './attachment.js';
 import { cancelReply } from './compose.js';
 import { $, ask, find, make } from './dom.js';
 import { answer, toEnd } from './log.js';
+import { prepare } from './photo.js';
 import { save, tab } from './session.js';
 import { bytes, list, visible } from './text.js';
 
 const MAX_BYTES = 100 * 2 ** 20;
+
+/** The most pictures that are shown before they are sent. */
+const MAX_PREVIEWS = 6;
 
 /** The time in ms for which a failed upload is remembered. The page may be about to move, and must report it there. */
 const MOVING_TIME = 15_000;
@@ -18,13 +24,49 @@ async function offer(files) {
   toEnd();
   if (to || /^\s*[@/]msg\s/i.test(text)) return answer('Nothing was sent: a file goes to everyone, and you are writing to one person.', true);
   if (large) return answer(`Nothing was sent: ${large.name} has ${bytes(large.size)}, and a file has at most ${bytes(MAX_BYTES)}.`, true);
-  const what = list(files.map(({ name, size }) => `${visible(name)} (${bytes(size)})`));
-  if (!(await ask('Send to everyone?', [make('p', {}, what)], 'Send'))) return undefined;
+  const prepared = [];
+  for (const file of files) {
+    try {
+      prepared.push(await prepare(file));
+    } catch {
+      return answer(`Nothing was sent: ${file.name} cannot be read. Check that it is a file and still there, and choose it again.`, true);
+    }
+  }
+  if (!(await ask('Send to everyone?', [await preview(prepared), ...describe(prepared)], 'Send'))) return undefined;
   cancelReply();
   tab.uploads = [...(tab.uploads ?? []), ...files.map(({ name }) => name)];
   save();
-  for (const file of files) await send(file, replyTo);
+  for (const { file } of prepared) await send(file, replyTo);
   return undefined;
+}
+
+/**
+ * Shows the pictures among the files as others will get them.
+ * @param {Prepared[]} prepared
+ */
+async function preview(prepared) {
+  /** @type {HTMLImageElement[]} */
+  const images = [];
+  for (const { file } of prepared) {
+    const image = images.length < MAX_PREVIEWS && (await picture(file, file.name).catch(() => null));
+    if (image) images.push(image);
+  }
+  return images.length ? make('p', { className: 'preview' }, ...images) : '';
+}
+
+/**
+ * Says what is about to be sent, and which files may give away a location.
+ * @param {Prepared[]} prepared
+ */
+function describe(prepared) {
+  const [removed, kept] = ['removed', 'kept'].map(fate =>
+    prepared.filter(({ metadata }) => metadata === fate).map(({ file }) => visible(file.name)));
+  const it = kept.length > 1 ? 'they were' : 'it was';
+  return [
+    make('p', {}, list(prepared.map(({ file }) => `${visible(file.name)} (${bytes(file.size)})`))),
+    removed.length ? make('p', {}, `Any location and other metadata are removed from ${list(removed)}.`) : '',
+    kept.length ? make('p', { className: 'wrong' }, `${list(kept)} may contain where ${it} taken. This page cannot remove that.`) : '',
+  ];
 }
 
 /** @param {string} name */

@@ -26,6 +26,9 @@ export const away = new Set();
 /** This page's person. */
 export const me = { person: '', name: '', isOwner: false };
 
+/** @type {string[]} The members without a person at them. */
+let hosts = [];
+
 /** @type {Reign[]} Who led since when, the oldest first. */
 let reign = [];
 
@@ -33,6 +36,13 @@ let reign = [];
 let recalls = 0;
 
 let looking = 0;
+
+/**
+ * Everybody present, by id. A guest who has moved is there twice for a moment if their former member resumes, and one of the
+ * two then gets a numbered name.
+ * @type {Map<string, Member>}
+ */
+export const visits = new Map();
 
 /** The work that is shown, as JSON. Drawing it again would end a selection of its text. */
 let shownWork = '';
@@ -69,8 +79,30 @@ export function hostOf(name) {
 /** @param {Member[]} present */
 export function reset(present) {
   members.clear();
-  for (const member of present) members.set(personOf(member.id), member);
+  visits.clear();
+  present.forEach(arrive);
   reign = [];
+}
+
+/** @param {Member} member */
+export function arrive(member) {
+  visits.set(member.id, member);
+  choose(personOf(member.id));
+}
+
+/** @param {string} id */
+export function endVisit(id) {
+  visits.delete(id);
+  choose(personOf(id));
+}
+
+/**
+ * Lets a person's earliest visit stand for them. Without any, they stay listed, since they may be moving.
+ * @param {string} person
+ */
+function choose(person) {
+  const earliest = [...visits.values()].find(({ id }) => personOf(id) === person);
+  if (earliest) members.set(person, earliest);
 }
 
 /**
@@ -103,6 +135,15 @@ export function see(status) {
   }
   paint(status, leader(), users);
   reigns(reign);
+  noteHosts(status);
+}
+
+/** @param {Status} status */
+function noteHosts({ headless = [] }) {
+  const next = headless.map(personOf);
+  if (next.join() === hosts.join()) return;
+  hosts = next;
+  showPeople();
 }
 
 /** @param {MemberWork} member */
@@ -145,6 +186,7 @@ export async function look() {
     const status = await act({ do: 'status' }, 2 * LOOK_INTERVAL);
     showWork(status.work);
     if (hasPicture) see(status);
+    else noteHosts(status);
   } catch {
     // The stream of events says what is wrong.
   }
@@ -156,13 +198,19 @@ export function showPeople() {
   me.name = members.get(me.person)?.name ?? me.name;
   $('#leads').replaceChildren(leader() ? `${leader()} leads` : 'Electing a leader…');
   $('#people h2').textContent = all.length === 1 ? 'Only you are here' : `${all.length} are here`;
-  $('#people ul').replaceChildren(...all.map(({ id, name, via }) => {
-    const roles = [isMe(id) && 'you', name === leader() && 'leads', via !== 'peer' && `with ${hostOf(name)}`];
-    const properties = { className: 'person', disabled: isMe(id), title: isMe(id) ? '' : `Write to ${name} alone` };
-    const about = make('small', {}, roles.filter(Boolean).join(', '));
-    return make('li', {}, make('button', { ...properties, onclick: () => writeTo(name) }, face(name), make('span', {}, name), about));
-  }));
+  const headless = all.filter(({ id, via }) => via === 'peer' && hosts.includes(personOf(id)));
+  $('#people ul').replaceChildren(...all.filter(member => !headless.includes(member)).map(listed));
+  $('#hosts ul').replaceChildren(...headless.map(listed));
+  $('#hosts').hidden = headless.length === 0;
   showRecipient();
+}
+
+/** @param {Member} member */
+function listed({ id, name, via }) {
+  const roles = [isMe(id) && 'you', name === leader() && 'leads', via !== 'peer' && `with ${hostOf(name)}`];
+  const properties = { className: 'person', disabled: isMe(id), title: isMe(id) ? '' : `Write to ${name} alone` };
+  const about = make('small', {}, roles.filter(Boolean).join(', '));
+  return make('li', {}, make('button', { ...properties, onclick: () => writeTo(name) }, face(name), make('span', {}, name), about));
 }
 
 /** Fills the list of readers. Only the person changes the choice, even if the reader leaves. */
@@ -171,17 +219,20 @@ export function showRecipient() {
   if (to) to.name = members.get(to.person)?.name ?? to.name;
   const options = [...new Set([...names(), to?.name ?? me.name])].filter(name => name !== me.name)
     .map(name => make('option', { value: name }, `Only ${name}${memberCalled(name) ? '' : ' (away)'}`));
+  const former = to?.id && !members.has(to.person) && memberCalled(to.name) ? to.id : '';
+  if (former) options.push(make('option', { value: former }, `Only the former ${to?.name} (away)`));
   select.replaceChildren(make('option', { value: '' }, 'Everyone'), ...options);
-  select.value = to?.name ?? '';
+  select.value = former || (to?.name ?? '');
   select.classList.toggle('private', Boolean(to));
 }
 
 /**
  * Chooses one reader for the draft, or everyone if the name is empty.
  * @param {string} name
+ * @param {string} [id] the reader, whoever has the name now
  */
-export function writeTo(name) {
-  tab.draft.to = name ? { person: personOf(memberCalled(name)?.id), name } : null;
+export function writeTo(name, id) {
+  tab.draft.to = name ? { person: personOf(id ?? memberCalled(name)?.id), name, id } : null;
   save();
   show('chat');
   showRecipient();

@@ -5,10 +5,11 @@
 import { act, reason } from './api.js';
 import { $, make, show } from './dom.js';
 import { erase, isRetracted, lookUp, place, render } from './message.js';
-import { visible } from './text.js';
+import { list, visible } from './text.js';
 
 /** @typedef {{ at: number, element: HTMLElement, author?: string }} Item Lines of one author stand together. */
 /** @typedef {Item & { message: Message }} Line */
+/** @typedef {Item & { index?: number | null, from?: string, by?: string }} Gap Where a line stood, and who took it down. */
 
 /** The most messages in the window, and the most other items. */
 const MAX_LINES = 400, MAX_NOTES = 200;
@@ -30,6 +31,9 @@ let lines = new Map();
 /** @type {Item[]} */
 const notes = [];
 
+/** @type {Map<string, Gap>} The last lines that were retracted from the window. A later event may still say by whom. */
+const gaps = new Map();
+
 /** @type {Item | undefined} */
 let lastShown;
 
@@ -44,8 +48,21 @@ let lastTop = 0, paging = Promise.resolve(), isPaging = false;
 /** Returns true if a new line would be seen at once. */
 export const isWatched = () => following && !hasLater && !document.hidden && $('#found').hidden && scroll.offsetParent !== null;
 
+/**
+ * Returns true if some of a line is in the visible part of the conversation.
+ * @param {Element | null} element
+ */
+export function isOnScreen(element) {
+  if (!element || !$('#found').hidden) return false;
+  const line = element.getBoundingClientRect(), view = scroll.getBoundingClientRect();
+  // A new line lies below the view until the page has followed it.
+  return line.height > 0 && line.bottom > view.top && (following || line.top < view.bottom);
+}
+
 /** @param {string} id */
 export const lineOf = id => lines.get(id);
+
+export const lineIds = () => [...lines.keys()];
 
 /**
  * Carries out a command, and shows its error. Returns its reply, or null.
@@ -53,8 +70,11 @@ export const lineOf = id => lines.get(id);
  */
 export const attempt = command => act(command).catch(error => answer(reason(error), true) ?? null);
 
-/** @param {Message} message */
-const toLine = message => ({ message, at: Date.parse(message.sent_at), element: render(message), author: message.from });
+/**
+ * Each message of a hook stands alone, with its badge.
+ * @param {Message} message
+ */
+const toLine = message => ({ message, at: Date.parse(message.sent_at), element: render(message), author: message.hook ? undefined : message.from });
 
 /**
  * @param {Item | undefined} before
@@ -124,11 +144,36 @@ export function confirm(id, index) {
   if (line) place(line.element, (line.message.index = index));
 }
 
-/** @param {string} id */
-export function retract(id) {
+/**
+ * @param {string} id
+ * @param {string} [by] the member who took down somebody else's message
+ */
+export function retract(id, by) {
+  const line = lines.get(id);
+  if (line) gaps.set(id, { at: line.at, index: line.message.index, from: line.message.from, element: make('li', { className: 'news' }) });
+  if (gaps.size > MAX_LINES) gaps.delete(gaps.keys().next().value ?? '');
   lines.delete(id);
-  erase(id);
-  arrange();
+  erase(id, by);
+  const gap = gaps.get(id);
+  if (gap && by) gap.by = by;
+  if (gap) arrange();
+}
+
+/**
+ * Makes one note of each run of lines that the same member took down.
+ * @param {Gap[]} items
+ */
+function collapse(items) {
+  let start = 0;
+  return items.filter(({ by, element }, at) => {
+    if (by !== items[at - 1]?.by) start = at;
+    if (!by || by === items[at + 1]?.by) return !by;
+    const run = items.slice(start, at + 1), authors = [...new Set(run.map(({ from }) => from ?? ''))];
+    const text = `${by} took down ${run.length > 1 ? `${run.length} messages` : 'a message'} from ${list(authors)}`;
+    // A screen reader would read the same note again.
+    if (element.textContent !== text) element.textContent = text;
+    return true;
+  });
 }
 
 /**
@@ -150,17 +195,24 @@ function merge(entries, keep) {
   arrange();
 }
 
-/** Makes the page match the window, without moving what the reader looks at. */
-function arrange() {
-  const [first] = lines.values(), waiting = notes.toSorted((one, other) => one.at - other.at)
-    .filter(({ at, author }) => !hasEarlier || !first || at >= first.at || (author && !hasLater));
-  /** @type {Item[]} */
-  const items = [];
+/** Returns the lines of the window, with the notes and the gaps that belong between them. */
+function interleave() {
+  /** @type {Gap[]} */
+  const others = [...notes, ...[...gaps.values()].filter(({ by }) => by)], items = [];
+  const [first] = lines.values(), waiting = others.sort((one, other) => one.at - other.at)
+    .filter(({ at, author, by }) => !hasEarlier || !first || at >= first.at || ((author || by) && !hasLater));
   for (const line of lines.values()) {
-    while (waiting[0]?.at < line.at) items.push(...waiting.splice(0, 1));
+    // Clocks differ, so places in the history count where both have one.
+    const { index } = line.message;
+    while (index && waiting[0]?.index ? waiting[0].index < index : waiting[0]?.at < line.at) items.push(...waiting.splice(0, 1));
     items.push(line);
   }
-  if (!hasLater) items.push(...waiting);
+  return hasLater ? items : [...items, ...waiting];
+}
+
+/** Makes the page match the window, without moving what the reader looks at. */
+function arrange() {
+  const items = collapse(interleave());
   /** @type {Set<Element>} */
   const wanted = new Set(items.map(({ element }) => element)), top = scroll.getBoundingClientRect().top;
   const anchor = [...log.children].find(child => wanted.has(child) && child.getBoundingClientRect().bottom > top);
@@ -224,7 +276,7 @@ function replace({ entries, more }, known) {
 
 /** Loads the end of the history. New messages are taken from before the request, so none falls between. */
 async function reload(last = MAX_LINES) {
-  const known = [...lines.keys()];
+  const known = lineIds();
   hasLater = false;
   try {
     replace(await act({ do: 'history', last }), known);
@@ -241,19 +293,20 @@ async function reload(last = MAX_LINES) {
 async function around(index) {
   const [before, behind] = [await act({ do: 'history', before: index, last: STEP }), await act({ do: 'history', from: index, limit: STEP })];
   hasLater = true;
-  replace({ entries: [...before.entries, ...behind.entries], more: before.more }, [...lines.keys()]);
+  replace({ entries: [...before.entries, ...behind.entries], more: before.more }, lineIds());
   if (!behind.more) await reload();
 }
 
 /**
  * Takes the history with which a stream begins. During a break, messages may have come or been retracted anywhere.
  * @param {Page} latest
+ * @param {string[]} [known] the window when that history was asked for
  */
-export function catchUp(latest) {
+export function catchUp(latest, known = lineIds()) {
   const [first] = lines.keys();
   if (hasLater) return inTurn(() => around(indexes()[Math.floor((scroll.scrollTop / scroll.scrollHeight) * indexes().length)] ?? 1));
   if (first && latest.more && !latest.entries.some(({ id }) => id === first)) return inTurn(reload);
-  return replace(latest, [...lines.keys()]);
+  return replace(latest, known);
 }
 
 /** Goes to the newest line. */
@@ -272,8 +325,8 @@ export const jumpTo = id => inTurn(async () => {
   if (!message) return;
   show('chat');
   following = false;
-  if (!lines.has(id)) await (message.index ? around(message.index) : reload());
-  const element = lines.get(id)?.element;
+  if (!lines.has(id) && !message.to) await (message.index ? around(message.index) : reload());
+  const element = (lines.get(id) ?? notes.find(item => item.element.dataset.id === id))?.element;
   element?.scrollIntoView({ block: 'center' });
   element?.focus({ preventScroll: true });
   lastTop = scroll.scrollTop;
@@ -289,6 +342,10 @@ scroll.addEventListener('scroll', () => {
   if (isPaging || following) return;
   if (hasEarlier && scroll.scrollTop < NEAR) earlier();
   else if (hasLater && below < NEAR) later();
+});
+log.addEventListener('unfold', () => {
+  following = false;
+  requestAnimationFrame(() => scroll.dispatchEvent(new Event('scroll')));
 });
 const resizes = new ResizeObserver(() => following && pin());
 for (const element of [scroll, log, $('#pending')]) resizes.observe(element);

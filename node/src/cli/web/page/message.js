@@ -1,25 +1,28 @@
 // One message as an element, with its quote, its file and its buttons.
 
-/** @import { Attachment, Message } from './api.js' */
-import { act, download, reason } from './api.js';
+/** @import { Message } from './api.js' */
+import { act } from './api.js';
+import { attachment, discardPictures } from './attachment.js';
+import { authorOf, isOwn, mentionsMe, piecesOf } from './calls.js';
 import { button, coloured, face, make } from './dom.js';
-import { isMe, me, names } from './group.js';
-import { bytes, mentions, visible, when, written } from './text.js';
+import { me, members, personOf } from './group.js';
+import { excerpt, rendered } from './markup.js';
+import { visible, when } from './text.js';
 
-/** The largest picture that loads without a click, in bytes. */
-const MAX_AUTOMATIC = 10 * 2 ** 20;
-
-/** The only formats that are ever rendered, by their first bytes. */
-const SIGNATURES = { png: /^\x89PNG/, jpeg: /^\xff\xd8\xff/, gif: /^GIF8[79]a/, webp: /^RIFF[^]{4}WEBP/ };
+/** The most rows of a message that is not folded, and the characters that count as a row. */
+const MAX_ROWS = 14, ROW = 100;
 
 /** @type {WeakMap<Element, Message>} */
 const shown = new WeakMap();
 
-/** The last retractions. A reply that was on its way must not bring their text back. */
-const retracted = new Set();
+/**
+ * The last retractions, and who took each message down. A reply that was on its way must not bring their text back.
+ * @type {Map<string, string | undefined>}
+ */
+const retracted = new Map();
 
 /** Requests go one after the other, so that they leave connections for the chat. */
-let lookups = Promise.resolve(), pictures = Promise.resolve();
+let lookups = Promise.resolve();
 
 /** @param {string} id */
 export const isRetracted = id => retracted.has(id);
@@ -29,7 +32,7 @@ const elementsOf = (id, attribute = 'data-id') => document.querySelectorAll(`[${
 
 /**
  * Calls a handler whenever the button for an action is clicked on any message.
- * @param {'reply' | 'retract' | 'jump' | 'context'} name
+ * @param {'reply' | 'retract' | 'takedown' | 'jump' | 'context'} name
  * @param {(message: Message) => unknown} handler
  */
 export function onAction(name, handler) {
@@ -44,24 +47,66 @@ export function onAction(name, handler) {
  * @param {Message} message
  * @param {{ own?: boolean, isResult?: boolean }} [options]
  */
-export function render(message, { own = isMe(message.from_id), isResult = false } = {}) {
-  const { id, from, to, text, sent_at, reply_to, file } = message;
-  const offered = isResult ? { context: 'Show in the chat' } : to ? {} : { reply: 'Reply', ...(own && { retract: 'Retract' }) };
+export function render(message, { own = isOwn(message), isResult = false } = {}) {
+  const { id, from, to, text, sent_at, reply_to, file, hook } = message, pieces = piecesOf(message);
+  const removal = to ? {} : own ? { retract: 'Retract' } : me.isOwner ? { takedown: 'Take down' } : {};
+  const offered = isResult ? { context: 'Show in the chat' } : to === from ? {} : { reply: 'Reply', ...removal };
   const buttons = Object.entries(offered).map(([name, label]) => make('button', { name, className: 'quiet' }, label));
   const bubble = make('div', { className: 'bubble' },
-    make('b', {}, to ? `${from} → ${to}` : from),
+    make('b', {}, ...byline(message), to ? ` → ${to}` : ''),
     reply_to ? quote(make('button', { name: 'jump', className: 'quote' }), reply_to) : '',
-    file ? attachment(file) : make('p', { dir: 'auto' }, ...written(text, text.includes('@') ? names() : [], me.name)),
+    ...(file ? [attachment(file)] : foldable(make('p', { dir: 'auto' }, rendered(pieces, me.name)), text)),
     make('small', {}, to ? 'private · ' : '', when(sent_at), ' ', make('span', { className: 'place' })),
     buttons.length ? make('div', { className: 'actions' }, ...buttons) : '');
   const line = coloured(make('li', { className: 'line', tabIndex: -1 }, face(from), bubble), from);
   line.dataset.id = id;
   line.classList.toggle('own', own);
   line.classList.toggle('private', Boolean(to));
-  line.classList.toggle('calls', !own && mentions(text, me.name));
+  line.classList.toggle('hook', Boolean(hook));
+  line.classList.toggle('calls', !own && mentionsMe(pieces));
   shown.set(line, message);
   if (!to) place(line, message.index);
+  offerTakedown(line);
   return line;
+}
+
+/**
+ * Returns the name of the author. That of a hook has a badge, which is an element and so cannot be part of a name.
+ * @param {Message} message
+ */
+const byline = message => [make('bdi', {}, authorOf(message)), ...(message.hook ? [' ', make('span', { className: 'badge' }, 'hook')] : [])];
+
+/**
+ * Returns a paragraph, folded and followed by a button if its text is long.
+ * @param {HTMLElement} paragraph
+ * @param {string} text
+ */
+function foldable(paragraph, text) {
+  const lines = text.trimEnd().split('\n');
+  if (lines.reduce((rows, line) => rows + Math.ceil((line.length || 1) / ROW), 0) <= MAX_ROWS) return [paragraph];
+  const label = lines.length > MAX_ROWS ? `Show all ${lines.length} lines` : 'Show all';
+  const fold = () => {
+    const isFolded = paragraph.classList.toggle('folded');
+    Object.assign(folder, { textContent: isFolded ? label : 'Show less', ariaExpanded: String(!isFolded) });
+    return isFolded;
+  };
+  const folder = button('', () => {
+    // The page stops following the end, which would take the reader past what they have opened.
+    paragraph.dispatchEvent(new Event('unfold', { bubbles: true }));
+    if (fold()) folder.scrollIntoView({ block: 'nearest' });
+  }, 'quiet fold');
+  fold();
+  return [paragraph, folder];
+}
+
+/**
+ * Hides the button on a line of a member who is here. An id does not tell whether an absent author was a guest or has been
+ * removed, so the member decides about those.
+ * @param {Element} line
+ */
+export function offerTakedown(line) {
+  const { hook, from_id } = shown.get(line) ?? {};
+  line.querySelector('[name=takedown]')?.toggleAttribute('hidden', !hook && members.get(personOf(from_id))?.via === 'peer');
 }
 
 /**
@@ -96,84 +141,33 @@ export function quote(element, id) {
   lookups = lookups.then(async () => {
     const quoted = element.isConnected ? await lookUp(id) : undefined;
     if (element.dataset.quote !== id) return;
-    if (!quoted) return element.replaceChildren('A message that is retracted or not here');
-    element.replaceChildren(make('strong', {}, quoted.from), ` ${visible(quoted.file?.name ?? quoted.text.slice(0, 200))}`);
+    if (!quoted) return element.replaceChildren(absence(id));
+    if (isOwn(quoted)) element.closest('.line:not(.own)')?.classList.add('calls');
+    element.replaceChildren(make('strong', {}, ...byline(quoted)), ` ${quoted.file ? visible(quoted.file.name) : excerpt(quoted.text)}`);
   });
   return element;
 }
 
 /**
- * Removes a retracted message from the whole page, including quotes and search results.
+ * Returns what a quote says in the place of a message that is gone.
  * @param {string} id
  */
-export function erase(id) {
-  retracted.add(id);
-  if (retracted.size > 10_000) retracted.delete(retracted.values().next().value);
-  for (const line of elementsOf(id)) line.remove();
-  for (const element of elementsOf(id, 'data-quote')) element.replaceChildren('A retracted message');
-}
-
-/** @param {Attachment} file */
-function attachment(file) {
-  const progress = make('progress', { max: file.size || 1, hidden: true, ariaLabel: 'Download' });
-  const trouble = make('span', { className: 'wrong' });
-  /** @param {(content: Blob) => unknown} use */
-  async function fetched(use) {
-    Object.assign(progress, { hidden: false, value: 0 });
-    trouble.textContent = '';
-    try {
-      await use(await download(file.id, done => (progress.value = done)));
-    } catch (error) {
-      trouble.textContent = reason(error);
-    }
-    progress.hidden = true;
-  }
-  const reveal = () => fetched(async content => {
-    card.prepend(await picture(content, file.name));
-    shower.remove();
-  });
-  const shower = button('Show', reveal), saver = button('Save', () => fetched(content => saveAs(content, file.name)));
-  const label = make('span', { className: 'name' }, make('bdi', {}, visible(file.name)), ' ', make('small', {}, bytes(file.size)));
-  const card = make('div', { className: 'file' }, label, file.image ? shower : '', saver, progress, trouble);
-  if (file.image && file.size <= MAX_AUTOMATIC) {
-    const observer = new IntersectionObserver(entries => {
-      if (!entries.some(({ isIntersecting }) => isIntersecting)) return;
-      observer.disconnect();
-      shower.remove();
-      pictures = pictures.then(reveal);
-    });
-    observer.observe(card);
-  }
-  return card;
+function absence(id) {
+  if (retracted.get(id)) return `Taken down by ${retracted.get(id)}`;
+  return isRetracted(id) ? 'A retracted message' : 'A message that is retracted or not here';
 }
 
 /**
- * The sender only claims that a file is a picture, so its bytes decide.
- * @param {Blob} content
- * @param {string} name
+ * Removes a retracted message from the whole page, including quotes and search results.
+ * @param {string} id
+ * @param {string} [by]
  */
-async function picture(content, name) {
-  const start = String.fromCharCode(...new Uint8Array(await content.slice(0, 12).arrayBuffer()));
-  const format = Object.entries(SIGNATURES).find(([, signature]) => signature.test(start))?.[0];
-  if (!format) throw new Error('this is not a PNG, JPEG, GIF or WebP picture');
-  const image = make('img', { alt: name, src: URL.createObjectURL(content.slice(0, content.size, `image/${format}`)) });
-  image.onclick = () => image.classList.toggle('large');
-  try {
-    await image.decode();
-  } catch {
-    throw new Error('this picture is damaged');
-  } finally {
-    URL.revokeObjectURL(image.src);
+export function erase(id, by) {
+  retracted.set(id, by ?? retracted.get(id));
+  if (retracted.size > 10_000) retracted.delete(retracted.keys().next().value ?? '');
+  for (const line of elementsOf(id)) {
+    discardPictures(line);
+    line.remove();
   }
-  return image;
-}
-
-/**
- * @param {Blob} content
- * @param {string} name
- */
-function saveAs(content, name) {
-  const href = URL.createObjectURL(content.slice(0, content.size, 'application/octet-stream'));
-  make('a', { href, download: name }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+  for (const element of elementsOf(id, 'data-quote')) element.replaceChildren(absence(id));
 }

@@ -1,6 +1,7 @@
 // The entry point: it connects the parts, and lets newcomers in.
 
 /** @import { State } from './connection.js' */
+import { warnOfMove } from './alerts.js';
 import { act, isRevoked, reason } from './api.js';
 import { restoreDraft } from './compose.js';
 import { claim, follow } from './connection.js';
@@ -9,11 +10,12 @@ import { handle } from './events.js';
 import './files.js';
 import { look, me, showRecipient } from './group.js';
 import { attempt } from './log.js';
-import { recount } from './notify.js';
 import * as outbox from './outbox.js';
 import { squares } from './picture.js';
+import { reading } from './reading.js';
 import './search.js';
-import { guest, setGuest, signOut, storedGuest, tab } from './session.js';
+import { guest, moveTo, setGuest, signOut, storedGuest, tab } from './session.js';
+import { recount } from './unread.js';
 import { restoreWhispers } from './whispers.js';
 
 let isJoining = false;
@@ -85,7 +87,7 @@ document.addEventListener('visibilitychange', look);
 restoreDraft();
 showRecipient();
 restoreWhispers();
-follow({ onEvent: handle, onState });
+follow({ onEvent: handle, onState, beforeMove: warnOfMove, onMove: url => moveTo(url, reading) });
 look();
 // A guest who has moved here takes the place of a revoked one, so that new tabs find them.
 if (tab.guest && (await isRevoked(storedGuest()?.token ?? ''))) setGuest(guest);

@@ -4,7 +4,8 @@
 import { $, button, find, make, show } from './dom.js';
 import { me } from './group.js';
 import { announce, attempt } from './log.js';
-import { list, visible, written } from './text.js';
+import { written } from './markup.js';
+import { list, visible } from './text.js';
 
 /** @type {Map<string, Proposal>} The open proposals and the last decided ones, by their ids. */
 let proposals = new Map();
@@ -55,7 +56,7 @@ function card(proposal) {
   const about = state === 'open' ? open : reason ? `${state}: ${visible(reason)}` : state;
   const done = make('progress', { max: all || 1, value: consents.length, ariaLabel: open });
   return make('li', { className: `proposal ${state}` },
-    make('p', { dir: 'auto' }, ...written(text)),
+    make('p', { dir: 'auto' }, written(text)),
     make('small', {}, `#${number} by ${from} · ${about}`),
     ...(state === 'open' ? [done, make('div', { className: 'buttons' }, ...buttons)] : []));
 }

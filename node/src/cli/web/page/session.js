@@ -3,13 +3,22 @@
 // A guest's identity is in localStorage, so tabs share it. The owner's token never leaves its tab.
 
 /** @import { Message } from './api.js' */
+/** @import { Reading } from './reading.js' */
 
 /** @typedef {{ link: string, token: string }} Guest */
 /** @typedef {{ key: string, line: string, command: boolean, reply_to?: string }} Outgoing */
-/** @typedef {{ person: string, name: string }} Recipient */
+/** @typedef {{ person: string, name: string, id?: string }} Recipient With an `id`, nobody else of that name will do. */
 /** @typedef {{ text: string, command: boolean, to: Recipient | null, replyTo: string | null }} Draft */
 /** @typedef {{ message: Message, own: boolean, state?: string }} Whisper */
-/** @typedef {{ link: string, draft: Draft, outbox: Outgoing[], whispers: Whisper[], uploads?: string[], guest?: Guest }} Tab */
+/** @typedef {'sound' | 'notify'} Setting */
+/**
+ * @typedef {{ link: string, draft: Draft, outbox: Outgoing[], whispers: Whisper[], uploads?: string[], guest?: Guest,
+ *   reading?: Reading, notifying?: string[] }} Tab
+ *   `reading` has moved here and waits to be taken up. `notifying` lists the origins at which notifications have worked.
+ */
+
+/** @type {Setting[]} */
+const SETTINGS = ['sound', 'notify'];
 
 /** The most characters of private lines that move along. Browsers limit the length of a URL. */
 const MAX_MOVED_WHISPERS = 300_000;
@@ -18,7 +27,7 @@ const MAX_MOVED_WHISPERS = 300_000;
  * @param {string | null} json
  * @returns {any} null if it is damaged
  */
-function parse(json) {
+export function parseJson(json) {
   try {
     return JSON.parse(json ?? 'null');
   } catch {
@@ -27,7 +36,7 @@ function parse(json) {
 }
 
 /** @returns {Guest | null} */
-export const storedGuest = () => parse(localStorage.getItem('guest'));
+export const storedGuest = () => parseJson(localStorage.getItem('guest'));
 
 /**
  * @param {string} link
@@ -35,18 +44,24 @@ export const storedGuest = () => parse(localStorage.getItem('guest'));
  */
 const blank = link => ({ link, draft: { text: '', command: false, to: null, replyTo: null }, outbox: [], whispers: [] });
 
+/** True if this page has just moved here from another member. */
+export const hasArrived = location.hash.startsWith('#moved=');
+
 /** @returns {Tab} */
 function restore() {
-  const given = location.hash.slice(1), moved = parse(new URLSearchParams(given).get('moved'));
+  const given = location.hash.slice(1), moved = parseJson(new URLSearchParams(given).get('moved'));
   // The address bar and screenshots need no token.
   history.replaceState(null, '', location.pathname);
   if (moved?.guest?.token && moved.tab) {
     if (!storedGuest()) localStorage.setItem('guest', JSON.stringify(moved.guest));
-    if (moved.sound) localStorage.setItem('sound', 'on');
-    // Any guest can write such a link, so it never replaces the guest that this browser has.
-    return { ...blank(''), ...moved.tab, guest: storedGuest()?.token === moved.guest.token ? undefined : moved.guest };
+    // Any guest can write such a link, so it neither replaces the guest that this browser has nor turns their alerts off.
+    const isSame = storedGuest()?.token === moved.guest.token;
+    for (const setting of SETTINGS) {
+      if (moved[setting] || (isSame && setting in moved)) localStorage.setItem(setting, moved[setting] ? 'on' : '');
+    }
+    return { ...blank(''), ...moved.tab, guest: isSame ? undefined : moved.guest };
   }
-  const kept = parse(sessionStorage.getItem('tab'));
+  const kept = parseJson(sessionStorage.getItem('tab'));
   // Version 0.1.0 kept the link under a key of its own.
   const link = given || kept?.link || sessionStorage.getItem('link') || storedGuest()?.link || '';
   return kept?.link === link ? kept : blank(link);
@@ -58,10 +73,11 @@ export const tab = restore();
 /** This tab's guest. The owner has none, and neither has somebody who has yet to join. */
 export let guest = tab.guest ?? (storedGuest()?.link === tab.link ? storedGuest() : null);
 
-let hasMoved = false;
+/** True once this page is on its way to another member. */
+export let hasLeft = false;
 
 export function save() {
-  if (hasMoved) return;
+  if (hasLeft) return;
   try {
     sessionStorage.setItem('tab', JSON.stringify(tab));
   } catch {
@@ -82,7 +98,7 @@ export function setGuest(next) {
 /** Forgets the guest and all that was theirs. The link stays, so that somebody else can join. */
 export function signOut() {
   setGuest(null);
-  Object.assign(tab, blank(tab.link), { uploads: [] });
+  Object.assign(tab, blank(tab.link), { uploads: [], reading: undefined });
   save();
 }
 
@@ -90,14 +106,15 @@ export function signOut() {
  * Continues at another member's page. Storage does not cross origins, so the state travels in the fragment, which
  * browsers send to no server.
  * @param {string} url
+ * @param {Reading} reading
  */
-export function moveTo(url) {
-  const whispers = [...tab.whispers], sound = localStorage.getItem('sound');
+export function moveTo(url, reading) {
+  const whispers = [...tab.whispers], settings = Object.fromEntries(SETTINGS.map(setting => [setting, localStorage.getItem(setting)]));
   while (JSON.stringify(whispers).length > MAX_MOVED_WHISPERS) whispers.shift();
-  const moved = JSON.stringify({ guest, sound, tab: { ...tab, whispers } });
+  const moved = JSON.stringify({ guest, ...settings, tab: { reading, ...tab, whispers } });
   // A later visit to this origin must not find what has moved on.
   sessionStorage.removeItem('tab');
-  hasMoved = true;
+  hasLeft = true;
   location.replace(`${url}#${new URLSearchParams({ moved })}`);
 }
 

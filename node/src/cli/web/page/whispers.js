@@ -1,12 +1,21 @@
 // Private lines. No history has them, so the tab keeps the last ones itself.
 
 /** @import { Whisper } from './session.js' */
+import { Unanswered, act } from './api.js';
 import { note } from './log.js';
 import { place, render } from './message.js';
 import { save, tab } from './session.js';
 
 /** The most private lines that outlive a reload. */
 const MAX_WHISPERS = 100;
+
+/** The pause before a receipt is sent again, in ms. */
+const RETRY = 2000;
+
+/** The owner's last private line, until the member has its receipt. That receipt also covers the lines before it. */
+let unseen = '';
+
+let isAcknowledging = false;
 
 /** @type {Map<string, string>} The last states, which may arrive before the reply that names their message. */
 const early = new Map();
@@ -53,4 +62,21 @@ export function settleAll({ messages }) {
   messages.forEach(settle);
 }
 
+/**
+ * Tells the member that its owner has seen a private line, once this tab is visible. The member keeps the line until then.
+ * @param {string} [id]
+ */
+export async function acknowledge(id = unseen) {
+  unseen = id;
+  if (!id || document.hidden || isAcknowledging) return;
+  isAcknowledging = true;
+  const outcome = await act({ do: 'seen', message: id }).catch(error => error);
+  if (outcome instanceof Unanswered) await new Promise(resolve => setTimeout(resolve, RETRY));
+  else if (unseen === id) unseen = '';
+  isAcknowledging = false;
+  acknowledge();
+}
+
 export const restoreWhispers = () => tab.whispers.forEach(display);
+
+document.addEventListener('visibilitychange', () => acknowledge());

@@ -1,22 +1,22 @@
-//! Files to and from browsers.
+//! Files from browsers.
 
 use std::io::{self, Read};
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use http_body_util::BodyExt as _;
 use hyper::body::{Body as _, Buf as _, Bytes, Incoming};
 use hyper::{Response, StatusCode};
 use transport::runtime;
 
 use super::answer::{self, Content};
-use super::callers::Pass;
+use super::callers::{Caller, Pass};
 use super::commands::{Commands, Upload};
 use super::guard::Refusal;
 use super::tally::Tally;
-use crate::cli::command::CommandError;
-use crate::cli::command::json::{Wishes, error};
-use crate::{FileError, Node};
+use crate::node::upload::{Offer, Stored};
+use crate::{FileError, Person};
 
 /// The most uploads at once. They leave room for the copies of other members' files.
 const MAX_UPLOADS: usize = 4;
@@ -33,7 +33,7 @@ struct Body {
 }
 
 /// Answers `PUT /files?name=NAME`, whose query may also have `key` and `reply_to`.
-pub(super) async fn upload(
+pub(super) async fn answer(
     (commands, uploads): (&Commands, &Tally),
     (pass, from): (&Pass, SocketAddr),
     query: &str,
@@ -50,30 +50,49 @@ pub(super) async fn upload(
         field("key").map(|key| key.parse()).transpose().map_err(|_| invalid("a key has 32 hexadecimal digits"))?;
     let reply_to =
         field("reply_to").map(|id| id.parse()).transpose().map_err(|_| invalid("reply_to is no message id"))?;
+    let guest = if let Caller::Guest(guest) = &pass.caller { Some(guest.person) } else { None };
+    let seat = guest.and_then(|guest| commands.seats.visit(guest, Some(from)).ok());
+    let _turn = match &seat {
+        Some(seat) => Some(seat.pace().then(|()| seat.uploading.lock()).await),
+        None => None,
+    };
     if uploads.sum() >= MAX_UPLOADS {
         return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, "too many files are being sent: try again in a moment"));
     }
     let (_counted, name) = (uploads.add(1), field("name").unwrap_or_default());
     let body = Body { incoming, rest: Bytes::new(), pass: pass.clone() };
-    let line = match commands.node.speaker().store_file(&name, size, body, false).await {
-        Ok((file, copies)) => commands.announce(&pass.caller, Some(from), Upload { file, copies, key, reply_to }).await,
-        Err(failed) => failure(failed),
+    let offer = Offer { author: guest.unwrap_or(Person::of(commands.node.id())), name: &name, size, reply_to, key };
+    let stored = match Stored::store(&commands.node, offer, body, false).await {
+        Ok(stored) => stored,
+        // No path comes from the browser, so this is the member's own disk.
+        Err(failed @ FileError::Path(..)) => {
+            return Ok(answer::json(StatusCode::INSUFFICIENT_STORAGE, answer::failure(failed), None));
+        }
+        Err(failed) => {
+            let line = answer::failure(failed);
+            return Ok(answer::json(status(&line), line, None));
+        }
     };
-    Ok(answer::json(StatusCode::OK, line, None))
+    let upload = Upload { file: stored.file.clone(), copies: stored.copies, key, reply_to };
+    let line = commands.announce(&pass.caller, Some(from), upload).await;
+    let status = status(&line);
+    if status.is_success() {
+        stored.finish();
+    }
+    Ok(answer::json(status, line, None))
 }
 
-/// Answers `GET /files/ID`.
-pub(super) async fn download(node: &Node, id: &str) -> Result<Response<Content>, Refusal> {
-    let id = id.parse().map_err(|_| Refusal(StatusCode::NOT_FOUND, "the id of a file has 64 hexadecimal digits"))?;
-    Ok(match node.archive().fetch(id).await {
-        Ok(download) => answer::download(download),
-        Err(failed) => answer::json(StatusCode::NOT_FOUND, failure(failed), None),
-    })
-}
-
-fn failure(failed: FileError) -> String {
-    let failed = CommandError::from(failed);
-    error(&Wishes::default(), failed.code(), &failed)
+/// Returns the status for the line that answers an upload, which may come from another member.
+fn status(line: &str) -> StatusCode {
+    let answer: serde_json::Value = serde_json::from_str(line).unwrap_or_default();
+    match answer["code"].as_str() {
+        None if answer["event"] == "reply" => StatusCode::OK,
+        Some("too_large") => StatusCode::PAYLOAD_TOO_LARGE,
+        Some("quota" | "disk_failed") => StatusCode::INSUFFICIENT_STORAGE,
+        Some("bad_file" | "unknown_message") => StatusCode::BAD_REQUEST,
+        Some("name_in_use") => StatusCode::CONFLICT,
+        _ => StatusCode::SERVICE_UNAVAILABLE,
+    }
 }
 
 impl Read for Body {

@@ -1,8 +1,12 @@
 //! A member without console and input. It runs until SIGINT or SIGTERM, and prints nothing on stdout.
 
+mod state;
+
+use async_channel::Sender;
 use futures::future::join;
 use futures::{FutureExt as _, StreamExt as _, stream};
 
+use crate::cli::command::text::notices;
 use crate::cli::job::Supervised;
 use crate::cli::options::Options;
 use crate::cli::process::exit::{ExitReason, Failure};
@@ -11,14 +15,16 @@ use crate::cli::session::tasks::Tasks;
 use crate::cli::session::{self, FrontEnd, Start};
 use crate::cli::stdio::stdin::Input;
 use crate::cli::stdio::stdout::Output;
-use crate::{Event, Update};
+use crate::text::escape;
+use crate::{Event, Node, Update};
 
 /// Joins the group, stays, and leaves.
 pub(crate) async fn run(start: Start, options: Options, mut signals: Signals) -> Result<(), Failure> {
     let output = Output::nowhere();
     let wanted = options.wanted()?;
     let Some(member) = session::admit(start, wanted, &mut signals, &output).await? else { return Ok(()) };
-    session::run(member, stream::pending().boxed(), signals, output, &mut Silent).await
+    let mut face = Silent::watching(&member.node);
+    session::run(member, stream::pending().boxed(), signals, output, &mut face).await
 }
 
 /// Does the same, and runs a job while the member leads. Signals go to the job first. Returns the exit code.
@@ -38,22 +44,37 @@ pub(crate) async fn run_job(
             let _ = end.try_send(());
         }
     });
-    let mut face = Silent;
+    let mut face = Silent::watching(&member.node);
     let session = session::run(member, stream::pending().boxed(), Signals::of(ended), output, &mut face);
     let (code, left) = join(running, session).await;
     left.and(code).map(Option::unwrap_or_default)
 }
 
-/// An interface that shows nothing and takes no input.
-struct Silent;
+/// An interface that takes no input, and shows only what an operator must know.
+struct Silent {
+    /// Wakes the task that reports the state, which ends when this is dropped.
+    changes: Sender<()>,
+}
+
+impl Silent {
+    fn watching(node: &Node) -> Self {
+        let (changes, changed) = async_channel::bounded(1);
+        transport::runtime::spawn(state::report(node.clone(), changed));
+        Self { changes }
+    }
+}
 
 impl FrontEnd for Silent {
     fn show(&mut self, update: Update) {
         match update {
             Update::Report(report) => tracing::warn!("{report}"),
             Update::Event(Event::Disk { trouble: Some(trouble) }) => {
-                tracing::warn!(trouble, "the disk takes nothing: lines are not kept");
+                tracing::warn!("{}", notices::disk_trouble(&trouble));
             }
+            Update::Event(Event::Disk { trouble: None }) => state::notice(notices::DISK_WORKS),
+            Update::Event(Event::Alarm(detail)) => tracing::error!("the history is inconsistent: {}", escape(&detail)),
+            Update::Event(Event::Leader(_) | Event::Quorum { .. } | Event::Joined { .. } | Event::Left { .. })
+            | Update::Lease { .. } => _ = self.changes.try_send(()),
             update => tracing::debug!(?update, "event"),
         }
     }

@@ -1,18 +1,22 @@
 //! The files that this member holds: in `files/` of its data directory, or else in memory. Most calls here block.
 //!
-//! On disk a file is `ID` with its content and `ID.manifest`. A copy under way is `ID.part`. No other name is ever used, so
-//! nothing that a peer sends becomes a path.
+//! On disk a file is `ID` with its content and `ID.manifest`. A copy under way is `ID.part`, and the empty `ID.expired`
+//! marks a file that this member does not take again. No other name is ever used, so nothing that a peer sends becomes a path.
+
+mod incoming;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
-use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
+use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
 use chat::FileId;
-use chat::file::{CHUNK_BYTES, MAX_FILE_BYTES, Manifest};
+use chat::file::{CHUNK_BYTES, MAX_FILE_BYTES, Manifest, charge};
 
+use self::incoming::Incoming;
 use super::error::FileError;
 
 /// The default quota of a member with a data directory.
@@ -20,9 +24,6 @@ const DISK_QUOTA: u64 = 2 << 30;
 
 /// The default quota of a member without one.
 const MEMORY_QUOTA: u64 = 32 << 20;
-
-/// The least that a file counts towards the quota, which therefore bounds their number too.
-const MIN_CHARGE: u64 = 16 * 1024;
 
 /// The free space that files leave to the history, which shares their disk.
 const DISK_RESERVE: u64 = 32 * 1024 * 1024;
@@ -32,6 +33,8 @@ pub(crate) struct BlobStore {
     directory: Option<PathBuf>,
     quota: u64,
     state: Mutex<State>,
+    /// Keeps the deletion of a file apart from the arrival of the same file.
+    deleting: RwLock<()>,
 }
 
 #[derive(Debug, Default)]
@@ -39,36 +42,61 @@ struct State {
     held: BTreeMap<FileId, Held>,
     /// The bytes of those, and of the files on their way in.
     used: u64,
-    incoming: BTreeSet<FileId>,
+    /// Those on their way in, each with false if it has been withdrawn meanwhile.
+    incoming: BTreeMap<FileId, bool>,
+    /// The copies that may have been left unfinished.
+    parts: BTreeSet<FileId>,
+    expired: BTreeSet<FileId>,
+    /// The files that no longer count, and are still on the disk.
+    doomed: BTreeSet<FileId>,
 }
 
 #[derive(Clone, Debug)]
-enum Held {
-    OnDisk(u64),
-    InMemory(Arc<(Manifest, Vec<Bytes>)>),
+struct Held {
+    content: Content,
+    since: SystemTime,
 }
 
-/// A file on its way into the blob store, which has reserved room for it.
-pub(super) struct Incoming<'a> {
-    blobs: &'a BlobStore,
-    /// The id of a copy, or a random one for a new file.
-    name: FileId,
-    is_copy: bool,
-    reserved: u64,
-    part: Option<File>,
-    chunks: Vec<Bytes>,
+#[derive(Clone, Debug)]
+enum Content {
+    OnDisk(u64),
+    InMemory(Arc<(Manifest, Vec<Bytes>)>),
 }
 
 impl BlobStore {
     pub(crate) fn open(data_dir: Option<&Path>, quota: Option<u64>) -> Self {
         let directory = data_dir.map(|path| path.join("files"));
-        let entries = directory.iter().flat_map(fs::read_dir).flatten().flatten();
-        let sizes =
-            entries.filter_map(|entry| Some((entry.file_name().to_str()?.parse().ok()?, entry.metadata().ok()?)));
-        let held: BTreeMap<_, _> = sizes.map(|(id, metadata)| (id, Held::OnDisk(metadata.len()))).collect();
-        let used = held.values().map(|held| charge(held.size())).sum();
+        let mut state = State::default();
+        for entry in directory.iter().flat_map(fs::read_dir).flatten().flatten() {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let (id, suffix) = name.split_once('.').unwrap_or((&name, ""));
+            let Ok(id) = id.parse() else { continue };
+            match suffix {
+                "" => state.held.extend(entry.metadata().ok().map(|metadata| (id, Held::on_disk(&metadata)))),
+                "part" => _ = state.parts.insert(id),
+                "expired" => _ = state.expired.insert(id),
+                _ => {}
+            }
+        }
+        state.used = state.held.values().map(|held| charge(held.size())).sum();
         let quota = quota.unwrap_or(if directory.is_some() { DISK_QUOTA } else { MEMORY_QUOTA });
-        Self { directory, quota, state: Mutex::new(State { held, used, ..State::default() }) }
+        Self { directory, quota, state: Mutex::new(state), deleting: RwLock::default() }
+    }
+
+    /// Returns the bytes that count against the quota, and the quota.
+    pub(super) fn usage(&self) -> (u64, u64) {
+        (self.state().used, self.quota)
+    }
+
+    pub(super) fn has_expired(&self, id: FileId) -> bool {
+        self.state().expired.contains(&id)
+    }
+
+    /// Returns the files that this member has held for at least so long.
+    pub(super) fn older_than(&self, age: Duration) -> Vec<FileId> {
+        let now = SystemTime::now();
+        let is_old = |held: &Held| now.duration_since(held.since).is_ok_and(|held_for| held_for >= age);
+        self.state().held.iter().filter(|(_, held)| is_old(held)).map(|(id, _)| *id).collect()
     }
 
     pub(super) fn has_disk(&self) -> bool {
@@ -86,16 +114,16 @@ impl BlobStore {
 
     pub(super) fn manifest(&self, id: FileId) -> Option<Manifest> {
         match self.held(id)? {
-            Held::InMemory(file) => Some(file.0.clone()),
-            Held::OnDisk(_) => Manifest::decode(id, &fs::read(self.path(id, ".manifest")?).ok()?),
+            Content::InMemory(file) => Some(file.0.clone()),
+            Content::OnDisk(_) => Manifest::decode(id, &fs::read(self.path(id, ".manifest")?).ok()?),
         }
     }
 
     /// Returns a chunk, which the caller must verify.
     pub(super) fn chunk(&self, id: FileId, index: usize) -> Option<Bytes> {
         match self.held(id)? {
-            Held::InMemory(file) => file.1.get(index).cloned(),
-            Held::OnDisk(_) => {
+            Content::InMemory(file) => file.1.get(index).cloned(),
+            Content::OnDisk(_) => {
                 let mut file = File::open(self.path(id, "")?).ok()?;
                 file.seek(SeekFrom::Start(index as u64 * CHUNK_BYTES as u64)).ok()?;
                 read_chunk(&mut file).ok()
@@ -107,29 +135,44 @@ impl BlobStore {
     pub(super) fn begin(&self, size: u64, copy: Option<FileId>) -> Result<Incoming<'_>, FileError> {
         let (name, reserved) = (copy.unwrap_or_else(|| FileId(rand::random())), charge(size));
         self.check_room(size)?.reserve(name, reserved);
-        let mut incoming =
-            Incoming { blobs: self, name, is_copy: copy.is_some(), reserved, part: None, chunks: Vec::new() };
-        if let Some((directory, path)) = self.directory.as_ref().zip(self.path(name, ".part")) {
+        if let Some(directory) = &self.directory {
             // Not recursively: a data directory that was deleted must not come back as an empty one.
             let _ = store::platform::create_private_directory(directory);
-            self.remove_abandoned(directory);
-            incoming.part = Some(open_private(&path).map_err(|error| FileError::Path(path, error))?);
+            self.remove_abandoned();
         }
-        Ok(incoming)
+        Incoming::open(self, name, copy.is_some(), reserved)
     }
 
     pub(super) fn check(&self, size: u64) -> Result<(), FileError> {
         self.check_room(size).map(drop)
     }
 
-    pub(crate) fn remove(&self, id: FileId) {
+    /// Frees the space of a file without blocking. One that `has_expired` is not copied here again. Returns true if the
+    /// caller must see to [`delete_doomed`](Self::delete_doomed).
+    pub(super) fn remove(&self, id: FileId, has_expired: bool) -> bool {
         let mut state = self.state();
-        state.used -= state.held.remove(&id).map_or(0, |held| charge(held.size()));
-        drop(state);
-        ["", ".manifest"]
-            .into_iter()
-            .filter_map(|suffix| self.path(id, suffix))
-            .for_each(|path| _ = fs::remove_file(path));
+        let held = state.held.remove(&id);
+        state.used -= held.as_ref().map_or(0, |held| charge(held.size()));
+        state.incoming.entry(id).and_modify(|is_wanted| *is_wanted = false);
+        let is_marked = if has_expired { state.expired.insert(id) } else { state.expired.remove(&id) };
+        let is_on_disk = self.has_disk() && (state.parts.remove(&id) | held.is_some() | is_marked);
+        is_on_disk && state.doomed.insert(id) && state.doomed.len() == 1
+    }
+
+    /// Deletes the removed files from the disk.
+    pub(super) fn delete_doomed(&self) {
+        loop {
+            let _alone = self.deleting.write().unwrap_or_else(PoisonError::into_inner);
+            let Some(id) = self.state().doomed.pop_first() else { return };
+            let path = |suffix| self.path(id, suffix).unwrap_or_default();
+            let _ = if self.has_expired(id) {
+                open_private(&path(".expired")).map(drop)
+            } else {
+                fs::remove_file(path(".expired"))
+            };
+            let part = (!self.state().incoming.contains_key(&id)).then_some(".part");
+            ["", ".manifest"].into_iter().chain(part).for_each(|suffix| _ = fs::remove_file(path(suffix)));
+        }
     }
 
     fn check_room(&self, wanted: u64) -> Result<MutexGuard<'_, State>, FileError> {
@@ -140,7 +183,9 @@ impl BlobStore {
             _ if charge(wanted) > free => Err(FileError::Quota { wanted, free, quota, has_disk: self.has_disk() }),
             _ => match &self.directory {
                 Some(directory) if !fits_on_disk(&directory.with_file_name("."), wanted) => {
-                    Err(FileError::Path(directory.clone(), io::ErrorKind::StorageFull.into()))
+                    let why =
+                        format!("no storage space beyond the {} kept for the history", chat::file::size(DISK_RESERVE));
+                    Err(FileError::Path(directory.clone(), io::Error::new(io::ErrorKind::StorageFull, why)))
                 }
                 _ => Ok(state),
             },
@@ -148,17 +193,15 @@ impl BlobStore {
     }
 
     /// Deletes what earlier transfers left unfinished, since the quota does not count it.
-    fn remove_abandoned(&self, directory: &Path) {
-        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-            let name = entry.file_name().to_str().and_then(|name| name.strip_suffix(".part")?.parse().ok());
-            if name.is_some_and(|name| !self.state().incoming.contains(&name)) {
-                let _ = fs::remove_file(entry.path());
-            }
+    fn remove_abandoned(&self) {
+        let parts = std::mem::take(&mut self.state().parts);
+        for name in parts.into_iter().filter(|name| !self.state().incoming.contains_key(name)) {
+            self.path(name, ".part").into_iter().for_each(|path| _ = fs::remove_file(path));
         }
     }
 
-    fn held(&self, id: FileId) -> Option<Held> {
-        self.state().held.get(&id).cloned()
+    fn held(&self, id: FileId) -> Option<Content> {
+        self.state().held.get(&id).map(|held| held.content.clone())
     }
 
     fn path(&self, id: FileId, suffix: &str) -> Option<PathBuf> {
@@ -173,88 +216,29 @@ impl BlobStore {
 impl State {
     fn reserve(&mut self, name: FileId, bytes: u64) {
         self.used += bytes;
-        self.incoming.insert(name);
+        self.incoming.insert(name, true);
     }
 }
 
 impl Held {
+    fn on_disk(metadata: &fs::Metadata) -> Self {
+        Self {
+            content: Content::OnDisk(metadata.len()),
+            since: metadata.modified().unwrap_or_else(|_| SystemTime::now()),
+        }
+    }
+
     fn size(&self) -> u64 {
-        match self {
-            Self::OnDisk(size) => *size,
-            Self::InMemory(file) => file.0.size(),
+        match &self.content {
+            Content::OnDisk(size) => *size,
+            Content::InMemory(file) => file.0.size(),
         }
-    }
-}
-
-impl Incoming<'_> {
-    /// Returns the number of chunks that an earlier attempt has left. The next one goes after them.
-    pub(super) fn resume(&mut self, manifest: &Manifest) -> Result<usize, FileError> {
-        self.part.as_mut().map_or(Ok(0), |part| resume(part, manifest)).map_err(|error| self.failed(error))
-    }
-
-    pub(super) fn push(&mut self, chunk: &[u8]) -> Result<(), FileError> {
-        match &mut self.part {
-            Some(part) => {
-                // A part that has filled the disk must not stay there to be resumed.
-                let written = part.write_all(chunk).inspect_err(|_| _ = part.set_len(0));
-                written.map_err(|error| self.failed(error))
-            }
-            None => {
-                // A chunk from a peer is a slice of a larger buffer.
-                self.chunks.push(Bytes::copy_from_slice(chunk));
-                Ok(())
-            }
-        }
-    }
-
-    /// Puts the file in the blob store. On a disk it then survives a loss of power.
-    pub(super) fn finish(mut self, manifest: &Manifest) -> Result<(), FileError> {
-        let held = match &self.part {
-            Some(part) => self
-                .publish(part, manifest)
-                .map(|()| Held::OnDisk(manifest.size()))
-                .map_err(|error| self.failed(error))?,
-            None => Held::InMemory(Arc::new((manifest.clone(), std::mem::take(&mut self.chunks)))),
-        };
-        let mut state = self.blobs.state();
-        state.used += charge(held.size());
-        state.used -= state.held.insert(manifest.id(), held).map_or(0, |former| charge(former.size()));
-        Ok(())
-    }
-
-    fn publish(&self, part: &File, manifest: &Manifest) -> io::Result<()> {
-        let path = |id, suffix| self.blobs.path(id, suffix).ok_or(io::ErrorKind::NotFound);
-        let (id, mut hashes) = (manifest.id(), open_private(&path(manifest.id(), ".manifest")?)?);
-        let encoded = manifest.encode();
-        hashes.write_all(&encoded).and_then(|()| hashes.set_len(encoded.len() as u64))?;
-        hashes.sync_all().and_then(|()| part.sync_all())?;
-        fs::rename(path(self.name, ".part")?, path(id, "")?)?;
-        store::platform::sync_directory(&path(id, "")?.with_file_name("."))
-    }
-
-    fn failed(&self, error: io::Error) -> FileError {
-        FileError::Path(self.blobs.directory.clone().unwrap_or_default(), error)
-    }
-}
-
-impl Drop for Incoming<'_> {
-    fn drop(&mut self) {
-        if let Some(path) = self.blobs.path(self.name, ".part").filter(|_| !self.is_copy) {
-            let _ = fs::remove_file(path);
-        }
-        let mut state = self.blobs.state();
-        state.used -= self.reserved;
-        state.incoming.remove(&self.name);
     }
 }
 
 /// Returns false if so many more bytes would leave the history too little room. True if the disk does not say.
 fn fits_on_disk(directory: &Path, bytes: u64) -> bool {
     crate::platform::files::free_space(directory).is_none_or(|free| free >= bytes.saturating_add(DISK_RESERVE))
-}
-
-fn charge(size: u64) -> u64 {
-    size.max(MIN_CHARGE)
 }
 
 pub(super) fn open_private(path: &Path) -> io::Result<File> {
@@ -320,15 +304,26 @@ mod tests {
     }
 
     #[test]
+    fn a_copy_that_is_withdrawn_on_its_way_in_leaves_nothing() {
+        let (home, manifest) = (tempfile::tempdir().unwrap(), manifest(&[b"a"]));
+        let blobs = BlobStore::open(Some(home.path()), None);
+        let mut incoming = blobs.begin(1, Some(manifest.id())).unwrap();
+        incoming.push(b"a").unwrap();
+        blobs.remove(manifest.id(), false);
+        assert!(matches!(incoming.finish(&manifest), Err(FileError::Retracted(_))));
+        assert_eq!((blobs.usage().0, fs::read_dir(home.path().join("files")).unwrap().count()), (0, 0));
+    }
+
+    #[test]
     fn the_quota_counts_files_on_their_way_in_and_is_freed_by_a_removal() {
-        let (blobs, manifest) = (BlobStore::open(None, Some(MIN_CHARGE)), manifest(&[b"a"]));
+        let (blobs, manifest) = (BlobStore::open(None, Some(charge(1))), manifest(&[b"a"]));
         let mut incoming = blobs.begin(1, None).unwrap();
         assert!(matches!(blobs.check(1), Err(FileError::Quota { free: 0, .. })));
         incoming.push(b"a").unwrap();
         incoming.finish(&manifest).unwrap();
         assert!(blobs.check(0).is_err());
-        blobs.remove(manifest.id());
-        blobs.check(MIN_CHARGE).unwrap();
+        blobs.remove(manifest.id(), false);
+        blobs.check(charge(1)).unwrap();
         assert!(matches!(blobs.check(MAX_FILE_BYTES + 1), Err(FileError::TooLarge(_))));
     }
 }

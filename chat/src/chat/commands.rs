@@ -1,0 +1,224 @@
+//! What the application does in the chat.
+
+use std::time::Instant;
+
+use group::{Name, Now, Private};
+use history::MessageId;
+use overlay::PeerId;
+
+use super::Chat;
+use crate::annotation::Annotation;
+use crate::fact::{Access, Fact, Later, Receipt, Seat, Sent};
+use crate::guests::SecretTag;
+use crate::id::{FileId, MessageKey, Person, Token};
+use crate::limits::Full;
+use crate::mailbox::{Attempt, KeepError, Kept, KeptState, Letter};
+use crate::message::{Message, TAG_CHAT};
+use crate::people::Role;
+use crate::topic::{Topic, TopicError};
+use crate::uploads::FileLimits;
+
+impl Chat {
+    // Retractions.
+
+    /// Retracts a message, whose author the caller has checked.
+    ///
+    /// # Errors
+    ///
+    /// There is always room, so this never fails.
+    pub fn retract(&mut self, id: MessageId, annotation: &Annotation, now: Instant) -> Result<Receipt, Full> {
+        Ok(self.publish(Fact::Retracted(id, annotation.key), now))
+    }
+
+    /// Retracts somebody else's message in the name of this member, which the caller has found entitled to that.
+    pub fn take_down(&mut self, id: MessageId, annotation: &Annotation, by: Name, now: Instant) -> Receipt {
+        self.with_facts(now, |facts, actions| facts.take_down((id, annotation.key), by, actions, now))
+    }
+
+    /// Takes a retraction or a file out of an author's share. Only guests have one.
+    ///
+    /// # Errors
+    ///
+    /// The share is used up for now.
+    pub fn charge(&mut self, author: Person, now: Instant) -> Result<(), Full> {
+        if self.is_guest(author) { self.uploads.charge(author, now) } else { Ok(()) }
+    }
+
+    // The topic.
+
+    /// Sets the topic in the name of this member. An empty text clears it.
+    ///
+    /// # Errors
+    ///
+    /// The text is too long.
+    pub fn set_topic(&mut self, text: &str, by: Name, now: Now) -> Result<(Topic, Receipt), TopicError> {
+        let topic = Topic::after(self.topic(), text, by, now.wall)?;
+        Ok((topic.clone(), self.publish_later(&Later::Topic(topic), now.instant)))
+    }
+
+    // Files.
+
+    /// Sets the limits on guests' files.
+    pub fn set_file_limits(&mut self, limits: FileLimits) {
+        self.uploads.limits = limits;
+    }
+
+    /// Reserves room for an author's file with the `key` of its message, under a random number.
+    /// [`end_upload`](Self::end_upload) must follow.
+    ///
+    /// # Errors
+    ///
+    /// The author is a guest who has used up their quota or their share.
+    pub fn begin_upload(
+        &mut self,
+        number: u64,
+        author: Person,
+        size: u64,
+        key: Option<MessageKey>,
+        now: Now,
+    ) -> Result<(), Full> {
+        if self.is_guest(author) {
+            self.uploads.check_quota(author, (size, key), self.facts.hidden(), now)?;
+        }
+        self.charge(author, now.instant).map(|()| self.uploads.begin(number, author, size))
+    }
+
+    /// Notes that this member has stored an upload, before other members copy it.
+    pub fn handle_uploaded(&mut self, number: u64, file: FileId) {
+        self.actions.store(self.uploads.handle_stored(number, file));
+    }
+
+    /// Checks that a stored upload may be announced.
+    ///
+    /// # Errors
+    ///
+    /// Its author is a guest who has used up their quota through other members meanwhile.
+    pub fn check_upload(&self, number: u64, file: FileId, now: Now) -> Result<(), Full> {
+        let is_guest = self.uploads.author(number).is_some_and(|author| self.is_guest(author));
+        if is_guest { self.uploads.check_stored(number, file, self.facts.hidden(), now) } else { Ok(()) }
+    }
+
+    /// Ends an upload. Unless a message has announced it, all members delete their copies.
+    pub fn end_upload(&mut self, number: u64, is_announced: bool, now: Instant) {
+        if let Some(file) = self.uploads.end(number) {
+            self.close_upload(number, file, is_announced, now);
+        }
+    }
+
+    /// Records the file of a message, so that members delete it once the message is retracted.
+    pub fn attach(&mut self, file: FileId, id: MessageId, annotation: &Annotation, now: Instant) -> Receipt {
+        self.publish(Fact::Attached(file, id, annotation.key), now)
+    }
+
+    /// Does the same for the file in an annotation, if there is one, and counts it against an author who is a guest.
+    pub fn attach_for(&mut self, author: PeerId, message: MessageId, annotation: &Annotation, now: Now) {
+        let Some(file) = &annotation.file else { return };
+        self.attach(file.id, message, annotation, now.instant);
+        if self.people.get(author).is_some_and(|known| known.role == Role::Guest) {
+            let sent = Sent { file: file.id, message, key: annotation.key, size: file.size, sent_at: now.wall };
+            self.publish_later(&Later::GuestFile(Person::of(author), sent), now.instant);
+        }
+    }
+
+    // Private messages.
+
+    /// Takes a private message, under an id of this run, that waits for as long as its recipient is away. `to` is a name
+    /// or an id.
+    ///
+    /// # Errors
+    ///
+    /// See [`KeepError`].
+    pub fn keep(&mut self, id: MessageId, from: PeerId, to: &str, text: String, now: Now) -> Result<Kept, KeepError> {
+        group::text::check(&text)?;
+        let author = self.people.get(from).filter(|_| !self.facts.is_removed(Person::of(from)));
+        let from = (from, author.ok_or(group::Ended)?.name.clone());
+        let to = self.people.find(to).ok_or_else(|| KeepError::Unknown(to.into()))?.clone();
+        let letter = Letter { id, from, to, text, sent_at: now.wall, sent_as: Some(id), attempt: Attempt::Due };
+        self.mailbox.check_room(&letter, self.me, self.people.here(&letter.to).is_some())?;
+        let kept = letter.kept(KeptState::Waiting);
+        self.actions.store([letter.record()]);
+        self.mailbox.add(letter, now.instant);
+        self.has_mail = true;
+        Ok(kept)
+    }
+
+    /// Keeps a private message to this member until it is [seen](Self::mark_seen). `sender` is the member from which it
+    /// came. Returns false if there is no room.
+    pub fn receive(&mut self, private: Private, sender: PeerId, now: Now) -> bool {
+        let is_from_user = private.from_id != sender;
+        self.inbox.add(private, is_from_user, now).map(|record| self.actions.store([record])).is_some()
+    }
+
+    /// Forgets a private message that this member's reader has seen.
+    pub fn mark_seen(&mut self, id: MessageId) {
+        self.actions.store(self.inbox.remove(id));
+    }
+
+    // Guests.
+
+    /// Tells the other members where this one serves the page.
+    pub fn serve_page(&mut self, url: String) {
+        self.actions.send(self.facts.peers().collect(), TAG_CHAT, &Message::<Fact>::Page(url.clone()));
+        self.note_page(self.me, url);
+    }
+
+    /// Takes the secrets that this member accepts, the one in use first. Dropping one revokes the URLs issued under it.
+    pub fn set_secrets(&mut self, secrets: Vec<SecretTag>, now: Instant) {
+        self.with_facts(now, |facts, actions| facts.set_secrets(secrets, actions, now));
+    }
+
+    /// Adopts the token of a URL from before guests belonged to the group. That is void if the URL was ever replaced.
+    pub fn adopt_link(&mut self, token: Token, now: Instant) {
+        if !self.guests().knows_link(token) {
+            self.publish(Fact::Access(0, Access::Link(token, self.guests().secret())), now);
+        }
+    }
+
+    /// Makes a random token that of a guest URL. If it `replaces` the others, it revokes every URL and guest that was issued
+    /// without knowing of it.
+    pub fn issue_link(&mut self, token: Token, replaces: bool, now: Instant) -> Receipt {
+        if replaces {
+            return self.with_facts(now, |facts, actions| facts.replace_link(token, actions, now));
+        }
+        self.publish(self.access(Access::Link(token, self.guests().secret())), now)
+    }
+
+    /// Makes a random token that of a new guest of this member, who came by the URL with the token `link`.
+    ///
+    /// # Errors
+    ///
+    /// There is no room for another guest.
+    pub fn enrol(&mut self, token: Token, link: Token, name: Name, now: Instant) -> Result<Receipt, Full> {
+        let seat = self.access(Access::Guest(Seat { digest: token.digest(), version: 0, link, name, home: self.me }));
+        self.facts.check_room(&seat, 1)?;
+        Ok(self.publish(seat, now))
+    }
+
+    /// Records that this member serves a guest under a name. The member that did so before lets the guest go.
+    pub fn host(&mut self, person: Person, name: Name, now: Instant) -> Option<Receipt> {
+        let former = self.guests().seat(person).filter(|seat| seat.home != self.me || seat.name != name)?;
+        let seat = Seat { version: former.version.saturating_add(1), name, home: self.me, ..*former };
+        Some(self.publish(self.access(Access::Guest(seat)), now))
+    }
+
+    /// Revokes a guest's token, and deletes nothing.
+    pub fn revoke(&mut self, person: Person, now: Instant) -> Receipt {
+        self.publish(self.access(Access::GuestRevoked(person)), now)
+    }
+
+    /// Revokes a guest's token, and retracts their files and waiting messages in the name of this member. That includes
+    /// those of which it hears later. Also returns the number of files so far.
+    pub fn remove_guest(&mut self, person: Person, by: Name, now: Instant) -> (Receipt, usize) {
+        let (revoked, files) = (self.revoke(person, now), self.facts.hidden().messages_with_files(person));
+        // The retractions go first, or each peer would publish them too.
+        for message in &files {
+            self.with_facts(now, |facts, actions| facts.take_down(*message, by.clone(), actions, now));
+        }
+        let later = self.publish_later(&Later::GuestRemoved(person, by), now).later;
+        (Receipt { later, ..revoked }, files.len())
+    }
+
+    fn access(&self, access: Access) -> Fact {
+        Fact::Access(self.guests().generation(), access)
+    }
+}

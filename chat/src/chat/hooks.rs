@@ -1,0 +1,81 @@
+//! What the application does with hooks and their alerts.
+
+use std::time::Instant;
+
+use group::{Name, Now};
+use history::MessageId;
+use overlay::PeerId;
+
+use super::Chat;
+use crate::alerts::{Alert, AlertError};
+use crate::annotation::Annotation;
+use crate::fact::{Later, Receipt};
+use crate::hooks::{Hook, HookError};
+use crate::id::{HookId, Person};
+
+impl Chat {
+    /// Creates a hook in the name of this member. Its id is the [hash](crate::Token::hook) of a random token.
+    ///
+    /// # Errors
+    ///
+    /// See [`HookError`].
+    pub fn create_hook(&mut self, id: HookId, name: Name, by: Name, now: Now) -> Result<Receipt, HookError> {
+        let hook = Hook { name, by, created: now.wall };
+        self.facts.hooks().check_new(&hook)?;
+        Ok(self.publish_later(&Later::Hook(id, hook), now.instant))
+    }
+
+    /// Revokes every hook with a name. Returns a receipt for each.
+    ///
+    /// # Errors
+    ///
+    /// There is none.
+    pub fn revoke_hook(&mut self, name: &str, now: Instant) -> Result<Vec<Receipt>, HookError> {
+        let ids = self.facts.hooks().named(name);
+        if ids.is_empty() {
+            return Err(HookError::Unknown(name.into()));
+        }
+        Ok(ids.into_iter().map(|id| self.publish_later(&Later::HookRevoked(id), now)).collect())
+    }
+
+    /// Posts an alert that `receiver` got from its sender, unless it is a copy. Either way, returns its message. `send`
+    /// gets the id and name of the author, and the annotation.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`hook_author`](Self::hook_author) and of `send`, or the hook has used up its share.
+    pub fn post_alert(
+        &mut self,
+        alert: &Alert,
+        receiver: PeerId,
+        send: impl FnOnce((PeerId, Name), &Annotation) -> Result<MessageId, AlertError>,
+        now: Now,
+    ) -> Result<MessageId, AlertError> {
+        let author = self.hook_author(alert.hook)?;
+        let annotation = Annotation { key: Some((Person::HOOK, alert.key)), ..Annotation::default() };
+        if let Some(id) = self.original(&annotation).or_else(|| self.alerts.original(&author, alert.key, receiver, now))
+        {
+            return Ok(id);
+        }
+        self.alerts.charge(alert.hook, now.instant)?;
+        let id = send((Person::HOOK.user_id(self.me, 0), author.clone()), &annotation)?;
+        self.alerts.note(id, (&author, alert.key), now.wall, Some(receiver), now);
+        Ok(id)
+    }
+
+    /// Returns the name under which a hook posts.
+    ///
+    /// # Errors
+    ///
+    /// [`AlertError::Unknown`] if it is revoked, and [`AlertError::Unsure`] if this member has never heard of it.
+    pub fn hook_author(&self, id: HookId) -> Result<Name, AlertError> {
+        let hooks = self.facts.hooks();
+        let unknown = if hooks.is_revoked(id) { AlertError::Unknown } else { AlertError::Unsure };
+        hooks.get(id).and_then(Hook::author).ok_or(unknown)
+    }
+
+    /// Returns the hooks that are not revoked, by name.
+    pub fn hooks(&self) -> Vec<Hook> {
+        self.facts.hooks().all()
+    }
+}

@@ -1,0 +1,109 @@
+//! Incoming webhooks: named tokens that can only post.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use group::{Name, Timestamp, text};
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use crate::id::HookId;
+
+/// The most hooks that a member lets the group have.
+const MAX_HOOKS: usize = 256;
+
+/// The end of the name under which a hook posts, so that even an older member shows it as no person.
+const MARK: &str = "[hook]";
+
+/// A way for a program to post to the chat.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Hook {
+    /// Its name, without the mark that its messages have.
+    pub name: Name,
+    /// The member that created it.
+    pub by: Name,
+    /// When that was.
+    pub created: Timestamp,
+}
+
+/// The reasons why a hook was not created or revoked.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
+pub enum HookError {
+    /// The name leaves no room for the mark.
+    #[error("a hook's name has at most {} characters", Name::MAX_CHARS - MARK.len())]
+    LongName,
+    /// Another hook has the name.
+    #[error("there is a hook `{0}` already, whose URL cannot be shown again: revoke it, or choose another name")]
+    Exists(Name),
+    /// The group has as many hooks as it may.
+    #[error("the group has {MAX_HOOKS} hooks already: revoke some")]
+    TooMany,
+    /// No hook has the name.
+    #[error("there is no hook `{}`: @hook lists them", text::quote(.0))]
+    Unknown(String),
+    /// The member has left.
+    #[error(transparent)]
+    Ended(#[from] group::Ended),
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Hooks {
+    live: BTreeMap<HookId, Hook>,
+    /// A revocation may arrive before its hook.
+    revoked: BTreeSet<HookId>,
+}
+
+impl Hook {
+    /// Returns the name under which it posts, unless that would be too long.
+    pub fn author(&self) -> Option<Name> {
+        format!("{}{MARK}", self.name).parse().ok()
+    }
+
+    /// Returns true if a name looks like that under which a hook posts.
+    pub fn is_author(name: &Name) -> bool {
+        name.key().ends_with(MARK)
+    }
+}
+
+impl Hooks {
+    pub(crate) fn add(&mut self, id: HookId, hook: Hook) {
+        if !self.revoked.contains(&id) {
+            self.live.insert(id, hook);
+        }
+    }
+
+    pub(crate) fn revoke(&mut self, id: HookId) {
+        self.live.remove(&id);
+        self.revoked.insert(id);
+    }
+
+    pub(crate) fn check_new(&self, hook: &Hook) -> Result<(), HookError> {
+        hook.author().ok_or(HookError::LongName)?;
+        if !self.named(hook.name.as_str()).is_empty() {
+            return Err(HookError::Exists(hook.name.clone()));
+        }
+        if self.live.len() < MAX_HOOKS { Ok(()) } else { Err(HookError::TooMany) }
+    }
+
+    /// Returns the hooks with a name, which may have its mark. Members that were apart may each have created one.
+    pub(crate) fn named(&self, name: &str) -> Vec<HookId> {
+        let key = Name::key_of(name);
+        let has_name = |hook: &Hook| hook.name.key() == key || hook.name.key() + MARK == key;
+        self.live.iter().filter(|(_, hook)| has_name(hook)).map(|(id, _)| *id).collect()
+    }
+
+    pub(crate) fn get(&self, id: HookId) -> Option<&Hook> {
+        self.live.get(&id)
+    }
+
+    pub(crate) fn is_revoked(&self, id: HookId) -> bool {
+        self.revoked.contains(&id)
+    }
+
+    pub(crate) fn all(&self) -> Vec<Hook> {
+        let mut all: Vec<_> = self.live.values().cloned().collect();
+        all.sort_by_key(|hook| (hook.name.key(), hook.created));
+        all
+    }
+}

@@ -1,0 +1,128 @@
+//! Private messages that have arrived: those that this member's reader has not seen yet, and who wrote the latest.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use group::{Name, Now, Private, Timestamp};
+use history::MessageId;
+use overlay::PeerId;
+use serde::{Deserialize, Serialize};
+
+use crate::id::Person;
+use crate::limits::Room;
+use crate::record::Record;
+
+/// How long a message is kept.
+const LIFETIME: Duration = Duration::from_secs(7 * 24 * 3600);
+
+/// The time between two looks for messages that are over. A timer of a week would miss the time of a suspension.
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The most messages from members, and the most from users, with the bytes of each.
+const MAX_UNSEEN: Room = Room(1000, 2 << 20);
+
+/// The same for one user.
+const MAX_UNSEEN_PER_USER: Room = Room(100, 256 << 10);
+
+/// The number of latest messages, to this member or its users, that can be replied to by their ids.
+const MAX_ANSWERABLE: usize = 4096;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Unseen {
+    id: MessageId,
+    from: (PeerId, Name),
+    is_from_user: bool,
+    to: Name,
+    text: String,
+    sent_at: Timestamp,
+    arrived_at: Timestamp,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Inbox {
+    messages: Vec<Unseen>,
+    due: Option<Instant>,
+    /// The latest messages, each with its reader and its author.
+    latest: VecDeque<(MessageId, Person, PeerId)>,
+}
+
+impl Inbox {
+    pub(crate) fn note_arrival(&mut self, private: &Private, reader: Person) {
+        self.latest.push_back((private.id, reader, private.from_id));
+        if self.latest.len() > MAX_ANSWERABLE {
+            self.latest.pop_front();
+        }
+    }
+
+    pub(crate) fn author(&self, id: MessageId, reader: Person) -> Option<PeerId> {
+        self.latest.iter().rfind(|(other, to, _)| (*other, *to) == (id, reader)).map(|(.., author)| *author)
+    }
+
+    pub(crate) fn restore(&mut self, unseen: Unseen, now: Instant) {
+        self.messages.push(unseen);
+        self.due = Some(now);
+    }
+
+    /// Takes a message. Returns its record, or `None` if there is no room.
+    pub(crate) fn add(&mut self, private: Private, is_from_user: bool, now: Now) -> Option<Record> {
+        let Private { id, from, from_id, to, text, sent_at } = private;
+        let own = self.messages.iter().filter(|other| is_from_user && Person::of(other.from.0) == Person::of(from_id));
+        let share = MAX_UNSEEN_PER_USER.used_by(own.map(|other| &other.text).chain([&text]));
+        if share.max(MAX_UNSEEN.used_by(self.texts(is_from_user).chain([&text]))) > 1.0 {
+            return None;
+        }
+        let unseen = Unseen { id, from: (from_id, from), is_from_user, to, text, sent_at, arrived_at: now.wall };
+        let record = Record::put(Record::UNSEEN, &id, &unseen);
+        self.messages.push(unseen);
+        self.due.get_or_insert(now.instant + EXPIRY_INTERVAL);
+        Some(record)
+    }
+
+    /// Forgets a message that its reader has seen. Returns the deletion of its record.
+    pub(crate) fn remove(&mut self, id: MessageId) -> Option<Record> {
+        self.messages.remove(self.messages.iter().position(|unseen| unseen.id == id)?);
+        Some(Record::delete(Record::UNSEEN, &id))
+    }
+
+    /// Forgets the messages that would be too old at the next look. Returns the deletions of their records.
+    pub(crate) fn handle_timeout(&mut self, now: Now) -> Vec<Record> {
+        if self.due.take_if(|due| *due <= now.instant).is_none() {
+            return Vec::new();
+        }
+        let age =
+            |unseen: &Unseen| Duration::from_millis(now.wall.as_millis().saturating_sub(unseen.arrived_at.as_millis()));
+        let over = self.messages.extract_if(.., |unseen| age(unseen) + EXPIRY_INTERVAL >= LIFETIME);
+        let deletions = over.map(|unseen| Record::delete(Record::UNSEEN, &unseen.id)).collect();
+        self.due = (!self.messages.is_empty()).then(|| now.instant + EXPIRY_INTERVAL);
+        deletions
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
+        self.due
+    }
+
+    pub(crate) fn has(&self, id: MessageId) -> bool {
+        self.messages.iter().any(|unseen| unseen.id == id)
+    }
+
+    pub(crate) fn all(&self) -> Vec<Private> {
+        let private = |Unseen { id, from: (from_id, from), to, text, sent_at, .. }| Private {
+            id,
+            from,
+            from_id,
+            to,
+            text,
+            sent_at,
+        };
+        self.messages.iter().cloned().map(private).collect()
+    }
+
+    /// Returns the part of the room that is used.
+    pub(crate) fn usage(&self) -> f64 {
+        MAX_UNSEEN.used_by(self.texts(true)).max(MAX_UNSEEN.used_by(self.texts(false)))
+    }
+
+    fn texts(&self, from_users: bool) -> impl Iterator<Item = &String> {
+        self.messages.iter().filter(move |unseen| unseen.is_from_user == from_users).map(|unseen| &unseen.text)
+    }
+}

@@ -1,0 +1,100 @@
+//! The limits that can fill up, and the reasons for a refusal.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use thiserror::Error;
+
+use crate::file::size;
+
+/// The most guests since the URL was last replaced. A member takes twice as many from others, so that members who filled
+/// the last places at the same time still agree.
+pub(crate) const MAX_GUESTS: usize = 10_000;
+
+/// The group has recorded as much as it can, or a guest has used up their share.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
+pub enum Full {
+    /// There is no room for another retraction or file. Only version 0.1.1 has that limit.
+    #[error("the group has recorded as many retractions and files as it can")]
+    Messages,
+    /// There is no room for another guest.
+    #[error("{MAX_GUESTS} guests have used this URL: a member can replace it with @web new")]
+    Guests,
+    /// A guest has sent files and retracted messages too often.
+    #[error("you have sent files and retracted messages too often: try again in a minute, or ask a member")]
+    Share,
+    /// A file does not fit into what is left of a guest's quota.
+    #[error("your file does not fit: {} of your {} are free: retract earlier files", size(*free), size(*quota))]
+    GuestQuota {
+        /// The part of the quota that is free, in bytes.
+        free: u64,
+        /// The quota.
+        quota: u64,
+    },
+}
+
+/// Something that fills up and does not empty by itself within minutes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum Capacity {
+    /// The bytes of the files that this member holds.
+    Files,
+    /// The guests of the present URL.
+    Guests,
+    /// The private messages that wait at this member for their recipients.
+    Waiting,
+    /// The private messages that this member keeps until its reader has seen them.
+    Unseen,
+    /// The retractions and files that members of version 0.1.1 can record.
+    ReleasedFacts,
+    /// The group's decisions about removed members.
+    Removals,
+}
+
+/// Returns the part of a limit that is used.
+pub(crate) fn ratio(used: usize, most: usize) -> f64 {
+    used as f64 / most as f64
+}
+
+/// A limit on a number of texts, and on their bytes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Room(pub(crate) usize, pub(crate) usize);
+
+impl Room {
+    /// Returns the part of it that some texts use. More than 1 means that they do not fit.
+    pub(crate) fn used_by<'a>(self, texts: impl Iterator<Item = &'a String>) -> f64 {
+        let (count, bytes) = texts.fold((0, 0), |(count, bytes), text| (count + 1, bytes + text.len()));
+        ratio(count, self.0).max(ratio(bytes, self.1))
+    }
+}
+
+/// A token bucket for each key.
+#[derive(Clone, Debug)]
+pub(crate) struct Shares<K> {
+    burst: u32,
+    interval: Duration,
+    /// For each key that has taken something lately, the time at which its share is whole again.
+    whole_at: BTreeMap<K, Instant>,
+}
+
+impl<K: Ord> Shares<K> {
+    /// Each key may take `burst` at once, and then one in each `interval`.
+    pub(crate) fn new((burst, interval): (u32, Duration)) -> Self {
+        Self { burst, interval, whole_at: BTreeMap::new() }
+    }
+
+    /// Takes one out of a share. Returns false if that is used up.
+    pub(crate) fn take(&mut self, key: K, now: Instant) -> bool {
+        // Tidying up only at these sizes keeps the cost of a call constant on average.
+        if self.whole_at.len().is_power_of_two() {
+            self.whole_at.retain(|_, whole_at| *whole_at > now);
+        }
+        let whole_at = self.whole_at.get(&key).map_or(now, |at| now.max(*at)) + self.interval;
+        let has_room = whole_at <= now + self.interval * self.burst;
+        if has_room {
+            self.whole_at.insert(key, whole_at);
+        }
+        has_room
+    }
+}

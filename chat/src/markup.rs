@@ -1,0 +1,64 @@
+//! Code within a message. The page has the same rules, in `syntax.js`.
+
+/// The marks around a block of code.
+const FENCE: &str = "```";
+
+/// A part of a message. Code comes without its backticks.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Span<'a> {
+    /// Ordinary text.
+    Prose(&'a str),
+    /// Code within a line.
+    Inline(&'a str),
+    /// Code between two fences.
+    Block(&'a str),
+}
+
+/// Splits a text into prose and code. Backticks that are never closed are prose.
+pub fn spans(mut text: &str) -> Vec<Span<'_>> {
+    let mut spans = Vec::new();
+    while let Some((before, rest)) = text.split_once(FENCE)
+        && let Some((code, after)) = rest.split_once(FENCE)
+    {
+        add_inline(before, &mut spans);
+        spans.push(Span::Block(code));
+        text = after;
+    }
+    add_inline(text, &mut spans);
+    spans.retain(|span| *span != Span::Prose(""));
+    spans
+}
+
+fn add_inline<'a>(text: &'a str, spans: &mut Vec<Span<'a>>) {
+    let (mut done, mut open) = (0, None);
+    for (at, mark) in text.match_indices(['`', '\n']) {
+        match open.take().filter(|open| open + 1 < at) {
+            Some(start) if mark == "`" => {
+                spans.extend([Span::Prose(&text[done..start]), Span::Inline(&text[start + 1..at])]);
+                done = at + 1;
+            }
+            _ => open = (mark == "`").then_some(at),
+        }
+    }
+    spans.push(Span::Prose(&text[done..]));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Span::{Block, Inline, Prose};
+    use super::*;
+
+    #[test]
+    fn code_stands_between_backticks() {
+        assert_eq!(spans("run `ls` now"), [Prose("run "), Inline("ls"), Prose(" now")]);
+        assert_eq!(spans("```DELETE\n`a`\n```\nok"), [Block("DELETE\n`a`\n"), Prose("\nok")]);
+    }
+
+    #[test]
+    fn backticks_that_are_not_closed_are_prose() {
+        for text in ["it`s\nthat`s", "```\nopen", "``"] {
+            assert_eq!(spans(text), [Prose(text)]);
+        }
+    }
+}

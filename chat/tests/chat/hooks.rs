@@ -1,0 +1,108 @@
+//! Hooks, the copies of their alerts, and the topic.
+
+use std::time::Duration;
+
+use chat::{Alert, AlertError, HookError, Record, Token, TopicError};
+
+use super::{Stored, after, message, peer};
+
+const TOKEN: Token = Token([9; 16]);
+
+/// A chat with a hook, and the number of alerts that it has been given.
+struct Poster(Stored, u32);
+
+impl Poster {
+    fn new() -> Self {
+        let mut stored = Stored::start(0, Vec::new());
+        create(&mut stored, TOKEN, "prom").expect("the name is free");
+        Self(stored, 0)
+    }
+
+    /// Returns true if an alert is posted, and false if it is a copy.
+    fn post(&mut self, receiver: usize, (series, body): (&str, &str), seconds: u64) -> Result<bool, AlertError> {
+        self.1 += 1;
+        let alert = Alert::new(TOKEN.hook(), body.into(), (series, body.as_bytes()), self.1.to_be_bytes());
+        let (id, now) = (message(self.1.into()), after(Duration::from_secs(seconds)));
+        Ok(self.0.chat.post_alert(&alert, peer(receiver), |_, _| Ok(id), now)? == id)
+    }
+
+    fn posts<const N: usize>(alerts: [(usize, &str, &str); N]) -> [bool; N] {
+        let mut poster = Self::new();
+        alerts.map(|(receiver, series, body)| poster.post(receiver, (series, body), 0).expect("the hook has room"))
+    }
+}
+
+fn create(stored: &mut Stored, token: Token, name: &str) -> Result<(), HookError> {
+    let [name, by] = [name, "al"].map(|name| name.parse().expect("it is a name"));
+    stored.chat.create_hook(token.hook(), name, by, after(Duration::ZERO)).map(drop)
+}
+
+#[test]
+fn only_a_body_that_equals_the_previous_one_is_a_copy() {
+    let alerts = [(0, "", "down"), (1, "", "down"), (0, "", "down"), (1, "", "up"), (2, "", "down")];
+    assert_eq!(Poster::posts(alerts), [true, false, false, true, true]);
+}
+
+#[test]
+fn copies_do_not_prolong_the_time_in_which_others_are_dropped() {
+    let mut poster = Poster::new();
+    assert_eq!([0, 29, 30].map(|seconds| poster.post(0, ("", "down"), seconds)), [true, false, true].map(Ok));
+}
+
+#[test]
+fn interleaved_copies_are_recognised_within_their_series_but_a_senders_own_repeat_is_posted() {
+    let alerts = [
+        (0, "db", "down"),
+        (0, "web", "slow"),
+        (1, "db", "down"),
+        (0, "db", "down"),
+        (0, "db", "up"),
+        (2, "db", "down"),
+    ];
+    assert_eq!(Poster::posts(alerts), [true, true, false, true, true, true]);
+}
+
+#[test]
+fn an_alert_without_a_series_may_have_resolved_any_other() {
+    assert_eq!(Poster::posts([(0, "db", "down"), (1, "", "up"), (2, "db", "down")]), [true; 3]);
+    assert_eq!(Poster::posts([(0, "", "down"), (1, "db", "up"), (2, "", "down")]), [true; 3]);
+}
+
+#[test]
+fn a_hook_that_floods_must_wait_and_its_copies_cost_nothing() {
+    let mut poster = Poster::new();
+    (0..1000).for_each(|number| assert_eq!(poster.post(0, ("", &number.to_string()), 0), Ok(true)));
+    assert_eq!(poster.post(1, ("", "999"), 0), Ok(false));
+    assert_eq!([0, 1].map(|seconds| poster.post(0, ("", "more"), seconds)), [Err(AlertError::TooFast), Ok(true)]);
+}
+
+#[test]
+fn a_revocation_ends_every_hook_of_a_name_and_frees_it() {
+    let (mut one, mut other) = (Poster::new().0, Stored::start(1, Vec::new()));
+    create(&mut other, Token([8; 16]), "Prom").unwrap();
+    one.meet(&mut other, true);
+    assert!(matches!(create(&mut one, Token([7; 16]), "PROM"), Err(HookError::Exists(_))));
+    assert_eq!(other.chat.revoke_hook("prom[hook]", testkit::start()).unwrap().len(), 2);
+    one.meet(&mut other, true);
+    let mut one = one.restart();
+    assert_eq!((one.chat.hooks(), one.chat.hook_author(TOKEN.hook())), (Vec::new(), Err(AlertError::Unknown)));
+    assert_eq!(create(&mut one, Token([7; 16]), "prom"), Ok(()));
+    assert_eq!(create(&mut one, Token([6; 16]), &"p".repeat(27)), Err(HookError::LongName));
+    assert!(one.restart().disk.iter().all(|record| !record.key.windows(16).any(|bytes| bytes == TOKEN.0)));
+}
+
+#[test]
+fn members_keep_only_the_latest_topic_which_may_be_as_long_as_the_limit() {
+    let [mut one, mut other] = [0, 1].map(|number| Stored::start(number, Vec::new()));
+    let set = |stored: &mut Stored, text: &str, seconds| {
+        stored.chat.set_topic(text, "𝕏".repeat(32).parse().unwrap(), after(Duration::from_secs(seconds))).map(drop)
+    };
+    let longest = "x".repeat(300);
+    set(&mut one, "first", 1).and(set(&mut other, "second", 2)).and(set(&mut one, &longest, 3)).unwrap();
+    assert_eq!(set(&mut one, &"x".repeat(301), 4), Err(TopicError::TooLong(301)));
+    one.meet(&mut other, true);
+    for stored in [one.restart(), other.restart()] {
+        assert_eq!(stored.chat.topic().unwrap().text, longest);
+        assert_eq!(stored.disk.iter().filter(|record| record.kind == Record::LATER).count(), 1);
+    }
+}

@@ -1,0 +1,46 @@
+//! People are known by identity, whoever takes their names.
+
+use std::time::Duration;
+
+use chat::{Chat, Role};
+use group::{Event, LeftReason};
+use overlay::PeerId;
+
+use crate::{Stored, after, message, peer};
+
+fn visit(chat: &mut Chat, id: PeerId, name: &str, role: Role, second: u64) {
+    let (now, name): (_, group::Name) = (after(Duration::from_secs(second)), name.parse().expect("it is a name"));
+    chat.handle_joined(id, name.clone(), role, now.wall);
+    chat.handle_event(&Event::Left { id, name, reason: LeftReason::Left, detail: String::new() }, now);
+}
+
+#[test]
+fn no_number_of_visitors_under_its_name_makes_a_member_forgotten() {
+    let mut alice = Stored::start(0, Vec::new());
+    visit(&mut alice.chat, peer(1), "bob", Role::Member, 0);
+    for number in 1..1100 {
+        let name = if number % 100 == 99 { "Bob".into() } else { format!("u{number}") };
+        visit(&mut alice.chat, group::user_id(peer(0), number << 16), &name, Role::User, number);
+    }
+    let mut alice = alice.restart();
+    assert_eq!(alice.chat.find("bob"), Some((peer(1), Role::Member)));
+    alice.chat.handle_removed([peer(1)]);
+    assert_eq!(alice.chat.find("bob").map(|(_, role)| role), Some(Role::User));
+}
+
+#[test]
+fn a_user_becomes_a_guest_when_the_facts_arrive_and_their_mail_goes_to_no_namesake() {
+    let ([mut alice, mut bob], now) = ([0, 1].map(|at| Stored::start(at, Vec::new())), after(Duration::ZERO));
+    let dora = bob.enrol(1, "dora");
+    alice.chat.handle_joined(peer(0), "alice".parse().unwrap(), Role::Member, now.wall);
+    visit(&mut alice.chat, dora, "dora", Role::User, 0);
+    alice.chat.keep(message(1), peer(0), "dora", "psst".into(), now).unwrap();
+    alice.meet(&mut bob, true);
+    let mut alice = alice.restart();
+    assert_eq!(alice.chat.find("dora"), Some((dora, Role::Guest)));
+    let deliveries = [(group::user_id(peer(1), 7), "dora"), (dora, "dora-2")].map(|(id, name)| {
+        alice.chat.handle_joined(id, name.parse().unwrap(), Role::User, now.wall);
+        alice.chat.poll_deliveries(|| message(2), now.wall).len()
+    });
+    assert_eq!(deliveries, [0, 1]);
+}

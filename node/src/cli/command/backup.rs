@@ -1,0 +1,74 @@
+//! Backups of a running member's data directory.
+
+use std::fs::{self, File};
+use std::path::Path;
+use std::sync::{Mutex, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use crate::backup::{self, BackupError};
+use crate::platform::files::free_space;
+
+/// The longest wait for a member's disk to mark all that the member has confirmed.
+const MARK_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The pause between two looks at that mark.
+const POLL: Duration = Duration::from_millis(20);
+
+/// The directory in which a backup is made. What a killed member leaves there goes with the next backup.
+const SCRATCH: &str = "backup.unfinished";
+
+/// The space that a backup leaves on the member's disk, so that the history can grow meanwhile.
+const RESERVE: u64 = 64 << 20;
+
+/// A backup that no longer has a name, so that its space is freed with the handle.
+pub(crate) struct Unnamed {
+    pub(crate) file: File,
+    /// Its last index.
+    pub(crate) confirmed: u64,
+}
+
+/// Waits a while for a data directory to have all entries up to `confirmed`.
+pub(crate) fn wait_for_mark(directory: &Path, confirmed: u64) -> Result<(), BackupError> {
+    let deadline = Instant::now() + MARK_TIMEOUT;
+    while backup::decided(directory)? < confirmed && Instant::now() < deadline {
+        thread::sleep(POLL);
+    }
+    Ok(())
+}
+
+/// Makes a backup on the disk of a member's own data directory, unless that would fill the disk.
+pub(crate) fn beside(directory: &Path, confirmed: u64, progress: impl FnMut(u64, u64)) -> Result<Unnamed, BackupError> {
+    static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
+    let _turn = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
+    let scratch = directory.join(SCRATCH);
+    let _ = fs::remove_dir_all(&scratch);
+    wait_for_mark(directory, confirmed)?;
+    if free_space(directory).is_some_and(|free| free < size(directory).saturating_add(RESERVE)) {
+        return Err(BackupError::Write(scratch, std::io::ErrorKind::StorageFull.into()));
+    }
+    by_way_of(&scratch, directory, progress)
+}
+
+/// Makes a backup in the new directory `scratch`, and removes that again.
+pub(crate) fn by_way_of(
+    scratch: &Path,
+    directory: &Path,
+    progress: impl FnMut(u64, u64),
+) -> Result<Unnamed, BackupError> {
+    let (path, unwritable) = (scratch.join("history.db"), |error| BackupError::Write(scratch.into(), error));
+    store::platform::create_private_directory(scratch).map_err(unwritable)?;
+    let made = backup::write(directory, &path, progress)
+        .and_then(|confirmed| Ok(Unnamed { file: File::open(&path).map_err(unwritable)?, confirmed }));
+    let _ = fs::remove_dir_all(scratch);
+    made
+}
+
+/// Returns the bytes in a directory, without the files that members have sent, which no backup has.
+fn size(directory: &Path) -> u64 {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten().filter(|entry| entry.file_name() != "files");
+    let of = |entry: fs::DirEntry| {
+        entry.metadata().map_or(0, |found| if found.is_dir() { size(&entry.path()) } else { found.len() })
+    };
+    entries.map(of).sum()
+}

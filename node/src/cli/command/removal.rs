@@ -1,0 +1,83 @@
+//! The command `remove`, which says what a removal has done and what it has left open.
+
+use member::Removable;
+
+use super::error::CommandError;
+use super::reply::{Outcome, Reply};
+use super::text::phrases::list;
+use crate::{Ended, Name, Node, PeerId, Person, RemoveError, RemoveRefusal};
+
+/// The notice about a removed guest.
+const GUEST_CLEARED: &str =
+    "their files and waiting messages are retracted; whoever has the guest URL can join again: @web new revokes it";
+
+/// The notice about a removed member of a group with a secret.
+const SECRET_KEPT: &str = "it still has the group's secret, and can join under another id: change the secret, as \
+                           `folkmoot secret --help` says";
+
+/// The notice about a removed member of a group without a secret.
+const OPEN_GROUP: &str = "this group has no secret, so anybody can join under another id: `folkmoot secret new` makes \
+                          one";
+
+/// The addition for a group with a guest URL.
+const LINK_KEPT: &str = "; it also knows the guest URL, which still works: @web new revokes it";
+
+pub(super) async fn remove(node: &Node, given: String) -> Outcome {
+    let (id, name) = match node.whom_to_remove(&given).await? {
+        Some(Removable::Guest(id)) => return remove_guest(node, id, given).await,
+        Some(Removable::Member(id, name)) => (Some(id), name),
+        Some(Removable::Named(name)) => (None, name),
+        _ => return Err(RemoveError::from(RemoveRefusal::Unknown).into()),
+    };
+    let status = node.status().await?;
+    let holder = node.present().await?.into_iter().find(|member| member.name.key() == name.key());
+    let is_here = holder.as_ref().is_some_and(|holder| holder.id != status.id && id.is_none_or(|id| id == holder.id));
+    if is_here && node.needs_vote_of(name.clone()).await? {
+        return Err(CommandError::NeededVoter(name));
+    }
+    let removed = match id {
+        Some(id) => node.remove_member(id, name.clone()).await?.ok_or(CommandError::Ambiguous(name.clone()))?,
+        None => match (node.remove(name.clone()).await, node.lobby().absent_owner(name.clone()).await) {
+            (Err(RemoveError::Refused(RemoveRefusal::User(_))), Some(owner)) => {
+                return Err(CommandError::NameInUse(owner));
+            }
+            (removed, _) => removed?,
+        },
+    };
+    // A leader without a data directory only leaves. Its successor records the ban.
+    let was_leader = holder.is_some_and(|holder| holder.id == removed && holder.leader);
+    if was_leader && !node.status().await?.barred.iter().any(|barred| barred.id == removed) {
+        node.remove_member(removed, name).await?;
+    }
+    let link = if node.lobby().guests().link().is_some() { LINK_KEPT } else { "" };
+    let (hooks, hooks_kept) = remaining_hooks(node).await?;
+    let notice = [if status.secrets.is_empty() { OPEN_GROUP } else { SECRET_KEPT }, link, &hooks_kept].concat();
+    Ok(Reply::Removed { id: removed, notice, hooks, name: given })
+}
+
+async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
+    let (unreached, files) = node.lobby().remove_guest(Person::of(id)).await?;
+    let has_owner = match given.parse::<Name>() {
+        Ok(name) => node.lobby().absent_owner(name).await.is_some(),
+        Err(_) => false,
+    };
+    let owner =
+        if has_owner { "; the absent member of that name is not removed: repeat the command for that" } else { "" };
+    let (hooks, hooks_kept) = remaining_hooks(node).await?;
+    Ok(Reply::GuestRemoved {
+        id,
+        notice: [GUEST_CLEARED, owner, &hooks_kept].concat(),
+        files,
+        unreached,
+        hooks,
+        name: given,
+    })
+}
+
+/// Returns the names of the hooks, whose URLs a removed person may know, and the addition to the notice about them.
+async fn remaining_hooks(node: &Node) -> Result<(Vec<Name>, String), Ended> {
+    let hooks: Vec<_> = node.hooks().list().await?.into_iter().map(|hook| hook.name).collect();
+    let notice =
+        (!hooks.is_empty()).then(|| format!("; these hooks remain: {} (@hook revoke NAME ends one)", list(&hooks)));
+    Ok((hooks, notice.unwrap_or_default()))
+}

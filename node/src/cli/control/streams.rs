@@ -1,0 +1,152 @@
+//! The commands whose bytes travel on the connection, so that the member needs no access to the client's files.
+
+use std::io::{self, Read};
+use std::time::{Duration, Instant};
+
+use async_channel::{Receiver, Sender};
+use bytes::{Buf as _, Bytes};
+use chat::file::CHUNK_BYTES;
+use futures::{AsyncBufRead, AsyncBufReadExt as _, StreamExt as _};
+use serde_json::{Value, json};
+use transport::runtime;
+
+use crate::cli::command::json::{Wishes, answer, error, outcome};
+use crate::cli::command::{CommandError, Reply, Streamed, backup};
+use crate::{FileError, FileId, Node, SentFile};
+
+/// The longest silence within an upload. Meanwhile it holds one of the member's few turns to write a file.
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The time between two reports on a backup that is being made.
+const REPORT_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Something for the client that comes before the answer.
+pub(super) enum Piece {
+    /// A line of this kind with these fields.
+    Line(&'static str, Value),
+    /// The next bytes of so many in all.
+    Chunk(Bytes, u64),
+}
+
+/// The connection's end of a command under way.
+pub(super) struct Transfer {
+    wishes: Wishes,
+    pub(super) pieces: Receiver<Piece>,
+    pub(super) intake: Intake,
+}
+
+/// The bytes of an upload that the client has yet to write.
+pub(super) struct Intake {
+    left: u64,
+    chunks: Sender<Bytes>,
+}
+
+/// The same bytes, for a thread that may block.
+struct Source {
+    left: u64,
+    chunks: Receiver<Bytes>,
+    rest: Bytes,
+}
+
+/// Begins a command. Dropping the future, which yields the answer, cancels it.
+pub(super) fn begin(command: Streamed, wishes: Wishes, node: &Node) -> (Transfer, impl Future<Output = String>) {
+    let ((sender, pieces), (chunks, received)) = (async_channel::bounded(1), async_channel::bounded(1));
+    let left = if let Streamed::Upload { size, .. } = command { size } else { 0 };
+    let transfer = Transfer { wishes: wishes.clone(), pieces, intake: Intake { left, chunks } };
+    if let Streamed::Upload { .. } = command {
+        let _ = sender.try_send(Piece::Line("continue", json!({})));
+    }
+    let answered = async move {
+        let fields = match command {
+            Streamed::Upload { name, size } => {
+                let sent =
+                    node.speaker().send_file(&name, size, Source { left, chunks: received, rest: Bytes::new() }).await;
+                let stored = |SentFile { file, message, copies }| Reply::Stored { file, message, copies };
+                return outcome(&wishes, &sent.map(stored).map_err(Into::into), node);
+            }
+            Streamed::Download { file, offset } => download(node, file, offset, &sender).await,
+            Streamed::Backup => back_up(node, sender).await,
+        };
+        fields.map_or_else(|failed| error(&wishes, failed.code(), &failed), |fields| answer("reply", &wishes, fields))
+    };
+    (transfer, answered)
+}
+
+async fn download(node: &Node, file: FileId, offset: u64, pieces: &Sender<Piece>) -> Result<Value, CommandError> {
+    let mut download = node.archive().fetch_range(file, move |size| offset.min(size)..size).await?;
+    let size = download.size();
+    while let Some(chunk) = download.next().await {
+        let _ = pieces.send(Piece::Chunk(chunk?, size)).await;
+    }
+    Ok(json!({ "size": size }))
+}
+
+async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<Value, CommandError> {
+    let directory = node.details().await?.disk.ok_or(CommandError::NoDisk)?.path;
+    let wanted = node.status().await?.confirmed;
+    let work = move || -> Result<_, Box<dyn std::error::Error + Send + Sync>> {
+        let mut reported = Instant::now();
+        let mut made = backup::beside(&directory, wanted, |done, total| {
+            if reported.elapsed() >= REPORT_INTERVAL {
+                reported = Instant::now();
+                let _ = pieces.try_send(Piece::Line("progress", json!({ "done": done, "total": total })));
+            }
+        })?;
+        let size = made.file.metadata()?.len();
+        loop {
+            let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+            if made.file.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut chunk)? == 0 {
+                return Ok(json!({ "size": size, "confirmed": made.confirmed, "behind": made.confirmed < wanted }));
+            }
+            pieces.send_blocking(Piece::Chunk(chunk.into(), size)).map_err(|_| "the client has gone")?;
+        }
+    };
+    let made = runtime::spawn_blocking(work).await.map_err(FileError::Thread)?;
+    made.map_err(|failed| CommandError::Backup(failed.to_string()))
+}
+
+impl Transfer {
+    /// Appends a piece to the client's output.
+    pub(super) fn write(&self, piece: Piece, output: &mut Vec<u8>) {
+        let (kind, fields, bytes) = match piece {
+            Piece::Line(kind, fields) => (kind, fields, Bytes::new()),
+            Piece::Chunk(bytes, total) => ("chunk", json!({ "size": bytes.len(), "total": total }), bytes),
+        };
+        for part in [answer(kind, &self.wishes, fields).as_bytes(), b"\n", &bytes] {
+            output.extend_from_slice(part);
+        }
+    }
+}
+
+impl Intake {
+    /// Passes on the rest of the upload. Returns false if the input ends first. It may be cancelled and called again.
+    ///
+    /// The bytes of a refused upload are skipped, so that none of them is ever read as a command.
+    pub(super) async fn take(&mut self, input: &mut (impl AsyncBufRead + Unpin)) -> io::Result<bool> {
+        while self.left > 0 {
+            let available = input.fill_buf().await?;
+            let length = available.len().min(self.left.try_into().unwrap_or(usize::MAX));
+            if length == 0 {
+                return Ok(false);
+            }
+            let _ = self.chunks.send(Bytes::copy_from_slice(&available[..length])).await;
+            input.consume_unpin(length);
+            self.left -= length as u64;
+        }
+        Ok(true)
+    }
+}
+
+impl Read for Source {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        if self.rest.is_empty() && self.left > 0 {
+            let chunk = runtime::block_on(runtime::timeout(UPLOAD_TIMEOUT, self.chunks.recv()));
+            let stalled = || io::Error::other(format!("its sender has paused for {UPLOAD_TIMEOUT:?}"));
+            self.rest = chunk.ok_or_else(stalled)?.map_err(|_| io::ErrorKind::UnexpectedEof)?;
+            self.left -= self.rest.len() as u64;
+        }
+        let length = into.len().min(self.rest.len());
+        self.rest.copy_to_slice(&mut into[..length]);
+        Ok(length)
+    }
+}

@@ -1,0 +1,46 @@
+//! What `doctor` reports about the parts of the program that the member itself does not know.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use tracing::warn;
+
+use crate::text::escape;
+use crate::{Finding, FindingKind, Name, Timestamp};
+
+/// One process has one member.
+static CONCERNS: Mutex<Concerns> = Mutex::new(Concerns { open: BTreeMap::new(), certificate_expiry: None });
+
+struct Concerns {
+    open: BTreeMap<FindingKind, String>,
+    certificate_expiry: Option<Timestamp>,
+}
+
+/// Replaces or ends the concern of a kind. A new one is also logged.
+pub(crate) fn set(kind: FindingKind, concern: Option<String>) {
+    let open = &mut lock().open;
+    let before = open.remove(&kind);
+    if let Some(problem) = concern.as_ref().filter(|_| concern != before) {
+        warn!("{}: {}", escape(problem), kind.remedy());
+    }
+    open.extend(concern.map(|concern| (kind, concern)));
+}
+
+pub(crate) fn set_certificate_expiry(time: Timestamp) {
+    lock().certificate_expiry = Some(time);
+}
+
+/// Returns the concerns as findings about the member `me`.
+pub(crate) fn findings(me: &Name) -> Vec<Finding> {
+    let finding = |(kind, problem)| Finding { kind, members: vec![me.clone()], problem, remedy: kind.remedy() };
+    lock().open.clone().into_iter().map(finding).collect()
+}
+
+/// Returns when the page's certificate expires, if it has one.
+pub(crate) fn certificate_expiry() -> Option<Timestamp> {
+    lock().certificate_expiry
+}
+
+fn lock() -> MutexGuard<'static, Concerns> {
+    CONCERNS.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,87 @@
+//! The leader, the quorum and the work, as a service manager's status and in the log.
+
+use std::time::Duration;
+
+use async_channel::Receiver;
+use tracing::{info, warn};
+use transport::runtime::{sleep, timeout};
+
+use crate::cli::command::text::format;
+use crate::cli::display::clock;
+use crate::cli::logs::diagnostics::tell;
+use crate::cli::stdio::journal::{self, Priority};
+use crate::platform::process::{is_managed, report_ready};
+use crate::text::escape;
+use crate::{Ended, Node, WorkStatus};
+
+/// The wait after a change, in which those that follow from it arrive.
+const SETTLING: Duration = Duration::from_millis(300);
+
+/// The time between two looks without a known change. The work moves without an event.
+const INTERVAL: Duration = Duration::from_secs(2);
+
+/// One part of the state, in words that change only when it does.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+struct Aspect {
+    text: String,
+    is_trouble: bool,
+}
+
+/// Reports each change of the state, until `changes` ends or the member has left.
+pub(super) async fn report(node: Node, changes: Receiver<()>) {
+    let mut reported = <[Aspect; 3]>::default();
+    loop {
+        sleep(SETTLING).await;
+        let _ = changes.try_recv();
+        let Ok(state) = look(&node).await else { return };
+        for (before, now) in reported.iter().zip(&state).filter(|(before, now)| before != now) {
+            match (before.is_trouble, now.is_trouble) {
+                (_, true) => warn!("{}", now.text),
+                _ if now.text.is_empty() => {}
+                (true, false) => notice(&now.text),
+                (false, false) if is_managed() || *journal::IS_STDERR => notice(&now.text),
+                (false, false) => info!("{}", now.text),
+            }
+        }
+        if state != reported {
+            let texts: Vec<_> = state.iter().map(|aspect| &*aspect.text).filter(|text| !text.is_empty()).collect();
+            report_ready(&format!("a member of the group {}; {}", escape(node.group()), texts.join("; ")));
+            reported = state;
+        }
+        if let Some(Err(_)) = timeout(INTERVAL, changes.recv()).await {
+            return;
+        }
+    }
+}
+
+/// Logs good news whatever the level, such as the end of a trouble that was warned of.
+pub(super) fn notice(text: &str) {
+    tell(&if *journal::IS_STDERR { Priority::Notice.mark(text) } else { format!("{}  INFO {text}", clock::now()) });
+}
+
+async fn look(node: &Node) -> Result<[Aspect; 3], Ended> {
+    let (status, failed) = (node.status().await?, node.details().await?.failed_voters);
+    let leader = match &status.leader {
+        Some(leader) if leader.me => format!("{} (this member)", leader.name),
+        Some(leader) => leader.name.to_string(),
+        None => "nobody".into(),
+    };
+    Ok([
+        Aspect { text: format!("leader: {leader}"), is_trouble: false },
+        Aspect { text: format!("quorum: {}", format::quorum(&status, &failed)), is_trouble: !status.quorum },
+        work(&node.work().await?),
+    ])
+}
+
+/// The member itself warns of the reason for a stall.
+fn work(work: &WorkStatus) -> Aspect {
+    let place = match &work.at {
+        Some(name) if work.why.is_some() => format!("on {name}, not known to be well"),
+        Some(name) => format!("on {name}"),
+        None if work.stalled => "stalled".into(),
+        None if work.expected && work.down_s == 0 => "not known to run".into(),
+        None if work.expected => "nowhere".into(),
+        None => return Aspect::default(),
+    };
+    Aspect { text: format!("work: {place}"), is_trouble: work.stalled }
+}

@@ -1,0 +1,144 @@
+//! `--notify`: a command that gets each live message which calls this member, so that a pager can be attached.
+
+use std::io::{self, Read as _, Write as _};
+use std::process::{Child, Stdio};
+use std::sync::Arc;
+use std::sync::mpsc::{self, Receiver, SyncSender};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use futures::StreamExt as _;
+
+use crate::cli::command::json::EventLines;
+use crate::cli::display::concerns;
+use crate::cli::process::exit::Failure;
+use crate::mention::Callee;
+use crate::text::escape;
+use crate::{Event, Events, FindingKind, Node, Update, Updates, platform, runtime};
+
+/// The most calls that wait for their turn.
+const MAX_WAITING: usize = 1024;
+
+/// How long a run holds up the next one. Calls keep their order unless the command is slower than this.
+const HEAD_START: Duration = Duration::from_secs(1);
+
+/// The time after which a run is killed. With [`HEAD_START`], it bounds the runs at once.
+const RUN_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The time between two looks at a run.
+const LOOK_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The most bytes of a run's stderr that go to the log.
+const MAX_OUTPUT: u64 = 512;
+
+/// Runs a shell command for each call among some events.
+///
+/// # Errors
+///
+/// The system gives no thread.
+pub(crate) fn start(command: String, events: Events, node: &Node, callee: Callee) -> Result<(), Failure> {
+    let (calls, waiting) = mpsc::sync_channel(MAX_WAITING);
+    let variables = [("FOLKMOOT_NAME", node.name().to_string()), ("FOLKMOOT_GROUP", node.group().into())];
+    let pager = Arc::new(Pager { command, variables });
+    thread::Builder::new().name("notify".into()).spawn(move || pager.serve(&waiting)).map_err(Failure::no_thread)?;
+    runtime::spawn(follow(events.updates(), node.clone(), callee, calls));
+    Ok(())
+}
+
+async fn follow(mut updates: Updates, node: Node, mut callee: Callee, calls: SyncSender<String>) {
+    while let Some(update) = updates.next().await {
+        match &update {
+            Update::Event(Event::Lagged { events }) => report(Some(format!("missed {events} events in a flood"))),
+            Update::Event(event) | Update::Moving(event) => callee.handle_event(event),
+            _ => {}
+        }
+        if is_call(&update, &callee, &node).await
+            && let Some(line) = EventLines::new(0, callee.clone()).of_update(&update).next()
+            && calls.try_send(line + "\n").is_err()
+        {
+            report(Some(format!("is {MAX_WAITING} calls behind, and missed one")));
+        }
+    }
+}
+
+/// Returns true for a live message that mentions the member, replies to it, or is for it alone.
+async fn is_call(update: &Update, callee: &Callee, node: &Node) -> bool {
+    let (message, reply_to) = match update {
+        Update::Event(Event::Private(private)) => return private.from_id != node.id(),
+        Update::Event(Event::Message(message)) => (message, None),
+        Update::Annotated(message, annotation) => (message, annotation.reply_to),
+        _ => return false,
+    };
+    if message.earlier || message.from_id == node.id() {
+        return false;
+    }
+    match reply_to {
+        _ if callee.is_mentioned(message) => true,
+        Some(id) => matches!(node.archive().find(id).await, Ok(Some(post)) if post.line.message.from_id == node.id()),
+        None => false,
+    }
+}
+
+/// Tells `doctor` and the log how the last call went.
+fn report(failure: Option<String>) {
+    concerns::set(FindingKind::NotifyFailed, failure.map(|what| format!("the --notify command {what}")));
+}
+
+struct Pager {
+    command: String,
+    variables: [(&'static str, String); 2],
+}
+
+impl Pager {
+    fn serve(self: Arc<Self>, waiting: &Receiver<String>) {
+        for line in waiting {
+            let (pager, (running, ended)) = (self.clone(), mpsc::channel::<()>());
+            let run = move || {
+                report(pager.run(line).unwrap_or_else(|error| Some(format!("cannot run: {error}"))));
+                drop(running);
+            };
+            if let Err(error) = thread::Builder::new().name("notify".into()).spawn(run) {
+                report(Some(format!("cannot run: {error}")));
+            }
+            let _ = ended.recv_timeout(HEAD_START);
+        }
+    }
+
+    /// Runs the command once. Returns how it has failed, if it has.
+    fn run(&self, line: String) -> io::Result<Option<String>> {
+        let mut shell = platform::process::shell(&self.command);
+        shell.envs(self.variables.clone()).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
+        let mut child = shell.spawn()?;
+        let (mut stdin, mut stderr) =
+            (child.stdin.take().expect("it is piped"), child.stderr.take().expect("so is this"));
+        let (said, output) = mpsc::channel();
+        // A command need not read its input, and something that it starts may keep either pipe open.
+        let talk = move || {
+            drop(stdin.write_all(line.as_bytes()));
+            drop(stdin);
+            let mut start = Vec::new();
+            let _ = stderr.by_ref().take(MAX_OUTPUT).read_to_end(&mut start);
+            let _ = (said.send(start), io::copy(&mut stderr, &mut io::sink()));
+        };
+        let talking = thread::Builder::new().name("notify".into()).spawn(talk);
+        let failure = wait(&mut child)?;
+        let said = failure.as_ref().and_then(|_| output.recv_timeout(HEAD_START).ok()).unwrap_or_default();
+        if !said.trim_ascii().is_empty() {
+            tracing::warn!("the --notify command said: {}", escape(&String::from_utf8_lossy(said.trim_ascii())));
+        }
+        talking.map(|_| failure)
+    }
+}
+
+fn wait(child: &mut Child) -> io::Result<Option<String>> {
+    let deadline = Instant::now() + RUN_TIMEOUT;
+    while Instant::now() < deadline {
+        if let Some(status) = child.try_wait()? {
+            return Ok((!status.success()).then(|| format!("has failed ({status})")));
+        }
+        thread::sleep(LOOK_INTERVAL);
+    }
+    platform::job::kill_group(child.id());
+    child.kill().and_then(|()| child.wait())?;
+    Ok(Some(format!("was killed after {RUN_TIMEOUT:?}")))
+}

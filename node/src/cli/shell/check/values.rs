@@ -1,0 +1,119 @@
+//! Whether a member would start with the values in a service's settings, and as their author means.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use crate::cli::options::variables;
+use crate::cli::settings::env_file::{Assignment, Mistake};
+use crate::cli::settings::{TlsFiles, Wanted};
+use crate::{Address, AllowFile, GatewayToken, PrivateFile, SecretFile, platform};
+
+/// The directories that the units hide from a member, or replace with empty ones.
+const HIDDEN: [&str; 5] = ["/home", "/root", "/run/user", "/tmp", "/var/tmp"];
+
+/// The directory below which the units let a member write.
+const STATE: &str = "/var/lib/folkmoot";
+
+/// The options whose values are commands, in which quotes, $ and % may be meant.
+const COMMANDS: [&str; 4] = ["JOB", "HOST_CHECK", "JOB_CHECK", "NOTIFY"];
+
+/// Checks the files of the page's certificate.
+pub(crate) type CheckTls = fn(&TlsFiles) -> Result<(), String>;
+
+/// Checks each value by itself and then, if all are valid, whether they fit each other.
+pub(super) fn check(file: &Path, assignments: &[&Assignment], check_tls: CheckTls) -> Vec<Mistake> {
+    let mut mistakes = Vec::new();
+    for Assignment { line, name, value } in assignments {
+        let Some(option) = name.strip_prefix("FOLKMOOT_").filter(|_| !value.is_empty()) else { continue };
+        let invalid = variables::check_value(name, value).and_then(|()| check_file(option, value)).err();
+        let found = invalid.map(|text| (true, text)).or_else(|| doubt(option, value).map(|text| (false, text)));
+        mistakes.extend(found.map(|(is_error, text)| Mistake { line: Some(*line), is_error, text }));
+    }
+    if mistakes.iter().all(|mistake| !mistake.is_error) {
+        let group = file.file_stem().unwrap_or_default().to_string_lossy();
+        let of_unit = [("NAME", "host".into()), ("GROUP", group.to_string()), ("DATA_DIR", format!("{STATE}/{group}"))];
+        let mut all: BTreeMap<_, _> = of_unit.map(|(option, value)| (format!("FOLKMOOT_{option}"), value)).into();
+        all.extend(assignments.iter().map(|found| (found.name.clone(), found.value.clone())));
+        let has_job = all.get("FOLKMOOT_JOB").is_some_and(|job| !job.is_empty());
+        let wanted = variables::member(all.into_iter().map(|(name, value)| (name.into(), value.into())).collect());
+        let fit =
+            wanted.map_err(|failure| failure.to_string()).and_then(|wanted| check_fit(&wanted, has_job, check_tls));
+        mistakes.extend(fit.err().map(|text| Mistake { line: None, is_error: true, text }));
+    }
+    mistakes
+}
+
+fn check_file(option: &str, path: &str) -> Result<(), String> {
+    let described = |error: &dyn ToString| error.to_string();
+    match option {
+        "SECRET_FILE" if path.starts_with("/etc/folkmoot/") && Path::new(path).try_exists().is_ok_and(|is| !is) => {
+            Err(format!("{path} is missing: put it there with `sudo install -m 640 -g folkmoot FILE {path}`"))
+        }
+        "SECRET_FILE" => SecretFile::open(path).map(drop).map_err(|error| described(&error)),
+        "ALLOW_FILE" => AllowFile::open(path).map(drop).map_err(|error| described(&error)),
+        "INVITE_FILE" => PrivateFile::open(path.as_ref()).map(drop).map_err(|error| described(&error)),
+        "GATEWAY_TOKEN_FILE" => GatewayToken::read(path).map(drop).map_err(|error| described(&error)),
+        _ => Ok(()),
+    }
+}
+
+/// Returns a warning about a value that means something else to the service than to a person's shell.
+fn doubt(option: &str, value: &str) -> Option<String> {
+    let is_path = ["_FILE", "_DIR", "_CERT", "_KEY"].iter().any(|end| option.ends_with(end));
+    let is_privileged = ["PORT", "WEB", "GATEWAY"].contains(&option) && matches!(value.parse(), Ok(1..1024u16));
+    let hidden = HIDDEN.iter().find(|directory| is_path && Path::new(value).starts_with(directory));
+    let why = match hidden {
+        _ if option == "JOB" => return doubt_job(value),
+        _ if COMMANDS.contains(&option) => return None,
+        _ if is_path && !value.starts_with('/') => {
+            "systemd expands no ~, and starts the service in /: write the whole path"
+        }
+        _ if value.contains('$') || value.contains('%') && (is_path || ["NAME", "GROUP"].contains(&option)) => {
+            "systemd expands neither $ nor % in this file: write the value itself"
+        }
+        _ if value.contains(['"', '“', '”', '‘', '’']) => {
+            "quotes are part of this value: put straight ones around all of it"
+        }
+        _ if is_privileged => "the service has no right to a port below 1024, unless a drop-in grants it",
+        Some(hidden) => return Some(format!("the service does not see {hidden}: use /etc/folkmoot or {STATE}")),
+        None if option.ends_with("_DIR") && !Path::new(value).starts_with(STATE) => {
+            "the service cannot write there, unless a drop-in lists it in ReadWritePaths="
+        }
+        None => return None,
+    };
+    Some(why.into())
+}
+
+/// These are warnings, because the job's unit has a PATH of its own, and a program may be mounted late.
+fn doubt_job(command: &str) -> Option<String> {
+    if command.replace("\\\"", "").matches('"').count() % 2 == 1 && !command.contains('\'') {
+        return Some("the job's command has a \" that is not closed".into());
+    }
+    let program = command.split_whitespace().next()?;
+    platform::job::find(program.as_ref()).err().map(|error| format!("the job's program {program} cannot run: {error}"))
+}
+
+fn check_fit(Wanted { builder, page, .. }: &Wanted, has_job: bool, check_tls: CheckTls) -> Result<(), String> {
+    page.iter().filter_map(|page| page.tls.as_ref()).try_for_each(check_tls)?;
+    let (config, extras, mut seen) = (&builder.config, &builder.extras, BTreeSet::new());
+    let ports = [Some(config.port), config.gateway, page.as_ref().map(|page| page.address.port())];
+    if let Some(shared) = ports.into_iter().flatten().find(|port| *port != 0 && !seen.insert(*port)) {
+        return Err(format!(
+            "FOLKMOOT_PORT, FOLKMOOT_WEB and FOLKMOOT_GATEWAY need a port each, but two have {shared}"
+        ));
+    }
+    let is_remote = |leader: &Address| {
+        let host = leader.host_and_port().0;
+        host != "localhost"
+            && !host.trim_matches(['[', ']']).parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback())
+    };
+    if config.bind.is_loopback() && config.advertise.is_none() && config.leaders.iter().any(is_remote) {
+        return Err(
+            "the member listens on loopback, where other hosts cannot reach it: add FOLKMOOT_BIND=0.0.0.0".into()
+        );
+    }
+    match (extras.voters, extras.needs_voters.or(has_job.then_some("FOLKMOOT_JOB"))) {
+        (None, Some(what)) => Err(format!("{what} needs FOLKMOOT_VOTERS")),
+        _ => Ok(()),
+    }
+}

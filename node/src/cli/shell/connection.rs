@@ -1,0 +1,66 @@
+//! The client's end of a control socket, which can tell a slow member from one that hangs.
+
+use std::io::{self, Read, Write};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use crate::platform::socket::{self, UnixStream};
+
+/// The longest wait for an answer. The member itself waits up to 5 s for other members.
+pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(7);
+
+#[derive(Debug)]
+pub(super) struct Connection {
+    stream: UnixStream,
+    path: PathBuf,
+    is_watched: bool,
+}
+
+impl Connection {
+    pub(super) fn open(path: &Path) -> io::Result<Self> {
+        let stream = socket::connect(path)?;
+        stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        Ok(Self { stream, path: path.into(), is_watched: false })
+    }
+
+    /// From now on, every read and write waits for as long as the member answers on another connection.
+    pub(super) fn watch(&mut self) -> io::Result<()> {
+        self.is_watched = true;
+        self.stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        self.stream.set_write_timeout(Some(ANSWER_TIMEOUT))
+    }
+
+    /// Limits the following reads, unless the connection is watched.
+    pub(super) fn set_read_timeout(&self, limit: Option<Duration>) -> io::Result<()> {
+        if self.is_watched { Ok(()) } else { self.stream.set_read_timeout(limit) }
+    }
+
+    fn patiently(&mut self, mut attempt: impl FnMut(&mut UnixStream) -> io::Result<usize>) -> io::Result<usize> {
+        loop {
+            match attempt(&mut self.stream) {
+                Err(error) if self.is_watched && error.kind() == io::ErrorKind::WouldBlock => {
+                    let mut probe = Self::open(&self.path)?.stream;
+                    let _ = probe.write_all(b"{\"do\":\"leader\"}\n");
+                    probe.read_exact(&mut [0])?;
+                }
+                outcome => return outcome,
+            }
+        }
+    }
+}
+
+impl Read for Connection {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        self.patiently(|stream| stream.read(into))
+    }
+}
+
+impl Write for Connection {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.patiently(|stream| stream.write(bytes))
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

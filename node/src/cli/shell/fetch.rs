@@ -1,0 +1,123 @@
+//! `folkmoot fetch`. A file appears at its path once it is whole, and an interrupted fetch goes on where it stopped.
+
+use std::fs::{self, File};
+use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
+use std::path::Path;
+
+use chat::file::{CHUNK_BYTES, MAX_FILE_BYTES, Manifest};
+use serde_json::json;
+
+use super::find::{Answer, Member, find};
+use super::streams::{self, REFERENCE};
+use crate::cli::command::json::answer;
+use crate::cli::process::exit::Failure;
+use crate::cli::settings::place::Target;
+use crate::cli::stdio::stdout;
+use crate::{FileError, FileId};
+
+pub(super) fn run(target: &Target, file: &str, output: &Path, json: bool) -> Result<(), Failure> {
+    let is_stdout = streams::means_stdout(output, json)?;
+    let mut member = find(target)?.for_transfer()?;
+    let answer = match file.trim().parse() {
+        Ok(id) if is_stdout => streams::unless_too_old(download(&mut member, id, 0, streams::to_stdout)?)?,
+        Ok(id) => save(&mut member, id, output)?,
+        // The member says what is wrong with the id.
+        Err(_) => member.ask(&json!({ "do": "fetch", "file": file.trim(), "output": "", "ref": REFERENCE }))?,
+    };
+    if json {
+        stdout::print(&answer.line)?;
+    }
+    Ok(answer.reply().map(drop)?)
+}
+
+/// Saves a file, and returns the answer that the member's own `fetch` would give.
+pub(super) fn save(member: &mut Member, id: FileId, path: &Path) -> Result<Answer, Failure> {
+    let saved = match stream(member, id, path) {
+        Err(Failure::File(failed)) => return Ok(streams::refusal(failed)),
+        other => other?,
+    };
+    if streams::is_unknown(&saved) {
+        let command =
+            json!({ "do": "fetch", "file": id.to_string(), "output": streams::whole(path)?, "ref": REFERENCE });
+        return Ok(member.ask_at_length(&command, |_| {})?);
+    }
+    let output = std::path::absolute(path).unwrap_or_else(|_| path.into());
+    let fields = json!({ "output": output.to_string_lossy(), "size": saved.fields["size"] });
+    Ok(if saved.reply().is_ok() { Answer::of(answer("reply", &streams::wishes(), fields)) } else { saved })
+}
+
+fn stream(member: &mut Member, id: FileId, path: &Path) -> Result<Answer, Failure> {
+    let unusable = |error| Failure::File(FileError::Path(path.into(), error));
+    // A pipe or a device is written to, and never replaced.
+    if fs::metadata(path).is_ok_and(|found| !found.is_file() && !found.is_dir()) {
+        let mut sink = File::options().write(true).open(path).map_err(unusable)?;
+        return download(member, id, 0, |bytes| sink.write_all(bytes).map_err(unusable));
+    }
+    if is_saved(path, id)? {
+        return download(member, id, u64::MAX, |_| Ok(()));
+    }
+    // The id in the name keeps this from meeting anybody's own file, and lets a later attempt go on with it.
+    let partial = path.with_file_name(format!(".folkmoot-{:.16}.part", id.to_string()));
+    let mut part = open_partial(&partial).map_err(unusable)?;
+    loop {
+        let offset = part.seek(SeekFrom::End(0)).map_err(unusable)?;
+        let fetched = download(member, id, offset, |bytes| part.write_all(bytes).map_err(unusable))?;
+        if fetched.reply().is_err() {
+            if part.metadata().is_ok_and(|found| found.len() == 0) {
+                let _ = fs::remove_file(&partial);
+            }
+            return Ok(fetched);
+        }
+        if id_of(&part).map_err(unusable)? == id {
+            is_saved(path, id)?;
+            return part.sync_all().and_then(|()| fs::rename(&partial, path)).map(|()| fetched).map_err(unusable);
+        }
+        // What an earlier attempt has left is damaged.
+        part.set_len(0).map_err(unusable)?;
+        if offset == 0 {
+            return Err(unusable(io::Error::other("it differs from what was written to it")));
+        }
+    }
+}
+
+fn download(
+    member: &mut Member,
+    id: FileId,
+    offset: u64,
+    write: impl FnMut(&[u8]) -> Result<(), Failure>,
+) -> Result<Answer, Failure> {
+    let command = json!({ "do": "download", "file": id.to_string(), "offset": offset });
+    streams::receive(member, command, ("fetched", offset), write)
+}
+
+/// Opens and locks a partial file. In a shared directory such as /tmp, another user may have put something there.
+fn open_partial(path: &Path) -> io::Result<File> {
+    let found = path.symlink_metadata().ok();
+    if found.as_ref().is_some_and(|found| !found.is_file() || crate::platform::files::other_owner(found).is_some()) {
+        return Err(io::Error::other(format!("{} is in the way", path.display())));
+    }
+    let part = store::platform::private_file().read(true).write(true).create_new(found.is_none()).open(path)?;
+    part.try_lock().map(|()| part).map_err(|_| io::Error::other("the same file is being saved there already"))
+}
+
+/// Returns true if a path has this very file, and false if it has nothing that would be lost.
+fn is_saved(path: &Path, id: FileId) -> Result<bool, FileError> {
+    let Ok(found) = path.symlink_metadata() else { return Ok(false) };
+    let is_same = || File::open(path).and_then(|file| id_of(&file)).is_ok_and(|own| own == id);
+    match found.len() {
+        _ if found.is_dir() => Err(FileError::Path(path.into(), io::ErrorKind::IsADirectory.into())),
+        ..=MAX_FILE_BYTES if found.is_file() && is_same() => Ok(true),
+        0 if found.is_file() => Ok(false),
+        _ => Err(FileError::Exists(path.into())),
+    }
+}
+
+fn id_of(mut file: &File) -> io::Result<FileId> {
+    let (mut manifest, mut chunk) = (Manifest::default(), Vec::with_capacity(CHUNK_BYTES));
+    file.rewind()?;
+    while file.take(CHUNK_BYTES as u64).read_to_end(&mut chunk)? > 0 {
+        manifest.push(&chunk);
+        chunk.clear();
+    }
+    Ok(manifest.id())
+}

@@ -1,0 +1,98 @@
+//! What the commands share that stream a file through the control socket.
+
+use std::io::{self, IsTerminal as _};
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use super::find::{Answer, Member};
+use super::progress::Meter;
+use crate::FileError;
+use crate::cli::command::CommandError;
+use crate::cli::command::json::{Wishes, error};
+use crate::cli::process::exit::Failure;
+use crate::cli::stdio::stdout::OutputError;
+use crate::platform::terminal;
+
+/// The `ref` of every transfer.
+pub(super) const REFERENCE: &str = "transfer";
+
+/// The exit code that a shell reports after SIGPIPE.
+const BROKEN_PIPE: i32 = 141;
+
+/// Returns true if a path stands for stdout.
+///
+/// # Errors
+///
+/// It does, and stdout is a terminal or is wanted for JSON.
+pub(super) fn means_stdout(path: &Path, json: bool) -> Result<bool, Failure> {
+    let refuse = |why: &str| Err(Failure::Arguments(why.into()));
+    match ["-", "/dev/stdout"].map(Path::new).contains(&path) {
+        true if json => refuse("stdout cannot take both the file and --json: leave out one of them"),
+        true if io::stdout().is_terminal() => refuse("the file could upset this terminal: name a path, or add a pipe"),
+        is_stdout => Ok(is_stdout),
+    }
+}
+
+/// Writes to stdout. If the reader has gone, this process ends quietly but without success, as `cat` would.
+pub(super) fn to_stdout(bytes: &[u8]) -> Result<(), Failure> {
+    match terminal::write(bytes) {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => std::process::exit(BROKEN_PIPE),
+        written => written.map_err(|error| OutputError::Failed(error.to_string()).into()),
+    }
+}
+
+/// Gives a command whose bytes come before its answer, and passes them to `write`. `done` counts those that it leaves out.
+pub(super) fn receive(
+    member: &mut Member,
+    mut command: Value,
+    (what, mut done): (&str, u64),
+    mut write: impl FnMut(&[u8]) -> Result<(), Failure>,
+) -> Result<Answer, Failure> {
+    command["ref"] = json!(REFERENCE);
+    let (mut meter, mut answer) = (Meter::new(), member.ask_at_length(&command, |_| {})?);
+    loop {
+        let number = |field: &str| answer.fields[field].as_u64().unwrap_or_default();
+        match answer.fields["event"].as_str() {
+            Some("chunk") => {
+                write(&member.bytes(number("size"))?)?;
+                done += number("size");
+                meter.show_bytes(what, done, number("total"));
+            }
+            Some("progress") => meter.show_entries(number("done"), number("total")),
+            _ if answer.fields["size"].as_u64().is_some_and(|size| done < size) => {
+                return Err(Failure::History("the member has ended the transfer early".into()));
+            }
+            _ => return Ok(answer),
+        }
+        answer = member.next_answer(&command, |_| {})?;
+    }
+}
+
+/// Returns true if a member is too old to stream. It takes paths instead.
+pub(super) fn is_unknown(answer: &Answer) -> bool {
+    answer.fields["code"] == "bad_command" && answer.line.contains("there is no command")
+}
+
+/// Fails if a member is too old for a command that has no form with a path.
+pub(super) fn unless_too_old(answer: Answer) -> Result<Answer, Failure> {
+    let why = "this member's version takes only a file's path, without --name: upgrade it, or name a file";
+    if is_unknown(&answer) { Err(Failure::Arguments(why.into())) } else { Ok(answer) }
+}
+
+/// Returns the answer that a member gives for a failure which this process has met in its place.
+pub(super) fn refusal(failed: FileError) -> Answer {
+    let failed = CommandError::from(failed);
+    Answer::of(error(&wishes(), failed.code(), &failed))
+}
+
+pub(super) fn wishes() -> Wishes {
+    Wishes { reference: serde_json::value::to_raw_value(REFERENCE).ok(), shown: false }
+}
+
+/// Returns a path in the form that means the same to another process.
+pub(super) fn whole(path: &Path) -> Result<String, Failure> {
+    let whole = std::path::absolute(path).map_err(|source| Failure::System { what: "find the directory", source })?;
+    let not_text = |_| Failure::Arguments(format!("{} is not UTF-8: move there, or rename it", path.display()));
+    whole.into_os_string().into_string().map_err(not_text)
+}

@@ -1,0 +1,107 @@
+//! `POST /hooks/TOKEN`: alerts from monitoring systems.
+//!
+//! Senders judge by the status alone, and retry nothing but a 5xx. So whatever may work later gets 503, a rate limit too.
+
+use std::time::Duration;
+
+use http_body_util::BodyExt as _;
+use hyper::body::{Body as _, Incoming};
+use hyper::header::CONTENT_ENCODING;
+use hyper::http::request::Parts;
+use hyper::{Method, Response, StatusCode};
+use transport::runtime;
+
+use super::answer::{self, Content};
+use super::guard;
+use super::tally::{Share, Tally};
+use crate::cli::webhook::{self, Rendered};
+use crate::{Alert, AlertError, Node, Token};
+
+/// The longest body, in bytes. It has room for a group of many thousand alerts.
+const MAX_BODY_BYTES: usize = 8 << 20;
+
+/// The most bytes of all bodies that are being read or rendered.
+const MAX_PENDING_BYTES: usize = 4 * MAX_BODY_BYTES;
+
+/// The size from which a body is rendered on another thread, so that the page's streams go on.
+const LARGE_BODY_BYTES: usize = 32 << 10;
+
+/// The longest time from the head of a request to the end of its body.
+const BODY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The longest time that a healthy member needs to look a token up.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A status, and its reason for the sender's log.
+struct Refused(StatusCode, String);
+
+/// Answers a request for a hook's URL. `pending` counts the bytes of bodies.
+pub(super) async fn answer(
+    node: &Node,
+    pending: &Tally,
+    token: &str,
+    head: &Parts,
+    body: Incoming,
+) -> Response<Content> {
+    if ![Method::POST, Method::PUT].contains(&head.method) {
+        return answer::other_method("POST, PUT");
+    }
+    let (status, text) = match post(node, pending, token, head, body).await {
+        // Senders that speak Slack's format compare these very bytes.
+        Ok(()) => (StatusCode::OK, "ok".into()),
+        Err(Refused(status, why)) => (status, why + "\n"),
+    };
+    answer::text(status, "text/plain; charset=utf-8", text, None)
+}
+
+async fn post(node: &Node, pending: &Tally, token: &str, head: &Parts, body: Incoming) -> Result<(), Refused> {
+    let token: Token = token.trim_end_matches('/').parse().map_err(|_| AlertError::Unknown)?;
+    runtime::timeout(LOOKUP_TIMEOUT, node.hooks().check(token))
+        .await
+        .ok_or_else(|| busy("this member does not answer"))??;
+    if head.headers.get(CONTENT_ENCODING).is_some_and(|encoding| encoding != "identity") {
+        return Err(Refused(StatusCode::UNSUPPORTED_MEDIA_TYPE, "send the body without compression".into()));
+    }
+    let read = runtime::timeout(BODY_TIMEOUT, read(body, pending)).await;
+    let (body, share) = read.ok_or_else(|| busy("the body did not arrive in time"))??;
+    let (is_large, is_json) = (body.len() > LARGE_BODY_BYTES, guard::declares_json(&head.headers));
+    let alert = move || {
+        let Rendered { text, series, content } = webhook::render(&body, is_json)?;
+        Ok(Alert::new(token.hook(), text, (&series, content.as_bytes()), rand::random()))
+    };
+    let alert: Result<_, webhook::Unreadable> = if is_large {
+        runtime::spawn_blocking(alert).await.map_err(|_| busy("this member has no thread"))?
+    } else {
+        alert()
+    };
+    drop(share);
+    let alert = alert.map_err(|unreadable| Refused(StatusCode::BAD_REQUEST, unreadable.to_string()))?;
+    Ok(node.hooks().post(alert).await?)
+}
+
+async fn read(mut incoming: Incoming, pending: &Tally) -> Result<(Vec<u8>, Share), Refused> {
+    let (mut body, mut share) = (Vec::new(), pending.add(0));
+    loop {
+        if body.len() as u64 + incoming.size_hint().lower() > MAX_BODY_BYTES as u64 {
+            return Err(Refused(StatusCode::PAYLOAD_TOO_LARGE, "an alert has at most 8 MiB".into()));
+        }
+        // Large bodies do not keep ordinary ones out.
+        if pending.sum() > MAX_PENDING_BYTES && body.len() > LARGE_BODY_BYTES {
+            return Err(busy("too many large alerts arrive at once"));
+        }
+        let Some(frame) = incoming.frame().await else { return Ok((body, share)) };
+        body.extend_from_slice(&frame.map_err(|_| busy("the body broke off"))?.into_data().unwrap_or_default());
+        share = pending.add(body.len());
+    }
+}
+
+fn busy(why: &str) -> Refused {
+    Refused(StatusCode::SERVICE_UNAVAILABLE, format!("{why}: try again"))
+}
+
+impl From<AlertError> for Refused {
+    fn from(error: AlertError) -> Self {
+        let status = if error == AlertError::Unknown { StatusCode::NOT_FOUND } else { StatusCode::SERVICE_UNAVAILABLE };
+        Self(status, error.to_string())
+    }
+}

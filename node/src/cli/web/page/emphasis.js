@@ -1,0 +1,46 @@
+// Bold and italics, in one pass. A mark counts only at the edge of a word, which spares `snake_case`, `2*3*4` and `/var/*/log`.
+
+/** @import { Child } from './dom.js' */
+import { fill, make } from './dom.js';
+
+/** @type {Map<string, ('strong' | 'em')[]>} */
+const STYLES = new Map([['*', ['em']], ['_', ['em']], ['**', ['strong']], ['***', ['em', 'strong']]]);
+
+const TOKEN = /(\*+|_+|\n)/;
+
+/** What cannot stand in front of an opening mark, behind one, and behind a closing one. */
+const BEFORE_OPENING = /[\p{L}\p{N}/\\.=)\]]/u, BEHIND_OPENING = /[\s.,/)]/, BEHIND_CLOSING = /[\p{L}\p{N}]/u;
+
+/**
+ * Turns pairs of marks within one line into elements. Nodes stay as they are, and count as words.
+ * @param {Child[]} children
+ * @returns {Child[]}
+ */
+export function emphasised(children) {
+  const tokens = children.flatMap(/** @returns {Child[]} */ child => (typeof child === 'string' ? child.split(TOKEN) : [child])).filter(Boolean);
+  /** @type {Child[]} */
+  const result = [];
+  /** @type {Map<string, number>} Where in the result each open mark stands. */
+  const open = new Map();
+  tokens.forEach((token, at) => {
+    if (token === '\n') open.clear();
+    if (typeof token !== 'string' || !STYLES.has(token)) return result.push(token);
+    const before = edge(tokens[at - 1], -1), behind = edge(tokens[at + 1], 0), start = open.get(token);
+    if (start === undefined || /\s/.test(before) || BEHIND_CLOSING.test(behind)) {
+      if (!BEFORE_OPENING.test(before) && !BEHIND_OPENING.test(behind)) open.set(token, result.length);
+      return result.push(token);
+    }
+    for (const [mark, place] of open) if (place >= start) open.delete(mark);
+    let content = result.splice(start).slice(1);
+    for (const style of STYLES.get(token) ?? []) content = [fill(make(style), content)];
+    return result.push(content[0]);
+  });
+  return result;
+}
+
+/**
+ * Returns the first or last character of a token.
+ * @param {Child | undefined} token
+ * @param {0 | -1} end
+ */
+const edge = (token, end) => (typeof token === 'string' ? token.at(end) ?? ' ' : token ? 'x' : ' ');

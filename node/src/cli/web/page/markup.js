@@ -1,0 +1,91 @@
+// A text as elements: its code, links, mentions and emphasis.
+
+/** @import { Child } from './dom.js' */
+/** @import { Piece } from './syntax.js' */
+import { button, fill, make } from './dom.js';
+import { emphasised } from './emphasis.js';
+import { parse } from './syntax.js';
+
+/** The most characters of a URL that are shown. Its host is always shown in full. */
+const MAX_LINK = 48;
+
+/** The most characters of a text that a quote or a notification shows. */
+const MAX_EXCERPT = 200;
+
+/**
+ * Renders the pieces of a text.
+ * @param {Piece[]} pieces
+ * @param {string} [own] the reader's name
+ */
+export const rendered = (pieces, own) => fill(new DocumentFragment(), emphasised(pieces.map(piece => toChild(piece, own))));
+
+/**
+ * Renders a text that mentions no person.
+ * @param {string} text
+ */
+export const written = text => rendered(parse(text, []));
+
+/**
+ * Returns the beginning of a text without its markup, for a quote or a notification.
+ * @param {string} text
+ */
+export const excerpt = text => fill(new DocumentFragment(), emphasised(parse(text.slice(0, MAX_EXCERPT), []).map(toPlain))).textContent;
+
+/**
+ * Only prose can have emphasis, so all else becomes a node.
+ * @param {Piece} piece
+ */
+const toPlain = ({ kind, text }) => (kind === 'prose' ? text : new Text(kind === 'block' ? `\n${text}\n` : text));
+
+/**
+ * @param {Piece} piece
+ * @param {string} [own]
+ * @returns {Child}
+ */
+function toChild({ kind, text, name }, own) {
+  if (kind === 'prose') return text;
+  if (kind === 'link') return link(text);
+  if (kind === 'inline') return copyable(make('code', {}, text), kind);
+  if (kind === 'block') return copyable(make('code', { tabIndex: 0 }, text), kind, name);
+  return make('mark', { className: kind === 'everyone' || name === own ? 'me' : '' }, text);
+}
+
+/**
+ * The end of a long URL is out of sight but in the text, so that a copy of the message has all of it.
+ * @param {string} href
+ */
+function link(href) {
+  let url;
+  try {
+    url = new URL(href);
+  } catch {
+    return href;
+  }
+  const anchor = make('a', { href, dir: 'ltr', target: '_blank', rel: 'noopener noreferrer' }, href);
+  // A user name in front of the host could pass for the host, and so could letters that look like Latin ones.
+  if (href.length <= MAX_LINK && !url.username && !url.password && !url.hostname.includes('xn--')) return anchor;
+  const whole = url.origin + url.pathname + url.search + url.hash, end = Math.max(MAX_LINK, url.origin.length + 1);
+  anchor.title = href;
+  anchor.replaceChildren(whole.slice(0, end), whole.length > end ? make('span', { className: 'rest' }, whole.slice(end)) : '');
+  return anchor;
+}
+
+/**
+ * @param {HTMLElement} code
+ * @param {string} className
+ * @param {string} [language]
+ */
+function copyable(code, className, language) {
+  // The style sheet supplies the labels, so that selecting the message does not pick them up.
+  const copier = button('', async () => {
+    getSelection()?.selectAllChildren(code);
+    // Pages on plain HTTP have no clipboard object.
+    await navigator.clipboard?.writeText(code.textContent).catch(() => document.execCommand('copy'));
+    if (!navigator.clipboard) document.execCommand('copy');
+    copier.ariaLabel = 'Copied';
+    setTimeout(() => (copier.ariaLabel = 'Copy'), 1500);
+  }, 'copy');
+  copier.ariaLabel = 'Copy';
+  if (language) code.dataset.language = language;
+  return make('span', { className, dir: 'ltr' }, code, copier);
+}

@@ -1,0 +1,19 @@
+// The service worker through which phones show notifications. It handles their clicks, and never sees a request.
+
+// The checker knows the types of a page, which lack those of a service worker.
+const worker = /** @type {any} */ (self);
+
+/** Brings the chat to the front, or opens it. */
+async function showChat() {
+  const { scope } = worker.registration;
+  /** @type {{ url: string, focus: () => Promise<unknown> }[]} */
+  const tabs = await worker.clients.matchAll({ type: 'window', includeUncontrolled: true });
+  await (tabs.find(({ url }) => url.startsWith(scope))?.focus() ?? worker.clients.openWindow(scope));
+}
+
+worker.addEventListener('install', () => worker.skipWaiting());
+worker.addEventListener('notificationclick', (/** @type {any} */ event) => {
+  event.notification.close();
+  // A page that has moved is at another origin, out of this worker's reach.
+  if (event.notification.tag !== 'moved') event.waitUntil(showChat());
+});

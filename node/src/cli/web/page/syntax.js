@@ -1,0 +1,146 @@
+// The pieces of a message: code, links, mentions and the prose between them. Every step takes linear time.
+//
+// What counts as code must agree with `chat/src/markup.rs`, so that the page and the member call the same people.
+
+import { visible } from './text.js';
+
+/**
+ * @typedef {{ kind: 'prose' | 'inline' | 'block' | 'link' | 'person' | 'everyone', text: string, name?: string }} Piece
+ *   `name` is the person who is mentioned, or the language of a block.
+ */
+
+/** The words that call everyone behind an `@`. */
+export const EVERYONE = ['all', 'here'];
+
+const FENCE = '```';
+const INLINE = /`([^`\n]+)`/;
+const LINK = /(https?:\/\/[^\s<>"\p{Cf}]+)/u;
+
+/** Slack's calls, which no person's name can shadow. */
+const BROADCAST = /<!(channel|here)>/;
+
+/** A package such as `@here/maps` and a host such as `@all.example.org` call nobody. */
+const GOES_ON = /^[/.][\p{L}\p{N}]/u;
+
+/** Only these words name a language behind a fence. Any other is the first word of the code. */
+const LANGUAGE = new RegExp(`^(${[
+  'bash|c|c\\+\\+|console|cpp|cs|csharp|css|csv|diff|dockerfile|go|hcl|html|http|ini|java|javascript|js|json|jsx|kotlin|log|lua',
+  'markdown|md|nginx|perl|php|powershell|promql|py|python|rb|rs|ruby|rust|sh|shell|sql|swift|text|toml|ts|tsx|txt|typescript',
+  'xml|yaml|yml|zsh',
+].join('|')})\\r?\\n`);
+
+/** The characters that make a name a different one if they touch it. */
+const NAME_PART = /[\p{L}\p{N}_-]/u;
+
+/**
+ * Splits a text into pieces.
+ * @param {string} text
+ * @param {string[]} names the people who can be mentioned
+ * @param {boolean} [isHook] A hook cannot know who is here, so its `@all` is never a person.
+ * @returns {Piece[]}
+ */
+export function parse(text, names, isHook = false) {
+  const people = isHook ? names.filter(name => !EVERYONE.includes(name.toLowerCase())) : names;
+  return [inlineCode, links, broadcasts, (/** @type {string} */ prose) => mentions(prose, people)].reduce(
+    (pieces, refine) => pieces.flatMap(piece => (piece.kind === 'prose' ? refine(piece.text) : piece)),
+    blocks(visible(text)));
+}
+
+/**
+ * Returns the name that is mentioned by the `@` at an offset, if any.
+ * @param {string} text
+ * @param {number} at
+ * @param {string[]} names
+ */
+export function mentionAt(text, at, names) {
+  if (text[at] !== '@' || NAME_PART.test(text[at - 1] ?? '')) return undefined;
+  return names.find(name =>
+    !NAME_PART.test(text[at + 1 + name.length] ?? '') && text.slice(at + 1, at + 1 + name.length).toLowerCase() === name.toLowerCase());
+}
+
+/**
+ * @param {string} text
+ * @returns {Piece}
+ */
+const prose = text => ({ kind: 'prose', text });
+
+/**
+ * A block lies between two fences, and takes the line breaks next to them. A fence that is never closed is prose.
+ * @param {string} text
+ * @returns {Piece[]}
+ */
+function blocks(text) {
+  const parts = text.split(FENCE);
+  if (parts.length % 2 === 0) parts.push(parts.splice(-2).join(FENCE));
+  return parts.map((part, at) => {
+    const [label = '', name] = (at % 2 && part.match(LANGUAGE)) || [];
+    const start = label.length || (at > 0 && part.match(/^\r?\n/)?.[0].length) || 0;
+    const inner = at < parts.length - 1 ? part.slice(start).replace(/\r?\n$/, '') : part.slice(start);
+    return at % 2 ? { kind: 'block', text: inner, name } : prose(inner);
+  });
+}
+
+/**
+ * @param {string} text
+ * @returns {Piece[]}
+ */
+const inlineCode = text => text.split(INLINE).map((part, at) => (at % 2 ? { kind: 'inline', text: part } : prose(part)));
+
+/**
+ * @param {string} text
+ * @returns {Piece[]}
+ */
+const broadcasts = text =>
+  text.split(BROADCAST).map((part, at) => (at % 2 ? { kind: 'everyone', text: part === 'here' ? '@here' : '@all' } : prose(part)));
+
+/**
+ * @param {string} text
+ * @returns {Piece[]}
+ */
+function links(text) {
+  const parts = text.split(LINK);
+  for (let at = 1; at < parts.length; at += 2) {
+    const end = endOfLink(parts[at], parts[at - 1].at(-1) ?? '');
+    parts[at + 1] = parts[at].slice(end) + parts[at + 1];
+    parts[at] = parts[at].slice(0, end);
+  }
+  return parts.map((part, at) => (at % 2 ? { kind: 'link', text: part } : prose(part)));
+}
+
+/**
+ * Returns the length of a URL without the punctuation, quotes and emphasis around it. A bracket that the URL opened belongs to it.
+ * @param {string} word
+ * @param {string} before the character in front of it
+ */
+function endOfLink(word, before) {
+  const outside = `.,:;!?)]”’»${'*_\''.includes(before) ? before : ''}`;
+  let end = 0, open = 0;
+  for (let at = 0; at < word.length; at++) {
+    if ('(['.includes(word[at])) open += 1;
+    const closes = open > 0 && ')]'.includes(word[at]);
+    if (closes) open -= 1;
+    if (word.startsWith('**', at)) at += 1;
+    else if (closes || !outside.includes(word[at])) end = at + 1;
+  }
+  return end;
+}
+
+/**
+ * @param {string} text
+ * @param {string[]} people
+ */
+function mentions(text, people) {
+  /** @type {Piece[]} */
+  const pieces = [];
+  let done = 0;
+  for (const { index } of text.matchAll(/@(?=[^\s@])/g)) {
+    if (index < done) continue;
+    const name = mentionAt(text, index, people), word = name ?? mentionAt(text, index, EVERYONE);
+    if (!word) continue;
+    const end = index + 1 + word.length;
+    if (!name && GOES_ON.test(text.slice(end, end + 3))) continue;
+    pieces.push(prose(text.slice(done, index)), { kind: name ? 'person' : 'everyone', text: text.slice(index, end), name });
+    done = end;
+  }
+  return [...pieces, prose(text.slice(done))];
+}

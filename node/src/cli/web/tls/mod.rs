@@ -1,0 +1,157 @@
+//! HTTPS for the page. Only this folder names rustls.
+//!
+//! The files are compared by content, because a watcher would miss the exchange of a symbolic link. While they are not
+//! usable, as between the writing of the two, the last good certificate serves.
+
+mod certificate;
+
+use std::fmt;
+use std::io;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use futures::io::BufReader;
+use futures::{AsyncBufReadExt as _, AsyncRead, AsyncWrite};
+use tracing::info;
+use transport::{PlainStream, runtime};
+
+use self::certificate::{Certificate, Pem};
+use crate::cli::display::clock::now;
+use crate::cli::display::concerns;
+use crate::cli::settings::TlsFiles;
+use crate::{FindingKind, Timestamp};
+
+/// The pause between two looks at the files.
+const READ_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How long before its expiry a certificate is reported. Automatic renewals come earlier.
+const EXPIRY_WARNING: Duration = Duration::from_secs(14 * 24 * 3600);
+
+/// The first byte of a client's first message.
+const HANDSHAKE: u8 = 22;
+
+/// The answer to a client that speaks plain HTTP.
+const NOT_ENCRYPTED: &str =
+    "HTTP/1.1 400 Bad Request\r\ncontent-length: 37\r\nconnection: close\r\n\r\nthis port speaks HTTPS: use https://\n";
+
+/// A connection, encrypted or not.
+pub(super) trait Duplex: AsyncRead + AsyncWrite + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Unpin> Duplex for T {}
+
+/// The certificate in use. Clones share it.
+#[derive(Clone)]
+pub(super) struct Tls(Arc<Mutex<Arc<Certificate>>>);
+
+/// Checks that the page could start with these files.
+pub(crate) fn check_certificate(files: &TlsFiles) -> Result<(), String> {
+    Certificate::parse(&Pem::read(files)?, files).map(drop)
+}
+
+impl Tls {
+    /// Reads the files, and follows them from now on.
+    ///
+    /// # Errors
+    ///
+    /// They are not usable. The error is a sentence for people.
+    pub(super) fn open(files: TlsFiles) -> Result<Self, String> {
+        let pem = Pem::read(&files)?;
+        let tls = Self(Arc::new(Mutex::new(Certificate::parse(&pem, &files)?.into())));
+        tls.report(None);
+        runtime::spawn(tls.clone().follow(files.into(), pem.into()));
+        Ok(tls)
+    }
+
+    /// Returns true if the certificate is valid for a host.
+    pub(super) fn covers(&self, host: &str) -> bool {
+        self.current().covers(host)
+    }
+
+    /// Returns a host, or if the certificate is not valid for it, a name that probably means the same machine.
+    pub(super) fn certified(&self, host: String) -> String {
+        let other = if host == "localhost" && self.covers("127.0.0.1") {
+            Some("127.0.0.1".into())
+        } else {
+            self.current().only_name()
+        };
+        other.filter(|_| !self.covers(&host)).unwrap_or(host)
+    }
+
+    async fn follow(self, files: Arc<TlsFiles>, mut loaded: Arc<Pem>) {
+        let mut last_error = None;
+        loop {
+            runtime::sleep(READ_INTERVAL).await;
+            let (files, known) = (files.clone(), loaded.clone());
+            let load = move || {
+                let changed = Some(Pem::read(&files)?).filter(|pem| *pem != *known);
+                changed.map(|pem| Ok((Certificate::parse(&pem, &files)?, pem))).transpose()
+            };
+            let Ok(outcome): io::Result<Result<_, String>> = runtime::spawn_blocking(load).await else { continue };
+            let error = outcome.as_ref().err().cloned();
+            if let Ok(Some((certificate, pem))) = outcome {
+                info!(expires = %certificate.validity.1, "the page has a new certificate");
+                (*self.0.lock().unwrap_or_else(PoisonError::into_inner), loaded) = (certificate.into(), pem.into());
+            }
+            // One failure may only mean that the second file is about to be written.
+            self.report(std::mem::replace(&mut last_error, error.clone()).and(error));
+        }
+    }
+
+    fn report(&self, error: Option<String>) {
+        let validity = self.current().validity;
+        let stale = error.map(|why| format!("the page keeps its former certificate: {why}"));
+        concerns::set_certificate_expiry(validity.1);
+        concerns::set(FindingKind::Certificate, stale.or_else(|| judge(validity, now())));
+    }
+
+    fn current(&self) -> Arc<Certificate> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+impl fmt::Debug for Tls {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Tls")
+    }
+}
+
+/// Makes a new connection ready for HTTP: with a handshake, if the page has a certificate.
+pub(super) async fn accept(tls: Option<&Tls>, stream: PlainStream) -> io::Result<Box<dyn Duplex>> {
+    let Some(tls) = tls else { return Ok(Box::new(stream)) };
+    // Larger reads bypass the buffer.
+    let mut peeked = BufReader::with_capacity(1, stream);
+    if peeked.fill_buf().await? != [HANDSHAKE] {
+        peeked.get_ref().write_all(NOT_ENCRYPTED.as_bytes()).await?;
+        return Err(io::Error::other("the client does not speak TLS"));
+    }
+    Ok(Box::new(tls.current().acceptor.accept(peeked).await?))
+}
+
+/// Returns what is wrong with the times of a certificate.
+fn judge((from, until): (Timestamp, Timestamp), now: Timestamp) -> Option<String> {
+    match until.as_millis().checked_sub(now.as_millis()).map(Duration::from_millis) {
+        None => Some(format!("the page's certificate expired at {until}, so browsers and senders refuse it")),
+        Some(_) if now < from => {
+            Some(format!("by this machine's clock, the page's certificate is not valid before {from}"))
+        }
+        Some(left) => (left < EXPIRY_WARNING).then(|| format!("the page's certificate expires at {until}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_certificate_is_reported_outside_its_validity_and_for_its_last_two_weeks() {
+        let day = |number: u64| Timestamp::from_millis(number * 24 * 3_600_000);
+        let problem = |today| judge((day(10), day(100)), day(today)).unwrap_or_default();
+        assert!(problem(9).contains("not valid before") && problem(10).is_empty() && problem(86).is_empty());
+        assert!(problem(87).contains("expires at") && problem(101).contains("expired at"));
+    }
+
+    #[test]
+    fn the_answer_to_plain_http_has_its_stated_length() {
+        assert_eq!(NOT_ENCRYPTED.split_once("\r\n\r\n").unwrap().1.len(), 37);
+    }
+}

@@ -1,0 +1,110 @@
+//! The text of an alert while it is put together, and the reading of JSON that may lack anything.
+
+use serde_json::Value;
+
+use crate::mention::calling_words;
+
+/// The most bytes that are kept of an alert. What is added to a shortened one fits into the rest of a message.
+pub(super) const MAX_ALERT_BYTES: usize = 60_000;
+
+/// The most calls that a shortened alert repeats from the part that it leaves out.
+const MAX_REPEATED_CALLS: usize = 32;
+
+/// How much of the latest text is searched for a line that would be repeated, in bytes.
+const REPEAT_WINDOW: usize = 2000;
+
+#[derive(Default)]
+pub(super) struct Draft(String);
+
+impl Draft {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Adds a text on a line of its own, unless it is blank.
+    pub(super) fn line(&mut self, text: &str) {
+        if !text.trim().is_empty() {
+            self.0 += if self.is_empty() { "" } else { "\n" };
+            self.0 += text.trim_start_matches(['\r', '\n']).trim_end();
+        }
+    }
+
+    /// Adds a line unless the text has just said the same.
+    pub(super) fn line_once(&mut self, text: &str) {
+        if !self.has(text) {
+            self.line(text);
+        }
+    }
+
+    pub(super) fn has(&self, text: &str) -> bool {
+        let start = (self.len().saturating_sub(REPEAT_WINDOW + text.len())..).find(|at| self.0.is_char_boundary(*at));
+        self.0[start.unwrap_or_default()..].contains(text.trim())
+    }
+
+    pub(super) fn heading(&mut self, title: &str) {
+        self.line(&bold(title));
+    }
+
+    /// Adds a link on a line of its own, unless it leads to no web page.
+    pub(super) fn link(&mut self, label: &str, url: &str) {
+        if let Some(url) = web_url(url).filter(|url| !self.0.ends_with(url)) {
+            self.line(&if label.is_empty() { url } else { format!("{label}: {url}") });
+        }
+    }
+
+    /// Returns the text, unless there is none. A long one is cut, says so, and still calls whom it called.
+    pub(super) fn finish(self) -> Option<String> {
+        let Self(whole) = self;
+        if whole.len() <= MAX_ALERT_BYTES {
+            return Some(whole).filter(|whole| !whole.is_empty());
+        }
+        let end = (0..=MAX_ALERT_BYTES).rfind(|at| whole.is_char_boundary(*at)).unwrap_or_default();
+        let end = whole[..end].rfind('\n').filter(|at| *at > MAX_ALERT_BYTES / 2).unwrap_or(end);
+        let (kept, rest) = whole.split_at(end);
+        let fence = if kept.matches("```").count() % 2 == 1 { "\n```" } else { "" };
+        let calls = lost_calls(&whole, kept);
+        Some(format!("{kept}{fence}\n… shortened: {} more bytes are not shown{calls}", rest.len()))
+    }
+}
+
+/// Returns the calls of a text that a shorter one lacks, each after a blank. Those of everyone come first.
+pub(super) fn lost_calls(whole: &str, kept: &str) -> String {
+    let mut lost: Vec<_> = calling_words(whole).difference(&calling_words(kept)).cloned().collect();
+    lost.sort_by_key(|word| !["@all", "@here", "<!"].iter().any(|everyone| word.starts_with(everyone)));
+    lost.iter().take(MAX_REPEATED_CALLS).map(|word| format!(" {}", word.replace('`', ""))).collect()
+}
+
+pub(super) fn bold(text: &str) -> String {
+    let text = text.trim();
+    if text.is_empty() || text.contains(['*', '\n']) { text.into() } else { format!("**{text}**") }
+}
+
+/// Returns a URL that a browser may open, without the password that it may hold.
+pub(super) fn web_url(url: &str) -> Option<String> {
+    let (scheme, rest) = url.trim().split_once("://")?;
+    let authority = rest.split(['/', '?', '#', '\\']).next()?;
+    let rest = &rest[authority.rfind('@').map_or(0, |at| at + 1)..];
+    let is_web = ["http", "https"].contains(&&*scheme.to_ascii_lowercase()) && !rest.is_empty();
+    let encoded = || {
+        [(' ', "%20"), ('"', "%22"), ('`', "%60")].iter().fold(rest.to_owned(), |url, (c, code)| url.replace(*c, code))
+    };
+    is_web.then(|| format!("{}://{}", scheme.to_ascii_lowercase(), encoded()))
+}
+
+/// Returns a string, a number or a truth value as text, and nothing for anything else.
+pub(super) fn text(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Number(_) | Value::Bool(_) => value.to_string(),
+        _ => String::new(),
+    }
+}
+
+/// Returns the items of an array, and none for anything else.
+pub(super) fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}

@@ -1,0 +1,58 @@
+//! The forms in which senders wrap an alert.
+
+use std::borrow::Cow;
+
+use serde_json::Value;
+
+/// Returns the content of a body. Slack's senders may put it into the form field `payload`, scripts into `text`, and Uptime
+/// Kuma into the only part of a multipart form.
+pub(super) fn open(body: &str) -> String {
+    let body = body.trim_start_matches('\u{feff}').trim_matches(['\r', '\n']);
+    // `curl -d` encodes nothing.
+    let unencoded =
+        body.strip_prefix("payload=").filter(|json| json.starts_with('{') && matches!(parse(json), Some(Ok(_))));
+    let encoded = || {
+        let is_form = !body.starts_with('{') && !body.contains(char::is_whitespace);
+        let is_content = |(field, value): &(Cow<'_, str>, Cow<'_, str>)| {
+            field == "payload" && value.starts_with('{') || field == "text" && body.starts_with("text=")
+        };
+        Some(form_urlencoded::parse(body.as_bytes()).find(is_content).filter(|_| is_form)?.1.into_owned())
+    };
+    unencoded.or_else(|| first_part(body)).map(str::to_owned).or_else(encoded).unwrap_or_else(|| body.into())
+}
+
+fn first_part(body: &str) -> Option<&str> {
+    let (boundary, rest) = body.split_once("\r\n").filter(|(boundary, _)| boundary.starts_with("--"))?;
+    let (head, rest) = rest.split_once("\r\n\r\n")?;
+    let part = rest.strip_suffix("--")?.strip_suffix(boundary)?.strip_suffix("\r\n")?;
+    head.to_ascii_lowercase().contains("content-disposition: form-data").then_some(part)
+}
+
+/// Parses content that begins like JSON; `[FIRING] disk` does not. Like Slack, it accepts the line breaks and tabs that
+/// scripts leave in strings, and an emoji that was cut in half.
+pub(super) fn parse(content: &str) -> Option<serde_json::Result<Value>> {
+    let start = content.trim_start();
+    let inner = start.strip_prefix('[').map(str::trim_start);
+    let is_json = start.starts_with('{') || inner.is_some_and(|inner| inner.starts_with(['{', '[', ']']));
+    is_json.then(|| serde_json::from_str(content).or_else(|error| serde_json::from_str(&mend(content)).or(Err(error))))
+}
+
+fn mend(mut json: &str) -> String {
+    let (mut mended, mut in_string) = (String::with_capacity(json.len()), false);
+    let unit = |text: &str, at: usize| u16::from_str_radix(text.get(at..at + 6)?.strip_prefix("\\u")?, 16).ok();
+    while let Some(c) = json.chars().next() {
+        let (length, replacement) = match (c, unit(json, 0), unit(json, 6)) {
+            (_, Some(0xd800..=0xdbff), Some(0xdc00..=0xdfff)) => (12, None),
+            (_, Some(0xd800..=0xdfff), _) => (6, Some(char::REPLACEMENT_CHARACTER)),
+            ('\\', ..) if json[1..].starts_with(['\\', '"']) => (2, None),
+            _ => (c.len_utf8(), Some(c).filter(|c| in_string && *c < ' ')),
+        };
+        match replacement {
+            Some(c) => mended += &format!("\\u{:04x}", u32::from(c)),
+            None => mended += &json[..length],
+        }
+        in_string ^= c == '"';
+        json = &json[length..];
+    }
+    mended
+}

@@ -1,0 +1,142 @@
+use serde_json::json;
+
+use super::*;
+
+fn shown(body: impl ToString) -> String {
+    render(body.to_string().as_bytes(), true).unwrap().text
+}
+
+fn alert(status: &str, host: &str) -> Value {
+    json!({
+        "status": status,
+        "labels": { "alertname": "DiskFull", "instance": host },
+        "annotations": { "summary": format!("{host} is 97% full"), "runbook_url": "https://wiki.example/disk" },
+        "generatorURL": "http://prom:9090/graph?g0.expr=up",
+    })
+}
+
+#[test]
+fn each_alert_of_a_group_has_its_own_status_and_links() {
+    let group =
+        json!({ "status": "firing", "alerts": [alert("resolved", "db1"), alert("firing", "db2")], "groupKey": "k" });
+    let about = "is 97% full\nrunbook_url: https://wiki.example/disk\nSource: http://prom:9090/graph?g0.expr=up";
+    let wanted = format!(
+        "**1 firing, 1 resolved**\n**[FIRING] DiskFull** (instance=db2)\ndb2 {about}\n\
+         **[RESOLVED] DiskFull** (instance=db1)\ndb1 {about}"
+    );
+    let rendered = render(group.to_string().as_bytes(), true).unwrap();
+    assert_eq!((rendered.text, &*rendered.series), (wanted, "k"));
+}
+
+#[test]
+fn a_storm_loses_its_details_before_any_alert_and_says_so() {
+    let storm = |count| {
+        let mut alerts: Vec<_> = (0..count).map(|number| alert("firing", &format!("db{number}"))).collect();
+        alerts[count - 1]["annotations"]["note"] = json!("<!channel>");
+        shown(json!({ "alerts": alerts }))
+    };
+    let (large, huge) = (storm(500), storm(5000));
+    assert!(large.contains("Shortened to") && large.ends_with("db499 is 97% full") && large.contains("alert. @all\n"));
+    assert!(
+        huge.starts_with("**5000 firing")
+            && huge.ends_with("more bytes are not shown")
+            && huge.contains("alert. @all\n")
+    );
+}
+
+#[test]
+fn a_long_text_is_cut_outside_code_and_still_calls() {
+    let text = shown(format!("```\n{}```\n@bob, al@example.org `@ann` <!here>", "é\n".repeat(40_000)));
+    assert!(text.contains("\n```\n… shortened") && text.ends_with("shown @here @bob,"), "{:?}", text.lines().last());
+    assert_eq!(crate::text::check(&text), Ok(()));
+}
+
+#[test]
+fn a_slack_attachment_needs_no_text_and_names_its_series() {
+    let body = |title| json!({ "attachments": [{ "title": title, "title_link": "http://am:9093/#/alerts", "fallback": "x" }] });
+    assert_eq!(shown(body("[FIRING:2] DiskFull (db)")), "**[FIRING:2] DiskFull (db)**\nhttp://am:9093/#/alerts");
+    let series = |fallback: String| slack::series(&json!({ "attachments": [{ "fallback": fallback }] }));
+    let default = |title| series(format!("{title} | http://am:9093/#/alerts?receiver=crew"));
+    assert_eq!(["[FIRING:2] DiskFull (db)", "[RESOLVED] DiskFull (db db1)"].map(default), ["DiskFull"; 2]);
+    assert_eq!([default("[OK] DiskFull"), series("[FIRING:1] DiskFull - 1 host".into())], [""; 2]);
+    assert_eq!(shown(json!({ "attachments": [{ "fallback": "down", "title": null, "fields": 7 }] })), "down");
+}
+
+#[test]
+fn slack_blocks_are_read_to_their_depth() {
+    let section = json!({ "type": "section", "fields": [{ "type": "mrkdwn", "text": "*State*\ndown" }] });
+    let button = json!({ "type": "button", "text": { "text": "Visit" }, "url": "https://kuma.example/4" });
+    let header = json!({ "type": "header", "text": { "text": "Shop" } });
+    let body = json!({ "text": "Shop", "attachments": [{ "blocks": [header, section, { "elements": [button] }] }] });
+    assert_eq!(shown(body), "Shop\n**State**\ndown\nVisit: https://kuma.example/4");
+}
+
+#[test]
+fn mrkdwn_shows_where_links_lead_and_keeps_what_is_no_markup() {
+    for (source, wanted) in [
+        ("<!channel> <!here|here> <@U1|ann>", "@all @here @ann"),
+        ("<https://ci.example/?a=1&amp;b=2|build 7>", "build 7 (https://ci.example/?a=1&b=2)"),
+        ("<https://good.example@evil.example/|ok>", "ok (https://evil.example/)"),
+        ("<javascript:alert(1)|x> <b>x</b>", "<javascript:alert(1)|x> <b>x</b>"),
+        ("free < 3% and load > 8 &amp;lt;", "free < 3% and load > 8 &lt;"),
+        ("&lt;!channel&gt;", "&lt;!channel>"),
+        ("*Disk:* full", "**Disk:** full"),
+        ("2*3*4, */5 * * *\n**Firing**\n```\n*a*\n```", "2*3*4, */5 * * *\n**Firing**\n```\n*a*\n```"),
+    ] {
+        assert_eq!(shown(json!({ "text": source })), wanted);
+    }
+}
+
+#[test]
+fn uptime_kuma_shows_its_address_and_no_password() {
+    let monitor =
+        json!({ "id": 4, "name": "Shop", "url": "https://al:hunter2@shop.example/", "basic_auth_pass": "hunter2" });
+    let down = json!({ "msg": "[Shop] [Down] refused", "monitor": monitor, "heartbeat": { "status": 0 } });
+    assert_eq!(shown(down), "[Shop] [Down] refused\nhttps://shop.example/");
+    assert_eq!(shown(json!({ "msg": "Testing", "monitor": null, "heartbeat": null })), "Testing");
+}
+
+#[test]
+fn grafanas_own_words_are_kept_unless_they_repeat_the_alerts() {
+    let body =
+        |title, message| json!({ "title": title, "message": message, "alerts": [{ "labels": { "alertname": "Up" } }] });
+    assert_eq!(shown(body("[FIRING:1] Up", "**Firing**\n\nLabels")), "**[FIRING] Up**");
+    assert_eq!(shown(body("Shop", "call Ann")), "**Shop**\ncall Ann\n**[FIRING] Up**");
+    let legacy = json!({ "title": "[Alerting] Queue", "evalMatches": [{ "metric": "mail", "value": 5120 }] });
+    assert_eq!(shown(legacy), "**[Alerting] Queue**\nmail: 5120");
+}
+
+#[test]
+fn every_envelope_has_the_same_content() {
+    let json = r#"{"text":"a+b & c"}"#;
+    let multipart = format!("--1\r\nContent-Disposition: form-data; name=\"data\"\r\n\r\n{json}\r\n--1--\r\n");
+    for body in [json, &format!("payload={json}"), "payload=%7B%22text%22%3A%22a%2Bb+%26+c%22%7D", &multipart] {
+        let rendered = render(body.as_bytes(), false).unwrap();
+        assert_eq!((&*rendered.text, &*rendered.content), ("a+b & c", json), "{body}");
+    }
+}
+
+#[test]
+fn what_has_no_known_format_is_shown_as_it_is() {
+    assert_eq!(shown("[backup] a=1&b=2 is 100% + done\n"), "[backup] a=1&b=2 is 100% + done");
+    assert_eq!(shown("{\"text\":\"one\ntwo\"}"), "one\ntwo");
+    assert_eq!(shown(r#"{"text":"\ud83d\ude00 \\ud83d, cut \ud83d"}"#), "😀 \\ud83d, cut \u{fffd}");
+    assert_eq!([shown("text=a+b%21&channel=ops"), shown("text=a+b is wrong")], ["a b!", "text=a+b is wrong"]);
+    assert_eq!(shown(json!({ "job": 7 })), "```\n{\n  \"job\": 7\n}\n```");
+    assert_eq!(render(b"{oops \xff", false).unwrap().text, "{oops \u{fffd}");
+}
+
+#[test]
+fn empty_and_broken_bodies_are_refused() {
+    for body in ["", " \n", "{}", "[]", r#"{"text":"","channel":"ops"}"#] {
+        assert_eq!(render(body.as_bytes(), true), Err(Unreadable::Empty), "{body}");
+    }
+    for body in ["{oops", &"[".repeat(100_000), &r#"{"a":"#.repeat(100_000)] {
+        assert!(matches!(render(body.as_bytes(), true), Err(Unreadable::Json(_))));
+    }
+}
+
+#[test]
+fn the_corpus_finds_nothing() {
+    testkit::replay("webhook", fuzz);
+}

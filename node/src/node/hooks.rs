@@ -1,0 +1,82 @@
+//! The group's incoming webhooks: tokens that can only post, at every member.
+
+use std::collections::BTreeSet;
+
+use chat::{Alert, AlertError, Hook, HookError, Token};
+use futures::future::try_join_all;
+use group::{Ended, Name, text};
+
+use super::Node;
+use super::alerts::Courier;
+use crate::driver::Handle;
+
+/// The hooks of a group, through one member: see [`Node::hooks`].
+#[derive(Clone, Copy, Debug)]
+pub struct Hooks<'a>(pub(super) &'a Node);
+
+impl Hooks<'_> {
+    /// Creates a hook. Returns its token, which no member keeps, and the members not reached yet.
+    ///
+    /// # Errors
+    ///
+    /// See [`HookError`].
+    pub async fn create(self, name: Name) -> Result<(Token, Vec<Name>), HookError> {
+        let token = Token(rand::random());
+        let created = self.0.call(move |cx| {
+            let by = cx.member.group().name().clone();
+            cx.member.chat_mut().create_hook(token.hook(), name, by, cx.now)
+        });
+        Ok((token, self.0.settle(created.await??).await?))
+    }
+
+    /// Revokes the hook with a name. Its messages stay. Returns the members not reached yet, which still honour it.
+    ///
+    /// # Errors
+    ///
+    /// There is no such hook, or the member has left.
+    pub async fn revoke(self, name: &str) -> Result<Vec<Name>, HookError> {
+        let name = name.to_owned();
+        let receipts = self.0.call(move |cx| cx.member.chat_mut().revoke_hook(&name, cx.now.instant)).await??;
+        let unreached = try_join_all(receipts.into_iter().map(|receipt| self.0.settle(receipt))).await?;
+        Ok(unreached.into_iter().flatten().collect::<BTreeSet<_>>().into_iter().collect())
+    }
+
+    /// Returns the hooks, by name.
+    ///
+    /// # Errors
+    ///
+    /// The member has left.
+    pub async fn list(self) -> Result<Vec<Hook>, Ended> {
+        self.0.call(|cx| cx.member.chat().hooks()).await
+    }
+
+    /// Returns the pages of the reachable members that take alerts. A hook's URL is one of them, `hooks/` and its token.
+    ///
+    /// # Errors
+    ///
+    /// The member has left.
+    pub async fn pages(self) -> Result<Vec<String>, Ended> {
+        self.0.call(|cx| cx.member.alert_receivers().into_iter().map(|(_, url)| url).collect()).await
+    }
+
+    /// Checks that a token is a hook's.
+    ///
+    /// # Errors
+    ///
+    /// It is not, or this member cannot tell yet.
+    pub async fn check(self, token: Token) -> Result<(), AlertError> {
+        self.0.call(move |cx| cx.member.alert_posters(token.hook())).await?.map(drop)
+    }
+
+    /// Posts an alert, unless it is a copy of its hook's previous one. Resolves within 9 s, once its message is confirmed
+    /// or, without a quorum, on a disk or at two members.
+    ///
+    /// # Errors
+    ///
+    /// See [`AlertError`]. It is safe to post the alert again.
+    pub async fn post(self, alert: Alert) -> Result<(), AlertError> {
+        text::check(&alert.text).map_err(|_| AlertError::Text)?;
+        let (driver, exchange) = (Handle(self.0.calls.downgrade()), self.0.shared.exchange.clone());
+        Courier { me: self.0.id(), driver, exchange }.deliver(alert).await
+    }
+}

@@ -1,0 +1,63 @@
+//! Removing members from the group, and letting them back in.
+
+use group::{AllowError, Ended, LeaderError, Name, RemoveError, RemoveRefusal};
+use member::Removable;
+use overlay::PeerId;
+
+use super::Node;
+
+impl Node {
+    /// Removes a member for good: everybody ends its links, and refuses its id from now on. If nobody has the name,
+    /// this concerns who had it last, with a data directory. Returns the id.
+    ///
+    /// A removed member that still has the group's secret can join under another id.
+    ///
+    /// # Errors
+    ///
+    /// The leader refuses, no leader answered within 5 s, or this member has left.
+    pub async fn remove(&self, name: Name) -> Result<PeerId, RemoveError> {
+        self.ask_group(move |group, id, now| group.remove(id, name, now)).await.map_err(LeaderError::from)?
+    }
+
+    /// Lets a removed peer join again.
+    ///
+    /// # Errors
+    ///
+    /// The peer is not barred, no leader answered within 5 s, or this member has left.
+    pub async fn allow(&self, peer: PeerId) -> Result<(), AllowError> {
+        self.ask_group(move |group, id, now| group.allow(id, peer, now)).await.map_err(LeaderError::from)?
+    }
+
+    /// Like [`remove`](Self::remove), for the member with an id, whoever has its name now.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`remove`](Self::remove). The id is unknown if this member has never heard of that peer, or if a leader of
+    /// version 0.1.1 would take its name for somebody else's.
+    pub async fn remove_by_id(&self, peer: PeerId) -> Result<PeerId, RemoveError> {
+        match self.whom_to_remove(&peer.to_string()).await.map_err(LeaderError::from)? {
+            Some(Removable::Member(peer, name)) => self.remove_member(peer, name).await.transpose(),
+            _ => None,
+        }
+        .unwrap_or(Err(RemoveRefusal::Unknown.into()))
+    }
+
+    /// Returns `None` if the leader is too old to tell this member from another of that name.
+    pub(crate) async fn remove_member(&self, peer: PeerId, name: Name) -> Result<Option<PeerId>, RemoveError> {
+        let asked = self.ask(move |cx, reply| {
+            let id = cx.outputs.replies.add::<Result<PeerId, RemoveError>>(reply);
+            if !cx.member.group_mut().remove_peer(id, peer, name, cx.now) {
+                cx.outputs.replies.handle_answer(id, Err::<PeerId, RemoveError>(RemoveRefusal::Unknown.into()));
+            }
+        });
+        match asked.await.map_err(LeaderError::from)? {
+            Err(RemoveError::Refused(RemoveRefusal::Unknown)) => Ok(None),
+            removed => removed.map(Some),
+        }
+    }
+
+    pub(crate) async fn whom_to_remove(&self, given: &str) -> Result<Option<Removable>, Ended> {
+        let given = given.to_owned();
+        self.call(move |cx| cx.member.whom_to_remove(&given)).await
+    }
+}

@@ -1,0 +1,64 @@
+//! The task that deletes this member's copies of files under `--file-expiry` and `--keep`.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use chat::FileId;
+use group::HistoryError;
+use transport::runtime;
+
+use crate::driver::{Context, Handle};
+use crate::settings::extras::Extras;
+use crate::transfer::files::Files;
+
+/// The longest time between two looks at the files.
+const INTERVAL: Duration = Duration::from_secs(5);
+
+/// Starts the task, if anything expires. It ends with the member.
+pub(super) fn start(extras: &Extras, driver: Handle, files: &Arc<Files>) {
+    if extras.file_expiry.is_some() || extras.keep.is_some() {
+        let task = run(extras.file_expiry, extras.keep.is_some(), driver, Arc::downgrade(files));
+        runtime::spawn(async { task.await.unwrap_or_default() });
+    }
+}
+
+async fn run(expiry: Option<Duration>, trims_log: bool, driver: Handle, files: Weak<Files>) -> Option<()> {
+    let (mut seen, mut swept) = (None, None);
+    loop {
+        runtime::sleep(expiry.map_or(INTERVAL, |age| INTERVAL.min(age / 4))).await;
+        let missed = driver.call(|cx| cx.member.group().missed_through()).await.ok()?;
+        let files = files.upgrade()?;
+        expiry.into_iter().for_each(|age| files.expire_older_than(age));
+        // Trimming the log deletes the files of what it trims. A snapshot from a peer drops old entries too, and after one
+        // interval the disk has it.
+        if trims_log && missed == seen && missed != swept && sweep(&driver, &files).await.is_ok() {
+            swept = missed;
+        }
+        seen = missed;
+    }
+}
+
+async fn sweep(driver: &Handle, files: &Files) -> Result<(), HistoryError> {
+    for (file, _) in files.list() {
+        if is_before_the_log(driver, file).await? {
+            files.expire(file);
+        }
+    }
+    Ok(())
+}
+
+/// Returns true if each message that brings a file is confirmed, and lies before what this member keeps of the log. A
+/// message that is merely missing here may still be on its way.
+async fn is_before_the_log(driver: &Handle, file: FileId) -> Result<bool, HistoryError> {
+    let confirmed = move |cx: Context<'_>| {
+        let messages = cx.member.chat().bringers(file);
+        (!messages.is_empty() && messages.iter().all(|id| cx.member.group().has_confirmed(*id))).then_some(messages)
+    };
+    let Some(messages) = driver.call(confirmed).await? else { return Ok(false) };
+    for id in messages {
+        if driver.call(move |cx| cx.find(id)).await?.await?.is_some() {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}

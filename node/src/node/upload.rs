@@ -1,0 +1,86 @@
+//! A file between its arrival at this member and its message.
+
+use std::io::Read;
+
+use chat::file::{Attachment, FileName};
+use chat::{MessageKey, Person};
+use history::MessageId;
+
+use super::Node;
+use super::progress::Progress;
+use crate::events::update::Stage;
+use crate::notice::{Notice, Notices};
+use crate::transfer::files::FileError;
+
+/// What is known about a file before it is read.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Offer<'a> {
+    pub(crate) author: Person,
+    pub(crate) name: &'a str,
+    pub(crate) size: u64,
+    pub(crate) reply_to: Option<MessageId>,
+    pub(crate) key: Option<MessageKey>,
+}
+
+/// A stored file. If this is dropped before a message [has announced it](Self::finish), all members free its space.
+#[derive(Debug)]
+pub(crate) struct Stored {
+    pub(crate) file: Attachment,
+    /// The number of members that hold it.
+    pub(crate) copies: usize,
+    reservation: Reservation,
+}
+
+#[derive(Debug)]
+struct Reservation {
+    number: u64,
+    is_announced: bool,
+    notices: Notices,
+}
+
+impl Stored {
+    /// Stores a file at this member, and has others copy it. `reports` asks for updates about the progress.
+    pub(crate) async fn store(
+        node: &Node,
+        Offer { author, name, size, reply_to, key }: Offer<'_>,
+        source: impl Read + Send + 'static,
+        reports: bool,
+    ) -> Result<Self, FileError> {
+        let (files, name, notices) = (&node.shared.files, FileName::from(name.to_owned()), node.users.notices.clone());
+        files.check(size)?;
+        if let Some(id) = reply_to {
+            node.archive().find_any(id).await.ok().flatten().ok_or(FileError::UnknownReply(id))?;
+        }
+        let reserve = node.call(move |cx| {
+            let number = rand::random();
+            let reserved = cx.member.chat_mut().begin_upload(number, author, size, key, cx.now);
+            reserved.map(|()| Reservation { number, is_announced: false, notices })
+        });
+        let reservation = reserve.await??;
+        let progress = reports.then(|| Progress::new(node, name.as_str().into()));
+        let report = |stage| {
+            let progress = progress.clone();
+            move |done| progress.iter().for_each(|progress| progress.report(stage, done, size))
+        };
+        let stored = move |file: Attachment| {
+            reservation.notices.send(Notice::Uploaded(reservation.number, file.id));
+            Self { file, copies: 1, reservation }
+        };
+        let mut stored = files.import((name, size), source, report(Stage::Reading), stored).await?;
+        stored.copies = files.spread(&stored.file, report(Stage::Copying)).await;
+        let (number, file) = (stored.reservation.number, stored.file.id);
+        node.call(move |cx| cx.member.chat().check_upload(number, file, cx.now)).await??;
+        Ok(stored)
+    }
+
+    /// Notes that a message brings the file.
+    pub(crate) fn finish(mut self) {
+        self.reservation.is_announced = true;
+    }
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.notices.send(Notice::UploadEnded(self.number, self.is_announced));
+    }
+}

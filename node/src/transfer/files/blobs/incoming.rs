@@ -1,0 +1,109 @@
+//! A file on its way into the blob store.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::sync::{Arc, PoisonError};
+use std::time::SystemTime;
+
+use bytes::Bytes;
+use chat::FileId;
+use chat::file::{Manifest, charge};
+
+use super::{BlobStore, Content, Held, open_private, resume};
+use crate::transfer::files::error::FileError;
+
+/// A file on its way into the blob store, which has reserved room for it.
+pub(crate) struct Incoming<'a> {
+    blobs: &'a BlobStore,
+    /// The id of a copy, or a random one for a new file.
+    name: FileId,
+    is_copy: bool,
+    reserved: u64,
+    part: Option<File>,
+    chunks: Vec<Bytes>,
+}
+
+impl<'a> Incoming<'a> {
+    /// Takes over the room that is reserved under a name.
+    pub(super) fn open(blobs: &'a BlobStore, name: FileId, is_copy: bool, reserved: u64) -> Result<Self, FileError> {
+        let mut incoming = Self { blobs, name, is_copy, reserved, part: None, chunks: Vec::new() };
+        if let Some(path) = blobs.path(name, ".part") {
+            incoming.part = Some(open_private(&path).map_err(|error| FileError::Path(path, error))?);
+        }
+        Ok(incoming)
+    }
+
+    /// Returns the number of chunks that an earlier attempt has left. The next one goes after them.
+    pub(crate) fn resume(&mut self, manifest: &Manifest) -> Result<usize, FileError> {
+        self.part.as_mut().map_or(Ok(0), |part| resume(part, manifest)).map_err(|error| self.failed(error))
+    }
+
+    pub(crate) fn push(&mut self, chunk: &[u8]) -> Result<(), FileError> {
+        match &mut self.part {
+            Some(part) => {
+                // A part that has filled the disk must not stay there to be resumed.
+                let written = part.write_all(chunk).inspect_err(|_| _ = part.set_len(0));
+                written.map_err(|error| self.failed(error))
+            }
+            None => {
+                // A chunk from a peer is a slice of a larger buffer.
+                self.chunks.push(Bytes::copy_from_slice(chunk));
+                Ok(())
+            }
+        }
+    }
+
+    /// Puts the file in the blob store. On a disk it then survives a loss of power.
+    pub(crate) fn finish(mut self, manifest: &Manifest) -> Result<(), FileError> {
+        let (id, _no_deletion) = (manifest.id(), self.blobs.deleting.read().unwrap_or_else(PoisonError::into_inner));
+        let content = match &self.part {
+            Some(part) => self
+                .publish(part, manifest)
+                .map(|()| Content::OnDisk(manifest.size()))
+                .map_err(|error| self.failed(error))?,
+            None => Content::InMemory(Arc::new((manifest.clone(), std::mem::take(&mut self.chunks)))),
+        };
+        let mut state = self.blobs.state();
+        if state.incoming.get(&self.name) == Some(&false) {
+            return Err(FileError::Retracted(id));
+        }
+        state.expired.remove(&id);
+        state.doomed.remove(&id);
+        state.used += charge(manifest.size());
+        let former = state.held.insert(id, Held { content, since: SystemTime::now() });
+        state.used -= former.map_or(0, |former| charge(former.size()));
+        Ok(())
+    }
+
+    fn publish(&self, part: &File, manifest: &Manifest) -> io::Result<()> {
+        let path = |id, suffix| self.blobs.path(id, suffix).ok_or(io::ErrorKind::NotFound);
+        let (id, mut hashes) = (manifest.id(), open_private(&path(manifest.id(), ".manifest")?)?);
+        let encoded = manifest.encode();
+        hashes.write_all(&encoded).and_then(|()| hashes.set_len(encoded.len() as u64))?;
+        hashes.sync_all().and_then(|()| part.sync_all())?;
+        fs::rename(path(self.name, ".part")?, path(id, "")?)?;
+        let _ = fs::remove_file(path(id, ".expired")?);
+        store::platform::sync_directory(&path(id, "")?.with_file_name("."))
+    }
+
+    fn failed(&self, error: io::Error) -> FileError {
+        FileError::Path(self.blobs.directory.clone().unwrap_or_default(), error)
+    }
+}
+
+impl Drop for Incoming<'_> {
+    fn drop(&mut self) {
+        if let Some(path) = self.blobs.path(self.name, ".part").filter(|_| !self.is_copy) {
+            let _ = fs::remove_file(path);
+        }
+        let mut state = self.blobs.state();
+        state.used -= self.reserved;
+        if state.incoming.remove(&self.name) == Some(false) && !state.held.contains_key(&self.name) {
+            state.doomed.insert(self.name);
+            drop(state);
+            self.blobs.delete_doomed();
+        } else if self.is_copy && self.part.is_some() {
+            state.parts.insert(self.name);
+        }
+    }
+}
