@@ -118,3 +118,12 @@ groups:
         annotations:
           summary: The members of {{ $labels.group }} have {{ $value }} different commands
           description: Only the leader's command runs. Give all members the same one, or each job its own group.
+
+      - alert: FolkmootIsNearALimit
+        expr: folkmoot_limit_used_ratio >= 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}"
+          description: Run folkmoot doctor at that member. It says how to make room.

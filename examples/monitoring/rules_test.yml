@@ -140,3 +140,23 @@ tests:
             exp_annotations:
               summary: The members of crew have 2 different commands
               description: Only the leader's command runs. Give all members the same one, or each job its own group.
+
+  # The files reach the threshold and are cleaned up later. The guests stay just below it.
+  - interval: 30s
+    input_series:
+      - series: folkmoot_limit_used_ratio{group="crew", instance="alice", limit="files"}
+        values: 0.5 0.8x14 0.1x4
+      - series: folkmoot_limit_used_ratio{group="crew", instance="alice", limit="guests"}
+        values: 0.79x20
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: FolkmootIsNearALimit
+      - eval_time: 6m
+        alertname: FolkmootIsNearALimit
+        exp_alerts:
+          - exp_labels: { severity: warning, group: crew, instance: alice, limit: files }
+            exp_annotations:
+              summary: alice has used 80% of its limit files
+              description: Run folkmoot doctor at that member. It says how to make room.
+      - eval_time: 9m
+        alertname: FolkmootIsNearALimit

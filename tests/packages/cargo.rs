@@ -41,7 +41,12 @@ fn the_readmes_command_installs_from_git() {
     let (home, readme) = (tempfile::tempdir().unwrap(), fs::read_to_string(program::root().join("README.md")).unwrap());
     let command = readme.lines().find_map(|line| line.strip_prefix("cargo install --locked --git URL")).unwrap();
     let rest = command.split_whitespace().take_while(|word| *word != "#");
-    run(cargo(home.path()).args(["install", "--locked", "--git", &url()]).args(rest).args(["--debug", "--root", "."]));
+    let mut install = cargo(home.path());
+    // Only the simulators need these optimised, which takes minutes.
+    for package in ["chat", "election", "group", "history", "member", "overlay"] {
+        install.arg(format!("--config=profile.dev.package.{package}.opt-level=0"));
+    }
+    run(install.args(["install", "--locked", "--git", &url()]).args(rest).args(["--debug", "--root", "."]));
     assert_eq!(fs::read_dir(home.path().join("bin")).unwrap().count(), 1);
     survives_its_leader(&home.path().join("bin/folkmoot"));
 }

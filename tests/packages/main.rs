@@ -4,7 +4,6 @@
 
 mod cargo;
 mod debian;
-mod host;
 mod windows;
 
 use std::fs;
@@ -28,18 +27,18 @@ fn shell(script: &str, directory: &Path) -> String {
 }
 
 /// Packages the program under test. `MESH_PROGRAM` names another build, such as an optimised one.
-fn package(revision: u32) -> PathBuf {
-    let output = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("dist-{revision}"));
+fn package() -> PathBuf {
+    let output = Path::new(env!("CARGO_TARGET_TMPDIR")).join("dist");
     let build = std::env::var_os("MESH_PROGRAM").map_or_else(|| program::node().into(), PathBuf::from);
     let _ = fs::remove_dir_all(&output);
     let mut script = Command::new(program::root().join("scripts/package"));
-    run(script.arg("--program").arg(build).args(["--revision", &revision.to_string(), "--output"]).arg(&output));
+    run(script.arg("--program").arg(build).arg("--output").arg(&output));
     output
 }
 
 fn dist() -> &'static Path {
     static DIST: OnceLock<PathBuf> = OnceLock::new();
-    DIST.get_or_init(|| package(1))
+    DIST.get_or_init(package)
 }
 
 /// Runs three members of an installed program, and kills their leader.

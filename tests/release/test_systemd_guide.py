@@ -1,0 +1,174 @@
+"""The on-call guide, word for word, on hosts with real systemd."""
+
+import re
+
+from hosts import RELEASED, ROOT, SERVERS, HostsCase, eventually, package, released_package
+
+GUIDE = "docs/guide/on-call.md"
+UNIT = "folkmoot@oncall"
+FIRST, SECOND = "db1 is out of disk", "alpha is down, I am on it"
+
+
+def read_guide(path):
+    """Returns the blocks of each section, as the names of their hosts and their script."""
+    sections = {}
+    for section in path.read_text().split("\n## ")[1:]:
+        blocks = re.findall(r"```sh\n# on (.*?)\n(.*?)```", section, re.DOTALL)
+        assert len(blocks) == section.count("```sh"), "every block says where it runs"
+        places = [(SERVERS if place == "every host" else place.split(" and "), script) for place, script in blocks]
+        sections[section.partition("\n")[0]] = places
+    return sections
+
+
+class OnCallGuide(HostsCase):
+    def setUp(self):
+        super().setUp()
+        self.hosts = {name: self.boot(name) for name in SERVERS}
+        self.servers = list(self.hosts.values())
+        self.guide = read_guide(ROOT / GUIDE)
+
+    def test_it_leads_from_the_package_to_a_chat_that_survives_and_back(self):
+        for host in self.servers:
+            host.receive(package())
+        self.start_the_members()
+        self.chat()
+        self.invite_a_colleague()
+        self.share_a_file()
+        self.lose_a_host()
+        self.follow("Back up")
+        self.restore()
+        self.follow("Upgrade")
+        self.remove()
+        self.assertEqual({title for title, blocks in self.guide.items() if blocks}, set(), "these have not run")
+
+    def test_it_upgrades_a_group_that_followed_the_guide_of_0_1_1(self):
+        alpha, beta, gamma = self.servers
+        current, self.guide = self.guide, read_guide(RELEASED / GUIDE)
+        for host in self.servers:
+            host.receive(released_package())
+        self.follow("Install and create a secret")
+        self.follow("Start the members")
+        self.until_quorum(self.servers, "oncall")
+        self.follow("Chat")
+        self.until_confirmed(self.servers, FIRST)
+
+        # Operators have made it their own: a file that only root reads, a stray variable, a drop-in, a second group.
+        alpha.run("sudo chmod 600 /etc/folkmoot/oncall.env")
+        alpha.run("echo FOLKMOOT_OWNER=ops | sudo tee -a /etc/folkmoot/oncall.env")
+        beta.write(
+            f"/etc/systemd/system/{UNIT}.service.d/override.conf",
+            "[Service]\nExecStart=\nExecStart=/usr/bin/folkmoot --headless --tag rack=two\n",
+        )
+        gamma.write("/etc/folkmoot/stopped.env", "FOLKMOOT_PORT=8001\n")
+        gamma.run("sudo systemctl enable folkmoot@stopped")
+        ids = [host.status("oncall")["id"] for host in self.servers]
+
+        self.guide = current
+        ((_, upgrade),) = self.guide["Upgrade"]
+        for host in self.servers:
+            host.receive(package())
+            host.run(upgrade)
+            self.until_quorum(self.servers, "oncall")
+        version = alpha.run("folkmoot --version").split()[1]
+        self.assertNotEqual(version, "0.1.1")
+        self.assertEqual(alpha.status("oncall")["versions"], dict.fromkeys(SERVERS, version))
+        self.assertEqual([host.status("oncall")["id"] for host in self.servers], ids)
+        self.assertIn("rack=two", alpha.run("sudo folkmoot members"))
+        self.assertIn("FOLKMOOT_OWNER", alpha.journal(UNIT, "warning"))
+        self.assertEqual(gamma.show("folkmoot@stopped", "ActiveState"), "inactive")
+        self.lose_a_host()
+
+    def start_the_members(self):
+        blocks = self.guide["Start the members"]
+        for name in SERVERS:
+            self.assertLessEqual(sum(script.count("\n") for names, script in blocks if name in names), 4)
+        self.step("Start the members")
+        alpha = self.hosts["alpha"]
+        self.assertRegex(alpha.run(f"systemctl status {UNIT}"), r"Status: .*waiting for.*beta.*gamma")
+        self.step("Start the members")
+        news = f"leader: {self.until_quorum(self.servers, 'oncall').name}"
+        eventually("all name the leader", lambda: all(news in host.show(UNIT, "StatusText") for host in self.servers))
+
+    def chat(self):
+        self.step("Chat")
+        self.until_confirmed(self.servers, FIRST)
+        self.assertIn(FIRST, self.step("Chat"))
+
+    def invite_a_colleague(self):
+        laptop = self.boot("laptop")
+        laptop.install(package())
+        invitation = re.search(r"folkinvite1\w+", self.step("Invite a colleague"))[0]
+        (_, join), (_, come_back) = self.guide.pop("Invite a colleague")
+        for script, lines in (join, [invitation, "carol is here"]), (come_back, ["carol is back"]):
+            with self.console(laptop, script) as type_line:
+                for line in lines:
+                    type_line(line)
+                self.until_confirmed(self.servers, lines[-1])
+        laptop.control("cut")
+
+    def share_a_file(self):
+        file_id = re.search(r"[0-9a-f]{64}", self.step("Share a file"))[0]
+        alpha, _, gamma = self.servers
+        eventually("gamma hears of it", lambda: file_id in gamma.run("sudo folkmoot history"))
+        self.step("Share a file", file_id)
+        self.assertRegex(gamma.run("cat disks.txt"), r"(?s)^Filesystem .* /run\n")
+
+        # The member's sandbox hides both of these folders.
+        digest = alpha.run("head -c 3M /dev/urandom | tee dump | sha256sum")
+        file_id = re.search(r"[0-9a-f]{64}", alpha.run("sudo folkmoot send dump"))[0]
+        eventually("gamma hears of it", lambda: file_id in gamma.run("sudo folkmoot history"))
+        gamma.run(f"sudo folkmoot fetch {file_id} --output /tmp/dump")
+        self.assertEqual(gamma.run("sudo cat /tmp/dump | sha256sum"), digest)
+
+    def lose_a_host(self):
+        alpha, *others = self.servers
+        # The guide supposes that alpha leads.
+        if self.until_quorum(self.servers, "oncall") is not alpha:
+            alpha.run("sudo folkmoot step-down alpha")
+        eventually("alpha leads", lambda: alpha.succeeds("sudo folkmoot leader --check"))
+        names, power_off = self.guide["Lose a host"].pop(0)
+        self.assertEqual(names, ["alpha"])
+        # The kernel outlives a host here, and would close its connections politely.
+        alpha.control("unplug")
+        alpha.attempt(power_off)
+        eventually("alpha is off", lambda: not alpha.succeeds("true"))
+
+        self.step("Lose a host")
+        self.until_confirmed(others, SECOND)
+        self.assertRegex(self.step("Lose a host"), f"(?s){FIRST}.*{SECOND}")
+        alpha.control("boot")
+        self.until_confirmed([alpha], SECOND)
+        self.until_quorum(self.servers, "oncall")
+
+    def restore(self):
+        self.step("Restore")
+        for host in self.servers:
+            self.assertEqual(host.run("sudo find /var/lib/folkmoot -type f"), "")
+        for _ in range(3):
+            self.step("Restore")
+        self.until_quorum(self.servers, "oncall")
+        self.until_confirmed(self.servers, SECOND)
+        self.assertRegex(self.step("Restore"), f"(?s){FIRST}.*{SECOND}")
+        self.hosts["alpha"].run("sudo folkmoot say restored")
+        self.until_confirmed(self.servers, "restored")
+
+    def remove(self):
+        self.follow("Remove")
+        for host in self.servers:
+            self.assertFalse(host.succeeds("pgrep --uid folkmoot"))
+            self.assertEqual(host.run("systemctl --failed --no-legend"), "")
+            left = host.run("sudo find /usr /etc -xdev -ipath '*folkmoot*' ! -type d | sort")
+            self.assertEqual(left.split(), ["/etc/folkmoot/oncall.env", "/etc/folkmoot/oncall.secret"])
+            host.run("sudo test -s /var/lib/folkmoot/oncall/history.db")
+
+    def step(self, title, file_id="ID"):
+        """Runs the next block of a section on its hosts, and returns what they print."""
+        names, script = self.guide[title].pop(0)
+        return "".join(self.hosts[name].run(script.replace(" ID ", f" {file_id} ")) for name in names)
+
+    def follow(self, title):
+        while self.guide[title]:
+            self.step(title)
+
+    def until_confirmed(self, hosts, text):
+        eventually(f"all have confirmed {text!r}", lambda: all(host.has_confirmed("oncall", text) for host in hosts))
