@@ -26,6 +26,19 @@ const LISTS: [&str; 5] = ["After", "Environment", "EnvironmentFile", "RestrictAd
 /// an installation that works.
 const GRANTS: [&str; 1] = ["ReadWritePaths"];
 
+/// The deliberate changes since 0.1.1, each with its exact value now. The unit's script checks the settings, reports a
+/// missing file, and then becomes the released command. `tests/release` upgrades from the released package under systemd.
+const CHANGED: [(&str, &str, Option<&str>); 8] = [
+    ("[Unit]", "AssertPathExists", None),
+    ("[Service]", "EnvironmentFile", Some("-/etc/folkmoot/%i.env")),
+    ("[Service]", "ExecStartPre", Some("+/usr/libexec/folkmoot/service prepare %n")),
+    ("[Service]", "ExecStart", Some("/usr/libexec/folkmoot/service run %n /usr/bin/folkmoot --headless")),
+    ("[Service]", "ExecReload", Some("+/usr/libexec/folkmoot/service reload %n")),
+    ("[Service]", "RestartPreventExitStatus", Some("2 7 78")),
+    ("[Service]", "NotifyAccess", Some("exec")),
+    ("[Service]", "SyslogIdentifier", Some("folkmoot")),
+];
+
 /// The values of each directive, in order, by its section and name.
 type Unit = BTreeMap<(String, String), Vec<String>>;
 
@@ -53,7 +66,10 @@ fn variables_in(path: &Path) -> Vec<String> {
 fn the_unit_keeps_its_settings() {
     let current = read_unit(&program::root().join(UNIT));
     for release in V0_1_1.and_later() {
-        let released = read_unit(&release.path(UNIT));
+        let mut released = read_unit(&release.path(UNIT));
+        for (section, name, value) in CHANGED {
+            released.insert((section.into(), name.into()), value.into_iter().map(String::from).collect());
+        }
         for (directive, values) in &released {
             let now = current.get(directive).map_or(&[][..], Vec::as_slice);
             let has_grown = LISTS.contains(&&*directive.1) && values.iter().all(|value| now.contains(value));
@@ -79,7 +95,7 @@ fn the_settings_file_keeps_its_place_and_its_variables() {
     }
 }
 
-/// This plays systemd's part, with a temporary directory for the root. `tests/packages` checks the sandbox.
+/// This plays systemd's part, with a temporary directory for the root. `tests/release` checks the sandbox.
 #[test]
 fn the_program_runs_under_the_released_unit_and_settings() {
     for release in V0_1_1.and_later() {

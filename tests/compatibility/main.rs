@@ -2,10 +2,12 @@
 
 #![cfg(test)]
 
+mod access;
 mod chatting;
 mod command_line;
 mod debian;
 mod exchanging;
+mod hooks;
 mod jobs;
 mod json;
 mod levels;
@@ -18,6 +20,8 @@ mod services;
 mod snapshots;
 mod trio;
 mod variables;
+#[path = "../processes/chat/visiting.rs"]
+mod visiting;
 
 use std::fs;
 

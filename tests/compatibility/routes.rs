@@ -64,10 +64,15 @@ fn the_routes_of_files_and_guests_keep_their_statuses_and_content() {
         let sent = note_answer(recording, "upload", &upload(dora.token(), "?name=notes.txt", content));
         let file = format!("/files/{}", sent["file"]["id"].as_str().unwrap());
         assert_eq!(dora.get(&file).body, "notes");
+        // 0.1.1 refused this with the status 200, which passed for a success. The error itself is the same.
+        let mut oversized = upload(dora.token(), "?name=a", "Content-Length: 1000000000\r\n\r\n");
+        if version == V0_1_1.node() {
+            oversized.status = 413;
+        }
         for (case, answer) in [
             ("nameless upload", upload(dora.token(), "", content)),
             ("upload without a length", upload(dora.token(), "?name=a", "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n")),
-            ("oversized upload", upload(dora.token(), "?name=a", "Content-Length: 1000000000\r\n\r\n")),
+            ("oversized upload", oversized),
             ("upload by a stranger", upload("nonsense", "?name=a", content)),
             ("download", dora.get(&file)),
             ("unknown file", dora.get(&format!("/files/{}", "0".repeat(64)))),

@@ -12,5 +12,6 @@ mod fronts;
 mod gateway;
 mod members;
 mod networks;
+mod operating;
 mod requirements;
 mod together;

@@ -13,9 +13,9 @@ use crate::{Outcome, program};
 pub fn usages(program: &Path) -> BTreeSet<String> {
     let mut usages = BTreeSet::new();
     let mut commands = ["", "join", "invite", "secret", "help"].map(String::from).to_vec();
-    // Version 0.1.0 has no such command.
-    commands
-        .extend((Outcome::of("run", program::clean(program).args(["run", "--help"])).code == 0).then(|| "run".into()));
+    // Earlier releases lack some of these.
+    let exists = |command: &&str| Outcome::of(command, program::clean(program).args([command, "--help"])).code == 0;
+    commands.extend(["run", "init", "check"].into_iter().filter(exists).map(String::from));
     while let Some(command) = commands.pop() {
         // `help` is what lists the commands for a running member.
         let (command, flag) = if command == "help" { ("", "help") } else { (&*command, "--help") };

@@ -4,7 +4,7 @@ use std::io::{BufRead as _, BufReader, ErrorKind, Read as _, Write as _};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::bell::PATIENCE;
 use crate::peer::Peer;
@@ -16,6 +16,12 @@ const ANSWER: Duration = Duration::from_secs(30);
 #[derive(Clone, Debug)]
 pub struct Visitor {
     port: u16,
+    token: String,
+}
+
+/// A monitoring system with the token of a hook.
+#[derive(Clone, Debug)]
+pub struct Hook {
     token: String,
 }
 
@@ -148,9 +154,18 @@ impl Visitor {
 
     /// Asks for a path.
     pub fn get(&self, path: &str) -> Answer {
+        self.request(&format!("GET {path}"), &[], "")
+    }
+
+    /// Sends a request for a route such as `PUT /files`, with further headers. A body brings its `Content-Length`.
+    pub fn request(&self, route: &str, headers: &[&str], body: &str) -> Answer {
         let (port, token) = (self.port, &self.token);
-        let head = format!("GET {path} HTTP/1.0\r\nHost: localhost:{port}\r\nAuthorization: Bearer {token}\r\n\r\n");
-        exchange(port, head.as_bytes())
+        let mut lines = vec![format!("Host: localhost:{port}"), format!("Authorization: Bearer {token}")];
+        lines.extend(headers.iter().map(ToString::to_string));
+        if !body.is_empty() {
+            lines.push(format!("Content-Length: {}", body.len()));
+        }
+        exchange(port, format!("{route} HTTP/1.0\r\n{}\r\n\r\n{body}", lines.join("\r\n")).as_bytes())
     }
 
     /// Gives a command. Returns its reply or its error.
@@ -159,12 +174,7 @@ impl Visitor {
     ///
     /// The answer is not JSON.
     pub fn act(&self, command: &str) -> Value {
-        let (port, token, length) = (self.port, &self.token, command.len());
-        let request = format!(
-            "POST /do HTTP/1.0\r\nHost: localhost:{port}\r\nAuthorization: Bearer {token}\r\n\
-             Content-Type: application/json\r\nContent-Length: {length}\r\n\r\n{command}"
-        );
-        let answer = exchange(port, request.as_bytes());
+        let answer = self.request("POST /do", &["Content-Type: application/json"], command);
         serde_json::from_str(&answer.body).unwrap_or_else(|_| panic!("{command} is answered with {answer:?}"))
     }
 
@@ -205,6 +215,34 @@ impl Visitor {
             reader.read_line(&mut line).expect("the head has an end");
         }
         Ok(EventStream { reader })
+    }
+}
+
+impl Hook {
+    /// Has a member create a hook.
+    ///
+    /// # Panics
+    ///
+    /// The member refuses.
+    pub fn create(peer: &Peer, name: &str) -> Self {
+        Self { token: peer.ask(json!({"do": "hook", "new": name})).text("token") }
+    }
+
+    /// The token in its URLs.
+    pub fn token(&self) -> &str {
+        &self.token
+    }
+
+    /// Posts plain text to a member's page.
+    pub fn post(&self, peer: &Peer, text: &str) -> Answer {
+        self.post_as(peer, "text/plain", text)
+    }
+
+    /// Posts a body of any type. The request calls the member by a name that it does not know as its own.
+    pub fn post_as(&self, peer: &Peer, content_type: &str, body: &str) -> Answer {
+        let head = format!("POST /hooks/{} HTTP/1.0\r\nHost: chat.example\r\n", self.token);
+        let request = format!("{head}Content-Type: {content_type}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+        exchange(Visitor::owner(peer).port, request.as_bytes())
     }
 }
 

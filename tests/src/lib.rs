@@ -27,6 +27,7 @@ pub mod client;
 mod cluster;
 mod control;
 pub mod fates;
+pub mod firefox;
 mod heartbeats;
 pub mod help;
 pub mod http;

@@ -35,7 +35,7 @@ fn a_request_needs_the_right_host_origin_type_method_and_token() {
         let changed = |(given, usual)| (given, if given == name { value } else { usual });
         ask(&owner, "POST /do", &all.map(changed)).status
     };
-    assert_eq!(with("", ""), 200);
+    assert_eq!(with("", ""), 400, "only the command is missing");
     assert_eq!(with("Host", "evil.com"), 421, "a name that now resolves to this machine");
     assert_eq!(with("Origin", "http://evil.com"), 403, "a page of somebody else");
     assert_eq!(with("Origin", "null"), 403, "a page in a frame without an origin");
@@ -95,8 +95,9 @@ fn thousands_of_silent_connections_keep_nobody_out_and_end() {
     let mesh = mesh(&["alice"]);
     let owner = Visitor::owner(mesh.peer("alice"));
     let mut events = owner.follow("");
-    let began = Instant::now();
     let mut silent: Vec<_> = (0..1_500).map(|_| TcpStream::connect(("127.0.0.1", owner.port())).unwrap()).collect();
+    // The time of the last connection begins here. Making the others can take seconds, if the listener's queue fills up.
+    let began = Instant::now();
     assert_eq!(owner.get("/").status, 200);
     mesh.peer("alice").say("still here");
     events.hears("still here");

@@ -1,18 +1,26 @@
 //! The page of a member, in a real mesh: for browsers, scripts, load balancers and Prometheus.
 
+mod alertmanager;
+mod attention;
 mod balancing;
 mod belonging;
 mod browsing;
 mod chaos;
+mod firefox;
 mod guarding;
+mod hooks;
+mod https;
 mod leading;
 mod lesson;
 mod measuring;
+mod moderation;
 mod moving;
+mod privacy;
 mod probing;
 mod proxying;
 mod revoking;
 mod stalling;
+mod statuses;
 mod streaming;
 mod taking_part;
 mod working;

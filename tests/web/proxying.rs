@@ -72,7 +72,13 @@ fn chat_through(
     mesh.start(mesh.through_first("bob").with("--web", 0)).ready();
     mesh.say_to_all("bob", "from next door");
     browser.shows("from next door");
-    browser.run("Worker.prototype.postMessage = pages => window.probed = pages");
+    // The worker that probes other pages is sent a list. The one that keeps time must go on working.
+    browser.run(
+        "const post = Worker.prototype.postMessage;
+         Worker.prototype.postMessage = function (sent) {
+           if (Array.isArray(sent)) window.probed = sent; else post.call(this, sent);
+         }",
+    );
     mesh.peer("alice").kill();
     browser.until("window.probed");
     assert_eq!(browser.run("return window.probed.length"), 0);

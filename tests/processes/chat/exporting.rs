@@ -1,5 +1,7 @@
 //! The history as a document.
 
+use std::fs;
+
 use mesh_tests::places::place_of;
 use serde_json::{Value, json};
 
@@ -36,5 +38,27 @@ fn markup_in_names_and_texts_stays_text() {
         assert!(export.contains("script") && export.contains("onload"), "{export}");
         assert!(!["<script", "<svg", "\u{1b}"].iter().any(|markup| export.contains(markup)), "{export}");
         assert!(format == "html" || !(export.contains("![x](") || export.contains("\n# title")), "{export}");
+    }
+}
+
+#[test]
+fn an_export_keeps_code_and_links_to_its_copies_of_the_files() {
+    let crew = Crew::of(&["alice"]);
+    let alice = crew.mesh.peer("alice");
+    // The two files have one name.
+    for content in ["first", "second"] {
+        fs::write(crew.path("notes.txt"), content).unwrap();
+        assert!(alice.ask(json!({"do": "send", "path": crew.path("notes.txt")})).is("reply"));
+    }
+    place_of(alice, &alice.say("run `ls *`:\n```\nrm -r <dir>\n```"));
+    for (format, code, (before, after)) in [
+        ("html", ["<code>ls *</code>", "<pre><code>rm -r &lt;dir&gt;</code></pre>"], ("href=\"", '"')),
+        ("markdown", ["`ls *`", "> ```\n> rm -r <dir>\n> ```"], ("](", ')')),
+    ] {
+        let export = crew.output("alice", &["export", "--format", format, "--files", format]);
+        assert!(code.iter().all(|code| export.contains(code)), "{export}");
+        let links = export.split(before).skip(1).filter_map(|rest| rest.split(after).next());
+        let copies: Vec<_> = links.map(|link| fs::read_to_string(crew.path(link)).unwrap()).collect();
+        assert_eq!(copies, ["first", "second"], "{export}");
     }
 }

@@ -12,7 +12,7 @@ use serde_json::json;
 use super::Crew;
 
 /// Writes a file of random bytes, and returns them.
-fn create(crew: &Crew, name: &str, size: usize) -> Vec<u8> {
+pub(super) fn create(crew: &Crew, name: &str, size: usize) -> Vec<u8> {
     let mut bytes = vec![0; size];
     StdRng::seed_from_u64(size as u64).fill_bytes(&mut bytes);
     fs::write(crew.path(name), &bytes).expect("the directory is ours");
@@ -23,7 +23,7 @@ fn copy_at(crew: &Crew, name: &str, id: &str) -> PathBuf {
     crew.path(name).join("files").join(id)
 }
 
-fn has(crew: &Crew, name: &str, bytes: &[u8]) -> bool {
+pub(super) fn has(crew: &Crew, name: &str, bytes: &[u8]) -> bool {
     fs::read(crew.path(name)).is_ok_and(|found| found == bytes)
 }
 

@@ -1,8 +1,19 @@
 //! Replies, retractions, waiting messages, files and export, between real members.
 
+mod calls;
 mod exporting;
 mod files;
+mod hosting;
 mod messages;
+mod names;
+mod private;
+mod search;
+mod since;
+mod space;
+mod streaming;
+mod takedowns;
+mod topic;
+mod visiting;
 
 use std::path::PathBuf;
 use std::process::Command;

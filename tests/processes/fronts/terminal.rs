@@ -1,8 +1,10 @@
 //! The console in a real terminal.
 
 use std::process::Command;
+use std::sync::Arc;
 
-use mesh_tests::{Cluster, Launch, PATIENCE, program};
+use mesh_tests::places::place_of;
+use mesh_tests::{Cluster, Launch, PATIENCE, Peer, Process, program};
 use rexpect::session::{PtySession, spawn_command};
 
 const PATIENCE_MS: Option<u64> = Some(PATIENCE.as_millis() as u64);
@@ -164,8 +166,8 @@ fn lines_end_between_words_and_the_rest_of_one_is_indented() {
     narrow.env("NO_COLOR", "1");
     let mut bob = session(narrow);
     bob.exp_string("Bob> ").unwrap();
-    mesh.peer("Alice").say("this is what I think of that idea [Bob] I agree");
-    bob.exp_regex(r"\[Alice\] this is what I think of that\r?\n  idea \[Bob\] I agree").unwrap();
+    let rows = r"\[Alice\] this is what I think of that(  #\d)?\r?\n  idea \[Bob\] I agree";
+    numbered(mesh.peer("Alice"), "this is what I think of that idea [Bob] I agree", &mut bob, rows);
 }
 
 #[test]
@@ -173,9 +175,26 @@ fn names_have_colours_lines_have_times_and_ones_own_name_rings() {
     let mesh = Cluster::of(["Alice"]);
     let mut bob = session(mesh.through_first("Bob").command());
     bob.exp_string("\x1b[2m**Alice is now the leader**\x1b[0m").unwrap();
-    mesh.peer("Alice").say("are you there, bob?");
-    bob.exp_regex(r"\[\x1b\[38;5;\d+mAlice\x1b\[0m\]\x1b\[1m are you there, bob\?\x1b\[0m").unwrap();
-    bob.exp_regex(r"\x1b\[76G\x1b\[2m\d\d:\d\d\x1b\[0m\x07").unwrap();
+    let row = concat!(
+        r"\[\x1b\[38;5;\d+mAlice\x1b\[0m\]\x1b\[1m are you there, bob\?\x1b\[0m",
+        r"(\x1b\[73G\x1b\[2m#\d |\x1b\[76G\x1b\[2m)\d\d:\d\d\x1b\[0m\x07",
+    );
+    numbered(mesh.peer("Alice"), "are you there, bob?", &mut bob, row);
+}
+
+#[test]
+fn a_terminal_shows_the_index_for_a_reply_and_a_pipe_shows_none() {
+    let mesh = Cluster::of(["Alice"]);
+    let (alice, mut bob) = (mesh.peer("Alice"), terminal(&mesh.through_first("Bob")));
+    let pipe = Process::start("Carol", &mut mesh.through_first("Carol").command(), Arc::default(), |_| ());
+    pipe.line("who leads", |line| line == "**Alice is now the leader**");
+    bob.exp_string("Bob> ").unwrap();
+    let row = numbered(alice, "who is on call?", &mut bob, r"\[Alice\] who is on call\?( +#\d+)?\r?\n");
+    let index = row.split_whitespace().last().unwrap();
+    bob.send_line(&format!("@reply {index} I am")).unwrap();
+    let question = alice.hears("I am").text("reply_to");
+    assert_eq!(format!("#{}", place_of(alice, &question)), index);
+    assert_eq!(pipe.line("the question", |line| line.contains("on call")), "[Alice] who is on call?");
 }
 
 #[test]
@@ -187,6 +206,16 @@ fn tab_completes_commands_and_names() {
     let private = mesh.peer("Alice").wait("private", |event| event.is("private"));
     assert_eq!(private.text("text"), "psst");
     bob.exp_string("[you -> Alice] psst").unwrap();
+}
+
+/// Says a text, and returns the rows that match a pattern and have an index. A message whose confirmation is slow is
+/// shown without one, so the pattern allows that too, and the text is said again.
+fn numbered(speaker: &Peer, text: &str, reader: &mut PtySession, pattern: &str) -> String {
+    let show = |_| {
+        speaker.say(text);
+        reader.exp_regex(pattern).expect("the terminal shows the message").1
+    };
+    (0..5).map(show).find(|rows| rows.contains('#')).expect("the terminal shows an index")
 }
 
 /// The console in a terminal without colours, of 80 columns.

@@ -37,11 +37,13 @@ fn a_counter_stays_right_through_the_death_of_its_leader_and_a_newcomer_has_it_t
         shows(process, 126);
     }
     // It takes a moment until a new group has more voters than its founder.
-    eventually("three vote", || {
-        let before = ann.stdout().len();
-        ann.write(b"\n");
-        bell.wait(PATIENCE, || ann.stdout().get(before).cloned()).as_deref() == Some("3 voters")
-    });
+    for process in [&ann, &bob, &carol] {
+        eventually("three vote", || {
+            let before = process.stdout().len();
+            process.write(b"\n");
+            bell.wait(PATIENCE, || process.stdout().get(before).cloned()).as_deref() == Some("3 voters")
+        });
+    }
     ann.signal(Signal::KILL);
     ann.exit_code();
     bob.write(b"1000\n");

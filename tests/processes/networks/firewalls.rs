@@ -53,6 +53,19 @@ fn tcp_gets_the_time_to_recover_from_an_mtu_black_hole() {
 }
 
 #[test]
+fn a_newcomer_behind_an_mtu_black_hole_is_told_so() {
+    let Some(network) = Network::of(NAMES[..2].iter().copied()) else { return };
+    let mut mesh = Cluster::empty();
+    let alice = mesh.start(network.place(mesh.launch("alice")));
+    alice.ready();
+    (0..50).for_each(|number| _ = alice.say(&format!("an ordinary line of the chat, number {number}")));
+    network.run_at("alice", "ip link set eth0 gso_max_segs 1");
+    network.filter("bob", &["meta length > 600 drop"]);
+    let bob = mesh.start(network.place(mesh.through_first("bob")).with("--join-timeout", 60));
+    bob.process().complaint("a warning", |line| line.contains("MTU black hole"));
+}
+
+#[test]
 fn members_behind_nat_are_warned_and_the_doctor_names_the_host_they_depend_on() {
     let Some(network) = Network::of(NAMES[..3].iter().copied()) else { return };
     let (mut mesh, home) = (Cluster::empty(), tempfile::tempdir().unwrap());

@@ -26,4 +26,6 @@ fn a_member_warns_when_the_address_it_was_given_disappears() {
     let Some(site) = Site::of(&["alice"]) else { return };
     site.network.renumber("alice", "10.77.0.10");
     site.mesh.peer("alice").process().complaint("a warning", |line| line.contains("has disappeared"));
+    let refusal = site.mesh.peer("alice").ask(serde_json::json!({"do": "invite"}));
+    assert!(refusal.text("message").contains("no longer has"), "{refusal:?}");
 }

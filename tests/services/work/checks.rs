@@ -41,7 +41,8 @@ fn the_children_of_a_check_leave_neither_a_process_nor_a_zombie() {
     for check in ["sleep 60 & echo $! >>children", "setsid sleep 60 & echo $! >>children; wait"] {
         let trio = Trio::new();
         // A member with a job adopts orphans, so nobody else would collect them.
-        let options = ["run", "--on-leader", "--check-interval", "0.2", "--host-check", check];
+        // On a busy machine, a shorter interval can end each check before its shell has started.
+        let options = ["run", "--on-leader", "--check-interval", "1", "--host-check", check];
         let alice = spawn("alice", trio.solo(&options).arg("--").args(STAYS));
         let children = || fs::read_to_string(trio.path("children")).unwrap_or_default();
         eventually("the check has run four times", || children().lines().count() >= 4);

@@ -21,6 +21,7 @@ docs/internals/performance.md explains the rows.
   --quick            two runs of shorter phases: to see that it works, not to compare
   --scenarios        instead times the tests that have a speed goal, one by one, and fails if one misses it
   --networks [PART]  instead measures outages, thin links and a lossy WAN in namespaces (outages, thin, wan); as root
+  --access [PART]    instead measures how costs grow with the store, and a guest's flood (cost, flood); has a --help
   --help             this text
 ";
 

@@ -1,0 +1,73 @@
+//! Who is called by a message, and the command that pages them.
+
+use std::fs;
+use std::sync::Arc;
+
+use mesh_tests::places::{eventually, place_of};
+use mesh_tests::{Cluster, Process};
+use serde_json::{Value, json};
+
+#[test]
+fn all_and_here_mention_everyone_else_but_code_and_replies_mention_nobody() {
+    let mesh = Cluster::of(["alice", "bob"]);
+    let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
+    for (text, calls) in
+        [("@all lunch", true), ("anybody @here?", true), ("try `@all` or `@bob`", false), ("```\n@bob\n```", false)]
+    {
+        alice.say(text);
+        assert_eq!([alice, bob].map(|peer| peer.hears(text)["mention"] == true), [false, calls], "{text}");
+    }
+    let question = bob.say("who is on call?");
+    place_of(alice, &question);
+    alice.ask(json!({"do": "say", "text": "I am", "reply_to": question}));
+    let reply = bob.hears("I am");
+    assert!(reply["reply_to"] == question && reply["mention"] != true, "{reply:?}");
+}
+
+#[test]
+fn the_notify_command_gets_live_mentions_replies_and_private_messages_and_nothing_else() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice"]));
+    let paged = home.path().join("paged");
+    place_of(mesh.peer("alice"), &mesh.peer("alice").say("@bob earlier"));
+    mesh.start(mesh.through_first("bob").with("--notify", r#"cat >>"$PAGED""#).env("PAGED", paged.display()));
+    let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
+    bob.hears("@bob earlier");
+    let own = bob.say("@all this is @bob");
+    place_of(bob, &own);
+    place_of(alice, &own);
+    mesh.say_to_all("alice", "chatter about `@bob`");
+    mesh.say_to_all("alice", "@bob look");
+    alice.ask(json!({"do": "say", "text": "a reply", "reply_to": own}));
+    bob.hears("a reply");
+    alice.ask(json!({"do": "msg", "to": "bob", "text": "psst"}));
+    let read = || fs::read_to_string(&paged).unwrap_or_default();
+    eventually("three calls are paged", || read().matches('\n').count() >= 3);
+    let calls = read().lines().map(|line| serde_json::from_str(line).unwrap()).collect::<Vec<Value>>();
+    for (kind, text) in [("message", "@bob look"), ("message", "a reply"), ("private", "psst")] {
+        let is_it = |call: &Value| call["event"] == kind && call["from"] == "alice" && call["text"] == text;
+        assert!(calls.len() == 3 && calls.iter().any(is_it), "{text}: {calls:?}");
+    }
+}
+
+#[test]
+fn doctor_reports_a_notify_command_that_fails() {
+    let mut mesh = Cluster::of(["alice"]);
+    mesh.start(mesh.through_first("bob").with("--notify", "exit 3")).ready();
+    let bob = mesh.peer("bob");
+    place_of(mesh.peer("alice"), &bob.say("I am on call"));
+    let has_failed = || bob.ask(json!({"do": "doctor"}))["findings"].to_string().contains("notify_failed");
+    assert!(!has_failed());
+    mesh.peer("alice").say("@bob look");
+    eventually("doctor reports the failure", has_failed);
+}
+
+#[test]
+fn the_status_lists_the_members_at_which_nobody_sits() {
+    let mesh = Cluster::of(["alice", "bob"]);
+    let mut command = mesh.through_first("host").switch("--headless").command();
+    let _host = Process::start("host", &mut command, Arc::default(), |_| ());
+    for peer in mesh.peers() {
+        let id = peer.wait("the host", |event| event.is("joined") && event["name"] == "host").text("id");
+        eventually("only the host is headless", || peer.ask(json!({"do": "status"}))["headless"] == json!([id]));
+    }
+}

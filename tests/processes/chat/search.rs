@@ -1,0 +1,41 @@
+//! The syntax of a search.
+
+use mesh_tests::places::place_of;
+use serde_json::json;
+
+use super::Crew;
+
+const SAID: [(&str, &str); 4] = [
+    ("alice", "10.0.3.15 is down"),
+    ("bob", "10.15.0.3 is fine"),
+    ("bob", "Timeouts are rising"),
+    ("alice", "one timeout so far"),
+];
+
+#[test]
+fn a_query_has_phrases_prefixes_and_authors_on_disk_and_in_memory_and_words_have_none() {
+    let mut crew = Crew::of(&["alice"]);
+    crew.mesh.start(crew.launch("bob")).ready();
+    for (name, text) in SAID {
+        let id = crew.mesh.peer(name).say(text);
+        crew.mesh.peers().iter().for_each(|peer| _ = place_of(peer, &id));
+    }
+    for (field, asked, wanted) in [
+        ("query", "10.0.3.15", &[0][..]),
+        ("query", r#""10.0.3.15""#, &[0]),
+        ("query", "timeout*", &[2, 3]),
+        ("query", "from:bob", &[1, 2]),
+        ("query", "time* from:alice", &[3]),
+        ("words", r#""10.0.3.15""#, &[0, 1]),
+        ("words", "timeout*", &[3]),
+        ("words", "from:bob", &[]),
+    ] {
+        let wanted: Vec<_> = wanted.iter().map(|number: &usize| SAID[*number].1).collect();
+        for peer in crew.mesh.peers() {
+            let reply = peer.ask(json!({"do": "search", field: asked}));
+            let found: Vec<_> =
+                reply["entries"].as_array().unwrap().iter().map(|entry| entry["text"].clone()).collect();
+            assert_eq!(found, wanted, "{field} {asked} at {}", peer.name());
+        }
+    }
+}

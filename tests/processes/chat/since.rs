@@ -1,0 +1,39 @@
+//! `export --since` skips the older history without losing a message.
+
+#![cfg(test)]
+
+use mesh_tests::PATIENCE;
+use mesh_tests::places::{eventually_within, history, place_of};
+use serde_json::Value;
+
+use super::Crew;
+
+#[test]
+fn an_export_since_a_time_equals_a_filtered_export_although_a_merge_has_mixed_the_times() {
+    let mut crew = Crew::of(&[]);
+    for name in ["alice", "bob"] {
+        let launch = crew.mesh.launch(name).with("--control", crew.path(&format!("{name}.sock")).display());
+        crew.mesh.start(launch.with("--data-dir", crew.path(name).display())).ready();
+    }
+    for number in 0..6 {
+        let peer = crew.mesh.live()[number % 2];
+        place_of(peer, &peer.say(&number.to_string()));
+    }
+    // She has no disk, so she answers from memory.
+    crew.mesh.start(crew.launch("carol")).ready();
+    let has_merged = || crew.mesh.live().iter().all(|peer| history(peer).len() == 6);
+    eventually_within(3 * PATIENCE, "the histories are merged", has_merged);
+    for name in ["alice", "bob", "carol"] {
+        let export = |bounds: &[&str]| -> Vec<Value> {
+            let output = crew.output(name, &[&["export", "--format", "jsonl"], bounds].concat());
+            output.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+        };
+        let all = export(&[]);
+        let times: Vec<_> = all.iter().map(|entry| entry["sent_at"].as_str().unwrap()).collect();
+        assert!(!times.is_sorted(), "{times:?}");
+        for since in times.iter().copied().chain(["2000-01-01T00:00Z", "2200-01-01T00:00Z"]) {
+            let wanted: Vec<_> = all.iter().filter(|entry| entry["sent_at"].as_str() >= Some(since)).cloned().collect();
+            assert_eq!(export(&["--since", since]), wanted, "{name} since {since}");
+        }
+    }
+}

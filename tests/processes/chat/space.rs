@@ -1,0 +1,157 @@
+//! The space for files is bounded for each guest, shown, and freed again.
+
+#![cfg(test)]
+
+use mesh_tests::client::Client;
+use mesh_tests::http::Visitor;
+use mesh_tests::places::{eventually, eventually_within, place_of, until_voters};
+use mesh_tests::{Launch, PATIENCE, ports, unique_group};
+use serde_json::json;
+
+use super::Crew;
+use super::visiting::{file_of, upload};
+
+/// Returns the content of a file of so many KiB.
+fn kib(letter: &str, size: usize) -> String {
+    letter.repeat(size << 10)
+}
+
+#[test]
+fn each_guest_has_a_quota_of_their_own_which_a_retraction_frees() {
+    let mut crew = Crew::of(&[]);
+    ["alice", "bob"].iter().for_each(|name| _ = crew.start_with(name, &["--guest-quota=40KiB"]));
+    let [alice, bob] = ["alice", "bob"].map(|name| crew.mesh.peer(name));
+    let dora = crew.guest("alice", "dora");
+    let first = upload(&dora, "name=first", &kib("a", 24));
+    place_of(bob, first["message"].as_str().unwrap());
+    for peer in [alice, bob] {
+        let refused = upload(&dora.at(peer), "name=second", &kib("b", 24));
+        assert!(refused["code"] == "quota" && refused["message"].as_str().unwrap().contains("retract"), "{refused}");
+    }
+    file_of(&upload(&crew.guest("alice", "emil"), "name=other", &kib("c", 40)));
+    file_of(&upload(&Visitor::owner(alice), "name=large", &kib("d", 80)));
+    dora.act(&json!({"do": "retract", "message": first["message"]}).to_string());
+    file_of(&upload(&dora, "name=second", &kib("b", 24)));
+}
+
+#[test]
+fn an_upload_that_gets_no_message_frees_its_space_at_all_members() {
+    let crew = Crew::of_hosts(&["alice", "bob", "carol"]);
+    let (alice, dora) = (crew.mesh.peer("alice"), crew.guest("carol", "dora"));
+    crew.leave("carol");
+    // The file is stored and copied before its guest turns out to have lost their name.
+    let mut namesake = Client::connect(alice);
+    assert!(namesake.ask_to_join("dora"));
+    assert_eq!(upload(&dora.at(alice), "name=notes", "notes")["code"], "name_in_use");
+    ["alice", "bob"].iter().for_each(|name| crew.until_files(name, &[]));
+}
+
+#[test]
+fn an_upload_replies_only_to_a_known_message() {
+    let crew = Crew::of_hosts(&["alice"]);
+    let (alice, dora) = (crew.mesh.peer("alice"), crew.guest("alice", "dora"));
+    let question = alice.say("who has the notes?");
+    assert_eq!(upload(&dora, &format!("name=notes&reply_to={question}99"), "notes")["code"], "unknown_message");
+    crew.until_files("alice", &[]);
+    file_of(&upload(&dora, &format!("name=notes&reply_to={question}"), "notes"));
+    assert_eq!(alice.hears("file: notes (5 B)")["reply_to"], question);
+}
+
+#[test]
+fn files_lists_the_largest_first_with_their_messages_and_only_for_members() {
+    let crew = Crew::of_hosts(&["alice"]);
+    let (alice, dora) = (crew.mesh.peer("alice"), crew.guest("alice", "dora"));
+    let small = upload(&Visitor::owner(alice), "name=small.txt", &kib("a", 20));
+    let large = upload(&dora, "name=large.txt", &kib("b", 30));
+    let space = alice.ask(json!({"do": "files"}));
+    assert_eq!((&space["used"], &space["quota"]), (&json!(50 << 10), &json!(2_u64 << 30)));
+    for (at, sent, author) in [(0, large, "dora"), (1, small, "alice")] {
+        let (file, message) = (&space["files"][at], &space["files"][at]["messages"][0]);
+        assert_eq!((&file["id"], &file["size"]), (&sent["file"]["id"], &sent["file"]["size"]));
+        assert_eq!((&message["id"], &message["from"]), (&sent["message"], &json!(author)));
+    }
+    let shown = crew.output("alice", &["files"]);
+    assert!(shown.find("large.txt").unwrap() < shown.find("small.txt").unwrap() && shown.contains("dora"), "{shown}");
+    assert_eq!(dora.act(r#"{"do":"files"}"#)["code"], "bad_command");
+}
+
+#[test]
+fn doctor_and_metrics_warn_from_four_fifths_of_the_file_quota_until_the_remedy_is_applied() {
+    let mut crew = Crew::of(&[]);
+    let owner = Visitor::owner(crew.start_with("alice", &["--file-quota=100KiB"]));
+    let check = |ratio: &str, warns: bool| {
+        let line = format!(r#"folkmoot_limit_used_ratio{{group="{}",limit="files"}} {ratio}"#, crew.mesh.group());
+        eventually(&line, || owner.get("/metrics").body.lines().any(|metric| metric == line));
+        let findings = crew.run("alice", &["doctor"]).stdout.join(" ");
+        assert_eq!(findings.contains("80 %") && findings.contains("--file-expiry"), warns, "{findings}");
+    };
+    upload(&owner, "name=first", &kib("a", 60));
+    check("0.6", false);
+    let second = upload(&owner, "name=second", &kib("b", 20));
+    check("0.8", true);
+    crew.output("alice", &["retract", second["message"].as_str().unwrap()]);
+    check("0.6", false);
+}
+
+#[test]
+fn discard_frees_the_space_at_one_member_and_the_file_stays_available() {
+    let crew = Crew::of_hosts(&["alice", "bob"]);
+    let sent = upload(&Visitor::owner(crew.mesh.peer("alice")), "name=notes", "notes");
+    crew.output("bob", &["discard", file_of(&sent)]);
+    crew.until_files("bob", &[]);
+    assert_eq!(crew.mesh.peer("bob").ask(json!({"do": "discard", "file": file_of(&sent)}))["code"], "unknown_file");
+    assert_eq!(Visitor::owner(crew.mesh.peer("bob")).get(&format!("/files/{}", file_of(&sent))).body, "notes");
+}
+
+#[test]
+fn a_file_expires_at_one_member_only_and_no_repair_brings_it_back_after_a_restart() {
+    let mut crew = Crew::of_hosts(&["alice"]);
+    crew.start_with("bob", &["--file-expiry=1s"]);
+    crew.mesh.all_linked();
+    let sent = upload(&Visitor::owner(crew.mesh.peer("alice")), "name=notes", "notes");
+    assert_eq!(sent["copies"], 2);
+    crew.until_files("bob", &[]);
+    crew.leave("bob");
+    // Without the option, a copy that came back would stay.
+    ["bob", "carol"].iter().for_each(|name| _ = crew.start(name));
+    let copy = crew.path("carol").join("files").join(file_of(&sent));
+    eventually_within(3 * PATIENCE, "the repair reaches carol", || copy.exists());
+    assert_eq!(crew.mesh.peer("bob").ask(json!({"do": "files"}))["used"], 0);
+    crew.until_files("alice", &[file_of(&sent)]);
+}
+
+#[test]
+fn a_voter_that_returns_by_snapshot_deletes_the_files_of_the_history_that_it_has_dropped() {
+    let (mut crew, ports) = (Crew::of(&[]), [(); 3].map(|()| ports::free()));
+    let voters = [("alice", "1s"), ("bob", "1s"), ("carol", "1h")];
+    let launches = [0, 1, 2].map(|at| {
+        let launch = crew.host(voters[at].0).port(ports[at]).with("--priority", 3 - at).with("--voters", 3);
+        ports.map(|port| format!("127.0.0.1:{port}")).iter().fold(launch.with("--keep", voters[at].1), Launch::leader)
+    });
+    launches.iter().for_each(|launch| _ = crew.mesh.start(launch.clone()));
+    until_voters(&crew.mesh, 3);
+    crew.mesh.all_linked();
+    let [alice, bob, carol] = voters.map(|(name, _)| crew.mesh.peer(name));
+    let sent = upload(&Visitor::owner(alice), "name=notes", "notes");
+    place_of(carol, sent["message"].as_str().unwrap());
+    crew.until_files("carol", &[file_of(&sent)]);
+    carol.kill();
+    let missed = place_of(alice, &alice.say("carol misses this"));
+    eventually_within(3 * PATIENCE, "the others have cut their logs", || {
+        alice.say("filler");
+        [alice, bob].iter().all(|peer| peer.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(missed))
+    });
+    crew.mesh.start(launches[2].clone()).wait_within(3 * PATIENCE, "a snapshot", |event| event.is("missed"));
+    let copy = crew.path("carol").join("files").join(file_of(&sent));
+    eventually_within(3 * PATIENCE, "carol's copy is deleted", || !copy.exists());
+}
+
+#[test]
+fn a_bad_guest_quota_or_file_expiry_ends_with_2_and_names_the_option() {
+    let quotas = ["", "much", "-1", "5d"].map(|value| ("--guest-quota", value));
+    let ages = ["", "soon", "0s", "500ms", "1M", "5MiB"].map(|value| ("--file-expiry", value));
+    for (option, value) in quotas.into_iter().chain(ages) {
+        let outcome = Launch::new("alice", &unique_group()).switch(&format!("{option}={value}")).run();
+        assert!(outcome.code == 2 && outcome.stderr.concat().contains(option), "{option}={value}: {outcome:?}");
+    }
+}

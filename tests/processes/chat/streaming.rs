@@ -1,0 +1,186 @@
+//! `send`, `fetch` and `backup` read and write their own files, and stream them through the control socket.
+
+use std::fs;
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+
+use mesh_tests::places::{eventually, place_of};
+use mesh_tests::{Outcome, Process, program};
+use rustix::process::Signal;
+use serde_json::{Value, json};
+
+use super::Crew;
+use super::files::{create, has};
+
+/// Runs a shell script in which `folkmoot` asks alice.
+fn script(crew: &Crew, script: &str) -> Outcome {
+    let function = format!("folkmoot() {{ '{}' --control alice.sock \"$@\"; }}", program::node().display());
+    let mut bash = program::clean("bash");
+    Outcome::of("bash", bash.args(["-eo", "pipefail", "-c", &format!("{function}\n{script}")]).current_dir(&crew.home))
+}
+
+fn line(from: &mut BufReader<&UnixStream>) -> Value {
+    let line = from.lines().next().and_then(Result::ok).expect("a line arrives");
+    serde_json::from_str(&line).expect("the line is JSON")
+}
+
+/// Starts a subcommand whose member is the test, and answers its first question.
+fn against_a_mock(crew: &Crew, arguments: &[&str]) -> (Process, UnixStream) {
+    let member = UnixListener::bind(crew.path("mock.sock")).expect("the directory is ours");
+    let process = Process::start(arguments[0], &mut crew.command("mock", arguments), Arc::default(), |_| ());
+    let (socket, _) = member.accept().expect("it connects");
+    assert_eq!(line(&mut BufReader::new(&socket))["do"], "leader");
+    writeln!(&socket, "{}", json!({"event": "reply"})).expect("it waits");
+    (process, socket)
+}
+
+#[test]
+fn files_and_backups_pass_through_pipes() {
+    let crew = Crew::of(&["alice", "bob"]);
+    let bytes = create(&crew, "dump", (1 << 20) + 1);
+    let piped =
+        script(&crew, "id=$(cat dump | folkmoot send - --name heap); folkmoot fetch $id --output - | cat >copy");
+    assert!(piped.code == 0 && has(&crew, "copy", &bytes), "{piped:?}");
+    place_of(crew.mesh.peer("alice"), &crew.mesh.peer("bob").hears("file: heap (1.0 MiB)").text("id"));
+    for (restored, from) in [("streamed", ""), ("direct", "--from alice")] {
+        let outcome = script(
+            &crew,
+            &format!(
+                "mkdir -m 700 {restored}; folkmoot backup - {from} >{restored}/history.db; grep -c heap {restored}/*"
+            ),
+        );
+        assert_eq!(outcome.code, 0, "{outcome:?}");
+        assert_eq!(script(&crew, &format!("folkmoot backup --from {restored} {restored}.db")).code, 0);
+    }
+    assert!(!crew.path("alice/backup.unfinished").exists());
+}
+
+#[test]
+fn the_member_needs_no_access_to_the_files() {
+    if !Command::new("unshare").args(["--mount", "true"]).output().is_ok_and(|output| output.status.success()) {
+        return testkit::skip("a mount namespace needs root");
+    }
+    let crew = Crew::of(&["alice"]);
+    fs::create_dir(crew.path("private")).unwrap();
+    let commands = "mount -t tmpfs none private; mount -t tmpfs none alice; cd private; echo note >note
+        export FOLKMOOT_CONTROL=../alice.sock
+        $0 fetch $($0 send note) --output copy; cmp note copy
+        $0 export --files saved >/dev/null; cmp note saved/*
+        mkdir full; mount -t tmpfs -o size=4k none full; echo >full/filler; $0 say last
+        if $0 export --files full >export; then exit 1; fi; grep -q last export
+        $0 backup backup.db; grep -q note backup.db";
+    let mut unshare = program::clean("unshare");
+    unshare.args(["--mount", "sh", "-ec", commands]).arg(program::node()).current_dir(&crew.home);
+    let outcome = Outcome::of("unshare", &mut unshare);
+    assert_eq!(outcome.code, 0, "{outcome:?}");
+}
+
+#[test]
+fn a_transfer_that_does_not_arrive_whole_is_no_success() {
+    let crew = Crew::of(&["alice"]);
+    create(&crew, "dump", 1 << 20);
+    let id = crew.output("alice", &["send", "dump"]);
+    for (command, words) in [
+        (format!("folkmoot fetch {id} --output - >/dev/full"), "No space"),
+        (format!("folkmoot fetch {id} --output /dev/full"), "No space"),
+        (format!("folkmoot fetch {id} --output missing/copy"), "No such file"),
+        ("folkmoot backup - >/dev/full".into(), "No space"),
+        ("folkmoot backup dump".into(), "exists"),
+        ("true | folkmoot send -".into(), "stdin is empty"),
+        ("folkmoot send /dev/zero".into(), "more than 100"),
+        ("folkmoot send alice".into(), "directory"),
+    ] {
+        let outcome = script(&crew, &command);
+        assert!(outcome.code == 1 && outcome.stderr.concat().contains(words), "{command}: {outcome:?}");
+    }
+    let unread = script(&crew, &format!("folkmoot fetch {id} --output - | true"));
+    assert_eq!((unread.code, unread.stderr.len()), (141, 0));
+    assert_eq!(crew.mesh.peer("alice").count(|event| event.is("message")), 1);
+}
+
+#[test]
+fn a_fetch_goes_on_where_it_stopped_unless_that_part_is_damaged() {
+    let crew = Crew::of(&["alice"]);
+    let bytes = create(&crew, "dump", 300_000);
+    let id = crew.output("alice", &["send", "dump"]);
+    let partial = crew.path(&format!(".folkmoot-{id:.16}.part"));
+    for (copy, left) in [("resumed", &bytes[..100_001]), ("damaged", &bytes[1..9]), ("too long", &[0; 400_000])] {
+        fs::write(&partial, left).unwrap();
+        crew.output("alice", &["fetch", &id, "--output", copy]);
+        assert!(has(&crew, copy, &bytes) && !partial.exists(), "{copy}");
+    }
+    let again: Value =
+        serde_json::from_str(&crew.output("alice", &["fetch", &id, "--output", "dump", "--json"])).unwrap();
+    assert_eq!((&again["output"], &again["size"]), (&json!(crew.path("dump")), &json!(300_000)));
+}
+
+#[test]
+fn an_upload_that_breaks_off_frees_its_space_and_refused_bytes_are_no_commands() {
+    let mut crew = Crew::of(&[]);
+    crew.mesh.start(crew.launch("alice").with("--file-quota", "1MiB")).ready();
+    let upload = |size: usize, bytes: &[u8]| {
+        let mut socket = UnixStream::connect(crew.path("alice.sock")).unwrap();
+        writeln!(socket, "{}", json!({"do": "upload", "name": "a", "size": size})).unwrap();
+        socket.write_all(bytes).map(|()| socket).unwrap()
+    };
+    let command = b"{\"do\":\"say\",\"text\":\"from a file\"}\n".repeat(40_000);
+    let refused = upload(command.len(), &[&command[..], b"{\"do\":\"leader\"}\n"].concat());
+    let mut lines = BufReader::new(&refused);
+    assert_eq!(line(&mut lines)["event"], "continue");
+    assert_eq!(line(&mut lines)["code"], "quota");
+    assert_eq!(line(&mut lines)["name"], "alice");
+
+    let broken = upload(900 << 10, &[1; 899 << 10]);
+    assert_eq!(line(&mut BufReader::new(&broken))["event"], "continue");
+    drop(broken);
+    create(&crew, "whole", 900 << 10);
+    eventually("there is room again", || crew.run("alice", &["send", "whole"]).code == 0);
+    crew.mesh.peer("alice").hears("file: whole (900.0 KiB)");
+    assert_eq!(crew.mesh.peer("alice").count(|event| event.is("message")), 1);
+}
+
+#[test]
+fn a_growing_file_is_sent_as_it_was_but_a_rewritten_one_is_not() {
+    for (is_rewritten, expected) in [(false, 4 << 20), (true, (4 << 20) - (64 << 10))] {
+        let crew = Crew::of(&[]);
+        create(&crew, "log", 4 << 20);
+        let (send, socket) = against_a_mock(&crew, &["send", "log"]);
+        let mut commands = BufReader::new(&socket);
+        assert_eq!(line(&mut commands)["size"], 4 << 20);
+        let mut log = fs::File::options().write(true).append(!is_rewritten).open(crew.path("log")).unwrap();
+        log.write_all(b"more").and_then(|()| log.set_modified(std::time::UNIX_EPOCH)).unwrap();
+        writeln!(&socket, "{}", json!({"event": "continue", "ref": "transfer"})).unwrap();
+        assert_eq!(std::io::copy(&mut commands.take(4 << 20), &mut std::io::sink()).unwrap(), expected);
+        let _ = writeln!(&socket, "{}", json!({"event": "reply", "ref": "transfer"}));
+        assert_eq!(send.exit_code(), i32::from(is_rewritten));
+    }
+}
+
+#[test]
+fn a_transfer_ends_when_its_member_hangs() {
+    let crew = Crew::of(&["alice"]);
+    create(&crew, "dump", 4 << 20);
+    let id = crew.output("alice", &["send", "dump"]);
+    let mut fetch = crew.command("alice", &["fetch", &id, "--output", "-"]).stdout(Stdio::piped()).spawn().unwrap();
+    let mut output = fetch.stdout.take().unwrap();
+    output.read_exact(&mut [0]).unwrap();
+    crew.mesh.peer("alice").stop();
+    assert!(std::io::copy(&mut output, &mut std::io::sink()).unwrap() < 4 << 20);
+    assert_eq!(fetch.wait().unwrap().code(), Some(4));
+}
+
+#[test]
+fn ctrl_c_leaves_no_part_of_a_backup() {
+    let crew = Crew::of(&[]);
+    let (backup, socket) = against_a_mock(&crew, &["backup", "b.db"]);
+    let mut commands = BufReader::new(&socket);
+    assert_eq!(line(&mut commands)["do"], "status");
+    writeln!(&socket, "{}", json!({"event": "reply", "disk": {"path": "/nonexistent"}})).unwrap();
+    assert_eq!(line(&mut commands)["do"], "backup");
+    let files = || fs::read_dir(&crew.home).unwrap().count();
+    assert_eq!(files(), 2);
+    backup.signal(Signal::INT);
+    assert_eq!((backup.exit_code(), files()), (130, 1));
+}

@@ -1,0 +1,5 @@
+//! What an operator meets: `init`, `check`, completions, and a member under a service manager.
+
+mod completing;
+mod reporting;
+mod setting_up;

@@ -1,0 +1,168 @@
+//! `folkmoot init` and `folkmoot check`.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+
+use mesh_tests::{Cluster, Outcome, PATIENCE, ports, program};
+use tempfile::TempDir;
+
+fn run(home: &TempDir, arguments: &str) -> Outcome {
+    Outcome::of(arguments, program::clean(program::node()).args(arguments.split(' ')).current_dir(home))
+}
+
+fn files(home: &TempDir) -> Vec<String> {
+    let mut names: Vec<_> =
+        fs::read_dir(home).into_iter().flatten().flatten().map(|file| file.file_name().display().to_string()).collect();
+    names.sort();
+    names
+}
+
+#[test]
+fn the_settings_of_init_start_a_group_and_are_never_overwritten() {
+    let (home, port, mut mesh) = (tempfile::tempdir().unwrap(), ports::free(), Cluster::empty());
+    let written = run(&home, &format!("init ops localhost --port {port}"));
+    assert!(written.stdout.iter().any(|line| line.trim() == "sudo systemctl enable --now folkmoot@ops"), "{written:?}");
+    let read = |name: &str| fs::read_to_string(home.path().join(name)).unwrap();
+    let (secret, settings) = (read("ops.secret"), read("ops.env"));
+    assert_eq!(fs::metadata(home.path().join("ops.secret")).unwrap().permissions().mode() & 0o777, 0o600);
+
+    let here = settings.replace("/etc/folkmoot", &home.path().to_string_lossy()).replace("0.0.0.0", "127.0.0.1");
+    let launch = mesh.launch("alice").no_port().with("--data-dir", home.path().join("data").display());
+    let variables = here.lines().filter_map(|line| line.split_once('='));
+    let alice = mesh.start(variables.fold(launch, |launch, (name, value)| launch.env(name, value)));
+    alice.ready();
+    assert_eq!(alice.address(), format!("127.0.0.1:{port}"));
+    mesh_tests::places::place_of(alice, &alice.say("founded"));
+
+    assert_eq!(run(&home, "init ops a b c").code, 2);
+    assert_eq!((read("ops.secret"), read("ops.env")), (secret, settings));
+    fs::remove_file(home.path().join("ops.secret")).unwrap();
+    assert_eq!(run(&home, "init ops a b c").code, 2);
+    assert_eq!(files(&home), ["data", "ops.env"]);
+}
+
+#[test]
+fn init_refuses_what_could_not_work_and_writes_nothing() {
+    let home = tempfile::tempdir().unwrap();
+    for (arguments, words) in [
+        ("init", "name the group"),
+        ("init ops", "name the hosts"),
+        ("init ops a b", "not by 2"),
+        ("init ops a b A", "twice"),
+        ("init ../ops a", "cannot name"),
+        ("init ops a;reboot", "a;reboot"),
+        ("init ops localhost b c", "another machine"),
+        ("init ops 10.0.0.300", "10.0.0.300"),
+        ("init example a", "package"),
+        ("init ops a:9000", "--port"),
+        ("init ops a --port 80", "1024"),
+        ("init ops a --dir missing", "No such file"),
+    ] {
+        let outcome = run(&home, arguments);
+        assert!(outcome.code == 2 && outcome.stderr.concat().contains(words), "{arguments}: {outcome:?}");
+    }
+    assert_eq!(files(&home), [""; 0]);
+}
+
+#[test]
+fn on_a_terminal_init_asks_until_the_answers_are_valid() -> Result<(), rexpect::error::Error> {
+    let (home, mut init) = (tempfile::tempdir().unwrap(), program::clean(program::node()));
+    init.arg("init").current_dir(&home);
+    let mut terminal = rexpect::session::spawn_command(init, Some(PATIENCE.as_millis() as u64))?;
+    for (question, answer) in
+        [("group", "on call"), ("cannot name", "ops"), ("hosts", "a, b"), ("not by 2", "a, b, fd00::1")]
+    {
+        terminal.exp_string(question)?;
+        terminal.send_line(answer)?;
+    }
+    terminal.exp_string("scp -p ops.env ops.secret [fd00::1]:")?;
+    let settings = fs::read_to_string(home.path().join("ops.env")).unwrap();
+    assert!(settings.contains("BIND=::\n") && settings.contains("LEADER=a:8000,b:8000,[fd00::1]:8000\n"), "{settings}");
+    Ok(())
+}
+
+fn check(settings: impl AsRef<[u8]>, options: &str) -> (i32, Vec<String>) {
+    let home = tempfile::tempdir().expect("a directory can be made");
+    fs::write(home.path().join("ops.env"), settings).expect("the directory is ours");
+    let outcome = run(&home, format!("check ops.env {options}").trim());
+    (outcome.code, outcome.stderr)
+}
+
+#[test]
+fn check_names_each_mistake_with_its_line() {
+    let lines = [
+        ("\u{feff}FOLKMOOT_BIND=0.0.0.0", "error: systemd ignores this line, because it begins with a byte order mark"),
+        ("export FOLKMOOT_VOTERS=3", "error: systemd ignores this line, because it begins with `export`"),
+        ("FOLKMOOT_PORT=eighty", "error: the variable FOLKMOOT_PORT is wrong"),
+        ("FOLKMOOT_SECRET_FILE=/nonexistent", "error: cannot use /nonexistent"),
+        ("FOLKMOOT_RESTART=sometimes", "error: the variable FOLKMOOT_RESTART is wrong"),
+        ("FOLKMOOT_NAME=$HOSTNAME", "warning: systemd expands neither"),
+        ("FOLKMOOT_JOB=/nonexistent", "warning: the job's program"),
+        ("FOLKMOOT_VOTER=3", "warning: FOLKMOOT_VOTER is ignored"),
+        ("WEB=8080", "warning: WEB is ignored: write FOLKMOOT_WEB"),
+        ("FOLKMOOT_LOG_DIR=~/logs", "warning: systemd expands no ~"),
+        ("FOLKMOOT_DATA_DIR=/home/ops/data", "warning: the service does not see /home"),
+    ];
+    let settings = lines.map(|(line, _)| line).join("\r\n");
+    let (code, said) = check(&settings, "");
+    assert_eq!((code, said.len()), (2, lines.len()), "{said:?}");
+    for (number, (said, (_, expected))) in said.iter().zip(lines).enumerate() {
+        assert!(said.starts_with(&format!("ops.env:{}: {expected}", number + 1)), "{said}");
+    }
+    assert_eq!(check(&settings, "--syntax").1.len(), 4);
+}
+
+#[test]
+fn check_passes_the_example_and_finds_settings_that_do_not_fit_each_other() {
+    let example = fs::read_to_string(Path::new(program::root()).join("packaging/example.env")).unwrap();
+    assert_eq!(check(example + "RUST_LOG=info\nFOLKMOOT_LEADER=localhost,\n", ""), (0, vec![]));
+    for (settings, code, words) in [
+        (&b"FOLKMOOT_BIND=0.0.0.0"[..], 2, "secret"),
+        (b"FOLKMOOT_LEADER=alpha", 2, "loopback"),
+        (b"FOLKMOOT_VOTERS=2", 2, "1, 3, 5 or 7"),
+        (b"FOLKMOOT_JOB=true", 2, "needs FOLKMOOT_VOTERS"),
+        (b"FOLKMOOT_WEB=8080\nFOLKMOOT_WEB_CERT=/nonexistent\nFOLKMOOT_WEB_KEY=/nonexistent", 2, "/nonexistent"),
+        (b"# caf\xe9\nFOLKMOOT_PORT=8001\nFOLKMOOT_PORT=8002", 1, "line 2"),
+        (b"FOLKMOOT_NOTIFY=caf\xe9", 2, "UTF-8"),
+        (b"FOLKMOOT_WEB=8000", 2, "a port each"),
+        (b"\xff\xfeF\0", 2, "UTF-8"),
+    ] {
+        let (found, said) = check(settings, "");
+        assert!(found == code && said.len() == 1 && said[0].contains(words), "{found}: {said:?}");
+    }
+}
+
+#[test]
+fn every_command_may_follow_the_options_that_choose_a_member() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+    run(&home, "secret new secret");
+    let path = |name| home.path().join(name).display().to_string();
+    mesh.start(mesh.launch("alice").with("--secret-file", path("secret")).with("--control", path("control"))).ready();
+    assert!(run(&home, "--control control invite --once").stdout.concat().starts_with("folkinvite1"));
+    for command in ["invite", "join", "run", "init", "check"] {
+        let help = run(&home, &format!("help {command}"));
+        assert_eq!((help.code, help.stdout), (0, run(&home, &format!("{command} --help")).stdout));
+    }
+}
+
+#[test]
+fn a_command_finds_the_service_and_never_guesses_between_two() {
+    let script = r#"mount -t tmpfs none /run; mkdir /run/folkmoot; unset FOLKMOOT_CONTROL XDG_RUNTIME_DIR
+        start() {
+          "$0" --name a --port 0 --headless --group $1 --control /run/folkmoot/$1/control &
+          until "$0" status --group $1 >/dev/null 2>&1; do sleep 0.1; done
+        }
+        "$0" status; start one; "$0" status | grep ^group
+        start two; kill -STOP $!; "$0" say hello; echo $?"#;
+    let unshare = |script| {
+        let mut command = program::clean("unshare");
+        Outcome::of("unshare", command.args(["-mpf", "--kill-child", "sh", "-c", script]).arg(program::node()))
+    };
+    if unshare("true").code != 0 {
+        return testkit::skip("namespaces need root");
+    }
+    let Outcome { stdout, stderr, .. } = unshare(script);
+    assert!(stdout[0].ends_with(" one") && stdout[1] == "2", "{stdout:?} {stderr:?}");
+    assert!(stderr[0].contains("systemctl status") && stderr.concat().contains("services of one, two"), "{stderr:?}");
+}

@@ -1,0 +1,115 @@
+//! Alertmanager with the configuration of `examples/alertmanager.yml`.
+
+#![cfg(test)]
+
+use std::fs;
+use std::ops::Range;
+use std::path::Path;
+use std::process::Command;
+use std::sync::Arc;
+
+use mesh_tests::http::{Hook, Visitor, attempt, exchange};
+use mesh_tests::places::{eventually, eventually_within, until_voters};
+use mesh_tests::{Cluster, Event, PATIENCE, Peer, Process, ports, program};
+use serde_json::{Value, json};
+
+use crate::{has, mesh};
+
+const PROGRAM: &str = "prometheus-alertmanager";
+
+/// The hook of each receiver, and what the example has in the place of its token.
+const HOOKS: [(&str, &str); 2] = [("alerts", "/TOKEN"), ("alerts-slack", "/SLACK_TOKEN")];
+
+#[test]
+fn each_of_100_alerts_appears_once_although_the_member_that_posts_them_is_killed() {
+    if !has(PROGRAM, PROGRAM) {
+        return;
+    }
+    let (home, port, mesh) = (tempfile::tempdir().unwrap(), ports::free(), mesh(&["alice", "bob", "carol"]));
+    until_voters(&mesh, 3);
+    let _alertmanager = start(&mesh, home.path(), port);
+    // The others pass their copies to the member with the lowest id.
+    let poster = mesh.peers().iter().min_by_key(|peer| peer.id()).unwrap();
+    fire(port, 0..50);
+    poster.wait("the first alert", |event| event.is("message"));
+    poster.kill();
+    fire(port, 50..100);
+    until_heard(&mesh, 0..100);
+    // Late copies have the time that one more alert takes.
+    fire(port, 100..101);
+    until_heard(&mesh, 100..101);
+    for peer in mesh.live() {
+        let (own, slack) = (alerts(peer, "alerts"), alerts(peer, "alerts-slack"));
+        assert_eq!((own.len(), slack.len()), (101, 101), "{own:#?} {slack:#?}");
+        for (texts, readable) in [
+            (
+                own,
+                "**[FIRING] DiskFull** (instance=db7, severity=critical)\nDisk 7 is full\n\
+                 Source: http://graph.example/7",
+            ),
+            (slack, "**[FIRING:1] DiskFull db7 (critical)**\n@all Disk 7 is full\n"),
+        ] {
+            assert!(texts.iter().any(|text| text.starts_with(readable)), "{texts:#?}");
+        }
+    }
+}
+
+/// Starts Alertmanager with a new hook for each receiver.
+fn start(mesh: &Cluster, home: &Path, port: u16) -> Process {
+    let example = fs::read_to_string(program::root().join("examples/alertmanager.yml")).unwrap();
+    let mut config = example.replace("group_wait: 10s", "group_wait: 0s");
+    for (name, placeholder) in HOOKS {
+        config = config.replace(placeholder, &format!("/{}", Hook::create(mesh.peer("alice"), name).token()));
+    }
+    for (number, peer) in (11..).zip(mesh.peers()) {
+        let page = format!("127.0.0.1:{}", Visitor::owner(peer).port());
+        config = config.replace(&format!("192.168.1.{number}:8080"), &page);
+    }
+    assert_eq!((config.matches("://").count(), config.matches("://127.0.0.1:").count()), (6, 6), "{config}");
+    fs::write(home.join("config.yml"), config).unwrap();
+    let mut command = Command::new(PROGRAM);
+    command.args(["--config.file=config.yml", "--storage.path=data", "--cluster.listen-address="]);
+    command.arg(format!("--web.listen-address=127.0.0.1:{port}")).current_dir(home);
+    let process = Process::start(PROGRAM, &mut command, Arc::default(), |_| ());
+    let is_ready = || attempt(port, b"GET /-/ready HTTP/1.0\r\n\r\n").is_ok_and(|answer| answer.status == 200);
+    eventually("Alertmanager is ready", is_ready);
+    process
+}
+
+/// Reports full disks, as Prometheus would.
+fn fire(port: u16, disks: Range<u32>) {
+    let alert = |disk: u32| {
+        json!({
+            "labels": {"alertname": "DiskFull", "instance": format!("db{disk}"), "severity": "critical"},
+            "annotations": {"summary": summary(disk)},
+            "generatorURL": format!("http://graph.example/{disk}"),
+        })
+    };
+    let body = disks.map(alert).collect::<Value>().to_string();
+    let head = "POST /api/v2/alerts HTTP/1.0\r\nHost: localhost\r\nContent-Type: application/json\r\n";
+    let answer = exchange(port, format!("{head}Content-Length: {}\r\n\r\n{body}", body.len()).as_bytes());
+    assert_eq!(answer.status, 200, "{answer:?}");
+}
+
+fn summary(disk: u32) -> String {
+    format!("Disk {disk} is full")
+}
+
+/// Waits until every live member has heard of these disks from both receivers.
+fn until_heard(mesh: &Cluster, disks: Range<u32>) {
+    for peer in mesh.live() {
+        for (hook, _) in HOOKS {
+            eventually_within(3 * PATIENCE, &format!("{} has {disks:?} from {hook}", peer.name()), || {
+                let heard = alerts(peer, hook).concat();
+                disks.clone().all(|disk| heard.contains(&summary(disk)))
+            });
+        }
+    }
+}
+
+/// Returns the texts that a member has heard from a hook.
+fn alerts(peer: &Peer, hook: &str) -> Vec<String> {
+    let author = format!("{hook}[hook]");
+    let is_alert = |event: &Event| event.is("message") && event["from"] == author;
+    peer.events().into_iter().filter(is_alert).map(|event| event.text("text")).collect()
+}

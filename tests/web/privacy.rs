@@ -1,0 +1,152 @@
+//! The page gives away no location, keeps a private answer private, and acknowledges only what its owner could see.
+
+use mesh_tests::browser::Browser;
+use mesh_tests::{Peer, Seed};
+use serde_json::{Value, json};
+
+use crate::browsing::{DESK, open};
+use crate::mesh;
+
+/// Opens a page that has the functions of `photos.js`.
+fn open_with_photos(peer: &Peer) -> Option<Browser> {
+    let browser = open(peer, DESK)?;
+    browser.run(include_str!("photos.js"));
+    Some(browser)
+}
+
+/// Sends the content that an expression gives, after a question with a text. Returns an expression for what is stored.
+fn send(browser: &Browser, peer: &Peer, [way, name, content]: [&str; 3], question: &str) -> String {
+    browser.run(&format!("photos.give('{way}', '{name}', {content})"));
+    browser.until("document.querySelector('#ask').open");
+    browser.shows(question);
+    browser.run("document.querySelector('#ask [value=yes]').click()");
+    let message = peer.wait(name, |event| event.is("message") && event["file"]["name"] == name);
+    format!("photos.stored({})", message["file"]["id"])
+}
+
+/// Clicks the reply button of the line with a text.
+fn reply_to(browser: &Browser, text: &str) {
+    let line = format!("[...document.querySelectorAll('#log .line')].find(line => line.innerText.includes('{text}'))");
+    browser.until(&line);
+    browser.run(&format!("{line}.querySelector('[name=reply]').click()"));
+}
+
+/// Returns the label of the chosen readers, and the draft.
+fn draft(browser: &Browser) -> Value {
+    browser.run("return [document.querySelector('#to :checked').text, document.querySelector('#text').value]")
+}
+
+#[test]
+fn a_photo_loses_its_location_and_keeps_its_pixels_and_its_orientation() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = open_with_photos(alice) else { return };
+    for (way, format) in [("change", "jpeg"), ("paste", "png"), ("drop", "webp")] {
+        assert_eq!(browser.run(&format!("return photos.faults('{format}')")), json!([]), "{format}");
+        let (name, photo) = (format!("{way}.bin"), format!("photos.photo('{format}', 1)"));
+        let stored =
+            send(&browser, alice, [way, name.as_str(), photo.as_str()], &format!("metadata are removed from {name}"));
+        let is_plain = format!("return {stored}.then(content => content === photos.plain('{format}'))");
+        assert_eq!(browser.run(&is_plain), true, "{format}");
+    }
+}
+
+#[test]
+fn other_files_stay_as_they_are_and_the_question_names_those_that_may_hold_a_location() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = open_with_photos(alice) else { return };
+    for (name, content, may_hold) in [
+        ("truncated", "photos.photo('jpeg').slice(0, 300)", true),
+        ("heic", r"'\0\0\0\x18ftypheic' + photos.PLACE", true),
+        ("tiff", r"'II*\0' + photos.PLACE", true),
+        ("notes.txt", "photos.PLACE", false),
+    ] {
+        let stored = send(&browser, alice, ["drop", name, content], name);
+        let warns = "return document.querySelector('#ask').textContent.includes('may contain where it was taken')";
+        assert_eq!(browser.run(warns), may_hold, "{name}");
+        assert_eq!(browser.run(&format!("return {stored}.then(stored => stored === {content})")), true, "{name}");
+    }
+    browser.run("Blob.prototype.arrayBuffer = () => Promise.reject(new Error()); photos.give('drop', 'gone.jpg', 'x')");
+    browser.shows("Nothing was sent: gone.jpg cannot be read");
+}
+
+#[test]
+fn a_damaged_photo_is_cleaned_or_left_alone_and_never_stops_the_page() {
+    let seed = Seed::from_env("FUZZ_SEED").number();
+    println!("to replay: FUZZ_SEED={seed}");
+    let mesh = mesh(&["alice"]);
+    let Some(browser) = open_with_photos(mesh.peer("alice")) else { return };
+    let cleaned = browser.run(&format!("return photos.mutate({}, 600)", seed % (1 << 32)));
+    assert!(cleaned.as_u64().is_some_and(|count| (60..540).contains(&count)), "both outcomes occur: {cleaned}");
+}
+
+#[test]
+fn a_private_reply_reaches_the_person_and_not_the_next_holder_of_the_name() {
+    let mesh = mesh(&["alice", "bob", "carol"]);
+    let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| mesh.peer(name));
+    let Some(browser) = open(alice, DESK) else { return };
+    bob.ask(json!({"do": "msg", "to": "alice", "text": "the code?"}));
+    bob.ask(json!({"do": "nick", "name": "robert"}));
+    browser.shows("bob is now called robert");
+    carol.ask(json!({"do": "nick", "name": "bob"}));
+    browser.shows("carol is now called bob");
+    for (line, answer) in [("the code?", "it is 4711"), ("it is 4711", "or 4712")] {
+        reply_to(&browser, line);
+        assert_eq!(draft(&browser), json!(["Only robert", ""]));
+        browser.types("#text", &format!("{answer}\n"));
+        bob.wait(answer, |event| event.is("private") && event["text"] == answer);
+        browser.run("const to = document.querySelector('#to'); to.value = ''; to.dispatchEvent(new Event('change'))");
+    }
+    assert_eq!(carol.count(|event| event.is("private") || event.is("message")), 0);
+}
+
+#[test]
+fn a_reply_keeps_the_draft_and_gives_a_private_one_no_other_readers() {
+    let mesh = mesh(&["alice", "bob", "carol"]);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    mesh.peer("bob").say("in public");
+    for name in ["bob", "carol"] {
+        mesh.peer(name).ask(json!({"do": "msg", "to": "alice", "text": format!("from {name}")}));
+    }
+    reply_to(&browser, "in public");
+    browser.types("#text", "4711");
+    reply_to(&browser, "from bob");
+    browser.until("document.querySelector('#replying').hidden");
+    for (line, readers) in [("in public", "everyone"), ("from carol", "carol")] {
+        reply_to(&browser, line);
+        browser.shows(&format!("Your draft is for bob alone, and this reply goes to {readers}"));
+        assert_eq!(draft(&browser), json!(["Only bob", "4711"]));
+    }
+}
+
+#[test]
+fn the_owner_acknowledges_private_messages_only_in_a_visible_tab() {
+    let mesh = mesh(&["alice", "bob"]);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    let whisper = |text: &str| mesh.peer("bob").tell(json!({"do": "msg", "to": "alice", "text": text, "keep": true}));
+    let hide_and_record = "window.isHidden = true; window.seen = []; const ask = fetch;
+        Object.defineProperty(document, 'hidden', {get: () => isHidden});
+        window.fetch = (path, options) => {
+          const command = JSON.parse(options?.body ?? '{}');
+          if (command.do === 'seen') seen.push(command.message);
+          return ask(path, options);
+        }";
+    let only_the_last = "seen.length === 1 && seen[0] === [...document.querySelectorAll('.line')].at(-1).dataset.id";
+    browser.run(hide_and_record);
+    for text in ["first", "second"] {
+        whisper(text);
+        browser.shows(text);
+    }
+    assert_eq!(browser.run("return seen"), json!([]));
+    // After the reload, the messages come with the stream's opening.
+    browser.develop("Page.addScriptToEvaluateOnNewDocument", &json!({"source": hide_and_record}));
+    browser.run("window.isOld = true; location.reload()");
+    browser.until_anywhere("!window.isOld && document.querySelector('#ring .member')");
+    assert_eq!(browser.run("return seen"), json!([]));
+    browser.run("isHidden = false; document.dispatchEvent(new Event('visibilitychange'))");
+    browser.until(only_the_last);
+    browser.run("seen = []");
+    whisper("third");
+    browser.until(only_the_last);
+}
