@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 /// The time of the last input, and the interval of heartbeats. Most deadlines are a few heartbeats away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Clock {
-    pub(super) now: Instant,
-    pub(super) heartbeat: Duration,
+pub(crate) struct Clock {
+    pub(crate) now: Instant,
+    pub(crate) heartbeat: Duration,
     /// The time that an answer may take: four heartbeats, or more over slow links.
-    pub(super) patience: Duration,
+    pub(crate) patience: Duration,
 }

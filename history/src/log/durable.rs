@@ -178,7 +178,7 @@ impl<P: Clone> Durable<P> {
 /// The next batch of changes, and the output that waits for batches. Output leaves once the changes it rests on are on
 /// disk.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Disk<P, T> {
+pub(crate) struct Disk<P, T> {
     /// The ticket of the last batch.
     issued: u64,
     written: u64,
@@ -191,11 +191,11 @@ pub(super) struct Disk<P, T> {
 }
 
 impl<P: Copy, T> Disk<P, T> {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self { issued: 0, written: 0, ops: Vec::new(), decided: None, is_due: false, waiting: VecDeque::new() }
     }
 
-    pub(super) fn write(&mut self, op: Op<P>) {
+    pub(crate) fn write(&mut self, op: Op<P>) {
         match (op, self.ops.last_mut()) {
             (Op::Append { after, entries }, Some(Op::Append { after: first, entries: before }))
                 if after == *first + before.len() =>
@@ -208,24 +208,24 @@ impl<P: Copy, T> Disk<P, T> {
 
     /// Adds the number of decided entries to the next batch. That number is worth a batch of its own only if it
     /// `matters`.
-    pub(super) fn write_decided(&mut self, decided: u64, matters: bool) {
+    pub(crate) fn write_decided(&mut self, decided: u64, matters: bool) {
         self.decided = Some(decided);
         self.is_due |= matters;
     }
 
     /// Holds output back until all earlier changes are on disk.
-    pub(super) fn after_writes(&mut self, output: T) {
+    pub(crate) fn after_writes(&mut self, output: T) {
         let ticket = self.issued + u64::from(!self.ops.is_empty());
         self.waiting.push_back((ticket, output));
     }
 
     /// Returns the last output that waits, if it waits for the same changes as further output would.
-    pub(super) fn last_waiting(&mut self) -> Option<&mut T> {
+    pub(crate) fn last_waiting(&mut self) -> Option<&mut T> {
         let next = self.issued + u64::from(!self.ops.is_empty());
         self.waiting.back_mut().filter(|(ticket, _)| *ticket == next).map(|(_, output)| output)
     }
 
-    pub(super) fn poll(&mut self) -> Option<Write<P>> {
+    pub(crate) fn poll(&mut self) -> Option<Write<P>> {
         if self.ops.is_empty() && !self.is_due {
             return None;
         }
@@ -237,12 +237,12 @@ impl<P: Copy, T> Disk<P, T> {
         Some(Write { ticket: self.issued, ops: std::mem::take(&mut self.ops) })
     }
 
-    pub(super) fn written(&mut self, ticket: u64) {
+    pub(crate) fn written(&mut self, ticket: u64) {
         self.written = self.written.max(ticket.min(self.issued));
     }
 
     /// Returns the next output whose changes are on disk.
-    pub(super) fn pop_written(&mut self) -> Option<T> {
+    pub(crate) fn pop_written(&mut self) -> Option<T> {
         self.waiting.front().filter(|(ticket, _)| *ticket <= self.written)?;
         self.waiting.pop_front().map(|(_, output)| output)
     }

@@ -10,9 +10,9 @@ use crate::Ballot;
 
 /// The effects that nobody has taken yet. Every part of the log may add to them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Effects<P> {
+pub(crate) struct Effects<P> {
     /// The changes for the disk, and the output that waits for them.
-    pub(super) disk: Disk<P, AfterSync<P>>,
+    pub(crate) disk: Disk<P, AfterSync<P>>,
     reviews: BTreeSet<Review>,
     /// The acknowledgement to send next: a greater length replaces a lesser one.
     ack: Option<(P, Ballot<P>, u64)>,
@@ -23,9 +23,9 @@ pub(super) struct Effects<P> {
 
 /// Something that a change may alter, and that the log works out anew before the input ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum Review {
+pub(crate) enum Review {
     /// The history that the group prefers.
-    Histories,
+    Preference,
     /// The set of voters.
     Voters,
     /// The voters that are present.
@@ -34,7 +34,7 @@ pub(super) enum Review {
 
 /// Output that waits until the writes that it depends on are durable.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum AfterSync<P> {
+pub(crate) enum AfterSync<P> {
     /// A message to a peer.
     Send(P, Box<LogMessage<P>>),
     /// The acknowledgement of a log of this length, to its leader.
@@ -46,7 +46,7 @@ pub(super) enum AfterSync<P> {
 }
 
 impl<P: Peer> Effects<P> {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             disk: Disk::new(),
             reviews: BTreeSet::from([Review::Voters, Review::Quorum]),
@@ -57,18 +57,18 @@ impl<P: Peer> Effects<P> {
         }
     }
 
-    pub(super) fn send(&mut self, to: P, message: LogMessage<P>) {
+    pub(crate) fn send(&mut self, to: P, message: LogMessage<P>) {
         self.send_all(vec![to], message);
     }
 
-    pub(super) fn send_all(&mut self, to: Vec<P>, message: LogMessage<P>) {
+    pub(crate) fn send_all(&mut self, to: Vec<P>, message: LogMessage<P>) {
         if !to.is_empty() {
             self.transmits.push_back(LogTransmit { to, message });
         }
     }
 
     /// Notes an acknowledgement to send once no other message waits.
-    pub(super) fn acknowledge(&mut self, to: P, ballot: Ballot<P>, len: u64) {
+    pub(crate) fn acknowledge(&mut self, to: P, ballot: Ballot<P>, len: u64) {
         if self.ack.is_none_or(|(_, known, longest)| (known, longest) < (ballot, len)) {
             self.ack = Some((to, ballot, len));
         }
@@ -76,26 +76,26 @@ impl<P: Peer> Effects<P> {
 
     /// Acknowledges a log of this length to its leader once it is on disk. Of the lengths that reach the disk together,
     /// only the last counts.
-    pub(super) fn acknowledge_when_written(&mut self, to: P, ballot: Ballot<P>, len: u64) {
+    pub(crate) fn acknowledge_when_written(&mut self, to: P, ballot: Ballot<P>, len: u64) {
         match self.disk.last_waiting() {
             Some(AfterSync::Accepted(leader, of, last)) if (*leader, *of) == (to, ballot) => *last = len,
             _ => self.disk.after_writes(AfterSync::Accepted(to, ballot, len)),
         }
     }
 
-    pub(super) fn emit(&mut self, event: LogEvent<P>) {
+    pub(crate) fn emit(&mut self, event: LogEvent<P>) {
         self.events.push_back(event);
     }
 
     /// Asks the store for entries, unless `most` requests are waiting.
-    pub(super) fn read(&mut self, read: Read<P>, most: usize) {
+    pub(crate) fn read(&mut self, read: Read<P>, most: usize) {
         if self.reads.len() < most {
             self.reads.push_back(read);
         }
     }
 
     /// Marks something for review. Other voters are also another quorum.
-    pub(super) fn review(&mut self, what: Review) {
+    pub(crate) fn review(&mut self, what: Review) {
         self.reviews.insert(what);
         if what == Review::Voters {
             self.reviews.insert(Review::Quorum);
@@ -103,30 +103,30 @@ impl<P: Peer> Effects<P> {
     }
 
     /// Returns true if something is marked for review, and removes the mark.
-    pub(super) fn take_review(&mut self, what: Review) -> bool {
+    pub(crate) fn take_review(&mut self, what: Review) -> bool {
         self.reviews.remove(&what)
     }
 
     /// Returns true if no message waits but perhaps an acknowledgement.
-    pub(super) fn is_idle(&self) -> bool {
+    pub(crate) fn is_idle(&self) -> bool {
         self.transmits.is_empty()
     }
 
-    pub(super) fn send_ack(&mut self) {
+    pub(crate) fn send_ack(&mut self) {
         if let Some((to, ballot, len)) = self.ack.take() {
             self.send(to, LogMessage::Accepted { ballot, len });
         }
     }
 
-    pub(super) fn poll_transmit(&mut self) -> Option<LogTransmit<P>> {
+    pub(crate) fn poll_transmit(&mut self) -> Option<LogTransmit<P>> {
         self.transmits.pop_front()
     }
 
-    pub(super) fn poll_event(&mut self) -> Option<LogEvent<P>> {
+    pub(crate) fn poll_event(&mut self) -> Option<LogEvent<P>> {
         self.events.pop_front()
     }
 
-    pub(super) fn poll_read(&mut self) -> Option<Read<P>> {
+    pub(crate) fn poll_read(&mut self) -> Option<Read<P>> {
         self.reads.pop_front()
     }
 }

@@ -139,17 +139,17 @@ impl<P> Entries<P> {
     }
 
     /// Returns the pieces, each with the place of its first entry. `after` is the place before all of them.
-    pub(super) fn placed(&self, after: u64) -> impl DoubleEndedIterator<Item = (u64, &Piece<P>)> {
+    pub(crate) fn indexed(&self, after: u64) -> impl DoubleEndedIterator<Item = (u64, &Piece<P>)> {
         self.pieces.iter().map(move |(end, piece)| (after + 1 + end - self.gone - piece.count(), piece))
     }
 
     /// Returns the pieces.
-    pub(super) fn into_pieces(self) -> impl Iterator<Item = Piece<P>> {
+    pub(crate) fn into_pieces(self) -> impl Iterator<Item = Piece<P>> {
         self.pieces.into_iter().map(|(_, piece)| piece)
     }
 
     /// Returns some of the entries, counted from 0, as far as they exist.
-    pub(super) fn range(&self, range: Range<u64>) -> impl Iterator<Item = Piece<P>> {
+    pub(crate) fn range(&self, range: Range<u64>) -> impl Iterator<Item = Piece<P>> {
         let [from, to] = [range.start, range.end].map(|at| at.saturating_add(self.gone));
         let first = self.pieces.partition_point(|(end, _)| *end <= from);
         self.pieces.range(first..).map_while(move |(end, piece)| {
@@ -165,18 +165,18 @@ impl<P> Entries<P> {
     }
 
     /// Adds entries at the end.
-    pub(super) fn extend(&mut self, other: Self) {
+    pub(crate) fn extend(&mut self, other: Self) {
         other.into_pieces().for_each(|piece| self.push(piece));
     }
 
     /// Returns the greatest number of entries, `most` or fewer, after which the next piece begins.
-    pub(super) fn last_cut(&self, most: u64) -> u64 {
+    pub(crate) fn last_cut(&self, most: u64) -> u64 {
         let pieces = self.pieces.partition_point(|(end, _)| end - self.gone <= most);
         pieces.checked_sub(1).and_then(|last| self.pieces.get(last)).map_or(0, |(end, _)| end - self.gone)
     }
 
     /// Removes the first entries, `most` of them or fewer, and returns them. Returns `None` if there are none.
-    pub(super) fn pop_front(&mut self, most: u64) -> Option<Piece<P>> {
+    pub(crate) fn pop_front(&mut self, most: u64) -> Option<Piece<P>> {
         let (end, first) = self.pieces.front()?;
         let (end, taken) = (*end, first.slice(0..most)?);
         let rest = first.slice(taken.count()..u64::MAX);
@@ -191,7 +191,7 @@ impl<P> Entries<P> {
     }
 
     /// Removes the entries after the first `len`, and returns them.
-    pub(super) fn split_off(&mut self, len: u64) -> Self {
+    pub(crate) fn split_off(&mut self, len: u64) -> Self {
         let cut = self.range(len..u64::MAX).collect();
         self.truncate(len);
         cut
@@ -216,7 +216,7 @@ impl<P> Entries<P> {
     }
 
     /// Returns the digest after some of the entries, counted from 0, from the one before them.
-    pub(super) fn hash_after(&self, before: RunningHash, range: Range<u64>) -> RunningHash
+    pub(crate) fn hash_after(&self, before: RunningHash, range: Range<u64>) -> RunningHash
     where
         P: Peer,
     {
@@ -224,14 +224,14 @@ impl<P> Entries<P> {
     }
 
     /// Returns the configurations among the entries, each with its place. `after` is the place before the first entry.
-    pub(super) fn configs(&self, after: u64) -> impl DoubleEndedIterator<Item = (u64, &Config<P>)> {
-        self.placed(after).filter_map(|(place, piece)| Some((place, piece.config()?)))
+    pub(crate) fn configs(&self, after: u64) -> impl DoubleEndedIterator<Item = (u64, &Config<P>)> {
+        self.indexed(after).filter_map(|(place, piece)| Some((place, piece.config()?)))
     }
 }
 
 impl<P: Peer> Entries<P> {
     /// Returns the number of entries with which both this sequence and the piece begin.
-    pub(super) fn common(&self, piece: &Piece<P>) -> u64 {
+    pub(crate) fn common(&self, piece: &Piece<P>) -> u64 {
         let mine: Self = self.range(0..piece.count()).collect();
         if mine.pieces().eq([piece]) {
             return piece.count();
@@ -240,8 +240,8 @@ impl<P: Peer> Entries<P> {
     }
 
     /// Returns true if an honest log could have these entries after the place `after`.
-    pub(super) fn is_sound(&self, after: u64) -> bool {
-        self.placed(after).all(|(place, piece)| piece.is_sound(place))
+    pub(crate) fn is_sound(&self, after: u64) -> bool {
+        self.indexed(after).all(|(place, piece)| piece.is_sound(place))
     }
 }
 

@@ -75,7 +75,7 @@ impl RunningHash {
     }
 
     /// Returns the digest after an entry, whose bytes `feed` adds to a buffer.
-    pub(super) fn then_bytes(self, bytes: &mut Vec<u8>, feed: impl FnOnce(&mut Vec<u8>)) -> Self {
+    pub(crate) fn then_bytes(self, bytes: &mut Vec<u8>, feed: impl FnOnce(&mut Vec<u8>)) -> Self {
         bytes.clear();
         bytes.extend_from_slice(&self.0);
         feed(bytes);
@@ -100,7 +100,7 @@ impl<P> Entry<P> {
             }
     }
 
-    pub(super) fn config(&self) -> Option<&Config<P>> {
+    pub(crate) fn config(&self) -> Option<&Config<P>> {
         match self {
             Self::Config(config) => Some(config),
             _ => None,
@@ -111,7 +111,7 @@ impl<P> Entry<P> {
 impl<P: Peer> Entry<P> {
     /// Returns the regime that begins with this entry at `place`, if any. The first configuration of a log founds a
     /// regime, and a fork begins that of a takeover.
-    pub(super) fn begins(&self, place: u64) -> Option<Regime<P>> {
+    pub(crate) fn begins(&self, place: u64) -> Option<Regime<P>> {
         let config = self.config()?;
         match config.fork {
             Some(fork) => Some(fork.regime),
@@ -120,7 +120,7 @@ impl<P: Peer> Entry<P> {
     }
 
     /// Returns true if an honest log could have this entry at `place`.
-    pub(super) fn is_sound(&self, place: u64) -> bool {
+    pub(crate) fn is_sound(&self, place: u64) -> bool {
         match self.config() {
             Some(config) => config.is_sound() && (place > 1 || config.fork.is_none()),
             None => place > 1,
@@ -161,7 +161,7 @@ impl<P: Peer> Entry<P> {
 }
 
 /// Adds the stable bytes of a line to `out`, in the same form.
-pub(super) fn feed_line(line: &BorrowedLine<'_>, out: &mut Vec<u8>) {
+pub(crate) fn feed_line(line: &BorrowedLine<'_>, out: &mut Vec<u8>) {
     let feed_id = |id: &MessageId, out: &mut Vec<u8>| {
         out.extend_from_slice(id.session.uuid().as_bytes());
         out.extend_from_slice(&id.number.to_be_bytes());

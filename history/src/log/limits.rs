@@ -13,47 +13,47 @@ pub const MAX_MESSAGE_ENTRIES: usize = 8_192;
 
 /// The greatest weight of undecided entries. A leader takes no more until some are decided. Without a quorum no more
 /// pile up in the log, and the pool bounds the rest.
-pub(super) const MAX_UNDECIDED_BYTES: usize = 4 << 20;
+pub(crate) const MAX_UNDECIDED_BYTES: usize = 4 << 20;
 
 /// The greatest weight of decided entries that a leader syncs to a follower along with the undecided ones. A follower
 /// that lacks more fetches them first.
-pub(super) const MAX_SYNC_BYTES: usize = 4 << 20;
+pub(crate) const MAX_SYNC_BYTES: usize = 4 << 20;
 
 /// The most sessions in one piece of a snapshot: 40 bytes each.
-pub(super) const SNAPSHOT_SESSIONS: usize = 8_192;
+pub(crate) const SNAPSHOT_SESSIONS: usize = 8_192;
 
 /// The most bytes of the application's state in a snapshot. With a piece of the sessions it fits one message.
 pub const MAX_STATE_BYTES: usize = 512 * 1024;
 
 /// The weight of an entry besides its content.
-pub(super) const ENTRY_OVERHEAD: usize = 64;
+pub(crate) const ENTRY_OVERHEAD: usize = 64;
 
 /// A bound on places, rounds and regime numbers: no group lives to reach it, and it is far below `u64::MAX`.
-pub(super) const MAX_NUMBER: u64 = 1 << 56;
+pub(crate) const MAX_NUMBER: u64 = 1 << 56;
 
 /// The most undecided configurations that a member reports in its standing.
-pub(super) const MAX_PROPOSED: usize = 8;
+pub(crate) const MAX_PROPOSED: usize = 8;
 
 /// The time from the end of a voter's process to the removal of the voter. A quick restart takes less.
-pub(super) const GONE_TIMEOUT: Duration = Duration::from_millis(300);
+pub(crate) const GONE_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The longest silence of a voter before its removal. The voter may come back with its whole log, so there is no hurry.
-pub(super) const SILENT_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const SILENT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The longest silence of the other voter of two. A member that removes it has no second copy left.
-pub(super) const SILENT_TIMEOUT_OF_TWO: Duration = Duration::from_secs(10);
+pub(crate) const SILENT_TIMEOUT_OF_TWO: Duration = Duration::from_secs(10);
 
 /// The time for which a member must be reachable to become a voter.
-pub(super) const STEADY: Duration = Duration::from_secs(3);
+pub(crate) const STEADY: Duration = Duration::from_secs(3);
 
 /// The same for a group with fewer than three voters, where each new one is worth the most.
-pub(super) const STEADY_OF_FEW: Duration = Duration::from_millis(300);
+pub(crate) const STEADY_OF_FEW: Duration = Duration::from_millis(300);
 
 /// The longest time for which a leaving voter waits for a configuration without it.
-pub(super) const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
+pub(crate) const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The longest time for which a takeover waits for reachable members that do not answer.
-pub(super) const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(2);
+pub(crate) const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The settings of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -68,7 +68,7 @@ impl<P: Peer> Lineage<P> {
     }
 
     /// Adds a regime that begins at this place.
-    pub(super) fn push(&mut self, place: u64, regime: Regime<P>) {
+    pub(crate) fn push(&mut self, place: u64, regime: Regime<P>) {
         if self.0.len() == MAX_REGIMES {
             self.0.remove(1);
         }
@@ -76,12 +76,12 @@ impl<P: Peer> Lineage<P> {
     }
 
     /// Removes the regimes that begin after the first `len` places.
-    pub(super) fn cut(&mut self, len: u64) {
+    pub(crate) fn cut(&mut self, len: u64) {
         self.0.retain(|(from, _)| *from <= len);
     }
 
     /// Returns true if an honest log could have this lineage.
-    pub(super) fn is_sound(&self) -> bool {
+    pub(crate) fn is_sound(&self) -> bool {
         let is_place = |(place, _): &(u64, Regime<P>)| (1..super::limits::MAX_NUMBER).contains(place);
         self.0.len() <= MAX_REGIMES && self.0.is_sorted_by(|a, b| a.0 < b.0) && self.0.iter().all(is_place)
     }

@@ -4,18 +4,18 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 
+use super::catch_up::learner::{CatchUp, Learner};
 use super::clock::Clock;
 use super::effects::{AfterSync, Effects, Review};
-use super::follower::Follower;
-use super::histories::Histories;
-use super::leader::Reported;
-use super::learner::{CatchUp, Learner};
 use super::limits::TAKEOVER_TIMEOUT;
+use super::merge::preference::Preference;
 use super::message::{Beat, Lesson};
-use super::peers::{Peers, Shown};
-use super::proposer::{Lead, Proposer};
+use super::paxos::follower::Follower;
+use super::paxos::leader::Reported;
+use super::paxos::proposer::{Lead, Proposer};
+use super::peers::{LeaderView, Peers};
+use super::reconfiguration::voters::Voters;
 use super::replica::Replica;
-use super::voters::Voters;
 use super::{
     Config, DiskState, Durable, Entries, Entry, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Peer, Piece,
     Read, Write,
@@ -43,7 +43,7 @@ impl<P: Peer> Log<P> {
         let mut replica = Replica::new(me, durable, &mut effects);
         replica.review_snapshot(&config, false, &mut effects);
         let mut peers = Peers::new(me, now);
-        peers.is_whole = config.has_store;
+        peers.is_state_durable = config.has_store;
         Self {
             config,
             clock: Clock { now, heartbeat: config.heartbeat, patience: 4 * config.heartbeat },
@@ -52,7 +52,7 @@ impl<P: Peer> Log<P> {
             lead: Lead::new(),
             asks_at: None,
             catch_up: CatchUp::new(),
-            histories: Histories::new(),
+            preference: Preference::new(),
             voters: Voters::new(),
             effects,
         }
@@ -77,14 +77,14 @@ impl<P: Peer> Log<P> {
     /// Notes whether the application still lacks the state that replaces entries missing from this peer's disk.
     /// Meanwhile the peer acknowledges nothing and takes no other voter's place, so a majority always has the state.
     pub fn handle_restoring(&mut self, is_restoring: bool, now: Instant) {
-        let is_whole = self.config.has_store && !is_restoring;
-        if self.peers.is_whole != is_whole {
+        let is_state_durable = self.config.has_store && !is_restoring;
+        if self.peers.is_state_durable != is_state_durable {
             self.effects.review(Review::Voters);
             // A follower repeats its acknowledgement at each heartbeat, but a leader does not.
             if let Some(leading) = self.lead.leading() {
                 self.effects.acknowledge_when_written(self.peers.me(), leading.ballot(), self.replica.len());
             }
-            self.step(now, |log| log.peers.is_whole = is_whole);
+            self.step(now, |log| log.peers.is_state_durable = is_state_durable);
         }
     }
 
@@ -109,8 +109,8 @@ impl<P: Peer> Log<P> {
     pub fn handle_leader(&mut self, leader: Option<P>, now: Instant) {
         self.step(now, |log| {
             if log.peers.elect(leader) {
-                log.catch_up.stop_giving_way();
-                log.effects.review(Review::Histories);
+                log.catch_up.cancel_switch();
+                log.effects.review(Review::Preference);
                 log.peers.report_to_leader(&log.replica, &mut log.effects);
             }
             log.lead.elect(log.peers.is_elected(), now);
@@ -133,9 +133,9 @@ impl<P: Peer> Log<P> {
     /// is asked too, since that message may be lost.
     pub fn compare(&mut self, peer: P, now: Instant) {
         self.step(now, |log| {
-            let (members, standings) = (log.peers.members(), log.peers.standings());
+            let (members, statuses) = (log.peers.members(), log.peers.statuses());
             let unheard =
-                members.reachable().find(|other| standings.get(*other).is_none()).filter(|other| *other != peer);
+                members.reachable().find(|other| statuses.get(*other).is_none()).filter(|other| *other != peer);
             for peer in unheard.into_iter().chain(members.is_reachable(peer).then_some(peer)) {
                 log.peers.report(peer, &log.replica, &mut log.effects);
             }
@@ -148,7 +148,7 @@ impl<P: Peer> Log<P> {
             log.peers.lose(peer, loss, now);
             log.catch_up.end_fetch(peer);
             log.effects.review(Review::Voters);
-            log.effects.review(Review::Histories);
+            log.effects.review(Review::Preference);
         });
     }
 
@@ -263,7 +263,7 @@ impl<P: Peer> Log<P> {
         if self.effects.is_idle() {
             self.effects.send_ack();
             if let Some(leading) = self.lead.leading_mut() {
-                leading.flush(self.histories.best(), &self.replica, &self.peers, self.clock, &mut self.effects);
+                leading.flush(self.preference.best(), &self.replica, &self.peers, self.clock, &mut self.effects);
             }
         }
         self.effects.poll_transmit()
@@ -285,7 +285,7 @@ impl<P: Peer> Log<P> {
         while let Some(output) = self.effects.disk.pop_written() {
             self.release(output);
         }
-        self.go_on();
+        self.advance();
     }
 
     fn receive(&mut self, peer: P, message: LogMessage<P>) {
@@ -321,7 +321,7 @@ impl<P: Peer> Log<P> {
                 self.fetch(self.lead.preparing().filter(|_| is_behind).map(|_| (peer, chain)));
             }
             LogMessage::Fetch { regime, from, hash } => self.learner().on_fetch(peer, regime, from, hash),
-            LogMessage::Learn(lesson) => self.on_learn(peer, lesson),
+            LogMessage::Learn(batch) => self.on_learn(peer, batch),
             LogMessage::Snapshot(piece) => {
                 if self.learner().on_snapshot(peer, piece) {
                     self.lead.end();
@@ -337,15 +337,15 @@ impl<P: Peer> Log<P> {
         if self.follower(from).on_beat(beat, is_elected) {
             if is_elected {
                 let Beat { ballot, regime, sure, .. } = *beat;
-                self.peers.show(Shown { ballot, regime, sure }, &mut self.effects);
+                self.peers.note_view(LeaderView { ballot, regime, sure }, &mut self.effects);
             }
             self.learner().on_beat(from, beat);
         }
     }
 
-    fn on_learn(&mut self, from: P, lesson: Lesson<P>) {
-        if let Some(gave_way) = self.learner().on_learn(from, lesson) {
-            if gave_way {
+    fn on_learn(&mut self, from: P, batch: Lesson<P>) {
+        if let Some(is_displaced) = self.learner().on_learn(from, batch) {
+            if is_displaced {
                 self.lead.end();
             }
             let lacks = self.proposer().establish();
@@ -359,7 +359,7 @@ impl<P: Peer> Log<P> {
             AfterSync::Send(to, message) => self.effects.send(to, *message),
             // Another log has replaced the accepted one since, perhaps one of another regime.
             AfterSync::Accepted(_, ballot, _) if self.replica.acceptor().accepted() != Some(ballot) => {}
-            AfterSync::Accepted(..) if self.config.has_store && !self.peers.is_whole => {}
+            AfterSync::Accepted(..) if self.config.has_store && !self.peers.is_state_durable => {}
             AfterSync::Accepted(to, ballot, len) if to == self.peers.me() => {
                 self.proposer().on_accepted(to, ballot, len);
             }
@@ -373,22 +373,22 @@ impl<P: Peer> Log<P> {
     }
 
     /// Does the work that is due after any change.
-    fn go_on(&mut self) {
+    fn advance(&mut self) {
         let now = self.clock.now;
-        self.catch_up.review(self.replica.regime());
+        self.catch_up.review(self.replica.decided_history());
         if self.begins_at().is_some_and(|at| at <= now) {
             self.replica.begin(self.peers.foundation(), &mut self.effects);
         }
         if self.peers.must_adopt(&self.replica) {
             self.lead.elect(false, now);
-            self.learner().pursue_giving_way();
+            self.learner().pursue_switch();
         } else if self.peers.is_elected() && self.lead.elected_at().is_none() {
             self.lead.elect(true, now);
         }
         self.proposer().outbid();
         let leads = self.lead.leading().is_some();
-        self.histories.review(leads, &self.replica, &self.peers, self.clock, &mut self.effects);
-        let lacks = self.proposer().go_on();
+        self.preference.review(leads, &self.replica, &self.peers, self.clock, &mut self.effects);
+        let lacks = self.proposer().advance();
         self.fetch(lacks);
         if let Some(leading) = self.lead.leading_mut()
             && let Some(next) = self.voters.review(leading, &self.replica, &self.peers, now, &mut self.effects)
@@ -396,7 +396,7 @@ impl<P: Peer> Log<P> {
             self.proposer().append(Entry::Config(next).into());
         }
         let leading = self.lead.leading();
-        self.voters.go_on_leaving(leading, &self.replica, &self.peers, self.clock, &mut self.effects);
+        self.voters.advance_departure(leading, &self.replica, &self.peers, self.clock, &mut self.effects);
         self.voters.confirm_to_leaving(&self.replica, &self.peers, &mut self.effects);
         self.voters.review_quorum(&self.replica, &self.peers, &mut self.effects);
         let prepares = self.lead.preparing().is_some();
@@ -405,9 +405,9 @@ impl<P: Peer> Log<P> {
 
     /// Returns the time at which a leader that finds no log anywhere begins one. An earlier log may exist at a member
     /// that died before it could share it. If that member comes back, two groups meet.
-    pub(super) fn begins_at(&self) -> Option<Instant> {
+    pub(crate) fn begins_at(&self) -> Option<Instant> {
         let may_begin = self.replica.is_blank()
-            && !self.peers.standings().any_elsewhere(None)
+            && !self.peers.statuses().any_elsewhere(None)
             && !self.peers.reaches_stored_history();
         self.lead.elected_at().filter(|_| may_begin).map(|since| since + TAKEOVER_TIMEOUT)
     }

@@ -7,7 +7,7 @@ use super::entries::Entries;
 use super::entry::{Config, Peer, RunningHash};
 use super::limits::{MAX_MESSAGE_ENTRIES, MAX_NUMBER, MAX_PROPOSED};
 use super::lineage::Lineage;
-use crate::log::apply::SessionRow;
+use crate::log::dedup::SessionRow;
 use crate::{Ballot, Regime};
 
 /// A message from one log to another. Lengths and places count entries from the start of the log.
@@ -296,12 +296,12 @@ impl<P: Peer> Standing<P> {
     /// Returns true if the member's promise counts for this history. `greatest` is the greatest ballot under which a
     /// reachable peer accepted entries of it. A member does not count if it may have acknowledged later entries and
     /// given them up.
-    pub(super) fn counts(&self, greatest: Option<Ballot<P>>) -> bool {
+    pub(crate) fn counts(&self, greatest: Option<Ballot<P>>) -> bool {
         self.accepted.is_some() || self.left.is_none() || self.left < greatest
     }
 
     /// Returns the key for the comparison of accepted logs. A leader goes on with the greatest log.
-    pub(super) fn greatness(&self) -> (Option<Ballot<P>>, u64) {
+    pub(crate) fn greatness(&self) -> (Option<Ballot<P>>, u64) {
         (self.accepted, self.proposed.last().map_or(0, |(at, _)| *at))
     }
 
@@ -338,7 +338,7 @@ impl<P: Peer> LogMessage<P> {
 
     /// Returns true if an honest log could have sent the message. Then no number is too great, no list is too long, and
     /// only the leader of a ballot speaks for it.
-    pub(super) fn is_sound(&self, from: P) -> bool {
+    pub(crate) fn is_sound(&self, from: P) -> bool {
         let (lengths, entries): (Vec<u64>, u64) = match self {
             Self::Prepare(Prepare { ballot, config_index, decided, len, .. }) => {
                 (vec![ballot.round, *config_index, *decided, *len], 0)

@@ -49,65 +49,50 @@
 //! 5. A ballot, a promise or an acknowledgement leaves only when its content is on disk.
 //! 6. A leader proposes no configuration while another is undecided.
 
-mod acceptor;
-pub(crate) mod apply;
-mod chain;
+mod catch_up;
 mod clock;
-mod disks;
+pub(crate) mod dedup;
 mod durable;
 mod effects;
 mod entries;
 mod entry;
-mod floor;
-mod follower;
-mod giving_way;
-mod histories;
-mod leader;
-mod learner;
 mod limits;
 mod lineage;
 mod machine;
-mod members;
+mod merge;
 mod message;
 mod output;
-mod pacing;
+mod paxos;
 mod peers;
 mod piece;
-mod promised;
-mod promises;
-mod proposer;
 mod quorum;
+mod reconfiguration;
 mod replica;
-mod snapshots;
-mod sources;
-mod standings;
-mod succession;
 mod view;
-mod voters;
 
 use std::time::Instant;
 
+use catch_up::learner::CatchUp;
 use clock::Clock;
 use effects::Effects;
-use histories::Histories;
-use learner::CatchUp;
+use merge::preference::Preference;
+use paxos::proposer::Lead;
 use peers::Peers;
-use proposer::Lead;
+use reconfiguration::voters::Voters;
 use replica::Replica;
-use voters::Voters;
 
-pub(crate) use chain::within_message;
-pub use disks::DiskState;
 pub use durable::{Durable, Op, Write};
 pub use entries::Entries;
 pub use entry::{Config, Entry, Fork, Peer, RunningHash};
 pub use limits::{LogConfig, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MAX_STATE_BYTES, MAX_VOTERS};
 pub use lineage::Lineage;
-pub use members::Loss;
 pub use message::{Beat, Lesson, LogMessage, Prepare, Promise, Snapshot, SnapshotPiece, Standing, SyncPiece};
 pub use output::{Alarm, LogEvent, LogTransmit, Read};
+pub use peers::disks::DiskState;
+pub use peers::members::Loss;
 pub use piece::Piece;
-pub use succession::hand_over;
+pub use reconfiguration::succession::hand_over;
+pub(crate) use replica::prefix::within_message;
 
 /// One member's replica of the confirmed log.
 ///
@@ -127,7 +112,7 @@ pub struct Log<P> {
     /// The earliest time to ask a leader for a sync again.
     asks_at: Option<Instant>,
     catch_up: CatchUp<P>,
-    histories: Histories<P>,
+    preference: Preference<P>,
     voters: Voters<P>,
     effects: Effects<P>,
 }

@@ -71,14 +71,14 @@ impl<P> Piece<P> {
     }
 
     /// Returns roughly how many bytes the entries take in memory or in a message, for use in bounds.
-    pub(super) fn weight(&self) -> usize {
+    pub(crate) fn weight(&self) -> usize {
         match self {
             Self::Lines(lines) => ENTRY_OVERHEAD + lines.weight(),
             Self::Other(entry) => entry.weight(),
         }
     }
 
-    pub(super) fn config(&self) -> Option<&Config<P>> {
+    pub(crate) fn config(&self) -> Option<&Config<P>> {
         match self {
             Self::Other(entry) => entry.config(),
             Self::Lines(_) => None,
@@ -93,7 +93,7 @@ impl<P> Piece<P> {
 
 impl<P: Peer> Piece<P> {
     /// Returns the digest after the entries, from the one before them.
-    pub(super) fn hash_after(&self, before: RunningHash) -> RunningHash {
+    pub(crate) fn hash_after(&self, before: RunningHash) -> RunningHash {
         let mut bytes = Vec::new();
         match self {
             Self::Lines(lines) => {
@@ -104,12 +104,12 @@ impl<P: Peer> Piece<P> {
     }
 
     /// Returns true if a regime begins with the entry at `place`: see [`Entry::begins`].
-    pub(super) fn begins(&self, place: u64) -> bool {
+    pub(crate) fn begins(&self, place: u64) -> bool {
         matches!(self, Self::Other(entry) if entry.begins(place).is_some())
     }
 
     /// Returns true if an honest log could have the entries from `place` on.
-    pub(super) fn is_sound(&self, place: u64) -> bool {
+    pub(crate) fn is_sound(&self, place: u64) -> bool {
         match self {
             Self::Lines(_) => place > 1,
             Self::Other(entry) => entry.is_sound(place),

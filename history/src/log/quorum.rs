@@ -5,7 +5,7 @@ use super::limits::MAX_VOTERS;
 
 /// The kinds of quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Weight {
+pub(crate) enum QuorumRule {
     /// More than half of the voters, for a line or a note.
     Strict,
     /// Half of the voters with the tie-breaker, or more than half, for a configuration or a prepare. Any two such
@@ -16,7 +16,7 @@ pub(super) enum Weight {
 
 impl<P: Peer> Config<P> {
     /// Returns a configuration of these voters, the highest-ranked first, or `None` if there are none.
-    pub(super) fn of(ranked: &[P]) -> Option<Self> {
+    pub(crate) fn of(ranked: &[P]) -> Option<Self> {
         let tie_breaker = *ranked.first()?;
         let mut voters = ranked.to_vec();
         voters.sort_unstable();
@@ -25,29 +25,29 @@ impl<P: Peer> Config<P> {
     }
 
     /// Returns true if the voters for which `agrees` holds are a quorum.
-    pub(super) fn carries(&self, weight: Weight, agrees: impl Fn(P) -> bool) -> bool {
+    pub(crate) fn is_quorum(&self, rule: QuorumRule, agrees: impl Fn(P) -> bool) -> bool {
         let agreed = self.voters.iter().filter(|voter| agrees(**voter)).count();
         let half = self.voters.len();
-        match weight {
+        match rule {
             _ if 2 * agreed > half => true,
-            Weight::TieBroken => 2 * agreed == half && agrees(self.tie_breaker),
-            Weight::Strict => false,
+            QuorumRule::TieBroken => 2 * agreed == half && agrees(self.tie_breaker),
+            QuorumRule::Strict => false,
         }
     }
 
     /// Returns the greatest length that a quorum has acknowledged. `acked` is the length that each voter acknowledged.
-    pub(super) fn carried(&self, weight: Weight, acked: impl Fn(P) -> u64) -> u64 {
+    pub(crate) fn quorum_index(&self, rule: QuorumRule, acked: impl Fn(P) -> u64) -> u64 {
         let lengths = self.voters.iter().map(|voter| acked(*voter));
-        let carried = lengths.filter(|len| self.carries(weight, |voter| acked(voter) >= *len));
-        carried.max().unwrap_or(0)
+        let quorum_index = lengths.filter(|len| self.is_quorum(rule, |voter| acked(voter) >= *len));
+        quorum_index.max().unwrap_or(0)
     }
 
-    pub(super) fn has(&self, peer: P) -> bool {
+    pub(crate) fn has(&self, peer: P) -> bool {
         self.voters.binary_search(&peer).is_ok()
     }
 
     /// Returns true if an honest leader could have made this configuration.
-    pub(super) fn is_sound(&self) -> bool {
+    pub(crate) fn is_sound(&self) -> bool {
         (1..=MAX_VOTERS).contains(&self.voters.len())
             && self.voters.is_sorted_by(|a, b| a < b)
             && self.has(self.tie_breaker)
@@ -64,27 +64,27 @@ mod tests {
 
     #[test]
     fn a_line_needs_more_than_half() {
-        assert!(!four().carries(Weight::Strict, |voter| voter == 3 || voter == 1));
-        assert!(four().carries(Weight::Strict, |voter| voter != 3));
+        assert!(!four().is_quorum(QuorumRule::Strict, |voter| voter == 3 || voter == 1));
+        assert!(four().is_quorum(QuorumRule::Strict, |voter| voter != 3));
     }
 
     #[test]
     fn half_with_the_tie_breaker_carries_a_configuration_and_the_other_half_does_not() {
-        assert!(four().carries(Weight::TieBroken, |voter| voter == 3 || voter == 1));
-        assert!(!four().carries(Weight::TieBroken, |voter| voter == 2 || voter == 4));
+        assert!(four().is_quorum(QuorumRule::TieBroken, |voter| voter == 3 || voter == 1));
+        assert!(!four().is_quorum(QuorumRule::TieBroken, |voter| voter == 2 || voter == 4));
     }
 
     #[test]
     fn an_acknowledgement_of_somebody_else_counts_for_nothing() {
-        assert!(!four().carries(Weight::TieBroken, |voter| voter > 4));
+        assert!(!four().is_quorum(QuorumRule::TieBroken, |voter| voter > 4));
     }
 
     #[test]
     fn carried_is_the_greatest_length_that_enough_have() {
         let acked = |voter: u8| [0, 9, 7, 5, 3][usize::from(voter)];
-        assert_eq!(four().carried(Weight::Strict, acked), 5);
-        assert_eq!(four().carried(Weight::TieBroken, acked), 5);
-        assert_eq!(four().carried(Weight::TieBroken, |voter| if voter == 3 { 9 } else { acked(voter) }), 9);
+        assert_eq!(four().quorum_index(QuorumRule::Strict, acked), 5);
+        assert_eq!(four().quorum_index(QuorumRule::TieBroken, acked), 5);
+        assert_eq!(four().quorum_index(QuorumRule::TieBroken, |voter| if voter == 3 { 9 } else { acked(voter) }), 9);
     }
 
     #[test]

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::entry::{Config, Entry, Peer, RunningHash};
-use super::leader::Leading;
 use super::limits::TAKEOVER_TIMEOUT;
-use super::quorum::Weight;
+use super::paxos::leader::Leading;
+use super::quorum::QuorumRule;
 use super::{DiskState, Entries, Lineage, Log, Standing, within_message};
 use crate::{Applied, Ballot, Batch, Index, Regime, Session, Verdict};
 
@@ -20,24 +20,24 @@ impl<P: Peer> Log<P> {
     pub fn poll_timeout(&self) -> Option<Instant> {
         let review = self.voters.review_at().filter(|_| self.lead.leading().is_some());
         let deadlines =
-            [self.lead.deadline(), review, self.voters.leaves_at(), self.histories.review_at(), self.begins_at()];
+            [self.lead.deadline(), review, self.voters.leaves_at(), self.preference.review_at(), self.begins_at()];
         deadlines.into_iter().flatten().min().map(|at| at.max(self.clock.now))
     }
 
     /// Returns the state of this log, as it reports it to other peers.
     pub fn standing(&self) -> Standing<P> {
-        self.replica.standing()
+        self.replica.status()
     }
 
     /// Returns true if this peer knows of no history that the group prefers to its own. A peer that returns false does
     /// not compete for the lead.
     pub fn stands(&self) -> bool {
-        self.histories.stands()
+        self.preference.stands()
     }
 
     /// Returns what other members should know about this member's disk: see [`handle_disk`](Self::handle_disk).
     pub fn disk_state(&self) -> DiskState {
-        let has_history = self.peers.is_whole && !self.replica.is_blank();
+        let has_history = self.peers.is_state_durable && !self.replica.is_blank();
         let has_failed = self.peers.has_failed_disk(self.me());
         DiskState { has_history, is_used: has_history && self.replica.is_used(), has_failed }
     }
@@ -62,46 +62,46 @@ impl<P: Peer> Log<P> {
 
     /// Returns how many more members with disks a takeover needs. With fixed voters it needs a majority of their number.
     pub fn disks_lacking(&self) -> usize {
-        let is_ready = |peer: &P| self.peers.has_whole_disk(*peer) && !self.is_elsewhere(*peer);
+        let is_ready = |peer: &P| self.peers.has_durable_state(*peer) && !self.is_elsewhere(*peer);
         let disks = self.peers.members().reachable().chain([self.me()]).filter(is_ready).count();
         self.fixed_voters().map_or(0, |voters| (voters / 2 + 1).saturating_sub(disks))
     }
 
     /// Returns the decided entries after `index`, as many as fit one message, or `None` if memory lacks the first.
     pub fn decided_after(&self, index: u64) -> Option<Entries<P>> {
-        let chain = self.replica.chain();
-        (chain.base() <= index).then(|| within_message(chain.after(index)))
+        let prefix = self.replica.prefix();
+        (prefix.base() <= index).then(|| within_message(prefix.after(index)))
     }
 
     /// Returns true if this peer and the voters that `counts` accepts are a quorum.
     pub fn has_quorum_of(&self, counts: impl Fn(P) -> bool) -> bool {
         let agrees = |voter| voter == self.peers.me() || counts(voter);
-        self.replica.chain().config().is_some_and(|(_, config)| config.carries(Weight::Strict, agrees))
+        self.replica.prefix().config().is_some_and(|(_, config)| config.is_quorum(QuorumRule::Strict, agrees))
     }
 
     /// Returns true if the voters that `agree` are a majority of every configuration that may be in force. No other
     /// leader can be established without one of them.
     pub fn has_majorities(&self, agree: impl Fn(P) -> bool) -> bool {
-        self.replica.live_configs().iter().all(|config| config.carries(Weight::Strict, &agree))
+        self.replica.live_configs().iter().all(|config| config.is_quorum(QuorumRule::Strict, &agree))
     }
 
     /// Returns false if this peer and the voters that `answer` are too few to establish a leader.
     pub fn could_lead_with(&self, answer: impl Fn(P) -> bool) -> bool {
         let (live, counts) = (self.replica.live_configs(), |voter| voter == self.me() || answer(voter));
-        live.is_empty() || live.iter().any(|config| config.carries(Weight::TieBroken, counts))
+        live.is_empty() || live.iter().any(|config| config.is_quorum(QuorumRule::TieBroken, counts))
     }
 
     /// Returns the present voters whose death would cost the quorum for good, since the rest could not remove them.
     pub fn indispensable_voters(&self) -> Vec<P> {
-        let Some((_, config)) = self.replica.chain().config() else { return Vec::new() };
+        let Some((_, config)) = self.replica.prefix().config() else { return Vec::new() };
         let is_present = |voter| self.peers.can_vote(voter, &self.replica);
-        let survives = |dead: P| config.carries(Weight::TieBroken, |voter| voter != dead && is_present(voter));
+        let survives = |dead: P| config.is_quorum(QuorumRule::TieBroken, |voter| voter != dead && is_present(voter));
         config.voters.iter().copied().filter(|voter| is_present(*voter) && !survives(*voter)).collect()
     }
 
     /// Returns the first decided place in memory, or one beyond the last if there is none.
     pub fn first_in_memory(&self) -> u64 {
-        self.replica.chain().base() + 1
+        self.replica.prefix().base() + 1
     }
 
     /// Returns the number of decided entries.
@@ -153,37 +153,37 @@ impl<P: Peer> Log<P> {
 
     /// Returns the history of the decided entries.
     pub fn regime(&self) -> Option<Regime<P>> {
-        self.replica.regime()
+        self.replica.decided_history()
     }
 
     /// Returns the history of the accepted log, or that of the decided entries if nothing else is accepted.
     pub fn accepted_regime(&self) -> Option<Regime<P>> {
-        self.replica.accepted_regime()
+        self.replica.accepted_history()
     }
 
     /// Returns the histories that led to the decided entries.
     pub fn lineage(&self) -> &Lineage<P> {
-        self.replica.chain().lineage()
+        self.replica.prefix().lineage()
     }
 
     /// Returns the greatest ballot under which this peer may have acknowledged entries that it gave up since.
     pub fn left(&self) -> Option<Ballot<P>> {
-        self.replica.acceptor().left()
+        self.replica.acceptor().abandoned()
     }
 
     /// Returns the running hash over all decided entries.
     pub fn hash(&self) -> RunningHash {
-        self.replica.chain().hash()
+        self.replica.prefix().hash()
     }
 
     /// Returns the running hash at a place, if it is still in memory.
     pub fn hash_at(&self, len: u64) -> Option<RunningHash> {
-        self.replica.chain().hash_at(len)
+        self.replica.prefix().hash_at(len)
     }
 
     /// Returns a decided entry, if it is still in memory.
     pub fn get(&self, index: Index) -> Option<Arc<Entry<P>>> {
-        self.replica.chain().get(index.number())
+        self.replica.prefix().get(index.number())
     }
 
     /// Returns true if the acceptor has the log of the leader of a ballot, as far as that was sent.
@@ -193,17 +193,17 @@ impl<P: Peer> Log<P> {
 
     /// Returns true if a reachable peer is known to be of another history.
     pub fn is_elsewhere(&self, peer: P) -> bool {
-        self.peers.standings().is_elsewhere(peer, self.replica.history())
+        self.peers.statuses().is_elsewhere(peer, self.replica.history())
     }
 
     /// Returns true if a peer may be of another history: it is, or it has not sent its standing yet.
     pub fn may_be_elsewhere(&self, peer: P) -> bool {
-        self.peers.standings().get(peer).is_none() || self.is_elsewhere(peer)
+        self.peers.statuses().get(peer).is_none() || self.is_elsewhere(peer)
     }
 
     /// Returns true if any reachable peer is known to be of another history.
     pub fn meets_others(&self) -> bool {
-        self.peers.standings().any_elsewhere(self.replica.history())
+        self.peers.statuses().any_elsewhere(self.replica.history())
     }
 
     /// Returns true if the log still lacks earlier lines of the same session, even with all proposed entries.
@@ -214,7 +214,7 @@ impl<P: Peer> Log<P> {
 
     /// Returns the decided lines in memory, in order. Each batch comes with the place of its first line.
     pub fn lines(&self) -> impl DoubleEndedIterator<Item = (Index, &Batch)> {
-        self.replica.chain().placed().filter_map(|(place, piece)| Some((Index::new(place)?, piece.lines()?)))
+        self.replica.prefix().indexed().filter_map(|(place, piece)| Some((Index::new(place)?, piece.lines()?)))
     }
 
     /// Returns the lines that this peer accepted and does not know to be decided, in order.
@@ -225,15 +225,15 @@ impl<P: Peer> Log<P> {
     /// Returns the accepted entry at a place, decided or not, if it is in memory.
     pub fn accepted_entry(&self, index: Index) -> Option<Arc<Entry<P>>> {
         let at = index.number();
-        if at <= self.replica.acceptor().fork() {
-            return self.replica.chain().get(at);
+        if at <= self.replica.acceptor().tail_start() {
+            return self.replica.prefix().get(at);
         }
-        self.replica.acceptor().tail().get(at - self.replica.acceptor().fork() - 1)
+        self.replica.acceptor().tail().get(at - self.replica.acceptor().tail_start() - 1)
     }
 
     /// Returns the configuration in force, and its place.
     pub fn config(&self) -> Option<(u64, &Config<P>)> {
-        self.replica.chain().config_at(self.replica.decided())
+        self.replica.prefix().config_at(self.replica.decided())
     }
 
     /// Returns the number of configurations that are proposed and not decided.
@@ -249,12 +249,12 @@ impl<P: Peer> Log<P> {
     /// Returns the number of times that this log jumped to a snapshot or began anew, without an event for every place
     /// between.
     pub fn leaps(&self) -> u64 {
-        self.replica.leaps()
+        self.replica.installs()
     }
 
     /// Returns the exactly-once table after the decided entries.
     pub fn applied(&self) -> &Applied {
-        self.replica.chain().applied()
+        self.replica.prefix().applied()
     }
 
     /// Returns the number of the line of `session` that a leader may propose next.

@@ -3,25 +3,25 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use super::chain::within_message;
-use super::clock::Clock;
-use super::effects::Effects;
-use super::entry::{Peer, RunningHash};
-use super::message::{Beat, LogMessage, SyncPiece};
-use super::peers::Peers;
-use super::quorum::Weight;
-use super::replica::Replica;
+use crate::log::clock::Clock;
+use crate::log::effects::Effects;
+use crate::log::entry::{Peer, RunningHash};
+use crate::log::message::{Beat, LogMessage, SyncPiece};
+use crate::log::peers::Peers;
+use crate::log::quorum::QuorumRule;
+use crate::log::replica::Replica;
+use crate::log::replica::prefix::within_message;
 use crate::{Ballot, Regime};
 
 /// The state of an established leader.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Leading<P> {
+pub(crate) struct Leading<P> {
     ballot: Ballot<P>,
     /// The ballot under which the leader's initial log was accepted, and the length of that log.
     prior: (Option<Ballot<P>>, u64),
     progress: BTreeMap<P, Progress>,
     /// The number of decided entries that the learners were sent.
-    taught: u64,
+    sent_to_learners: u64,
     /// True if a peer may not know yet how much is decided.
     beat_due: bool,
     next_beat: Instant,
@@ -44,23 +44,23 @@ struct Progress {
 }
 
 /// The log of a follower, as it reports it.
-pub(super) struct Reported<P> {
-    pub(super) accepted: Option<Ballot<P>>,
-    pub(super) len: u64,
-    pub(super) decided: u64,
+pub(crate) struct Reported<P> {
+    pub(crate) accepted: Option<Ballot<P>>,
+    pub(crate) len: u64,
+    pub(crate) decided: u64,
     /// The running hash after the decided entries, if it is known.
-    pub(super) hash: Option<RunningHash>,
+    pub(crate) hash: Option<RunningHash>,
 }
 
 impl<P: Peer> Leading<P> {
     /// Returns the state of a new leader. `prior` is the ballot and the length of its initial log, and `decided` the
     /// decided part of that.
-    pub(super) fn new(ballot: Ballot<P>, prior: (Option<Ballot<P>>, u64), decided: u64, now: Instant) -> Self {
+    pub(crate) fn new(ballot: Ballot<P>, prior: (Option<Ballot<P>>, u64), decided: u64, now: Instant) -> Self {
         Self {
             ballot,
             prior,
             progress: BTreeMap::new(),
-            taught: decided,
+            sent_to_learners: decided,
             beat_due: true,
             next_beat: now,
             since: now,
@@ -69,42 +69,42 @@ impl<P: Peer> Leading<P> {
         }
     }
 
-    pub(super) fn ballot(&self) -> Ballot<P> {
+    pub(crate) fn ballot(&self) -> Ballot<P> {
         self.ballot
     }
 
-    pub(super) fn since(&self) -> Instant {
+    pub(crate) fn since(&self) -> Instant {
         self.since
     }
 
-    pub(super) fn next_beat(&self) -> Instant {
+    pub(crate) fn next_beat(&self) -> Instant {
         self.next_beat
     }
 
-    pub(super) fn candidate(&self) -> Option<P> {
+    pub(crate) fn candidate(&self) -> Option<P> {
         self.candidate
     }
 
     /// Sets the member to sync in order to make it a voter.
-    pub(super) fn nominate(&mut self, candidate: Option<P>) {
+    pub(crate) fn nominate(&mut self, candidate: Option<P>) {
         // The next beat tells a new candidate at once, so that it asks for the entries it lacks.
         self.beat_due |= candidate.is_some() && candidate != self.candidate;
         self.candidate = candidate;
     }
 
     /// Returns the length of the log that a follower has on disk.
-    pub(super) fn acked(&self, follower: P) -> u64 {
+    pub(crate) fn acked(&self, follower: P) -> u64 {
         self.progress.get(&follower).map_or(0, |progress| progress.acked)
     }
 
     /// Returns true if a follower has all entries that were decided a heartbeat ago. While members talk, there are always
     /// newer ones that it cannot have acknowledged yet.
-    pub(super) fn keeps_up(&self, follower: P) -> bool {
+    pub(crate) fn keeps_up(&self, follower: P) -> bool {
         self.acked(follower) >= self.decided_before.0
     }
 
     /// Counts an acknowledgement, and decides the entries that have a quorum now.
-    pub(super) fn on_accepted(
+    pub(crate) fn on_accepted(
         &mut self,
         (from, len): (P, u64),
         replica: &mut Replica<P>,
@@ -119,7 +119,7 @@ impl<P: Peer> Leading<P> {
 
     /// Sends a follower the entries that its log lacks. A follower that lacks more than a `window` of decided ones has
     /// to fetch them first.
-    pub(super) fn sync(
+    pub(crate) fn sync(
         &mut self,
         to: P,
         theirs: Reported<P>,
@@ -128,9 +128,9 @@ impl<P: Peer> Leading<P> {
         effects: &mut Effects<P>,
     ) {
         let Reported { accepted, len, decided, hash } = theirs;
-        let (chain, ballot, total) = (replica.chain(), self.ballot, replica.len());
+        let (prefix, ballot, total) = (replica.prefix(), self.ballot, replica.len());
         // Two logs agree as far as both know entries to be decided, and as far as both accepted them under one ballot.
-        let decided_by_both = decided.min(chain.decided());
+        let decided_by_both = decided.min(prefix.decided());
         let accepted_by_both = if accepted == Some(ballot) {
             len.min(total)
         } else if accepted.is_some() && accepted == self.prior.0 {
@@ -140,12 +140,12 @@ impl<P: Peer> Leading<P> {
         };
         let (prior, start) =
             if accepted_by_both > decided_by_both { (accepted, accepted_by_both) } else { (None, decided_by_both) };
-        let known = chain.hash_at(start);
+        let known = prefix.hash_at(start);
         let is_agreed = start != decided || hash.is_none() || known.is_none() || known == hash;
-        if start < chain.base() || !is_agreed {
+        if start < prefix.base() || !is_agreed {
             return;
         }
-        if chain.after(start).try_fold(window, |room, piece| room.checked_sub(piece.weight())).is_none() {
+        if prefix.after(start).try_fold(window, |room, piece| room.checked_sub(piece.weight())).is_none() {
             self.progress.entry(to).or_default().sent = None;
             return;
         }
@@ -153,7 +153,7 @@ impl<P: Peer> Leading<P> {
         loop {
             let entries = within_message(replica.accepted_after(from));
             let next = from + entries.len();
-            let regime = chain.regime();
+            let regime = prefix.regime();
             let sync =
                 LogMessage::Sync(SyncPiece { ballot, regime, prior, start, hash: known, from, entries, len: total });
             effects.send(to, sync);
@@ -167,7 +167,7 @@ impl<P: Peer> Leading<P> {
 
     /// Sends followers and learners the entries that they were not sent yet, and heartbeats. `best` is the history that
     /// the group prefers.
-    pub(super) fn flush(
+    pub(crate) fn flush(
         &mut self,
         best: Option<Regime<P>>,
         replica: &Replica<P>,
@@ -178,7 +178,7 @@ impl<P: Peer> Leading<P> {
         let (ballot, decided, len) = (self.ballot, replica.decided(), replica.len());
         let beats = clock.now >= self.next_beat;
         // This runs after every input, and usually there is nothing to send.
-        if !beats && self.has_said(len, decided) {
+        if !beats && self.has_sent(len, decided) {
             return;
         }
         let targets = self.targets(replica, peers);
@@ -190,14 +190,14 @@ impl<P: Peer> Leading<P> {
         }
         let synced = targets.iter().copied().filter(|peer| beats || due && !told.contains(peer)).collect();
         let learners: Vec<P> = peers.members().reachable().filter(|peer| !targets.contains(peer)).collect();
-        let (regime, sure) = (replica.regime(), self.is_sure(best, replica, peers, clock));
+        let (regime, sure) = (replica.decided_history(), self.is_sure(best, replica, peers, clock));
         effects.send_all(synced, LogMessage::Beat(Beat { ballot, regime, len, decided, sync: true, sure }));
-        let taught = std::mem::replace(&mut self.taught, decided);
-        if taught < decided
-            && taught >= replica.chain().base()
-            && let Some(lesson) = replica.chain().lesson(taught)
+        let sent_to_learners = std::mem::replace(&mut self.sent_to_learners, decided);
+        if sent_to_learners < decided
+            && sent_to_learners >= replica.prefix().base()
+            && let Some(batch) = replica.prefix().batch(sent_to_learners)
         {
-            effects.send_all(learners.clone(), LogMessage::Learn(lesson));
+            effects.send_all(learners.clone(), LogMessage::Learn(batch));
         }
         if beats {
             effects.send_all(learners, LogMessage::Beat(Beat { ballot, regime, len, decided, sync: false, sure }));
@@ -206,9 +206,9 @@ impl<P: Peer> Leading<P> {
 
     /// Returns true if every follower was sent `len` entries, and every peer the news that `decided` of them are
     /// decided.
-    fn has_said(&self, len: u64, decided: u64) -> bool {
+    fn has_sent(&self, len: u64, decided: u64) -> bool {
         let is_behind = |progress: &Progress| progress.sent.is_some_and(|sent| sent < len);
-        !self.beat_due && self.taught == decided && !self.progress.values().any(is_behind)
+        !self.beat_due && self.sent_to_learners == decided && !self.progress.values().any(is_behind)
     }
 
     /// Sends the targets the entries that they were not sent yet, and returns those that got any.
@@ -224,7 +224,7 @@ impl<P: Peer> Leading<P> {
         }
         let told = missing.values().flatten().copied().collect();
         for (mut sent, peers) in missing {
-            while sent < len && sent >= replica.chain().base() {
+            while sent < len && sent >= replica.prefix().base() {
                 let entries = within_message(replica.accepted_after(sent));
                 let next = sent + entries.len();
                 effects.send_all(peers.clone(), LogMessage::Accept { ballot, prev_len: sent, entries, decided });
@@ -238,7 +238,7 @@ impl<P: Peer> Leading<P> {
     /// with the tie-breaker, must have answered since the last peer became reachable or was lost. And the group must
     /// prefer this history among all reachable ones.
     fn is_sure(&self, best: Option<Regime<P>>, replica: &Replica<P>, peers: &Peers<P>, clock: Clock) -> bool {
-        let Some((_, config)) = replica.chain().config() else {
+        let Some((_, config)) = replica.prefix().config() else {
             return false;
         };
         let since = peers.members().changed_at();
@@ -247,14 +247,14 @@ impl<P: Peer> Leading<P> {
             voter == peers.me() || peers.members().is_reachable(voter) && acked_at() >= Some(since)
         };
         peers.view_settles_at(replica, clock) <= clock.now
-            && best == replica.regime()
-            && replica.accepted_regime() == replica.regime()
-            && config.carries(Weight::TieBroken, answered)
+            && best == replica.decided_history()
+            && replica.accepted_history() == replica.decided_history()
+            && config.is_quorum(QuorumRule::TieBroken, answered)
     }
 
     /// Returns the reachable peers that should hold the whole log: the live voters, and the member that is to become
     /// one.
-    pub(super) fn targets(&self, replica: &Replica<P>, peers: &Peers<P>) -> BTreeSet<P> {
+    pub(crate) fn targets(&self, replica: &Replica<P>, peers: &Peers<P>) -> BTreeSet<P> {
         let mut targets = replica.live_voters();
         targets.extend(self.candidate);
         targets.retain(|peer| *peer != peers.me() && peers.members().is_reachable(*peer));

@@ -4,8 +4,8 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use super::entry::Peer;
-use super::limits::{GONE_TIMEOUT, SILENT_TIMEOUT, SILENT_TIMEOUT_OF_TWO, STEADY, STEADY_OF_FEW};
+use crate::log::entry::Peer;
+use crate::log::limits::{GONE_TIMEOUT, SILENT_TIMEOUT, SILENT_TIMEOUT_OF_TWO, STEADY, STEADY_OF_FEW};
 
 /// The most lost peers on record, beside members. Strangers may come and go for weeks.
 const MAX_LOST: usize = 4_096;
@@ -22,7 +22,7 @@ pub enum Loss {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Members<P> {
+pub(crate) struct Members<P> {
     /// The members, the highest-ranked first.
     ranked: Vec<P>,
     reachable: BTreeMap<P, Instant>,
@@ -34,18 +34,18 @@ pub(super) struct Members<P> {
 }
 
 impl<P: Peer> Members<P> {
-    pub(super) fn new(now: Instant) -> Self {
+    pub(crate) fn new(now: Instant) -> Self {
         let (reachable, lost) = (BTreeMap::new(), BTreeMap::new());
         Self { ranked: Vec::new(), reachable, lost, leaving: BTreeSet::new(), changed_at: now }
     }
 
     /// Sets the ranked members. A lost voter that is no member any more keeps its record until it is no voter either.
-    pub(super) fn rank(&mut self, ranked: &[P], voters: &BTreeSet<P>) {
+    pub(crate) fn rank(&mut self, ranked: &[P], voters: &BTreeSet<P>) {
         self.ranked = ranked.to_vec();
         self.lost.retain(|peer, _| ranked.contains(peer) || voters.contains(peer));
     }
 
-    pub(super) fn reach(&mut self, peer: P, now: Instant) {
+    pub(crate) fn reach(&mut self, peer: P, now: Instant) {
         if let Entry::Vacant(vacant) = self.reachable.entry(peer) {
             vacant.insert(now);
             self.changed_at = now;
@@ -53,7 +53,7 @@ impl<P: Peer> Members<P> {
         self.lost.remove(&peer);
     }
 
-    pub(super) fn lose(&mut self, peer: P, loss: Loss, now: Instant) {
+    pub(crate) fn lose(&mut self, peer: P, loss: Loss, now: Instant) {
         if self.reachable.remove(&peer).is_some() {
             self.changed_at = now;
         }
@@ -69,37 +69,37 @@ impl<P: Peer> Members<P> {
     }
 
     /// Notes that a reachable peer wants to leave. Returns true if that is news.
-    pub(super) fn leave(&mut self, peer: P) -> bool {
+    pub(crate) fn leave(&mut self, peer: P) -> bool {
         self.is_reachable(peer) && self.leaving.insert(peer)
     }
 
-    pub(super) fn is_leaving(&self, peer: P) -> bool {
+    pub(crate) fn is_leaving(&self, peer: P) -> bool {
         self.leaving.contains(&peer)
     }
 
-    pub(super) fn is_reachable(&self, peer: P) -> bool {
+    pub(crate) fn is_reachable(&self, peer: P) -> bool {
         self.reachable.contains_key(&peer)
     }
 
     /// Returns true if a peer is unreachable and its process is not known to have ended.
-    pub(super) fn may_come(&self, peer: P) -> bool {
+    pub(crate) fn may_come(&self, peer: P) -> bool {
         !self.is_reachable(peer) && self.lost.get(&peer).is_none_or(|(_, loss)| *loss == Loss::Silent)
     }
 
-    pub(super) fn reachable(&self) -> impl Iterator<Item = P> {
+    pub(crate) fn reachable(&self) -> impl Iterator<Item = P> {
         self.reachable.keys().copied()
     }
 
-    pub(super) fn changed_at(&self) -> Instant {
+    pub(crate) fn changed_at(&self) -> Instant {
         self.changed_at
     }
 
-    pub(super) fn ranked(&self) -> &[P] {
+    pub(crate) fn ranked(&self) -> &[P] {
         &self.ranked
     }
 
     /// Returns the time at which to remove an unreachable voter, or `None` while it is reachable.
-    pub(super) fn remove_at(&self, voter: P, voters: usize, start: Instant) -> Option<Instant> {
+    pub(crate) fn remove_at(&self, voter: P, voters: usize, start: Instant) -> Option<Instant> {
         if self.is_reachable(voter) {
             return None;
         }
@@ -114,13 +114,13 @@ impl<P: Peer> Members<P> {
     }
 
     /// Returns the time at which a reachable member has been steady for long enough to become a voter.
-    pub(super) fn add_at(&self, member: P, voters: usize) -> Option<Instant> {
+    pub(crate) fn add_at(&self, member: P, voters: usize) -> Option<Instant> {
         let steady: Duration = if voters < 3 { STEADY_OF_FEW } else { STEADY };
         Some(*self.reachable.get(&member)? + steady)
     }
 
     /// Returns `voters` in the order of their ranks, the highest first and those without a rank last.
-    pub(super) fn in_rank(&self, voters: &[P]) -> Vec<P> {
+    pub(crate) fn in_rank(&self, voters: &[P]) -> Vec<P> {
         let ranked = self.ranked.iter().copied().filter(|peer| voters.contains(peer));
         let others = voters.iter().copied().filter(|peer| !self.ranked.contains(peer));
         ranked.chain(others).collect()

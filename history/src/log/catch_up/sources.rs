@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use super::entry::Peer;
-use super::limits::TAKEOVER_TIMEOUT;
-use super::peers::Peers;
 use crate::Regime;
+use crate::log::entry::Peer;
+use crate::log::limits::TAKEOVER_TIMEOUT;
+use crate::log::peers::Peers;
 
 /// The longest search. A peer whose disk hangs never answers.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A search for the entries after one index.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Sources<P> {
-    pub(super) after: u64,
+pub(crate) struct Sources<P> {
+    pub(crate) after: u64,
     began: Instant,
     /// The peers that have answered without those entries.
     lacking: BTreeSet<P>,
@@ -22,33 +22,33 @@ pub(super) struct Sources<P> {
 }
 
 impl<P: Peer> Sources<P> {
-    pub(super) fn new(after: u64, now: Instant) -> Self {
+    pub(crate) fn new(after: u64, now: Instant) -> Self {
         Self { after, began: now, lacking: BTreeSet::new(), asked: None }
     }
 
-    pub(super) fn is_under_way(&self, decided: u64, now: Instant) -> bool {
+    pub(crate) fn is_under_way(&self, decided: u64, now: Instant) -> bool {
         self.after == decided && now < self.began + SEARCH_TIMEOUT
     }
 
-    pub(super) fn rule_out(&mut self, peer: P) {
+    pub(crate) fn rule_out(&mut self, peer: P) {
         self.lacking.insert(peer);
     }
 
     /// Returns the peer to ask next. They take turns, so that a silent one does not hide the others.
-    pub(super) fn next(&mut self, regime: Regime<P>, peers: &Peers<P>) -> Option<P> {
+    pub(crate) fn next(&mut self, regime: Regime<P>, peers: &Peers<P>) -> Option<P> {
         let later = self.candidates(regime, peers).find(|peer| Some(*peer) > self.asked);
         self.asked = later.or_else(|| self.candidates(regime, peers).next());
         self.asked
     }
 
     /// Returns true once there is nobody left to ask, and no member whose link may still be coming up.
-    pub(super) fn is_exhausted(&self, regime: Regime<P>, peers: &Peers<P>, now: Instant) -> bool {
-        let is_heard = |peer: &P| *peer == peers.me() || peers.standings().get(*peer).is_some();
+    pub(crate) fn is_exhausted(&self, regime: Regime<P>, peers: &Peers<P>, now: Instant) -> bool {
+        let is_heard = |peer: &P| *peer == peers.me() || peers.statuses().get(*peer).is_some();
         let knows_all = peers.members().ranked().iter().all(is_heard) || self.began + TAKEOVER_TIMEOUT <= now;
         knows_all && self.candidates(regime, peers).next().is_none() || self.began + SEARCH_TIMEOUT <= now
     }
 
     fn candidates(&self, regime: Regime<P>, peers: &Peers<P>) -> impl Iterator<Item = P> {
-        peers.standings().members(regime).filter(|peer| !self.lacking.contains(peer))
+        peers.statuses().members(regime).filter(|peer| !self.lacking.contains(peer))
     }
 }

@@ -2,29 +2,29 @@
 
 use std::time::Instant;
 
-use super::clock::Clock;
-use super::effects::{Effects, Review};
-use super::entry::{Config, Peer};
-use super::floor;
-use super::leader::Leading;
-use super::limits::{LEAVE_TIMEOUT, MAX_VOTERS, TAKEOVER_TIMEOUT};
-use super::message::LogMessage;
-use super::output::LogEvent;
-use super::peers::Peers;
-use super::quorum::Weight;
-use super::replica::Replica;
 use crate::Regime;
+use crate::log::clock::Clock;
+use crate::log::effects::{Effects, Review};
+use crate::log::entry::{Config, Peer};
+use crate::log::limits::{LEAVE_TIMEOUT, MAX_VOTERS, TAKEOVER_TIMEOUT};
+use crate::log::message::LogMessage;
+use crate::log::output::LogEvent;
+use crate::log::paxos::leader::Leading;
+use crate::log::peers::Peers;
+use crate::log::quorum::QuorumRule;
+use crate::log::reconfiguration::fixed;
+use crate::log::replica::Replica;
 
 /// The voters, as this peer reviews them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Voters<P> {
+pub(crate) struct Voters<P> {
     /// The time of the next review, if nothing changes before.
     review_at: Option<Instant>,
     /// True if the voters have a quorum, and the missing ones if not, as the application knows it.
     quorum: Option<(bool, Vec<P>)>,
     leaving: Option<Leaving>,
     /// The last decided configuration of which a leader that leaves has heard from this peer: its history and its
-    /// place.
+    /// index.
     confirmed: (Option<Regime<P>>, u64),
 }
 
@@ -37,30 +37,30 @@ struct Leaving {
 }
 
 impl<P: Peer> Voters<P> {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self { review_at: None, quorum: None, leaving: None, confirmed: (None, 0) }
     }
 
     /// Returns the time of the next review by a leader.
-    pub(super) fn review_at(&self) -> Option<Instant> {
+    pub(crate) fn review_at(&self) -> Option<Instant> {
         self.review_at
     }
 
     /// Returns the time at which a leaving peer next has something to do.
-    pub(super) fn leaves_at(&self) -> Option<Instant> {
+    pub(crate) fn leaves_at(&self) -> Option<Instant> {
         let leaving = self.leaving.as_ref().filter(|leaving| !leaving.told)?;
         Some(leaving.next_ask.min(leaving.until))
     }
 
     /// Begins to leave the group.
-    pub(super) fn leave(&mut self, now: Instant, clock: Clock) {
+    pub(crate) fn leave(&mut self, now: Instant, clock: Clock) {
         let until = clock.now + LEAVE_TIMEOUT;
         self.leaving.get_or_insert(Leaving { until, next_ask: now, told: false });
     }
 
     /// Reviews the set of voters for the leader, if anything that decides it may have changed. Returns the next
     /// configuration if the voters should change.
-    pub(super) fn review(
+    pub(crate) fn review(
         &mut self,
         leading: &mut Leading<P>,
         replica: &Replica<P>,
@@ -73,14 +73,14 @@ impl<P: Peer> Voters<P> {
             return None;
         }
         self.review_at = None;
-        let (_, config) = replica.chain().config()?;
+        let (_, config) = replica.prefix().config()?;
         let members = peers.members();
         // With a floor, no removal is more drastic than another, and every addition is urgent.
         let (voters, voters_for_adding) =
             if peers.founders.is_some() { (usize::MAX, 0) } else { (config.voters.len(), config.voters.len()) };
         let removals = config.voters.iter().filter_map(|voter| members.remove_at(*voter, voters, leading.since()));
         let additions = members.ranked().iter().filter_map(|peer| members.add_at(*peer, voters_for_adding));
-        let awaited = config.voters.iter().any(|voter| peers.standings().is_elsewhere(*voter, replica.history()));
+        let awaited = config.voters.iter().any(|voter| peers.statuses().is_elsewhere(*voter, replica.history()));
         self.review_at =
             removals.chain(additions).chain(awaited.then_some(now + TAKEOVER_TIMEOUT)).filter(|at| *at > now).min();
         self.choose(config, leading, replica, peers, now)
@@ -101,7 +101,7 @@ impl<P: Peer> Voters<P> {
             return None;
         }
         if peers.founders.is_some() {
-            return floor::replacement(config, self.leaving.is_some(), leading, replica, peers, now);
+            return fixed::replacement(config, self.leaving.is_some(), leading, replica, peers, now);
         }
         let (me, members) = (peers.me(), peers.members());
         let wants_out = |voter: P| members.is_leaving(voter) || voter == me && self.leaving.is_some();
@@ -122,10 +122,10 @@ impl<P: Peer> Voters<P> {
         }
         leading.nominate(candidate.filter(|candidate| *candidate != me));
         // A voter of a takeover may not have entered its history yet, and enters only once that has a quorum without it.
-        let is_elsewhere = |voter: P| peers.standings().is_elsewhere(voter, replica.history());
+        let is_elsewhere = |voter: P| peers.statuses().is_elsewhere(voter, replica.history());
         let is_reachable = |voter: P| voter == me || members.is_reachable(voter) && !is_elsewhere(voter);
         let next = Config::of(&members.in_rank(&wanted))?;
-        (next.voters != config.voters && config.carries(Weight::TieBroken, is_reachable)).then_some(next)
+        (next.voters != config.voters && config.is_quorum(QuorumRule::TieBroken, is_reachable)).then_some(next)
     }
 
     /// Returns the highest-ranked member that should vote and does not. This peer comes first, since it leads. Any
@@ -150,7 +150,7 @@ impl<P: Peer> Voters<P> {
 
     /// Continues to leave: asks the voters and the highest-ranked members for a configuration without this peer. Emits
     /// [`LogEvent::Left`] once no configuration needs this peer, or after 2 s. `leading` is the state of a leader.
-    pub(super) fn go_on_leaving(
+    pub(crate) fn advance_departure(
         &mut self,
         leading: Option<&Leading<P>>,
         replica: &Replica<P>,
@@ -171,23 +171,24 @@ impl<P: Peer> Voters<P> {
         }
         // A voter may decide alone that it is no longer one: the only voter, or the tie-breaker of two. If it left
         // before more than half of the next voters knew that, these would wait for its vote for ever.
-        let is_known = leading.zip(replica.chain().config()).is_none_or(|(leading, (at, config))| {
-            let has_decided = |voter| peers.standings().get(voter).is_some_and(|theirs| theirs.decided >= at);
-            config.carries(Weight::Strict, |voter| voter == me || leading.acked(voter) >= at && has_decided(voter))
+        let is_known = leading.zip(replica.prefix().config()).is_none_or(|(leading, (at, config))| {
+            let has_decided = |voter| peers.statuses().get(voter).is_some_and(|theirs| theirs.decided >= at);
+            config
+                .is_quorum(QuorumRule::Strict, |voter| voter == me || leading.acked(voter) >= at && has_decided(voter))
         });
-        let has_no_spare = |(_, config)| floor::spares(config, peers).next().is_none();
-        let stays_voter = peers.founders.is_some() && replica.chain().config().is_some_and(has_no_spare);
+        let has_no_spare = |(_, config)| fixed::spares(config, peers).next().is_none();
+        let stays_voter = peers.founders.is_some() && replica.prefix().config().is_some_and(has_no_spare);
         leaving.told = if voters.contains(&me) { stays_voter } else { is_known } || leaving.until <= clock.now;
         if leaving.told {
             effects.emit(LogEvent::Left);
         }
     }
 
-    /// Sends the standing of this log to a leader that leaves, once for each decided configuration. The leader waits
+    /// Sends the status of this log to a leader that leaves, once for each decided configuration. The leader waits
     /// for that.
-    pub(super) fn confirm_to_leaving(&mut self, replica: &Replica<P>, peers: &Peers<P>, effects: &mut Effects<P>) {
-        let chain = replica.chain();
-        let config = (chain.regime(), chain.config_index());
+    pub(crate) fn confirm_to_leaving(&mut self, replica: &Replica<P>, peers: &Peers<P>, effects: &mut Effects<P>) {
+        let prefix = replica.prefix();
+        let config = (prefix.regime(), prefix.config_index());
         let leaving = peers.leader().filter(|leader| *leader != peers.me() && peers.members().is_leaving(*leader));
         if let Some(leader) = leaving.filter(|_| self.confirmed != config) {
             self.confirmed = config;
@@ -196,16 +197,16 @@ impl<P: Peer> Voters<P> {
     }
 
     /// Emits [`LogEvent::Quorum`] if the group lost or regained its quorum, or if other voters are missing now.
-    pub(super) fn review_quorum(&mut self, replica: &Replica<P>, peers: &Peers<P>, effects: &mut Effects<P>) {
+    pub(crate) fn review_quorum(&mut self, replica: &Replica<P>, peers: &Peers<P>, effects: &mut Effects<P>) {
         if !effects.take_review(Review::Quorum) {
             return;
         }
         let proposed = || replica.acceptor().configs().first_key_value().map(|(_, config)| config);
-        let Some(config) = replica.chain().config().map(|(_, config)| config).or_else(proposed) else {
+        let Some(config) = replica.prefix().config().map(|(_, config)| config).or_else(proposed) else {
             return;
         };
         let is_missing = |voter: &P| !peers.can_vote(*voter, replica);
-        let held = config.carries(Weight::Strict, |voter| !is_missing(&voter));
+        let held = config.is_quorum(QuorumRule::Strict, |voter| !is_missing(&voter));
         let missing: Vec<P> = config.voters.iter().copied().filter(|voter| !held && is_missing(voter)).collect();
         if self.quorum.as_ref() != Some(&(held, missing.clone())) {
             self.quorum = Some((held, missing.clone()));

@@ -2,67 +2,67 @@
 
 use bytes::Bytes;
 
-use super::chain::Chain;
-use super::durable::Op;
-use super::effects::{AfterSync, Effects};
-use super::entry::Peer;
-use super::limits::{LogConfig, MAX_STATE_BYTES, SNAPSHOT_SESSIONS};
-use super::message::{LogMessage, Snapshot, SnapshotPiece};
-use super::output::LogEvent;
-use super::piece::Piece;
-use crate::log::apply::SessionRow;
+use crate::log::dedup::SessionRow;
+use crate::log::durable::Op;
+use crate::log::effects::{AfterSync, Effects};
+use crate::log::entry::Peer;
+use crate::log::limits::{LogConfig, MAX_STATE_BYTES, SNAPSHOT_SESSIONS};
+use crate::log::message::{LogMessage, Snapshot, SnapshotPiece};
+use crate::log::output::LogEvent;
+use crate::log::piece::Piece;
+use crate::log::replica::prefix::Prefix;
 use crate::{Index, Regime};
 
 /// The latest snapshot, and the next.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Snapshots<P> {
+pub(crate) struct Snapshots<P> {
     latest: Option<Snapshot<P>>,
     /// True once the snapshot is on disk. Until then its entries stay in memory, so that a search of both finds each
     /// line.
     is_written: bool,
     /// True while the disk writes the snapshot. No other begins meanwhile, or on a slow disk none would ever count.
-    is_on_its_way: bool,
+    is_writing: bool,
     /// A snapshot that lacks only the application's state.
     due: Option<Snapshot<P>>,
     /// The weight of the entries since the last one was due.
     weight: usize,
     /// The index up to which entries leave memory however few there are.
-    pub(super) expired: u64,
+    pub(crate) expired: u64,
 }
 
 impl<P: Peer> Snapshots<P> {
     /// Begins with the snapshot at the start of the log, if there is one.
-    pub(super) fn new(start: Option<Snapshot<P>>) -> Self {
-        Self { latest: start, is_written: false, is_on_its_way: false, due: None, weight: 0, expired: 0 }
+    pub(crate) fn new(start: Option<Snapshot<P>>) -> Self {
+        Self { latest: start, is_written: false, is_writing: false, due: None, weight: 0, expired: 0 }
     }
 
     /// Notes more decided entries.
-    pub(super) fn weigh(&mut self, piece: &Piece<P>) {
+    pub(crate) fn weigh(&mut self, piece: &Piece<P>) {
         self.weight = self.weight.saturating_add(piece.weight());
     }
 
     /// Makes a snapshot due, if anything was decided since the last.
-    pub(super) fn request(&mut self, decided: u64) {
+    pub(crate) fn request(&mut self, decided: u64) {
         if self.latest.as_ref().map_or(0, |snapshot| snapshot.index) < decided {
             self.weight = usize::MAX;
         }
     }
 
     /// Replaces the latest snapshot by that of another peer, or by none, because the log has other entries now.
-    pub(super) fn replace(&mut self, snapshot: Option<Snapshot<P>>) {
+    pub(crate) fn replace(&mut self, snapshot: Option<Snapshot<P>>) {
         (self.latest, self.due, self.expired) = (snapshot, None, 0);
-        (self.is_written, self.is_on_its_way) = (false, false);
+        (self.is_written, self.is_writing) = (false, false);
     }
 
     /// Takes a snapshot if one is due, or first asks the application for its state.
-    pub(super) fn review(&mut self, chain: &Chain<P>, config: &LogConfig, effects: &mut Effects<P>) {
-        let decided = chain.decided();
+    pub(crate) fn review(&mut self, prefix: &Prefix<P>, config: &LogConfig, effects: &mut Effects<P>) {
+        let decided = prefix.decided();
         let last = self.latest.as_ref().map_or(0, |snapshot| snapshot.index);
         let is_due = decided - last.min(decided) >= config.snapshot_entries || self.weight >= config.snapshot_bytes;
-        if !is_due || self.due.is_some() || self.is_on_its_way {
+        if !is_due || self.due.is_some() || self.is_writing {
             return;
         }
-        let Some(snapshot) = chain.snapshot() else {
+        let Some(snapshot) = prefix.snapshot() else {
             return;
         };
         self.weight = 0;
@@ -76,8 +76,8 @@ impl<P: Peer> Snapshots<P> {
     }
 
     /// Completes the snapshot at `index` with the application's state. Returns false if the state is too long, or if no
-    /// snapshot of that place waits for it.
-    pub(super) fn keep_state(&mut self, index: Index, state: Bytes, effects: &mut Effects<P>) -> bool {
+    /// snapshot of that index waits for it.
+    pub(crate) fn keep_state(&mut self, index: Index, state: Bytes, effects: &mut Effects<P>) -> bool {
         match self.due.take_if(|due| due.index == index.number()) {
             Some(due) if state.len() <= MAX_STATE_BYTES => {
                 self.take(Snapshot { state, ..due }, effects);
@@ -90,24 +90,24 @@ impl<P: Peer> Snapshots<P> {
     fn take(&mut self, snapshot: Snapshot<P>, effects: &mut Effects<P>) {
         let index = snapshot.index;
         effects.disk.write(Op::Snapshot(Box::new(snapshot.clone())));
-        (self.latest, self.is_written, self.is_on_its_way) = (Some(snapshot), false, true);
+        (self.latest, self.is_written, self.is_writing) = (Some(snapshot), false, true);
         effects.disk.after_writes(AfterSync::Snapshot(index));
     }
 
     /// Notes that the snapshot at `index` is on disk.
-    pub(super) fn written(&mut self, index: u64) {
-        if self.is_on_its_way && self.latest.as_ref().is_some_and(|snapshot| snapshot.index == index) {
-            (self.is_written, self.is_on_its_way) = (true, false);
+    pub(crate) fn written(&mut self, index: u64) {
+        if self.is_writing && self.latest.as_ref().is_some_and(|snapshot| snapshot.index == index) {
+            (self.is_written, self.is_writing) = (true, false);
         }
     }
 
     /// Returns the number of entries that the latest snapshot covers, or 0 until it is on disk.
-    pub(super) fn covers(&self) -> u64 {
+    pub(crate) fn covers(&self) -> u64 {
         self.latest.as_ref().filter(|_| self.is_written).map_or(0, |snapshot| snapshot.index)
     }
 
     /// Sends the latest snapshot in pieces to a peer of the history `regime`.
-    pub(super) fn send(&self, to: P, regime: Regime<P>, effects: &mut Effects<P>) {
+    pub(crate) fn send(&self, to: P, regime: Regime<P>, effects: &mut Effects<P>) {
         let Some(snapshot) = &self.latest else {
             return;
         };

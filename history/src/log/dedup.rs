@@ -84,7 +84,7 @@ pub enum Verdict {
     Forged,
 }
 
-/// One row of the table, as a snapshot carries it.
+/// One row of the table, as a snapshot is_quorum it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SessionRow {
     /// The session.
@@ -128,7 +128,7 @@ impl Applied {
 
     /// Folds the entries after the place `after` into the table. Returns the places of the lines that it does not apply.
     pub fn fold_all<P: Peer>(&mut self, entries: &Entries<P>, after: u64) -> BTreeSet<u64> {
-        entries.placed(after).flat_map(|(place, piece)| place..place + self.fold(piece, place)).collect()
+        entries.indexed(after).flat_map(|(place, piece)| place..place + self.fold(piece, place)).collect()
     }
 
     /// Folds the entries from `index` on into the table. Returns the number of the first ones that the table does not

@@ -1,47 +1,51 @@
 //! This peer's copy of the log: the decided entries, and the accepted ones after them.
 
+pub(super) mod acceptor;
+pub(super) mod prefix;
+pub(super) mod snapshots;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::acceptor::Acceptor;
-use super::chain::{Chain, within_message};
-use super::durable::{Durable, Op};
-use super::effects::{Effects, Review};
-use super::entries::Entries;
-use super::entry::{Config, Entry, Fork, Peer};
-use super::giving_way::Way;
-use super::limits::{LogConfig, MAX_PROPOSED};
-use super::lineage::Lineage;
-use super::message::{Promise, Snapshot, Standing, SyncPiece};
-use super::output::LogEvent;
-use super::piece::Piece;
-use super::quorum::Weight;
-use super::snapshots::Snapshots;
+use crate::log::durable::{Durable, Op};
+use crate::log::effects::{Effects, Review};
+use crate::log::entries::Entries;
+use crate::log::entry::{Config, Entry, Fork, Peer};
+use crate::log::limits::{LogConfig, MAX_PROPOSED};
+use crate::log::lineage::Lineage;
+use crate::log::merge::switch::Replacement;
+use crate::log::message::{Promise, Snapshot, Standing, SyncPiece};
+use crate::log::output::LogEvent;
+use crate::log::piece::Piece;
+use crate::log::quorum::QuorumRule;
+use crate::log::replica::acceptor::Acceptor;
+use crate::log::replica::prefix::{Prefix, within_message};
+use crate::log::replica::snapshots::Snapshots;
 use crate::{Applied, Ballot, Index, Regime};
 
 /// The copy of the log at one peer. Every change of it adds to the next batch for the disk.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Replica<P> {
-    chain: Chain<P>,
+pub(crate) struct Replica<P> {
+    prefix: Prefix<P>,
     acceptor: Acceptor<P>,
     snapshots: Snapshots<P>,
-    /// The number of jumps, without an event for every place between.
-    leaps: u64,
+    /// The number of jumps, without an event for every index between.
+    installs: u64,
 }
 
 impl<P: Peer> Replica<P> {
     /// Returns the copy of a member that starts with the content of its disk.
-    pub(super) fn new(me: P, durable: Durable<P>, effects: &mut Effects<P>) -> Self {
+    pub(crate) fn new(me: P, durable: Durable<P>, effects: &mut Effects<P>) -> Self {
         let acceptor = Acceptor::new(&durable);
         let Durable { decided, fork, aside, start, .. } = durable;
-        let chain = start.as_deref().map_or_else(Chain::new, Chain::from_snapshot);
+        let prefix = start.as_deref().map_or_else(Prefix::new, Prefix::from_snapshot);
         if let Some(start) = &start
             && let Some(index) = Index::new(start.index)
         {
             effects.emit(LogEvent::Skipped { index, state: start.state.clone() });
         }
-        let mut replica = Self { chain, acceptor, snapshots: Snapshots::new(start.map(|start| *start)), leaps: 0 };
+        let mut replica = Self { prefix, acceptor, snapshots: Snapshots::new(start.map(|start| *start)), installs: 0 };
         match fork {
             None => {
                 replica.decide_to(decided, effects);
@@ -58,106 +62,106 @@ impl<P: Peer> Replica<P> {
         replica
     }
 
-    pub(super) fn chain(&self) -> &Chain<P> {
-        &self.chain
+    pub(crate) fn prefix(&self) -> &Prefix<P> {
+        &self.prefix
     }
 
-    pub(super) fn acceptor(&self) -> &Acceptor<P> {
+    pub(crate) fn acceptor(&self) -> &Acceptor<P> {
         &self.acceptor
     }
 
-    pub(super) fn snapshots(&self) -> &Snapshots<P> {
+    pub(crate) fn snapshots(&self) -> &Snapshots<P> {
         &self.snapshots
     }
 
     /// Returns the number of decided entries.
-    pub(super) fn decided(&self) -> u64 {
-        self.chain.decided()
+    pub(crate) fn decided(&self) -> u64 {
+        self.prefix.decided()
     }
 
     /// Returns the number of accepted entries, decided or not.
-    pub(super) fn len(&self) -> u64 {
+    pub(crate) fn len(&self) -> u64 {
         self.acceptor.len()
     }
 
     /// Returns the history of the decided entries.
-    pub(super) fn regime(&self) -> Option<Regime<P>> {
-        self.chain.regime()
+    pub(crate) fn decided_history(&self) -> Option<Regime<P>> {
+        self.prefix.regime()
     }
 
-    pub(super) fn leaps(&self) -> u64 {
-        self.leaps
+    pub(crate) fn installs(&self) -> u64 {
+        self.installs
     }
 
-    pub(super) fn is_blank(&self) -> bool {
-        self.chain.decided() == 0 && self.acceptor.len() == 0
+    pub(crate) fn is_blank(&self) -> bool {
+        self.prefix.decided() == 0 && self.acceptor.len() == 0
     }
 
     /// Returns true if the decided entries include one of a user, or a change of the voters.
-    pub(super) fn is_used(&self) -> bool {
-        !self.chain.applied().is_empty() || self.chain.config_index() > 1
+    pub(crate) fn is_used(&self) -> bool {
+        !self.prefix.applied().is_empty() || self.prefix.config_index() > 1
     }
 
     /// Returns true if `founder` began this log and has accepted nothing but notes since. As its only voter ever, the
     /// founder knows that nothing else can have been decided.
-    pub(super) fn is_unused_foundation_of(&self, founder: P) -> bool {
+    pub(crate) fn is_unused_foundation_of(&self, founder: P) -> bool {
         !self.is_used()
-            && self.chain.config().is_some_and(|(_, config)| config.voters == [founder])
-            && self.acceptor.left().is_none()
+            && self.prefix.config().is_some_and(|(_, config)| config.voters == [founder])
+            && self.acceptor.abandoned().is_none()
             && self.acceptor.tail().iter().all(|entry| matches!(*entry, Entry::Note { .. }))
     }
 
     /// Returns the history of the accepted log, or that of the decided entries if nothing else is accepted.
-    pub(super) fn accepted_regime(&self) -> Option<Regime<P>> {
-        self.acceptor.begins().or_else(|| self.chain.regime())
+    pub(crate) fn accepted_history(&self) -> Option<Regime<P>> {
+        self.acceptor.begins().or_else(|| self.prefix.regime())
     }
 
     /// Returns the history of this log: that of its decided entries, or else that of its accepted ones.
-    pub(super) fn history(&self) -> Option<Regime<P>> {
-        self.chain.regime().or_else(|| self.accepted_regime())
+    pub(crate) fn history(&self) -> Option<Regime<P>> {
+        self.prefix.regime().or_else(|| self.accepted_history())
     }
 
     /// Returns true if this log is of that history, by its decided entries or by its accepted ones.
-    pub(super) fn is_of(&self, regime: Option<Regime<P>>) -> bool {
-        regime.is_some() && (regime == self.chain.regime() || regime == self.accepted_regime())
+    pub(crate) fn is_of(&self, regime: Option<Regime<P>>) -> bool {
+        regime.is_some() && (regime == self.prefix.regime() || regime == self.accepted_history())
     }
 
     /// Returns true if the accepted log continues all entries decided here, and is of that history.
-    pub(super) fn leads_into(&self, regime: Regime<P>) -> bool {
-        self.acceptor.is_aligned() && self.accepted_regime() == Some(regime)
+    pub(crate) fn leads_into(&self, regime: Regime<P>) -> bool {
+        self.acceptor.is_aligned() && self.accepted_history() == Some(regime)
     }
 
     /// Returns true if the accepted log is set aside, and ends before the entries in memory. It may agree with the
     /// decided entries or not.
-    pub(super) fn has_passed_accepted(&self) -> bool {
-        !self.acceptor.is_aligned() && self.len() <= self.chain.base()
+    pub(crate) fn has_passed_accepted(&self) -> bool {
+        !self.acceptor.is_aligned() && self.len() <= self.prefix.base()
     }
 
     /// Returns true if the accepted log is known to differ from the decided entries.
-    pub(super) fn has_accepted_others(&self) -> bool {
+    pub(crate) fn has_accepted_others(&self) -> bool {
         !self.acceptor.is_aligned() && !self.acceptor.tail().is_empty() && !self.has_passed_accepted()
     }
 
     /// Returns the ballot under which this peer accepted its log, if that log is of this history.
-    pub(super) fn accepted_here(&self) -> Option<Ballot<P>> {
-        self.acceptor.accepted().filter(|_| self.accepted_regime() == self.history())
+    pub(crate) fn accepted_here(&self) -> Option<Ballot<P>> {
+        self.acceptor.accepted().filter(|_| self.accepted_history() == self.history())
     }
 
-    /// Returns the accepted entries after `from`, which is not below the chain's base.
-    pub(super) fn accepted_after(&self, from: u64) -> impl Iterator<Item = Piece<P>> {
-        let (fork, tail) = (self.acceptor.fork(), self.acceptor.tail());
-        self.chain.between(from, fork).chain(tail.range(from.saturating_sub(fork)..u64::MAX))
+    /// Returns the accepted entries after `from`, which is not below the prefix's base.
+    pub(crate) fn accepted_after(&self, from: u64) -> impl Iterator<Item = Piece<P>> {
+        let (fork, tail) = (self.acceptor.tail_start(), self.acceptor.tail());
+        self.prefix.between(from, fork).chain(tail.range(from.saturating_sub(fork)..u64::MAX))
     }
 
     /// Returns the promise for a ballot, with a piece of the accepted log after `from`. `withheld` is true if that log
     /// is of another history than the leader's.
-    pub(super) fn promise_for(&self, ballot: Ballot<P>, from: u64, withheld: bool) -> Promise<P> {
+    pub(crate) fn promise_for(&self, ballot: Ballot<P>, from: u64, withheld: bool) -> Promise<P> {
         Promise {
             ballot,
-            chain: self.regime(),
-            regime: self.accepted_regime(),
+            chain: self.decided_history(),
+            regime: self.accepted_history(),
             withheld,
-            left: self.acceptor.left(),
+            left: self.acceptor.abandoned(),
             accepted: self.acceptor.accepted(),
             decided: self.decided(),
             len: self.len(),
@@ -167,31 +171,31 @@ impl<P: Peer> Replica<P> {
     }
 
     /// Returns the exactly-once table after all accepted entries, decided or not.
-    pub(super) fn applied_to_all(&self) -> Applied {
-        let mut table = self.chain.applied().clone();
-        for (place, piece) in self.acceptor.tail().placed(self.acceptor.fork()) {
-            table.fold(piece, place);
+    pub(crate) fn applied_to_all(&self) -> Applied {
+        let mut table = self.prefix.applied().clone();
+        for (index, piece) in self.acceptor.tail().indexed(self.acceptor.tail_start()) {
+            table.fold(piece, index);
         }
         table
     }
 
     /// Returns the state of this log, as it reports it to other peers.
-    pub(super) fn standing(&self) -> Standing<P> {
-        let Self { chain, acceptor, .. } = self;
+    pub(crate) fn status(&self) -> Standing<P> {
+        let Self { prefix, acceptor, .. } = self;
         let lineage = match self.history() {
-            Some(regime) if chain.regime().is_none() => Lineage::known_from(1, regime),
-            _ => chain.lineage().clone(),
+            Some(regime) if prefix.regime().is_none() => Lineage::known_from(1, regime),
+            _ => prefix.lineage().clone(),
         };
         // A takeover that failed may have left proposals here. They are no part of this history.
-        let is_of_this = self.accepted_regime() == self.history();
-        let proposed = acceptor.configs().iter().filter(|(at, _)| is_of_this && chain.decided() < **at);
+        let is_of_this = self.accepted_history() == self.history();
+        let proposed = acceptor.configs().iter().filter(|(at, _)| is_of_this && prefix.decided() < **at);
         Standing {
             lineage,
-            decided: chain.decided(),
-            hash: chain.hash(),
-            config: chain.config().map(|(_, config)| config.clone()),
+            decided: prefix.decided(),
+            hash: prefix.hash(),
+            config: prefix.config().map(|(_, config)| config.clone()),
             accepted: self.accepted_here(),
-            left: acceptor.left(),
+            left: acceptor.abandoned(),
             proposed: proposed.take(MAX_PROPOSED).map(|(at, config)| (*at, config.clone())).collect(),
             seen: acceptor.seen(),
         }
@@ -199,10 +203,10 @@ impl<P: Peer> Replica<P> {
 
     /// Returns the configurations whose quorums a ballot needs, if the log is this peer's up to `from` and then
     /// `staged`. These are the one in force after the last decided entry, and every later one. A takeover replaces
-    /// those before it. Entries at places that were decided otherwise do not count.
-    pub(super) fn live_in(&self, from: u64, staged: &Entries<P>) -> Vec<Config<P>> {
-        let decided = self.chain.decided();
-        let in_force = self.chain.config().map(|(_, config)| config);
+    /// those before it. Entries at indexes that were decided otherwise do not count.
+    pub(crate) fn live_in(&self, from: u64, staged: &Entries<P>) -> Vec<Config<P>> {
+        let decided = self.prefix.decided();
+        let in_force = self.prefix.config().map(|(_, config)| config);
         let mut later: BTreeMap<u64, &Config<P>> = BTreeMap::new();
         if self.acceptor.is_aligned() {
             later.extend(self.acceptor.configs().range(..=from).map(|(at, config)| (*at, config)));
@@ -214,37 +218,37 @@ impl<P: Peer> Replica<P> {
     }
 
     /// Returns the voters of every configuration that is live in this log.
-    pub(super) fn live_voters(&self) -> BTreeSet<P> {
+    pub(crate) fn live_voters(&self) -> BTreeSet<P> {
         self.live_configs().into_iter().flat_map(|config| config.voters).collect()
     }
 
     /// Returns every configuration that may be in force.
-    pub(super) fn live_configs(&self) -> Vec<Config<P>> {
+    pub(crate) fn live_configs(&self) -> Vec<Config<P>> {
         self.live_in(self.acceptor.len(), &Entries::default())
     }
 
     /// Notes a ballot that a peer has seen.
-    pub(super) fn see(&mut self, ballot: Option<Ballot<P>>) {
+    pub(crate) fn see(&mut self, ballot: Option<Ballot<P>>) {
         self.acceptor.see(ballot);
     }
 
     /// Promises to accept nothing under a lower ballot.
-    pub(super) fn promise(&mut self, ballot: Ballot<P>, effects: &mut Effects<P>) {
+    pub(crate) fn promise(&mut self, ballot: Ballot<P>, effects: &mut Effects<P>) {
         self.acceptor.promise(ballot, effects);
     }
 
     /// Takes a piece of a leader's log: see [`Acceptor::stage`].
-    pub(super) fn stage(&mut self, piece: SyncPiece<P>) -> Option<Entries<P>> {
+    pub(crate) fn stage(&mut self, piece: SyncPiece<P>) -> Option<Entries<P>> {
         self.acceptor.stage(piece)
     }
 
     /// Appends entries to the accepted log.
-    pub(super) fn append(&mut self, entries: Entries<P>, effects: &mut Effects<P>) {
+    pub(crate) fn append(&mut self, entries: Entries<P>, effects: &mut Effects<P>) {
         self.acceptor.append(entries, effects);
     }
 
     /// Begins the log with its first configuration, which is decided at once.
-    pub(super) fn begin(&mut self, first: Config<P>, effects: &mut Effects<P>) {
+    pub(crate) fn begin(&mut self, first: Config<P>, effects: &mut Effects<P>) {
         self.acceptor.append(Entries::from_iter([Piece::from(Entry::Config(first))]), effects);
         effects.disk.write(Op::Decided(1));
         self.decide_to(1, effects);
@@ -252,10 +256,10 @@ impl<P: Peer> Replica<P> {
 
     /// Begins the history of a takeover right after the last decided entry, so it shares all entries up to there with
     /// the history before. The undecided entries follow, without their configurations.
-    pub(super) fn take_over(&mut self, mut config: Config<P>, ballot: Ballot<P>, effects: &mut Effects<P>) {
+    pub(crate) fn take_over(&mut self, mut config: Config<P>, ballot: Ballot<P>, effects: &mut Effects<P>) {
         // A foundation is decided from the start, even if this peer never got that news.
         self.decide_to(1, effects);
-        config.fork = Some(Fork { regime: ballot.regime, index: self.chain.decided(), hash: self.chain.hash() });
+        config.fork = Some(Fork { regime: ballot.regime, index: self.prefix.decided(), hash: self.prefix.hash() });
         let rest = self.acceptor.tail().pieces().filter(|piece| piece.config().is_none()).cloned();
         let entries = [Entry::Config(config).into()].into_iter().chain(rest).collect();
         self.acceptor.fork_tail(entries, ballot, effects);
@@ -263,36 +267,36 @@ impl<P: Peer> Replica<P> {
 
     /// Replaces the log after `start` with `entries`, all under `ballot`, in one transaction. Returns false, and
     /// changes nothing, if that would cut decided entries, or if `start` is too early to compare them.
-    pub(super) fn adopt(
+    pub(crate) fn adopt(
         &mut self,
         ballot: Ballot<P>,
         start: u64,
         mut entries: Entries<P>,
         effects: &mut Effects<P>,
     ) -> bool {
-        let (decided, history) = (self.chain.decided(), self.accepted_regime());
+        let (decided, history) = (self.prefix.decided(), self.accepted_history());
         if self.acceptor.is_synced(ballot) && start + entries.len() <= self.acceptor.len() {
             // This sync is late: entries that this peer acknowledged since must stay.
             return true;
         }
         if start < decided {
             let known = decided - start;
-            let (mine, theirs) = (self.chain.after(start), entries.range(0..known));
-            if start < self.chain.base() || entries.len() < known || Entries::from_iter(mine) != theirs.collect() {
+            let (mine, theirs) = (self.prefix.after(start), entries.range(0..known));
+            if start < self.prefix.base() || entries.len() < known || Entries::from_iter(mine) != theirs.collect() {
                 return false;
             }
             entries = entries.split_off(known);
         }
         self.acceptor.align(decided, effects);
         self.acceptor.accept(ballot, start.max(decided), entries, effects);
-        if history.is_some() && history != self.accepted_regime() {
-            self.acceptor.note_left(ballot, effects);
+        if history.is_some() && history != self.accepted_history() {
+            self.acceptor.note_abandoned(ballot, effects);
         }
         true
     }
 
     /// Decides the accepted entries up to `len`.
-    pub(super) fn decide_to(&mut self, len: u64, effects: &mut Effects<P>) {
+    pub(crate) fn decide_to(&mut self, len: u64, effects: &mut Effects<P>) {
         while self.acceptor.is_aligned()
             && let Some(piece) = self.acceptor.pop(len)
         {
@@ -300,46 +304,46 @@ impl<P: Peer> Replica<P> {
         }
     }
 
-    /// Decides the accepted entries that have a quorum of the configuration that governs their place, if each voter
+    /// Decides the accepted entries that have a quorum of the configuration that governs their index, if each voter
     /// acknowledged the length `acked`. Returns true if there are any.
-    pub(super) fn decide(&mut self, acked: impl Fn(P) -> u64, effects: &mut Effects<P>) -> bool {
-        let before = self.chain.decided();
-        while let carried = self.carried(&acked)
-            && self.chain.decided() < carried
+    pub(crate) fn decide(&mut self, acked: impl Fn(P) -> u64, effects: &mut Effects<P>) -> bool {
+        let before = self.prefix.decided();
+        while let quorum_index = self.quorum_index(&acked)
+            && self.prefix.decided() < quorum_index
         {
-            self.decide_to(carried, effects);
+            self.decide_to(quorum_index, effects);
         }
-        before < self.chain.decided()
+        before < self.prefix.decided()
     }
 
     /// Returns the length that is decided if each voter acknowledged the length `acked`. Stops at the next
     /// configuration.
-    fn carried(&self, acked: impl Fn(P) -> u64) -> u64 {
-        let (decided, configs) = (self.chain.decided(), self.acceptor.configs());
+    fn quorum_index(&self, acked: impl Fn(P) -> u64) -> u64 {
+        let (decided, configs) = (self.prefix.decided(), self.acceptor.configs());
         let fork = configs.iter().rev().find(|(_, config)| config.fork.is_some());
-        let (config, next) = match (fork, self.chain.config()) {
+        let (config, next) = match (fork, self.prefix.config()) {
             (Some((at, config)), _) => (config, Some(*at)),
             (None, Some((_, config))) => (config, configs.first_key_value().map(|(at, _)| *at)),
             (None, None) => return decided,
         };
         match next {
-            Some(at) if config.carried(Weight::TieBroken, &acked) >= at => at,
+            Some(at) if config.quorum_index(QuorumRule::TieBroken, &acked) >= at => at,
             Some(_) if fork.is_some() => decided,
-            Some(at) => config.carried(Weight::Strict, acked).min(at - 1),
-            None => config.carried(Weight::Strict, acked),
+            Some(at) => config.quorum_index(QuorumRule::Strict, acked).min(at - 1),
+            None => config.quorum_index(QuorumRule::Strict, acked),
         }
     }
 
-    /// Appends the next decided entries to the chain.
+    /// Appends the next decided entries to the prefix.
     fn settle(&mut self, piece: Piece<P>, effects: &mut Effects<P>) {
         self.snapshots.weigh(&piece);
-        let (before, is_config) = (self.chain.decided(), piece.config().is_some());
-        let repeated = self.chain.push(piece.clone());
+        let (before, is_config) = (self.prefix.decided(), piece.config().is_some());
+        let repeated = self.prefix.push(piece.clone());
         // A member that restarts without a configuration needs the voters before it too, and they may be gone.
-        effects.disk.write_decided(self.chain.decided(), is_config);
+        effects.disk.write_decided(self.prefix.decided(), is_config);
         if is_config {
             effects.review(Review::Voters);
-            effects.review(Review::Histories);
+            effects.review(Review::Preference);
         }
         for (range, applies) in [(0..repeated, false), (repeated..u64::MAX, true)] {
             if let Some(index) = Index::new(before + range.start + 1)
@@ -351,14 +355,19 @@ impl<P: Peer> Replica<P> {
     }
 
     /// Takes the next decided entries, whichever voters decided them. Stops at a takeover that left another log, or
-    /// this one at another place. `shown` is the ballot of the elected leader.
+    /// this one at another index. `leader_ballot` is the ballot of the elected leader.
     ///
     /// Returns true if the accepted entries gave way. If this peer leads, another ballot has superseded its own then,
     /// and no log would keep the entries that it appends.
-    pub(super) fn learn(&mut self, entries: Entries<P>, shown: Option<Ballot<P>>, effects: &mut Effects<P>) -> bool {
-        let mut gave_way = false;
+    pub(crate) fn learn(
+        &mut self,
+        entries: Entries<P>,
+        leader_ballot: Option<Ballot<P>>,
+        effects: &mut Effects<P>,
+    ) -> bool {
+        let mut is_displaced = false;
         for piece in entries.into_pieces() {
-            let (after, hash) = (self.chain.decided(), self.chain.hash());
+            let (after, hash) = (self.prefix.decided(), self.prefix.hash());
             let fork = piece.config().and_then(|config| config.fork);
             if fork.is_some_and(|fork| (fork.index, fork.hash) != (after, hash)) {
                 break;
@@ -368,105 +377,115 @@ impl<P: Peer> Replica<P> {
             let (after, Some(piece)) = (after + accepted, piece.slice(accepted..u64::MAX)) else {
                 continue;
             };
-            if self.accepted_regime().is_some() && piece.begins(after + 1) {
+            if self.accepted_history().is_some() && piece.begins(after + 1) {
                 // The accepted entries belong to the history that ends here.
-                self.acceptor.leave_history(after, shown, effects);
-                gave_way = true;
+                self.acceptor.abandon_history(after, leader_ballot, effects);
+                is_displaced = true;
             } else if self.acceptor.is_aligned() {
                 // Other voters decided an entry that this log lacks.
                 self.acceptor.set_aside(after, effects);
-                gave_way = true;
+                is_displaced = true;
             }
             effects.disk.write(Op::Append { after, entries: Entries::from_iter([piece.clone()]) });
             self.settle(piece, effects);
         }
-        gave_way
+        is_displaced
     }
 
     /// Replaces this history with the other, in one transaction.
-    pub(super) fn give_way(&mut self, way: Way<P>, shown: Option<Ballot<P>>, effects: &mut Effects<P>) {
-        let Way { start, common, entries } = way;
+    pub(crate) fn switch_history(
+        &mut self,
+        replacement: Replacement<P>,
+        leader_ballot: Option<Ballot<P>>,
+        effects: &mut Effects<P>,
+    ) {
+        let Replacement { start, common, entries } = replacement;
         self.mark_decided(effects);
         match start {
             Some(snapshot) => {
-                self.begin_anew(Some(&snapshot), effects);
+                self.reset_prefix(Some(&snapshot), effects);
                 // The log on disk may be shorter than the snapshot, or begin after it.
                 effects.disk.write(Op::Restart(snapshot.clone()));
-                self.acceptor.leave_history(snapshot.index, shown, effects);
+                self.acceptor.abandon_history(snapshot.index, leader_ballot, effects);
                 self.acceptor.accept_nothing(snapshot.index, effects);
                 self.skip_to(*snapshot, effects);
             }
-            None if common < self.chain.decided() => self.take_back(common, shown, effects),
+            None if common < self.prefix.decided() => self.roll_back(common, leader_ballot, effects),
             None => {}
         }
-        self.learn(entries, shown, effects);
-        effects.disk.write_decided(self.chain.decided(), true);
-        effects.review(Review::Histories);
+        self.learn(entries, leader_ballot, effects);
+        effects.disk.write_decided(self.prefix.decided(), true);
+        effects.review(Review::Preference);
     }
 
     /// Returns to the accepted log, of which another history has `decided` entries by now. This log had set it aside to
     /// learn entries that were decided in its own history, and gives these up. Returns false, and changes nothing, if the
-    /// accepted log was not set aside, or memory no longer has the place where the two part.
-    pub(super) fn return_to_accepted(&mut self, decided: u64, effects: &mut Effects<P>) -> bool {
-        let fork = self.acceptor.fork();
-        if self.acceptor.is_aligned() || fork < self.chain.base() || decided <= fork {
+    /// accepted log was not set aside, or memory no longer has the index where the two part.
+    pub(crate) fn return_to_accepted(&mut self, decided: u64, effects: &mut Effects<P>) -> bool {
+        let fork = self.acceptor.tail_start();
+        if self.acceptor.is_aligned() || fork < self.prefix.base() || decided <= fork {
             return false;
         }
         self.mark_decided(effects);
-        emit_undecided(fork, &self.chain.cut(fork), effects);
+        emit_undecided(fork, &self.prefix.cut(fork), effects);
         self.acceptor.bring_back(effects);
         self.snapshots.replace(None);
         self.decide_to(decided.min(self.len()), effects);
-        effects.review(Review::Histories);
+        effects.review(Review::Preference);
         true
     }
 
     /// Brings the decided length on disk up to date before a cut, since a store saves only what it knows was decided.
     fn mark_decided(&self, effects: &mut Effects<P>) {
-        effects.disk.write(Op::Decided(self.chain.decided()));
+        effects.disk.write(Op::Decided(self.prefix.decided()));
     }
 
     /// Gives up the entries decided here after `common`.
-    fn take_back(&mut self, common: u64, shown: Option<Ballot<P>>, effects: &mut Effects<P>) {
-        if common < self.chain.base() {
+    fn roll_back(&mut self, common: u64, leader_ballot: Option<Ballot<P>>, effects: &mut Effects<P>) {
+        if common < self.prefix.base() {
             // Memory no longer has the common part, so the log begins anew with the other's first entry.
-            self.begin_anew(None, effects);
+            self.reset_prefix(None, effects);
         }
-        let dropped = self.chain.cut(common);
+        let dropped = self.prefix.cut(common);
         emit_undecided(common, &dropped, effects);
-        self.acceptor.leave_history(self.chain.decided(), shown, effects);
+        self.acceptor.abandon_history(self.prefix.decided(), leader_ballot, effects);
         self.snapshots.replace(None);
     }
 
-    fn begin_anew(&mut self, snapshot: Option<&Snapshot<P>>, effects: &mut Effects<P>) {
-        self.leaps += 1;
-        let base = self.chain.base();
-        // The snapshot covers the entries that both histories have in common, and they keep their places.
-        let common = snapshot.map_or(0, |there| self.chain.lineage().shared(&there.lineage).min(there.index));
-        let dropped = self.chain.cut(base).split_off(common.saturating_sub(base));
+    fn reset_prefix(&mut self, snapshot: Option<&Snapshot<P>>, effects: &mut Effects<P>) {
+        self.installs += 1;
+        let base = self.prefix.base();
+        // The snapshot covers the entries that both histories have in common, and they keep their indexes.
+        let common = snapshot.map_or(0, |there| self.prefix.lineage().shared(&there.lineage).min(there.index));
+        let dropped = self.prefix.cut(base).split_off(common.saturating_sub(base));
         emit_undecided(base.max(common), &dropped, effects);
-        self.chain = snapshot.map_or_else(Chain::new, Chain::from_snapshot);
+        self.prefix = snapshot.map_or_else(Prefix::new, Prefix::from_snapshot);
     }
 
-    /// Goes on from a snapshot that continues the decided entries. `shown` is the ballot of the elected leader.
+    /// Goes on from a snapshot that continues the decided entries. `leader_ballot` is the ballot of the elected leader.
     ///
     /// If the accepted log leads through the snapshot, its entries are decided and stay on disk: this peer may be one of
     /// the majority that has them. Otherwise the log jumps.
-    pub(super) fn install(&mut self, snapshot: Snapshot<P>, shown: Option<Ballot<P>>, effects: &mut Effects<P>) {
-        if self.acceptor.leads_to(&snapshot, self.chain.hash()) {
+    pub(crate) fn install(
+        &mut self,
+        snapshot: Snapshot<P>,
+        leader_ballot: Option<Ballot<P>>,
+        effects: &mut Effects<P>,
+    ) {
+        if self.acceptor.leads_to(&snapshot, self.prefix.hash()) {
             return self.decide_to(snapshot.index, effects);
         }
-        if self.accepted_regime().is_some_and(|accepted| Some(accepted) != snapshot.lineage.regime()) {
-            self.acceptor.leave_history(self.chain.decided(), shown, effects);
+        if self.accepted_history().is_some_and(|accepted| Some(accepted) != snapshot.lineage.regime()) {
+            self.acceptor.abandon_history(self.prefix.decided(), leader_ballot, effects);
         }
-        self.leaps += 1;
-        self.chain = Chain::from_snapshot(&snapshot);
+        self.installs += 1;
+        self.prefix = Prefix::from_snapshot(&snapshot);
         self.acceptor.jump(&snapshot, effects);
         self.skip_to(snapshot, effects);
     }
 
     fn skip_to(&mut self, snapshot: Snapshot<P>, effects: &mut Effects<P>) {
-        effects.review(Review::Histories);
+        effects.review(Review::Preference);
         if let Some(index) = Index::new(snapshot.index) {
             effects.emit(LogEvent::Skipped { index, state: snapshot.state.clone() });
         }
@@ -475,35 +494,35 @@ impl<P: Peer> Replica<P> {
 
     /// Takes a snapshot if one is due, and drops the entries from memory that a snapshot covers, except the latest
     /// ones. `prepares` is true if this peer has promised its accepted log to itself, and needs it.
-    pub(super) fn review_snapshot(&mut self, config: &LogConfig, prepares: bool, effects: &mut Effects<P>) {
+    pub(crate) fn review_snapshot(&mut self, config: &LogConfig, prepares: bool, effects: &mut Effects<P>) {
         // The next snapshot begins as soon as this one is on disk.
-        let old = self.chain.decided().saturating_sub(config.keep_entries as u64);
+        let old = self.prefix.decided().saturating_sub(config.keep_entries as u64);
         let covered = self.snapshots.covers().min(old.max(self.snapshots.expired));
-        self.snapshots.review(&self.chain, config, effects);
+        self.snapshots.review(&self.prefix, config, effects);
         let has_aside = !self.acceptor.is_aligned() && !self.acceptor.tail().is_empty();
         let is_outdated =
-            has_aside && !prepares && self.accepted_regime() == self.chain.regime() && self.acceptor.len() <= covered;
-        // The places of all entries that were set aside were decided long ago, and no leader may ever sync this peer if
+            has_aside && !prepares && self.accepted_history() == self.prefix.regime() && self.acceptor.len() <= covered;
+        // The indexes of all entries that were set aside were decided long ago, and no leader may ever sync this peer if
         // it has no vote. But it keeps them if its promise would not count without their ballot.
-        if is_outdated && self.acceptor.left() < self.acceptor.accepted() {
-            self.acceptor.accept_nothing(self.chain.decided(), effects);
+        if is_outdated && self.acceptor.abandoned() < self.acceptor.accepted() {
+            self.acceptor.accept_nothing(self.prefix.decided(), effects);
         }
-        // While the acceptor has undecided entries, the chain must reach back to their fork.
-        let needed = if is_outdated || self.acceptor.tail().is_empty() { u64::MAX } else { self.acceptor.fork() };
-        self.chain.trim(covered.min(needed));
+        // While the acceptor has undecided entries, the prefix must reach back to their fork.
+        let needed = if is_outdated || self.acceptor.tail().is_empty() { u64::MAX } else { self.acceptor.tail_start() };
+        self.prefix.trim(covered.min(needed));
     }
 
     /// Completes a snapshot with the application's state.
-    pub(super) fn keep_state(&mut self, index: Index, state: Bytes, effects: &mut Effects<P>) -> bool {
+    pub(crate) fn keep_state(&mut self, index: Index, state: Bytes, effects: &mut Effects<P>) -> bool {
         self.snapshots.keep_state(index, state, effects)
     }
 
-    pub(super) fn snapshots_mut(&mut self) -> &mut Snapshots<P> {
+    pub(crate) fn snapshots_mut(&mut self) -> &mut Snapshots<P> {
         &mut self.snapshots
     }
 
     /// Notes that the snapshot at `index` is on disk.
-    pub(super) fn snapshot_written(&mut self, index: u64) {
+    pub(crate) fn snapshot_written(&mut self, index: u64) {
         self.snapshots.written(index);
     }
 }

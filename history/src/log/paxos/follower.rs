@@ -3,49 +3,49 @@
 use std::cmp::Ordering;
 use std::time::Instant;
 
-use super::clock::Clock;
-use super::effects::{AfterSync, Effects};
-use super::entries::Entries;
-use super::entry::{Peer, RunningHash};
-use super::message::{Beat, LogMessage, Prepare, SyncPiece};
-use super::output::{Alarm, LogEvent};
-use super::replica::Replica;
+use crate::log::clock::Clock;
+use crate::log::effects::{AfterSync, Effects};
+use crate::log::entries::Entries;
+use crate::log::entry::{Peer, RunningHash};
+use crate::log::message::{Beat, LogMessage, Prepare, SyncPiece};
+use crate::log::output::{Alarm, LogEvent};
+use crate::log::replica::Replica;
 use crate::{Ballot, Regime};
 
 /// This peer as the follower of one leader, while it answers a message.
-pub(super) struct Follower<'a, P> {
-    pub(super) leader: P,
-    pub(super) clock: Clock,
+pub(crate) struct Follower<'a, P> {
+    pub(crate) leader: P,
+    pub(crate) clock: Clock,
     /// The earliest time to ask a leader for a sync again.
-    pub(super) asks_at: &'a mut Option<Instant>,
-    pub(super) replica: &'a mut Replica<P>,
-    pub(super) effects: &'a mut Effects<P>,
+    pub(crate) asks_at: &'a mut Option<Instant>,
+    pub(crate) replica: &'a mut Replica<P>,
+    pub(crate) effects: &'a mut Effects<P>,
 }
 
 impl<P: Peer> Follower<'_, P> {
     /// Answers a `Prepare` with a promise, or refuses it.
-    pub(super) fn on_prepare(&mut self, theirs: Prepare<P>) {
+    pub(crate) fn on_prepare(&mut self, theirs: Prepare<P>) {
         let Prepare { ballot, chain, regime, config_index, .. } = theirs;
         let known_there = |mine: Option<Regime<P>>| mine.is_some() && (mine == chain || mine == regime);
-        let could_learn = known_there(self.replica.regime());
-        let is_kin = could_learn || known_there(self.replica.accepted_regime());
+        let could_learn = known_there(self.replica.decided_history());
+        let is_kin = could_learn || known_there(self.replica.accepted_history());
         let accepted = self.replica.acceptor().accepted();
         match Some(ballot).cmp(&self.replica.acceptor().promised()) {
             Ordering::Less => return self.refuse(),
             Ordering::Equal if accepted == Some(ballot) => return,
-            _ if could_learn && config_index < self.replica.chain().config_index() => return self.send_stale(),
+            _ if could_learn && config_index < self.replica.prefix().config_index() => return self.send_stale(),
             Ordering::Equal => {}
             Ordering::Greater => self.replica.promise(ballot, self.effects),
         }
         // The leader's accepted log can only be compared with this one if both are of one history.
-        let has = match regime == self.replica.accepted_regime() {
+        let has = match regime == self.replica.accepted_history() {
             true => (theirs.accepted, theirs.len),
             false => (None, theirs.decided),
         };
         let is_ahead = is_kin && (accepted, self.replica.len()) > has;
         // The leader does not need the entries that it knows to be decided, as far as this log is known to have the
         // same.
-        let known = theirs.decided.min(self.replica.acceptor().fork());
+        let known = theirs.decided.min(self.replica.acceptor().tail_start());
         let after = match is_ahead {
             false => self.replica.len(),
             true if accepted == has.0 => has.1.max(known),
@@ -55,7 +55,7 @@ impl<P: Peer> Follower<'_, P> {
     }
 
     /// Sends the next piece of the accepted log.
-    pub(super) fn on_more(&mut self, ballot: Ballot<P>, after: u64) {
+    pub(crate) fn on_more(&mut self, ballot: Ballot<P>, after: u64) {
         let acceptor = self.replica.acceptor();
         if acceptor.promised() == Some(ballot) && acceptor.accepted() != Some(ballot) {
             self.send_promise(ballot, after, false);
@@ -65,7 +65,7 @@ impl<P: Peer> Follower<'_, P> {
     /// Sends a promise with the entries after `after`. It withholds them if they are of another history.
     fn send_promise(&mut self, ballot: Ballot<P>, after: u64, withheld: bool) {
         // Entries that were set aside are in memory, even if the chain begins after them.
-        let in_memory = self.replica.chain().base().min(self.replica.acceptor().fork());
+        let in_memory = self.replica.prefix().base().min(self.replica.acceptor().tail_start());
         if after < in_memory && after < self.replica.len() {
             return self.send_stale();
         }
@@ -74,14 +74,14 @@ impl<P: Peer> Follower<'_, P> {
     }
 
     fn send_stale(&mut self) {
-        if let Some(chain) = self.replica.regime() {
+        if let Some(chain) = self.replica.decided_history() {
             self.effects.send(self.leader, LogMessage::Stale { chain, decided: self.replica.decided() });
         }
     }
 
     /// Takes over the leader's log, once all pieces of it are here. Returns false if that would change entries decided
     /// here. Another leader has superseded this one then, and it lacks newer decisions.
-    pub(super) fn on_sync(&mut self, sync: SyncPiece<P>) -> bool {
+    pub(crate) fn on_sync(&mut self, sync: SyncPiece<P>) -> bool {
         let SyncPiece { ballot, start, hash, .. } = sync;
         if Some(ballot) < self.replica.acceptor().promised() {
             self.refuse();
@@ -105,27 +105,27 @@ impl<P: Peer> Follower<'_, P> {
 
     /// Returns true if the log up to `sync.start` is the same as the leader's.
     fn agrees_with(&self, sync: &SyncPiece<P>) -> bool {
-        let (chain, acceptor) = (self.replica.chain(), self.replica.acceptor());
+        let (prefix, acceptor) = (self.replica.prefix(), self.replica.acceptor());
         let is_accepted = acceptor.is_aligned() && sync.start <= acceptor.len() && acceptor.accepted() == sync.prior;
-        if sync.start > chain.decided() {
+        if sync.start > prefix.decided() {
             return is_accepted && sync.prior.is_some();
         }
-        match (chain.hash_at(sync.start), sync.hash) {
+        match (prefix.hash_at(sync.start), sync.hash) {
             (Some(mine), Some(theirs)) => mine == theirs,
-            // The place is not decided at the leader. The two logs agree if both were accepted under the same ballot.
+            // The index is not decided at the leader. The two logs agree if both were accepted under the same ballot.
             // They may differ if this peer learnt its decided entries instead.
             (_, None) => is_accepted,
-            // The place is before those in memory. `beyond_memory` compares the logs once all entries are there.
-            (None, Some(_)) => sync.start < chain.base() && chain.regime() == sync.regime,
+            // The index is before those in memory. `beyond_memory` compares the logs once all entries are there.
+            (None, Some(_)) => sync.start < prefix.base() && prefix.regime() == sync.regime,
         }
     }
 
     /// Asks for a sync from the decided entries on, if the leader's began after them. Otherwise the two logs diverge.
     fn disagree_with(&mut self, sync: &SyncPiece<P>) {
-        let chain = self.replica.chain();
-        if sync.start > chain.decided() || sync.hash.is_none() {
+        let prefix = self.replica.prefix();
+        if sync.start > prefix.decided() || sync.hash.is_none() {
             self.ask(sync.ballot, None);
-        } else if chain.regime() == sync.regime && chain.hash_at(sync.start).is_some() {
+        } else if prefix.regime() == sync.regime && prefix.hash_at(sync.start).is_some() {
             // A leader of another history is no alarm. This peer gives up its own only when that leader is sure.
             self.effects.emit(LogEvent::Alarm(Alarm::Diverged { peer: self.leader, index: sync.start }));
         }
@@ -138,18 +138,18 @@ impl<P: Peer> Follower<'_, P> {
         hash: Option<RunningHash>,
         mut entries: Entries<P>,
     ) -> Option<(u64, Entries<P>)> {
-        let base = self.replica.chain().base();
+        let base = self.replica.prefix().base();
         if base <= start {
             return Some((start, entries));
         }
         let skipped = Some(base - start).filter(|skipped| *skipped <= entries.len())?;
         let hash = entries.hash_after(hash?, 0..skipped);
-        (self.replica.chain().hash_at(base) == Some(hash)).then(|| (base, entries.split_off(skipped)))
+        (self.replica.prefix().hash_at(base) == Some(hash)).then(|| (base, entries.split_off(skipped)))
     }
 
     /// Appends new entries of the leader, and decides those that have a quorum. Without entries, asks for them: see
     /// [`CompactAccept`](crate::CompactAccept).
-    pub(super) fn on_accept(&mut self, ballot: Ballot<P>, prev_len: u64, entries: Entries<P>, decided: u64) {
+    pub(crate) fn on_accept(&mut self, ballot: Ballot<P>, prev_len: u64, entries: Entries<P>, decided: u64) {
         let acceptor = self.replica.acceptor();
         if Some(ballot) < acceptor.promised() {
             return self.refuse();
@@ -167,7 +167,7 @@ impl<P: Peer> Follower<'_, P> {
 
     /// Compares the log with the state that the leader shows. Returns false if this peer knows a greater ballot: the
     /// greatest that it has seen if the election names the leader, and otherwise its promise.
-    pub(super) fn on_beat(&mut self, beat: &Beat<P>, is_elected: bool) -> bool {
+    pub(crate) fn on_beat(&mut self, beat: &Beat<P>, is_elected: bool) -> bool {
         let acceptor = self.replica.acceptor();
         if Some(beat.ballot) < acceptor.promised().max(acceptor.seen().filter(|_| is_elected)) {
             self.refuse();
@@ -208,7 +208,7 @@ impl<P: Peer> Follower<'_, P> {
     }
 
     fn ask(&mut self, ballot: Ballot<P>, accepted: Option<Ballot<P>>) {
-        let (len, decided, hash) = (self.replica.len(), self.replica.decided(), self.replica.chain().hash());
+        let (len, decided, hash) = (self.replica.len(), self.replica.decided(), self.replica.prefix().hash());
         self.effects.send(self.leader, LogMessage::Ask { ballot, accepted, len, decided, hash });
     }
 

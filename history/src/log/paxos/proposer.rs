@@ -2,24 +2,24 @@
 
 use std::time::Instant;
 
-use super::clock::Clock;
-use super::effects::{AfterSync, Effects, Review};
-use super::entries::Entries;
-use super::entry::{Config, Entry, Peer};
-use super::floor;
-use super::leader::{Leading, Reported};
-use super::limits::{MAX_SYNC_BYTES, MAX_UNDECIDED_BYTES, MAX_VOTERS, TAKEOVER_TIMEOUT};
-use super::message::Promise;
-use super::output::{Alarm, LogEvent};
-use super::peers::Peers;
-use super::piece::Piece;
-use super::promises::{Established, Preparing};
-use super::replica::Replica;
+use crate::log::clock::Clock;
+use crate::log::effects::{AfterSync, Effects, Review};
+use crate::log::entries::Entries;
+use crate::log::entry::{Config, Entry, Peer};
+use crate::log::limits::{MAX_SYNC_BYTES, MAX_UNDECIDED_BYTES, MAX_VOTERS, TAKEOVER_TIMEOUT};
+use crate::log::message::Promise;
+use crate::log::output::{Alarm, LogEvent};
+use crate::log::paxos::leader::{Leading, Reported};
+use crate::log::paxos::prepare::{Established, Preparing};
+use crate::log::peers::Peers;
+use crate::log::piece::Piece;
+use crate::log::reconfiguration::fixed;
+use crate::log::replica::Replica;
 use crate::{Applied, Ballot, Regime};
 
 /// The lead of this peer, or its way there.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Lead<P> {
+pub(crate) struct Lead<P> {
     role: Role<P>,
     /// The time since which the election has named this peer.
     elected_at: Option<Instant>,
@@ -28,7 +28,7 @@ pub(super) struct Lead<P> {
     /// The time to prepare again after a refusal.
     retry_at: Option<Instant>,
     /// True while only a takeover may raise a ballot.
-    pub(super) is_held_back: bool,
+    pub(crate) is_held_back: bool,
     /// The exactly-once table after the whole log, decided or not. Only a leader keeps it up to date.
     proposed: Option<Applied>,
 }
@@ -42,16 +42,16 @@ enum Role<P> {
 }
 
 /// This peer as a leader, or on its way there, while it handles an input.
-pub(super) struct Proposer<'a, P> {
-    pub(super) lead: &'a mut Lead<P>,
-    pub(super) clock: Clock,
-    pub(super) peers: &'a Peers<P>,
-    pub(super) replica: &'a mut Replica<P>,
-    pub(super) effects: &'a mut Effects<P>,
+pub(crate) struct Proposer<'a, P> {
+    pub(crate) lead: &'a mut Lead<P>,
+    pub(crate) clock: Clock,
+    pub(crate) peers: &'a Peers<P>,
+    pub(crate) replica: &'a mut Replica<P>,
+    pub(crate) effects: &'a mut Effects<P>,
 }
 
 impl<P: Peer> Lead<P> {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             role: Role::Following,
             elected_at: None,
@@ -63,7 +63,7 @@ impl<P: Peer> Lead<P> {
     }
 
     /// Handles the result of an election. `is_elected` is true if it names this peer.
-    pub(super) fn elect(&mut self, is_elected: bool, now: Instant) {
+    pub(crate) fn elect(&mut self, is_elected: bool, now: Instant) {
         (self.is_stopped, self.retry_at) = (false, None);
         if is_elected {
             self.elected_at.get_or_insert(now);
@@ -74,37 +74,37 @@ impl<P: Peer> Lead<P> {
     }
 
     /// Ends the lead, or the attempt.
-    pub(super) fn end(&mut self) {
+    pub(crate) fn end(&mut self) {
         self.role = Role::Following;
     }
 
-    pub(super) fn elected_at(&self) -> Option<Instant> {
+    pub(crate) fn elected_at(&self) -> Option<Instant> {
         self.elected_at
     }
 
-    pub(super) fn leading(&self) -> Option<&Leading<P>> {
+    pub(crate) fn leading(&self) -> Option<&Leading<P>> {
         if let Role::Leading(leading) = &self.role { Some(leading) } else { None }
     }
 
-    pub(super) fn leading_mut(&mut self) -> Option<&mut Leading<P>> {
+    pub(crate) fn leading_mut(&mut self) -> Option<&mut Leading<P>> {
         if let Role::Leading(leading) = &mut self.role { Some(leading) } else { None }
     }
 
-    pub(super) fn preparing(&self) -> Option<&Preparing<P>> {
+    pub(crate) fn preparing(&self) -> Option<&Preparing<P>> {
         if let Role::Preparing(preparing) = &self.role { Some(preparing) } else { None }
     }
 
-    pub(super) fn preparing_mut(&mut self) -> Option<&mut Preparing<P>> {
+    pub(crate) fn preparing_mut(&mut self) -> Option<&mut Preparing<P>> {
         if let Role::Preparing(preparing) = &mut self.role { Some(preparing) } else { None }
     }
 
     /// Returns the exactly-once table after all proposed entries, if this peer has led.
-    pub(super) fn proposed(&self) -> Option<&Applied> {
+    pub(crate) fn proposed(&self) -> Option<&Applied> {
         self.proposed.as_ref()
     }
 
     /// Returns the time at which a leader next has something to do.
-    pub(super) fn deadline(&self) -> Option<Instant> {
+    pub(crate) fn deadline(&self) -> Option<Instant> {
         match &self.role {
             Role::Following => {
                 self.retry_at.filter(|_| self.elected_at.is_some() && !self.is_stopped && !self.is_held_back)
@@ -115,7 +115,7 @@ impl<P: Peer> Lead<P> {
     }
 
     /// Returns true if this peer leads, and its log has room for another entry.
-    pub(super) fn has_room(&self, replica: &Replica<P>) -> bool {
+    pub(crate) fn has_room(&self, replica: &Replica<P>) -> bool {
         self.leading().is_some() && replica.acceptor().tail().weight() < MAX_UNDECIDED_BYTES
     }
 }
@@ -124,7 +124,7 @@ impl<P: Peer> Proposer<'_, P> {
     /// Ends the lead if this peer has promised another ballot. Does the same if it has seen a greater one than its own,
     /// and soon prepares again with one that is greater still. Its ballot is a fencing token for the outside world, and
     /// must not be below any that a member here has seen.
-    pub(super) fn outbid(&mut self) {
+    pub(crate) fn outbid(&mut self) {
         let own = match &self.lead.role {
             Role::Following => return,
             Role::Preparing(preparing) => preparing.ballot(),
@@ -141,7 +141,7 @@ impl<P: Peer> Proposer<'_, P> {
 
     /// Does the work that is due on the way to the lead. Returns decided entries to fetch: see
     /// [`establish`](Self::establish).
-    pub(super) fn go_on(&mut self) -> Option<(P, Regime<P>)> {
+    pub(crate) fn advance(&mut self) -> Option<(P, Regime<P>)> {
         let is_due = |at: Instant| at <= self.clock.now;
         match &mut self.lead.role {
             Role::Following if self.lead.elected_at.is_some() && !self.lead.is_stopped => {
@@ -168,13 +168,13 @@ impl<P: Peer> Proposer<'_, P> {
     /// Takes a ballot above every one seen, and asks all voters of every live configuration once that is on disk. A
     /// leader that forgot its ballot in a crash would take the same one again. Promises for its first use would then
     /// count for the second.
-    pub(super) fn prepare(&mut self, takes_over: bool) {
+    pub(crate) fn prepare(&mut self, takes_over: bool) {
         self.lead.retry_at = None;
         let Some(history) = self.replica.history() else {
             return;
         };
         let (me, now, acceptor) = (self.peers.me(), self.clock.now, self.replica.acceptor());
-        let seen = acceptor.promised().max(acceptor.seen()).max(self.peers.standings().seen());
+        let seen = acceptor.promised().max(acceptor.seen()).max(self.peers.statuses().seen());
         let highest = seen.map_or(history, |seen| seen.regime.max(history));
         let regime = if takes_over { highest.taken_over(me) } else { highest };
         let ballot = Ballot::above(seen, regime, me);
@@ -185,7 +185,7 @@ impl<P: Peer> Proposer<'_, P> {
     }
 
     /// Asks the voters, now that the own promise is on disk.
-    pub(super) fn on_own_promise(&mut self, ballot: Ballot<P>) -> Option<(P, Regime<P>)> {
+    pub(crate) fn on_own_promise(&mut self, ballot: Ballot<P>) -> Option<(P, Regime<P>)> {
         let Role::Preparing(preparing) = &mut self.lead.role else {
             return None;
         };
@@ -198,7 +198,7 @@ impl<P: Peer> Proposer<'_, P> {
     }
 
     /// Takes a promise, and establishes a log if that was the last one missing.
-    pub(super) fn on_promise(&mut self, from: P, theirs: Promise<P>) -> Option<(P, Regime<P>)> {
+    pub(crate) fn on_promise(&mut self, from: P, theirs: Promise<P>) -> Option<(P, Regime<P>)> {
         let Role::Preparing(preparing) = &mut self.lead.role else {
             return None;
         };
@@ -216,7 +216,7 @@ impl<P: Peer> Proposer<'_, P> {
 
     /// Establishes a log if there are enough promises for one. Returns a peer that knows decided entries which this one
     /// lacks, and their history: they come first.
-    pub(super) fn establish(&mut self) -> Option<(P, Regime<P>)> {
+    pub(crate) fn establish(&mut self) -> Option<(P, Regime<P>)> {
         let Role::Preparing(preparing) = &mut self.lead.role else {
             return None;
         };
@@ -245,7 +245,7 @@ impl<P: Peer> Proposer<'_, P> {
         let (start, entries, prior) = match mine {
             true if is_aligned => (start, entries, prior),
             // A log that begins before the entries in memory is only established if it has nothing to add to them.
-            false if start < self.replica.chain().base() => (decided, Entries::default(), (None, 0)),
+            false if start < self.replica.prefix().base() => (decided, Entries::default(), (None, 0)),
             false if is_aligned && start + entries.len() >= decided => (start, entries, prior),
             // The log accepted here differs from the decided one. Others may have accepted the same under one ballot, so
             // that ballot says nothing about the log to go on with.
@@ -259,7 +259,7 @@ impl<P: Peer> Proposer<'_, P> {
         // decided nothing yet. That would take a quorum of them, and the greatest log would then have this
         // configuration too. They may also lack entries that a promiser has only in a snapshot. Nothing after those was
         // decided either, or a promiser would have it under a greater ballot, or know it to be decided.
-        let is_explained = self.replica.chain().config_index() == decided || preparing.lacks_a_ballot();
+        let is_explained = self.replica.prefix().config_index() == decided || preparing.lacks_a_ballot();
         let may_cut = takes_over || !is_superseded && is_explained;
         if !(is_whole || may_cut && self.replica.adopt(ballot, decided, Entries::default(), self.effects)) {
             return self.give_up(ballot, is_superseded);
@@ -274,7 +274,7 @@ impl<P: Peer> Proposer<'_, P> {
         let prior = if is_whole && !takes_over { prior } else { (None, 0) };
         let mut leading = Leading::new(ballot, prior, self.replica.decided(), self.clock.now);
         for (peer, Promise { accepted, len, decided, .. }) in promises.into_iter().filter(|(peer, _)| *peer != me) {
-            let hash = self.replica.chain().hash_at(decided);
+            let hash = self.replica.prefix().hash_at(decided);
             leading.sync(peer, Reported { accepted, len, decided, hash }, MAX_SYNC_BYTES, self.replica, self.effects);
         }
         self.lead.role = Role::Leading(leading);
@@ -307,8 +307,8 @@ impl<P: Peer> Proposer<'_, P> {
             ranked.push(me);
         }
         if let Some(founders) = &self.peers.founders {
-            let config = self.replica.chain().config().map_or(founders, |(_, config)| config);
-            ranked = floor::after_takeover(config, voters, self.peers);
+            let config = self.replica.prefix().config().map_or(founders, |(_, config)| config);
+            ranked = fixed::after_takeover(config, voters, self.peers);
         }
         if let Some(config) = Config::of(&ranked) {
             self.replica.take_over(config, ballot, self.effects);
@@ -317,7 +317,7 @@ impl<P: Peer> Proposer<'_, P> {
 
     /// Appends the next entries to the log. Returns false, and changes nothing, if this peer does not lead or the log
     /// has no room. It does the same if the exactly-once table would not apply all of them next.
-    pub(super) fn propose(&mut self, piece: Piece<P>) -> bool {
+    pub(crate) fn propose(&mut self, piece: Piece<P>) -> bool {
         let index = self.replica.len() + 1;
         let has_room = self.lead.has_room(self.replica);
         let Some(table) = self.lead.proposed.as_mut().filter(|_| has_room) else {
@@ -334,7 +334,7 @@ impl<P: Peer> Proposer<'_, P> {
     }
 
     /// Appends entries to the log if this peer leads, even if the log has no room. Returns true if it did.
-    pub(super) fn append(&mut self, piece: Piece<P>) -> bool {
+    pub(crate) fn append(&mut self, piece: Piece<P>) -> bool {
         let Some(ballot) = self.lead.leading().map(Leading::ballot) else {
             return false;
         };
@@ -345,7 +345,7 @@ impl<P: Peer> Proposer<'_, P> {
     }
 
     /// Sends a follower the entries that its log lacks.
-    pub(super) fn on_ask(&mut self, from: P, ballot: Ballot<P>, theirs: Reported<P>) {
+    pub(crate) fn on_ask(&mut self, from: P, ballot: Ballot<P>, theirs: Reported<P>) {
         if let Some(leading) = self.lead.leading_mut()
             && leading.ballot() == ballot
             && leading.targets(self.replica, self.peers).contains(&from)
@@ -355,7 +355,7 @@ impl<P: Peer> Proposer<'_, P> {
     }
 
     /// Counts an acknowledgement.
-    pub(super) fn on_accepted(&mut self, from: P, ballot: Ballot<P>, len: u64) {
+    pub(crate) fn on_accepted(&mut self, from: P, ballot: Ballot<P>, len: u64) {
         if let Some(leading) = self.lead.leading_mut()
             && leading.ballot() == ballot
             && len <= self.replica.len()

@@ -1,14 +1,14 @@
 //! The change of a voter's id.
 
-use super::durable::{Durable, Op};
-use super::effects::Effects;
-use super::entries::Entries;
-use super::entry::{Config, Entry, Peer};
-use super::piece::Piece;
-use super::promises::is_left_behind;
-use super::quorum::Weight;
-use super::replica::Replica;
 use crate::Ballot;
+use crate::log::durable::{Durable, Op};
+use crate::log::effects::Effects;
+use crate::log::entries::Entries;
+use crate::log::entry::{Config, Entry, Peer};
+use crate::log::paxos::prepare::is_left_behind;
+use crate::log::piece::Piece;
+use crate::log::quorum::QuorumRule;
+use crate::log::replica::Replica;
 
 /// Returns the changes by which a member with the id `from` hands its vote over to its new id `to`.
 ///
@@ -19,10 +19,10 @@ pub fn hand_over<P: Peer>(durable: &Durable<P>, from: P, to: P) -> Vec<Op<P>> {
     let replica = Replica::new(from, durable.clone(), &mut Effects::new());
     let (acceptor, len) = (replica.acceptor(), replica.len());
     let live = replica.live_in(len, &Entries::default());
-    let carries = |config: &Config<P>| config.carries(Weight::TieBroken, |voter| voter == from);
+    let is_quorum = |config: &Config<P>| config.is_quorum(QuorumRule::TieBroken, |voter| voter == from);
     // Entries that this member gave up may be decided, and then only others know them.
-    let knows_all = acceptor.is_aligned() && (acceptor.accepted().is_some() || acceptor.left().is_none());
-    let may_lead = knows_all && !is_left_behind(&replica) && !live.is_empty() && live.iter().all(carries);
+    let knows_all = acceptor.is_aligned() && (acceptor.accepted().is_some() || acceptor.abandoned().is_none());
+    let may_lead = knows_all && !is_left_behind(&replica) && !live.is_empty() && live.iter().all(is_quorum);
     let Some(history) = replica.history().filter(|_| may_lead) else {
         return Vec::new();
     };

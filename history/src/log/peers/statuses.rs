@@ -1,4 +1,4 @@
-//! The standings of the reachable peers, and the rule by which the group prefers one of their histories.
+//! The statuses of the reachable peers, and the rule by which the group prefers one of their histories.
 //!
 //! Groups that were founded apart may meet, and so may the two sides of a takeover. One history then goes on, and the
 //! members of the others give theirs up. Every member applies the same rule to the [`Standing`]s that it got:
@@ -15,17 +15,17 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::time::{Duration, Instant};
 
-use super::entry::{Config, Peer};
-use super::message::Standing;
-use super::quorum::Weight;
+use crate::log::entry::{Config, Peer};
+use crate::log::message::Standing;
+use crate::log::quorum::QuorumRule;
 use crate::{Ballot, Regime};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Standings<P> {
+pub(crate) struct Statuses<P> {
     of: BTreeMap<P, Standing<P>>,
     /// The number of peers in each history.
     counts: BTreeMap<Option<Regime<P>>, usize>,
-    /// The time at which each peer last got this peer's standing as an answer.
+    /// The time at which each peer last got this peer's status as an answer.
     answered: BTreeMap<P, Instant>,
 }
 
@@ -33,33 +33,33 @@ pub(super) struct Standings<P> {
 struct Contender<'a, P> {
     regime: Regime<P>,
     members: BTreeMap<P, &'a Standing<P>>,
-    /// The standing with the most decided entries.
+    /// The status with the most decided entries.
     foremost: &'a Standing<P>,
-    /// The standing with the greatest accepted log: a leader would go on with that log.
+    /// The status with the greatest accepted log: a leader would go on with that log.
     greatest: &'a Standing<P>,
 }
 
-impl<P: Peer> Standings<P> {
-    pub(super) fn new() -> Self {
+impl<P: Peer> Statuses<P> {
+    pub(crate) fn new() -> Self {
         Self { of: BTreeMap::new(), counts: BTreeMap::new(), answered: BTreeMap::new() }
     }
 
-    /// Records the standing of a reachable peer.
-    pub(super) fn note(&mut self, peer: P, standing: Standing<P>) {
+    /// Records the status of a reachable peer.
+    pub(crate) fn note(&mut self, peer: P, status: Standing<P>) {
         self.remove(peer);
-        *self.counts.entry(standing.regime()).or_default() += 1;
-        self.of.insert(peer, standing);
+        *self.counts.entry(status.regime()).or_default() += 1;
+        self.of.insert(peer, status);
     }
 
     /// Forgets a peer that is no longer reachable.
-    pub(super) fn forget(&mut self, peer: P) {
+    pub(crate) fn forget(&mut self, peer: P) {
         self.remove(peer);
         self.answered.remove(&peer);
     }
 
-    /// Returns true if this peer should answer a peer with its standing: at most once in each `pause`. Otherwise two
+    /// Returns true if this peer should answer a peer with its status: at most once in each `pause`. Otherwise two
     /// leaders of different histories would answer each other without end.
-    pub(super) fn answers(&mut self, peer: P, now: Instant, pause: Duration) -> bool {
+    pub(crate) fn answers(&mut self, peer: P, now: Instant, pause: Duration) -> bool {
         let is_due = self.answered.get(&peer).is_none_or(|at| *at + pause <= now);
         if is_due {
             self.answered.insert(peer, now);
@@ -68,8 +68,8 @@ impl<P: Peer> Standings<P> {
     }
 
     fn remove(&mut self, peer: P) {
-        if let Some(standing) = self.of.remove(&peer)
-            && let Entry::Occupied(mut count) = self.counts.entry(standing.regime())
+        if let Some(status) = self.of.remove(&peer)
+            && let Entry::Occupied(mut count) = self.counts.entry(status.regime())
         {
             *count.get_mut() -= 1;
             if *count.get() == 0 {
@@ -78,59 +78,59 @@ impl<P: Peer> Standings<P> {
         }
     }
 
-    /// Returns the number of peers that have sent their standing.
-    pub(super) fn len(&self) -> usize {
+    /// Returns the number of peers that have sent their status.
+    pub(crate) fn len(&self) -> usize {
         self.of.len()
     }
 
-    pub(super) fn get(&self, peer: P) -> Option<&Standing<P>> {
+    pub(crate) fn get(&self, peer: P) -> Option<&Standing<P>> {
         self.of.get(&peer)
     }
 
     /// Returns the greatest ballot that any reachable peer has seen.
-    pub(super) fn seen(&self) -> Option<Ballot<P>> {
-        self.of.values().filter_map(|standing| standing.seen).max()
+    pub(crate) fn seen(&self) -> Option<Ballot<P>> {
+        self.of.values().filter_map(|status| status.seen).max()
     }
 
     /// Returns the greatest ballot under which a reachable peer has accepted entries of this history.
-    pub(super) fn greatest_accepted(&self, regime: Option<Regime<P>>) -> Option<Ballot<P>> {
-        let of_this = self.of.values().filter(|standing| standing.regime() == regime);
-        of_this.filter_map(|standing| standing.accepted).max()
+    pub(crate) fn greatest_accepted(&self, regime: Option<Regime<P>>) -> Option<Ballot<P>> {
+        let of_this = self.of.values().filter(|status| status.regime() == regime);
+        of_this.filter_map(|status| status.accepted).max()
     }
 
     /// Returns the reachable peers that have accepted entries of this history under a greater ballot than `ballot`.
-    pub(super) fn accepted_beyond(
+    pub(crate) fn accepted_beyond(
         &self,
         regime: Option<Regime<P>>,
         ballot: Option<Ballot<P>>,
     ) -> impl Iterator<Item = P> {
-        let is_beyond = move |standing: &Standing<P>| standing.regime() == regime && ballot < standing.accepted;
-        self.of.iter().filter(move |(_, standing)| is_beyond(standing)).map(|(peer, _)| *peer)
+        let is_beyond = move |status: &Standing<P>| status.regime() == regime && ballot < status.accepted;
+        self.of.iter().filter(move |(_, status)| is_beyond(status)).map(|(peer, _)| *peer)
     }
 
     /// Returns true if a peer is known to be of another history than this.
-    pub(super) fn is_elsewhere(&self, peer: P, regime: Option<Regime<P>>) -> bool {
+    pub(crate) fn is_elsewhere(&self, peer: P, regime: Option<Regime<P>>) -> bool {
         let theirs = self.of.get(&peer).and_then(Standing::regime);
         theirs.is_some() && theirs != regime
     }
 
     /// Returns true if any reachable peer is known to be of another history than this.
-    pub(super) fn any_elsewhere(&self, regime: Option<Regime<P>>) -> bool {
+    pub(crate) fn any_elsewhere(&self, regime: Option<Regime<P>>) -> bool {
         self.counts.keys().any(|of| of.is_some() && *of != regime)
     }
 
     /// Returns the configurations in force at the reachable peers.
-    pub(super) fn configs(&self) -> impl Iterator<Item = &Config<P>> {
-        self.of.values().filter_map(|standing| standing.config.as_ref())
+    pub(crate) fn configs(&self) -> impl Iterator<Item = &Config<P>> {
+        self.of.values().filter_map(|status| status.config.as_ref())
     }
 
     /// Returns the reachable peers of this history, in order.
-    pub(super) fn members(&self, regime: Regime<P>) -> impl Iterator<Item = P> {
-        self.of.iter().filter(move |(_, standing)| standing.regime() == Some(regime)).map(|(peer, _)| *peer)
+    pub(crate) fn members(&self, regime: Regime<P>) -> impl Iterator<Item = P> {
+        self.of.iter().filter(move |(_, status)| status.regime() == Some(regime)).map(|(peer, _)| *peer)
     }
 
     /// Returns the history that the group prefers, or `None` if no history has a quorum in reach.
-    pub(super) fn best(&self, me: P, mine: &Standing<P>, leader: Option<Regime<P>>) -> Option<Regime<P>> {
+    pub(crate) fn best(&self, me: P, mine: &Standing<P>, leader: Option<Regime<P>>) -> Option<Regime<P>> {
         let contenders = self.contenders(me, mine);
         let mut latest: Vec<&Contender<'_, P>> = Vec::new();
         for contender in contenders.values().filter(|contender| contender.is_eligible()) {
@@ -149,35 +149,35 @@ impl<P: Peer> Standings<P> {
     /// Returns the history to which a peer without one leaves the lead, while no history has a quorum in reach. A
     /// person may mend that history. Returns `None` if it has decided entries: the peer then learns them and goes on
     /// leading.
-    pub(super) fn largest(&self, me: P, mine: &Standing<P>) -> Option<Regime<P>> {
+    pub(crate) fn largest(&self, me: P, mine: &Standing<P>) -> Option<Regime<P>> {
         let contenders = self.contenders(me, mine);
         let largest = contenders.values().max_by_key(|contender| contender.weight(None));
         largest.filter(|contender| contender.foremost.decided == 0).map(|contender| contender.regime)
     }
 
     /// Returns true if the reachable members of this peer's history are a quorum there.
-    pub(super) fn has_quorum(&self, me: P, mine: &Standing<P>) -> bool {
+    pub(crate) fn has_quorum(&self, me: P, mine: &Standing<P>) -> bool {
         let regime = mine.regime();
         let greatest = mine.accepted.max(self.greatest_accepted(regime));
-        let standing = |voter: P| if voter == me { Some(mine) } else { self.of.get(&voter) };
+        let status = |voter: P| if voter == me { Some(mine) } else { self.of.get(&voter) };
         let counts =
-            |voter: P| standing(voter).is_some_and(|theirs| theirs.regime() == regime && theirs.counts(greatest));
-        regime.is_some() && mine.config.as_ref().is_some_and(|config| config.carries(Weight::TieBroken, counts))
+            |voter: P| status(voter).is_some_and(|theirs| theirs.regime() == regime && theirs.counts(greatest));
+        regime.is_some() && mine.config.as_ref().is_some_and(|config| config.is_quorum(QuorumRule::TieBroken, counts))
     }
 
     fn contenders<'a>(&'a self, me: P, mine: &'a Standing<P>) -> BTreeMap<Regime<P>, Contender<'a, P>> {
         let mut contenders: BTreeMap<Regime<P>, Contender<'a, P>> = BTreeMap::new();
-        for (peer, standing) in self.of.iter().map(|(peer, standing)| (*peer, standing)).chain([(me, mine)]) {
-            let Some(regime) = standing.regime() else { continue };
+        for (peer, status) in self.of.iter().map(|(peer, status)| (*peer, status)).chain([(me, mine)]) {
+            let Some(regime) = status.regime() else { continue };
             let known = contenders.entry(regime);
             let contender =
-                known.or_insert(Contender { regime, members: BTreeMap::new(), foremost: standing, greatest: standing });
-            contender.members.insert(peer, standing);
-            if contender.foremost.decided < standing.decided {
-                contender.foremost = standing;
+                known.or_insert(Contender { regime, members: BTreeMap::new(), foremost: status, greatest: status });
+            contender.members.insert(peer, status);
+            if contender.foremost.decided < status.decided {
+                contender.foremost = status;
             }
-            if contender.greatest.greatness() < standing.greatness() {
-                contender.greatest = standing;
+            if contender.greatest.greatness() < status.greatness() {
+                contender.greatest = status;
             }
         }
         contenders
@@ -188,10 +188,10 @@ impl<P: Peer> Contender<'_, P> {
     /// Returns true if the reachable members are a quorum of each configuration that would be live.
     fn is_eligible(&self) -> bool {
         let greatest = self.greatest.accepted;
-        let counts = |voter| self.members.get(&voter).is_some_and(|standing| standing.counts(greatest));
-        let carries = |config: &Config<P>| config.carries(Weight::TieBroken, counts);
+        let counts = |voter| self.members.get(&voter).is_some_and(|status| status.counts(greatest));
+        let is_quorum = |config: &Config<P>| config.is_quorum(QuorumRule::TieBroken, counts);
         let later = self.greatest.proposed.iter().filter(|(at, _)| self.foremost.decided < *at);
-        self.foremost.config.as_ref().is_some_and(carries) && later.map(|(_, config)| config).all(carries)
+        self.foremost.config.as_ref().is_some_and(is_quorum) && later.map(|(_, config)| config).all(is_quorum)
     }
 
     fn weight(&self, leader: Option<Regime<P>>) -> (usize, u64, bool, Regime<P>) {
@@ -201,15 +201,15 @@ impl<P: Peer> Contender<'_, P> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::entry::RunningHash;
-    use super::super::lineage::Lineage;
     use super::*;
+    use crate::log::entry::RunningHash;
+    use crate::log::lineage::Lineage;
 
     fn regime(number: u64, by: u8) -> Regime<u8> {
         Regime { number, by: std::cmp::Reverse(by) }
     }
 
-    /// Returns a standing in the history that `founder` began, with these voters.
+    /// Returns a status in the history that `founder` began, with these voters.
     fn founded(founder: u8, voters: &[u8], decided: u64) -> Standing<u8> {
         let lineage = Lineage::known_from(1, regime(0, founder));
         let config = Config::of(voters);
@@ -226,16 +226,16 @@ mod tests {
     }
 
     fn taken_over(founder: u8, by: u8, voters: &[u8], decided: u64) -> Standing<u8> {
-        let mut standing = founded(founder, voters, decided);
-        standing.lineage.push(5, regime(1, by));
-        standing
+        let mut status = founded(founder, voters, decided);
+        status.lineage.push(5, regime(1, by));
+        status
     }
 
     /// Returns the history that the group prefers, as peer 0 sees it.
     fn best(mine: &Standing<u8>, others: &[(u8, Standing<u8>)]) -> Option<Regime<u8>> {
-        let mut standings = Standings::new();
-        others.iter().cloned().for_each(|(peer, standing)| standings.note(peer, standing));
-        standings.best(0, mine, None)
+        let mut statuses = Statuses::new();
+        others.iter().cloned().for_each(|(peer, status)| statuses.note(peer, status));
+        statuses.best(0, mine, None)
     }
 
     #[test]

@@ -9,26 +9,26 @@ use std::time::Instant;
 
 use bytes::Bytes;
 
-use super::clock::Clock;
-use super::effects::{AfterSync, Effects};
-use super::entries::Entries;
-use super::entry::{Peer, RunningHash};
-use super::giving_way::GivingWay;
-use super::limits::MAX_STATE_BYTES;
-use super::message::{Beat, Lesson, LogMessage, Snapshot, SnapshotPiece, Standing};
-use super::output::{Alarm, LogEvent, Read};
-use super::peers::Peers;
-use super::replica::Replica;
-use super::sources::Sources;
-use crate::log::apply::{MAX_APPLIED_SESSIONS, SessionRow};
+use crate::log::catch_up::sources::Sources;
+use crate::log::clock::Clock;
+use crate::log::dedup::{MAX_APPLIED_SESSIONS, SessionRow};
+use crate::log::effects::{AfterSync, Effects};
+use crate::log::entries::Entries;
+use crate::log::entry::{Peer, RunningHash};
+use crate::log::limits::MAX_STATE_BYTES;
+use crate::log::merge::switch::HistorySwitch;
+use crate::log::message::{Beat, Lesson, LogMessage, Snapshot, SnapshotPiece, Standing};
+use crate::log::output::{Alarm, LogEvent, Read};
+use crate::log::peers::Peers;
+use crate::log::replica::Replica;
 use crate::{Applied, Regime};
 
 /// The entries under way from other peers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct CatchUp<P> {
+pub(crate) struct CatchUp<P> {
     fetching: Option<Fetching<P>>,
-    giving_way: Option<GivingWay<P>>,
-    gathering: Option<Gathering<P>>,
+    switch: Option<HistorySwitch<P>>,
+    partial: Option<PartialSnapshot<P>>,
     sources: Option<Sources<P>>,
 }
 
@@ -41,7 +41,7 @@ struct Fetching<P> {
 
 /// A snapshot that still lacks rows.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Gathering<P> {
+struct PartialSnapshot<P> {
     peer: P,
     regime: Regime<P>,
     index: u64,
@@ -51,57 +51,57 @@ struct Gathering<P> {
 }
 
 /// This peer as a learner, while it handles an input.
-pub(super) struct Learner<'a, P> {
-    pub(super) catch_up: &'a mut CatchUp<P>,
+pub(crate) struct Learner<'a, P> {
+    pub(crate) catch_up: &'a mut CatchUp<P>,
     /// True if a store keeps all entries.
-    pub(super) has_store: bool,
-    pub(super) clock: Clock,
-    pub(super) peers: &'a mut Peers<P>,
-    pub(super) replica: &'a mut Replica<P>,
-    pub(super) effects: &'a mut Effects<P>,
+    pub(crate) has_store: bool,
+    pub(crate) clock: Clock,
+    pub(crate) peers: &'a mut Peers<P>,
+    pub(crate) replica: &'a mut Replica<P>,
+    pub(crate) effects: &'a mut Effects<P>,
 }
 
 impl<P: Peer> CatchUp<P> {
-    pub(super) fn new() -> Self {
-        Self { fetching: None, giving_way: None, gathering: None, sources: None }
+    pub(crate) fn new() -> Self {
+        Self { fetching: None, switch: None, partial: None, sources: None }
     }
 
-    pub(super) fn seeks_source(&self, decided: u64, now: Instant) -> bool {
+    pub(crate) fn seeks_source(&self, decided: u64, now: Instant) -> bool {
         self.sources.as_ref().is_some_and(|sources| sources.is_under_way(decided, now))
     }
 
     /// Ends a fetch from `peer`, because it has answered or is gone. The next fetch may go to another.
-    pub(super) fn end_fetch(&mut self, peer: P) {
+    pub(crate) fn end_fetch(&mut self, peer: P) {
         self.fetching.take_if(|fetching| fetching.peer == peer);
     }
 
     /// Ends the search for a way into another history, because another leader is elected.
-    pub(super) fn stop_giving_way(&mut self) {
-        self.giving_way = None;
+    pub(crate) fn cancel_switch(&mut self) {
+        self.switch = None;
     }
 
     /// Ends that search if it began in another history than `regime`, the present one.
-    pub(super) fn review(&mut self, regime: Option<Regime<P>>) {
-        self.giving_way.take_if(|way| way.left() != regime);
+    pub(crate) fn review(&mut self, regime: Option<Regime<P>>) {
+        self.switch.take_if(|switch| switch.left() != regime);
     }
 }
 
 impl<P: Peer> Learner<'_, P> {
     /// Compares this log with that of a peer, and raises an alarm if they diverge. The shorter log fetches the rest.
-    pub(super) fn on_status(&mut self, from: P, theirs: Standing<P>, reply: bool) {
+    pub(crate) fn on_status(&mut self, from: P, theirs: Standing<P>, reply: bool) {
         let (regime, decided, hash) = (theirs.regime(), theirs.decided, theirs.hash);
         self.replica.see(theirs.seen);
         let is_reachable = self.peers.members().is_reachable(from);
-        let is_news = is_reachable && self.peers.standings().get(from).and_then(Standing::regime) != regime;
+        let is_news = is_reachable && self.peers.statuses().get(from).and_then(Standing::regime) != regime;
         if is_reachable {
             self.peers.note(from, theirs, self.effects);
         }
-        let mine = self.replica.regime();
+        let mine = self.replica.decided_history();
         let mut answers = reply && is_reachable;
         match regime {
             // Two peers that both know of no history have nothing to compare.
             None => answers |= self.replica.history().is_some(),
-            Some(regime) if mine == Some(regime) => match self.replica.chain().hash_at(decided) {
+            Some(regime) if mine == Some(regime) => match self.replica.prefix().hash_at(decided) {
                 Some(mine) if mine != hash => self.emit_diverged(from, decided),
                 _ if self.replica.decided() < decided => self.fetch(from, regime),
                 _ => answers |= self.replica.decided() > decided,
@@ -124,8 +124,8 @@ impl<P: Peer> Learner<'_, P> {
 
     /// Fetches the entries that a leader knows to be decided and this log lacks. The leader cannot sync entries that it
     /// no longer has in memory, but a store may have them.
-    pub(super) fn on_beat(&mut self, from: P, beat: &Beat<P>) {
-        let (Some(regime), mine) = (beat.regime, self.replica.regime()) else {
+    pub(crate) fn on_beat(&mut self, from: P, beat: &Beat<P>) {
+        let (Some(regime), mine) = (beat.regime, self.replica.decided_history()) else {
             return;
         };
         let is_synced = self.replica.acceptor().is_synced(beat.ballot);
@@ -133,14 +133,14 @@ impl<P: Peer> Learner<'_, P> {
         if is_elsewhere
             && is_synced
             && self.peers.leader() == Some(from)
-            && self.peers.may_give_way(regime, self.replica, self.clock.now)
+            && self.peers.may_switch(regime, self.replica, self.clock.now)
             && self.replica.return_to_accepted(beat.decided, self.effects)
         {
             self.peers.report(from, self.replica, self.effects);
         } else if is_elsewhere && !is_synced {
             self.peers.report(from, self.replica, self.effects);
             if self.peers.leader() == Some(from) {
-                self.pursue_giving_way();
+                self.pursue_switch();
             }
         } else if self.replica.decided() < beat.decided && (!is_synced || self.replica.len() < beat.decided) {
             self.fetch(from, regime);
@@ -148,7 +148,7 @@ impl<P: Peer> Learner<'_, P> {
     }
 
     /// Asks a peer for decided entries of this history, unless another fetch is under way.
-    pub(super) fn fetch(&mut self, peer: P, regime: Regime<P>) {
+    pub(crate) fn fetch(&mut self, peer: P, regime: Regime<P>) {
         if let Some(fetch) = self.begin_fetch(peer, regime) {
             self.effects.send(peer, fetch);
         }
@@ -160,22 +160,22 @@ impl<P: Peer> Learner<'_, P> {
             return None;
         }
         self.catch_up.fetching = Some(Fetching { peer, until: self.clock.now + self.clock.patience });
-        let (from, hash) = match self.way_to(regime, peer) {
-            Some(way) => way.next(self.replica.chain()),
-            None => (self.replica.decided(), self.replica.chain().hash()),
+        let (from, hash) = match self.switch_to(regime, peer) {
+            Some(switch) => switch.next(self.replica.prefix()),
+            None => (self.replica.decided(), self.replica.prefix().hash()),
         };
         Some(LogMessage::Fetch { regime, from, hash })
     }
 
     /// Answers a fetch. Entries that are no longer in memory come from the store, if there is one.
-    pub(super) fn on_fetch(&mut self, from: P, regime: Regime<P>, after: u64, hash: RunningHash) {
-        let (chain, decided) = (self.replica.chain(), self.replica.decided());
-        if chain.regime() != Some(regime) {
+    pub(crate) fn on_fetch(&mut self, from: P, regime: Regime<P>, after: u64, hash: RunningHash) {
+        let (prefix, decided) = (self.replica.prefix(), self.replica.decided());
+        if prefix.regime() != Some(regime) {
             return;
         }
-        match chain.hash_at(after.min(decided)) {
+        match prefix.hash_at(after.min(decided)) {
             Some(mine) if mine == hash && after <= decided => {
-                chain.lesson(after).into_iter().for_each(|lesson| self.teach(from, lesson));
+                prefix.batch(after).into_iter().for_each(|batch| self.send_batch(from, batch));
             }
             // The peer has another log, or a longer one. It gets a hash of this log, and searches for the common part.
             Some(mine) => {
@@ -192,54 +192,54 @@ impl<P: Peer> Learner<'_, P> {
     }
 
     /// Sends the entries that the store has read.
-    pub(super) fn on_read(&mut self, read: Read<P>, mut entries: Entries<P>) {
+    pub(crate) fn on_read(&mut self, read: Read<P>, mut entries: Entries<P>) {
         let Read { to, from, regime, decided } = read;
-        if self.replica.regime() != Some(regime) {
+        if self.replica.decided_history() != Some(regime) {
             return;
         }
         // A store that began with a snapshot has no entries before it.
-        if entries.is_empty() && from < self.replica.chain().base() {
+        if entries.is_empty() && from < self.replica.prefix().base() {
             return self.replica.snapshots().send(to, regime, self.effects);
         }
         // The store's entries after `decided` were only accepted at the time of the request. Voters may have decided
         // others since.
         entries.truncate(decided.saturating_sub(from));
-        self.teach(to, Lesson { regime, from, hash: None, entries, decided });
+        self.send_batch(to, Lesson { regime, from, hash: None, entries, decided });
     }
 
-    fn teach(&mut self, to: P, mut lesson: Lesson<P>) {
-        self.peers.pacing.fit(to, &mut lesson, self.clock.now);
-        self.effects.send(to, LogMessage::Learn(lesson));
+    fn send_batch(&mut self, to: P, mut batch: Lesson<P>) {
+        self.peers.pacing.fit(to, &mut batch, self.clock.now);
+        self.effects.send(to, LogMessage::Learn(batch));
     }
 
     /// Returns true if this log learns from `peer`: it leads, or this log asked it last.
-    fn is_taught_by(&self, peer: P) -> bool {
+    fn is_source(&self, peer: P) -> bool {
         let was_asked = self.catch_up.fetching.as_ref().is_some_and(|fetching| fetching.peer == peer);
         // A long snapshot comes in pieces, and this log may have asked another peer meanwhile.
-        let goes_on = self.catch_up.gathering.as_ref().is_some_and(|gathering| gathering.peer == peer);
-        self.peers.leader() == Some(peer) || was_asked || goes_on
+        let continues = self.catch_up.partial.as_ref().is_some_and(|partial| partial.peer == peer);
+        self.peers.leader() == Some(peer) || was_asked || continues
     }
 
     /// Takes decided entries from another peer. Returns `None` if they are of no use, and otherwise true if the
     /// accepted entries gave way to them: see [`Replica::learn`].
-    pub(super) fn on_learn(&mut self, from: P, lesson: Lesson<P>) -> Option<bool> {
-        let Lesson { regime, from: after, hash, ref entries, decided } = lesson;
-        if !self.is_taught_by(from) {
+    pub(crate) fn on_learn(&mut self, from: P, batch: Lesson<P>) -> Option<bool> {
+        let Lesson { regime, from: after, hash, ref entries, decided } = batch;
+        if !self.is_source(from) {
             return None;
         }
         if !entries.is_sound(after) {
             return None;
         }
-        // The leader's news and repeated answers come beside the lesson that is under way. Asking again would double it.
-        let goes_on = (after..after + entries.len()).contains(&self.replica.decided());
-        if goes_on || entries.is_empty() || self.replica.regime() != Some(regime) {
+        // The leader's news and repeated answers come beside the batch that is under way. Asking again would double it.
+        let continues = (after..after + entries.len()).contains(&self.replica.decided());
+        if continues || entries.is_empty() || self.replica.decided_history() != Some(regime) {
             self.catch_up.end_fetch(from);
         }
-        if self.way_to(regime, from).is_some() {
-            self.go_on_giving_way(lesson);
+        if self.switch_to(regime, from).is_some() {
+            self.continue_switch(batch);
             return None;
         }
-        let (before, is_same) = (self.replica.decided(), self.replica.regime() == Some(regime));
+        let (before, is_same) = (self.replica.decided(), self.replica.decided_history() == Some(regime));
         if !is_same && !self.peers.may_enter(regime, self.replica) {
             return None;
         }
@@ -253,16 +253,16 @@ impl<P: Peer> Learner<'_, P> {
             self.fetch(from, regime);
             return None;
         }
-        let mine = self.replica.chain().hash_at(after);
+        let mine = self.replica.prefix().hash_at(after);
         if is_same && hash.is_some() && mine.is_some() && hash != mine {
             self.emit_diverged(from, after);
             return None;
         }
-        if !is_same && !self.replica.leads_into(regime) && !self.goes_on(&lesson) {
+        if !is_same && !self.replica.leads_into(regime) && !self.continues(&batch) {
             return None;
         }
-        let (mut entries, shown) = (lesson.entries, self.peers.shown_ballot());
-        let gave_way = self.replica.learn(entries.split_off(before - after), shown, self.effects);
+        let (mut entries, leader_ballot) = (batch.entries, self.peers.leader_ballot());
+        let is_displaced = self.replica.learn(entries.split_off(before - after), leader_ballot, self.effects);
         if before < self.replica.decided()
             && self.replica.decided() < decided
             && let Some(fetch) = self.begin_fetch(from, regime)
@@ -270,15 +270,15 @@ impl<P: Peer> Learner<'_, P> {
             // A long catch-up goes at the pace of the disk, or the whole history would wait for it in memory.
             self.effects.disk.after_writes(AfterSync::Send(from, Box::new(fetch)));
         }
-        Some(gave_way)
+        Some(is_displaced)
     }
 
     /// Returns true if the other history contains all that is decided here, as the hashes show.
-    fn goes_on(&self, lesson: &Lesson<P>) -> bool {
-        let known = self.replica.decided() - lesson.from;
-        let start = lesson.hash.or((lesson.from == 0).then(RunningHash::default));
-        let there = |hash: RunningHash| lesson.entries.hash_after(hash, 0..known);
-        known <= lesson.entries.len() && start.map(there) == Some(self.replica.chain().hash())
+    fn continues(&self, batch: &Lesson<P>) -> bool {
+        let known = self.replica.decided() - batch.from;
+        let start = batch.hash.or((batch.from == 0).then(RunningHash::default));
+        let there = |hash: RunningHash| batch.entries.hash_after(hash, 0..known);
+        known <= batch.entries.len() && start.map(there) == Some(self.replica.prefix().hash())
     }
 
     /// Raises an alarm: a peer of the same history has another entry at `index`, or before.
@@ -287,46 +287,46 @@ impl<P: Peer> Learner<'_, P> {
     }
 
     /// Returns the search for a way into `regime`, if `peer` shows it.
-    fn way_to(&self, regime: Regime<P>, peer: P) -> Option<&GivingWay<P>> {
-        let way = self.catch_up.giving_way.as_ref()?;
-        (way.left() == self.replica.regime() && (way.regime(), way.peer()) == (regime, peer)).then_some(way)
+    fn switch_to(&self, regime: Regime<P>, peer: P) -> Option<&HistorySwitch<P>> {
+        let switch = self.catch_up.switch.as_ref()?;
+        (switch.left() == self.replica.decided_history() && (switch.regime(), switch.peer()) == (regime, peer))
+            .then_some(switch)
     }
 
     /// Starts or continues the change to the history of [its guide](Peers::guide), if this log may give up its own.
-    pub(super) fn pursue_giving_way(&mut self) {
-        let may_give_way =
-            |(_, regime): &(P, Regime<P>)| self.peers.may_give_way(*regime, self.replica, self.clock.now);
-        let Some((leader, regime)) = self.peers.guide(self.replica).filter(may_give_way) else {
-            return self.catch_up.stop_giving_way();
+    pub(crate) fn pursue_switch(&mut self) {
+        let may_switch = |(_, regime): &(P, Regime<P>)| self.peers.may_switch(*regime, self.replica, self.clock.now);
+        let Some((leader, regime)) = self.peers.guide(self.replica).filter(may_switch) else {
+            return self.catch_up.cancel_switch();
         };
-        if self.way_to(regime, leader).is_none() {
-            let theirs = self.peers.standings().get(leader);
+        if self.switch_to(regime, leader).is_none() {
+            let theirs = self.peers.statuses().get(leader);
             let Some(theirs) = theirs.filter(|theirs| theirs.regime() == Some(regime)) else {
                 return;
             };
-            let chain = self.replica.chain();
-            let shared = chain.lineage().shared(&theirs.lineage);
-            self.catch_up.giving_way = Some(GivingWay::new(regime, leader, shared, chain));
+            let prefix = self.replica.prefix();
+            let shared = prefix.lineage().shared(&theirs.lineage);
+            self.catch_up.switch = Some(HistorySwitch::new(regime, leader, shared, prefix));
             self.catch_up.fetching = None;
         }
         self.fetch(leader, regime);
     }
 
-    fn go_on_giving_way(&mut self, lesson: Lesson<P>) {
-        let Some(mut way) = self.catch_up.giving_way.take() else {
+    fn continue_switch(&mut self, batch: Lesson<P>) {
+        let Some(mut switch) = self.catch_up.switch.take() else {
             return;
         };
-        let regime = lesson.regime;
-        let leads_on = way.take(lesson, self.replica.chain());
-        let (peer, is_ready) = (way.peer(), way.is_ready());
+        let regime = batch.regime;
+        let leads_on = switch.take(batch, self.replica.prefix());
+        let (peer, is_ready) = (switch.peer(), switch.is_ready());
         if is_ready
             && self.peers.guide(self.replica) == Some((peer, regime))
-            && self.peers.may_give_way(regime, self.replica, self.clock.now)
+            && self.peers.may_switch(regime, self.replica, self.clock.now)
         {
-            self.replica.give_way(way.finish(), self.peers.shown_ballot(), self.effects);
+            self.replica.switch_history(switch.finish(), self.peers.leader_ballot(), self.effects);
             return self.peers.report(peer, self.replica, self.effects);
         }
-        self.catch_up.giving_way = Some(way);
+        self.catch_up.switch = Some(switch);
         if leads_on && !is_ready {
             self.fetch(peer, regime);
         }
@@ -334,7 +334,7 @@ impl<P: Peer> Learner<'_, P> {
 
     /// Takes a piece of a snapshot that is ahead of the decided entries here. The snapshot may also be of the history
     /// for which this peer gives up its own. Returns true if the log goes on from the snapshot now.
-    pub(super) fn on_snapshot(&mut self, from: P, piece: SnapshotPiece<P>) -> bool {
+    pub(crate) fn on_snapshot(&mut self, from: P, piece: SnapshotPiece<P>) -> bool {
         let SnapshotPiece { regime, index, hash, lineage, config, config_index, floor, at, rows, of, state } = piece;
         let is_sound = of <= MAX_APPLIED_SESSIONS as u64
             && config.is_sound()
@@ -342,32 +342,32 @@ impl<P: Peer> Learner<'_, P> {
             && index > 0
             && lineage.at(index).is_some()
             && state.len() <= MAX_STATE_BYTES;
-        if !is_sound || !self.is_taught_by(from) || !self.may_skip_to(from, regime, index) {
+        if !is_sound || !self.is_source(from) || !self.may_skip_to(from, regime, index) {
             return false;
         }
-        if self.has_store && at == 0 && self.way_to(regime, from).is_none() && self.asks_elsewhere(from, regime) {
+        if self.has_store && at == 0 && self.switch_to(regime, from).is_none() && self.asks_elsewhere(from, regime) {
             return false;
         }
-        let known = self.catch_up.gathering.take();
+        let known = self.catch_up.partial.take();
         let known = known.filter(|known| (known.peer, known.regime, known.index) == (from, regime, index));
-        let begun = Gathering { peer: from, regime, index, rows: Vec::new(), floor, state };
-        let mut gathering = known.unwrap_or(begun);
-        if at != gathering.rows.len() as u64 {
+        let begun = PartialSnapshot { peer: from, regime, index, rows: Vec::new(), floor, state };
+        let mut partial = known.unwrap_or(begun);
+        if at != partial.rows.len() as u64 {
             return false;
         }
-        gathering.rows.extend(rows);
-        if (gathering.rows.len() as u64) < of {
-            self.catch_up.gathering = Some(gathering);
+        partial.rows.extend(rows);
+        if (partial.rows.len() as u64) < of {
+            self.catch_up.partial = Some(partial);
             return false;
         }
-        let Gathering { rows, floor, state, .. } = gathering;
+        let PartialSnapshot { rows, floor, state, .. } = partial;
         let applied = Applied::from_rows(floor, rows);
         let snapshot = Snapshot { index, hash, lineage, config, config_index, applied, state };
-        let is_jump = self.way_to(regime, from).is_none();
+        let is_jump = self.switch_to(regime, from).is_none();
         if is_jump {
-            self.replica.install(snapshot, self.peers.shown_ballot(), self.effects);
-        } else if let Some(way) = &mut self.catch_up.giving_way {
-            way.take_start(snapshot, self.replica.chain());
+            self.replica.install(snapshot, self.peers.leader_ballot(), self.effects);
+        } else if let Some(switch) = &mut self.catch_up.switch {
+            switch.take_start(snapshot, self.replica.prefix());
         }
         self.catch_up.fetching = None;
         self.fetch(from, regime);
@@ -391,16 +391,16 @@ impl<P: Peer> Learner<'_, P> {
 
     /// Returns true if a snapshot of this history may replace the log here.
     fn may_skip_to(&self, from: P, regime: Regime<P>, index: u64) -> bool {
-        match self.replica.regime() {
+        match self.replica.decided_history() {
             None => self.peers.may_enter(regime, self.replica),
             // The accepted log may be of a takeover of this history. Only the heartbeat of a newer leader lets this
             // peer drop it.
             Some(mine) if mine == regime => {
-                let is_newer = self.peers.shown_ballot() > self.replica.acceptor().accepted();
-                index > self.replica.decided() && (self.replica.accepted_regime() == Some(mine) || is_newer)
+                let is_newer = self.peers.leader_ballot() > self.replica.acceptor().accepted();
+                index > self.replica.decided() && (self.replica.accepted_history() == Some(mine) || is_newer)
             }
-            Some(_) if self.way_to(regime, from).is_some() => {
-                self.peers.may_give_way(regime, self.replica, self.clock.now)
+            Some(_) if self.switch_to(regime, from).is_some() => {
+                self.peers.may_switch(regime, self.replica, self.clock.now)
             }
             Some(_) => self.replica.leads_into(regime) && index > self.replica.decided(),
         }

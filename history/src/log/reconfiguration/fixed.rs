@@ -2,15 +2,15 @@
 
 use std::time::Instant;
 
-use super::entry::{Config, Peer};
-use super::leader::Leading;
-use super::peers::Peers;
-use super::quorum::Weight;
-use super::replica::Replica;
+use crate::log::entry::{Config, Peer};
+use crate::log::paxos::leader::Leading;
+use crate::log::peers::Peers;
+use crate::log::quorum::QuorumRule;
+use crate::log::replica::Replica;
 
 /// Returns the configuration in which a spare that has caught up takes the place of a lost voter. `leaves` is true if
 /// this leader is leaving.
-pub(super) fn replacement<P: Peer>(
+pub(crate) fn replacement<P: Peer>(
     config: &Config<P>,
     leaves: bool,
     leading: &mut Leading<P>,
@@ -33,20 +33,24 @@ pub(super) fn replacement<P: Peer>(
     let (lost, spare) = lost.zip(spare.filter(|spare| leading.keeps_up(*spare)))?;
     let voters: Vec<P> = config.voters.iter().map(|voter| if *voter == lost { spare } else { *voter }).collect();
     let next = Config::of(&members.in_rank(&voters))?;
-    [config, &next].iter().all(|of| of.carries(Weight::Strict, |voter| peers.can_vote(voter, replica))).then_some(next)
+    [config, &next]
+        .iter()
+        .all(|of| of.is_quorum(QuorumRule::Strict, |voter| peers.can_vote(voter, replica)))
+        .then_some(next)
 }
 
 /// Returns the members that could take a voter's place, the highest-ranked first.
-pub(super) fn spares<P: Peer>(config: &Config<P>, peers: &Peers<P>) -> impl Iterator<Item = P> {
-    let is_spare = |peer: &P| !config.has(*peer) && peers.has_whole_disk(*peer) && !peers.members().is_leaving(*peer);
+pub(crate) fn spares<P: Peer>(config: &Config<P>, peers: &Peers<P>) -> impl Iterator<Item = P> {
+    let is_spare =
+        |peer: &P| !config.has(*peer) && peers.has_durable_state(*peer) && !peers.members().is_leaving(*peer);
     peers.members().ranked().iter().copied().filter(is_spare)
 }
 
 /// Returns the voters after a takeover by the members that are `present`. Missing voters keep the remaining seats until
 /// spares replace them, so that a quorum is never smaller than before.
-pub(super) fn after_takeover<P: Peer>(config: &Config<P>, present: &[P], peers: &Peers<P>) -> Vec<P> {
+pub(crate) fn after_takeover<P: Peer>(config: &Config<P>, present: &[P], peers: &Peers<P>) -> Vec<P> {
     let mut voters = peers.members().in_rank(present);
-    voters.retain(|peer| peers.has_whole_disk(*peer));
+    voters.retain(|peer| peers.has_durable_state(*peer));
     let missing: Vec<P> = config.voters.iter().copied().filter(|voter| !voters.contains(voter)).collect();
     voters.into_iter().chain(missing).take(config.voters.len()).collect()
 }

@@ -3,20 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use super::clock::Clock;
-use super::effects::Effects;
-use super::entries::Entries;
-use super::entry::Peer;
-use super::message::{LogMessage, Prepare, Promise};
-use super::peers::Peers;
-use super::promised::Fit;
-use super::quorum::Weight;
-use super::replica::Replica;
+use crate::log::clock::Clock;
+use crate::log::effects::Effects;
+use crate::log::entries::Entries;
+use crate::log::entry::Peer;
+use crate::log::message::{LogMessage, Prepare, Promise};
+use crate::log::paxos::choice::Fit;
+use crate::log::peers::Peers;
+use crate::log::quorum::QuorumRule;
+use crate::log::replica::Replica;
 use crate::{Ballot, Regime};
 
 /// The state between `Prepare` and enough promises.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Preparing<P> {
+pub(crate) struct Preparing<P> {
     ballot: Ballot<P>,
     /// The promises by peer. The own one is among them once it is on disk.
     promises: BTreeMap<P, Promise<P>>,
@@ -28,71 +28,71 @@ pub(super) struct Preparing<P> {
 }
 
 /// The greatest log among the promises.
-pub(super) struct Established<P> {
+pub(crate) struct Established<P> {
     /// True if that is the log of this peer.
-    pub(super) mine: bool,
+    pub(crate) mine: bool,
     /// True if that log is known to differ from the decided entries, and is longer than they are.
-    pub(super) is_aside: bool,
-    pub(super) start: u64,
-    pub(super) entries: Entries<P>,
+    pub(crate) is_aside: bool,
+    pub(crate) start: u64,
+    pub(crate) entries: Entries<P>,
     /// The ballot under which that log was accepted, and its length.
-    pub(super) prior: (Option<Ballot<P>>, u64),
+    pub(crate) prior: (Option<Ballot<P>>, u64),
 }
 
 impl<P: Peer> Preparing<P> {
     /// Begins to gather promises for `ballot`. A takeover gives up on silent members at `takeover`.
-    pub(super) fn new(ballot: Ballot<P>, takeover: Option<Instant>, next_beat: Instant) -> Self {
+    pub(crate) fn new(ballot: Ballot<P>, takeover: Option<Instant>, next_beat: Instant) -> Self {
         Self { ballot, promises: BTreeMap::new(), takeover, is_withdrawn: false, next_beat }
     }
 
-    pub(super) fn ballot(&self) -> Ballot<P> {
+    pub(crate) fn ballot(&self) -> Ballot<P> {
         self.ballot
     }
 
-    pub(super) fn next_beat(&self) -> Instant {
+    pub(crate) fn next_beat(&self) -> Instant {
         self.next_beat
     }
 
-    pub(super) fn takes_over(&self) -> bool {
+    pub(crate) fn takes_over(&self) -> bool {
         self.takeover.is_some()
     }
 
-    pub(super) fn into_promises(self) -> BTreeMap<P, Promise<P>> {
+    pub(crate) fn into_promises(self) -> BTreeMap<P, Promise<P>> {
         self.promises
     }
 
     /// Returns true if this peer learnt decided entries since its own promise. Another leader decided them under a
     /// greater ballot.
-    pub(super) fn is_superseded(&self, me: P, decided: u64) -> bool {
+    pub(crate) fn is_superseded(&self, me: P, decided: u64) -> bool {
         self.promises.get(&me).is_some_and(|own| own.decided < decided)
     }
 
     /// Returns true if a promiser has entries, but has forgotten the ballot under which it last accepted. The greatest
     /// log among the promises may then be older than the decided entries.
-    pub(super) fn lacks_a_ballot(&self) -> bool {
+    pub(crate) fn lacks_a_ballot(&self) -> bool {
         self.promises.values().any(|promised| promised.accepted.is_none() && promised.len > 0)
     }
 
     /// Returns a promiser whose log is the greatest, but begins too early to be compared with the decided entries.
-    pub(super) fn incomparable(&self, me: P, replica: &Replica<P>) -> Option<P> {
+    pub(crate) fn incomparable(&self, me: P, replica: &Replica<P>) -> Option<P> {
         let (mut candidates, is_current) =
             (self.candidates(me).into_iter(), !self.is_superseded(me, replica.decided()));
         candidates.find(|(_, greatest)| greatest.fit(replica, is_current) == Fit::Unknown).map(|(peer, _)| peer)
     }
 
     /// Notes that a peer no longer has the log that it promised. That matters if a part of the promise is missing.
-    pub(super) fn note_withdrawn(&mut self, peer: P) {
-        self.is_withdrawn |= self.promises.get(&peer).is_some_and(|promised| !promised.is_whole());
+    pub(crate) fn note_withdrawn(&mut self, peer: P) {
+        self.is_withdrawn |= self.promises.get(&peer).is_some_and(|promised| !promised.is_complete());
     }
 
     /// Takes the promise of this peer, which is now on disk.
-    pub(super) fn take_own(&mut self, me: P, replica: &Replica<P>) {
+    pub(crate) fn take_own(&mut self, me: P, replica: &Replica<P>) {
         self.promises.insert(me, replica.promise_for(self.ballot, replica.len(), false));
     }
 
     /// Takes the promise of another peer, or a piece of it. Returns false if it is of no use.
-    pub(super) fn take(&mut self, from: P, theirs: Promise<P>, replica: &Replica<P>) -> bool {
-        // The leader asked only for entries after a place in its own log. So the entries of a log that is ahead begin
+    pub(crate) fn take(&mut self, from: P, theirs: Promise<P>, replica: &Replica<P>) -> bool {
+        // The leader asked only for entries after an index in its own log. So the entries of a log that is ahead begin
         // there.
         let mine = (replica.acceptor().accepted(), replica.len());
         let asked_for = theirs.from <= replica.len().max(replica.decided()) || (theirs.accepted, theirs.len) <= mine;
@@ -111,7 +111,7 @@ impl<P: Peer> Preparing<P> {
 
     /// Asks all voters of every live configuration that have not answered, and later again. Nobody is asked before the
     /// own promise is on disk.
-    pub(super) fn ask(&mut self, replica: &Replica<P>, peers: &Peers<P>, clock: Clock, effects: &mut Effects<P>) {
+    pub(crate) fn ask(&mut self, replica: &Replica<P>, peers: &Peers<P>, clock: Clock, effects: &mut Effects<P>) {
         self.next_beat = clock.now + clock.heartbeat;
         if !self.promises.contains_key(&peers.me()) {
             return;
@@ -121,7 +121,7 @@ impl<P: Peer> Preparing<P> {
             // A peer with a greater log makes the promises of peers count that gave theirs up, even if it has no vote:
             // see `counted`.
             false => {
-                let beyond = peers.standings().accepted_beyond(replica.history(), replica.accepted_here());
+                let beyond = peers.statuses().accepted_beyond(replica.history(), replica.accepted_here());
                 replica.live_voters().into_iter().chain(beyond).collect()
             }
         };
@@ -137,9 +137,9 @@ impl<P: Peer> Preparing<P> {
         let prepare = LogMessage::Prepare(Prepare {
             ballot: self.ballot,
             person: self.takes_over(),
-            chain: replica.regime(),
-            regime: replica.accepted_regime(),
-            config_index: replica.chain().config_index(),
+            chain: replica.decided_history(),
+            regime: replica.accepted_history(),
+            config_index: replica.prefix().config_index(),
             decided: replica.decided(),
             len,
             accepted,
@@ -151,9 +151,9 @@ impl<P: Peer> Preparing<P> {
     }
 
     /// Asks a peer for the rest of its promise, if its log is ahead of this one.
-    pub(super) fn ask_more(&self, peer: P, replica: &Replica<P>, effects: &mut Effects<P>) {
+    pub(crate) fn ask_more(&self, peer: P, replica: &Replica<P>, effects: &mut Effects<P>) {
         if let Some(known) = self.promises.get(&peer)
-            && !known.is_whole()
+            && !known.is_complete()
             && known.is_ahead(replica)
         {
             effects.send(peer, LogMessage::More { ballot: self.ballot, from: known.reaches() });
@@ -164,23 +164,23 @@ impl<P: Peer> Preparing<P> {
     ///
     /// Neither of the two need have accepted these entries: other voters may have decided them since, under a greater
     /// ballot. The decided entries show which configurations are live, and so which promises a log needs.
-    pub(super) fn knows_more(&self, replica: &Replica<P>, peers: &Peers<P>) -> Option<(P, Regime<P>)> {
+    pub(crate) fn knows_more(&self, replica: &Replica<P>, peers: &Peers<P>) -> Option<(P, Regime<P>)> {
         let mut reachable = self.promises.iter().filter(|(peer, _)| peers.members().is_reachable(**peer));
         reachable.find_map(|(peer, promised)| Some((*peer, promised.knows_more(replica)?)))
     }
 
     /// Returns true if this peer can no longer get what it needs from a promiser, because that is out of reach or has
     /// moved on: the rest of its promise, or the entries that it knows to be decided.
-    pub(super) fn is_broken_off(&self, replica: &Replica<P>, peers: &Peers<P>) -> bool {
+    pub(crate) fn is_broken_off(&self, replica: &Replica<P>, peers: &Peers<P>) -> bool {
         let is_lost = |peer: P| peer != peers.me() && !peers.members().is_reachable(peer);
         let mut lost = self.promises.iter().filter(|(peer, _)| is_lost(**peer));
-        self.is_withdrawn || lost.any(|(_, promised)| !promised.is_whole() || promised.knows_more(replica).is_some())
+        self.is_withdrawn || lost.any(|(_, promised)| !promised.is_complete() || promised.knows_more(replica).is_some())
     }
 
     /// Returns the log to go on with, if its promises are a quorum of each configuration that is live in it. The log of
     /// the latest takeover comes first, since that may have been decided. The logs of earlier histories follow. A
     /// person's takeover needs no quorum: it waits for all reachable peers, or for two seconds.
-    pub(super) fn established(&self, replica: &Replica<P>, peers: &Peers<P>, now: Instant) -> Option<Established<P>> {
+    pub(crate) fn established(&self, replica: &Replica<P>, peers: &Peers<P>, now: Instant) -> Option<Established<P>> {
         let is_silent = |peer: P| !self.promises.contains_key(&peer);
         let waits = self.takeover.is_some_and(|until| now < until) && peers.members().reachable().any(is_silent);
         if is_silent(peers.me()) || waits {
@@ -196,8 +196,8 @@ impl<P: Peer> Preparing<P> {
         let fit = greatest.fit(replica, !self.is_superseded(me, replica.decided()));
         let is_usable = match mine {
             true => !is_left_behind(replica),
-            false if greatest.regime == replica.accepted_regime() && is_left_behind(replica) => false,
-            false => fit != Fit::Unknown && greatest.is_whole() && greatest.leads_on(replica),
+            false if greatest.regime == replica.accepted_history() && is_left_behind(replica) => false,
+            false => fit != Fit::Unknown && greatest.is_complete() && greatest.leads_on(replica),
         };
         let is_aside = match mine {
             true => !replica.acceptor().is_aligned() && replica.len() > replica.decided(),
@@ -217,8 +217,9 @@ impl<P: Peer> Preparing<P> {
         if !self.takes_over() {
             let counted = self.counted(greatest.regime, greatest.accepted);
             let live = replica.live_in(start, &entries);
-            let carried = live.iter().all(|config| config.carries(Weight::TieBroken, |voter| counted.contains(&voter)));
-            if live.is_empty() || !carried {
+            let quorum_index =
+                live.iter().all(|config| config.is_quorum(QuorumRule::TieBroken, |voter| counted.contains(&voter)));
+            if live.is_empty() || !quorum_index {
                 return None;
             }
         }
@@ -261,8 +262,9 @@ impl<P: Peer> Preparing<P> {
 
 /// Returns true if the accepted log is of a takeover that the entries decided here have passed by. No leader may go on
 /// with such a log, neither this peer nor a peer that it sends the log to.
-pub(super) fn is_left_behind<P: Peer>(replica: &Replica<P>) -> bool {
+pub(crate) fn is_left_behind<P: Peer>(replica: &Replica<P>) -> bool {
     let mut forks = replica.acceptor().configs().values().filter_map(|config| config.fork);
-    forks
-        .any(|fork| fork.index < replica.decided() && replica.chain().lineage().at(fork.index + 1) != Some(fork.regime))
+    forks.any(|fork| {
+        fork.index < replica.decided() && replica.prefix().lineage().at(fork.index + 1) != Some(fork.regime)
+    })
 }

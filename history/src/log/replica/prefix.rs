@@ -1,22 +1,22 @@
-//! The chain of decided entries. It only grows, unless the member gives up its history for another.
+//! The prefix of decided entries. It only grows, unless the member gives up its history for another.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::entries::Entries;
-use super::entry::{Config, Entry, Peer, RunningHash};
-use super::limits::{MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES};
-use super::lineage::Lineage;
-use super::message::{Lesson, Snapshot};
-use super::piece::Piece;
+use crate::log::entries::Entries;
+use crate::log::entry::{Config, Entry, Peer, RunningHash};
+use crate::log::limits::{MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES};
+use crate::log::lineage::Lineage;
+use crate::log::message::{Lesson, Snapshot};
+use crate::log::piece::Piece;
 use crate::{Applied, Regime};
 
 /// The decided entries in memory, and a summary of those before them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Chain<P> {
-    /// The regimes of this chain, derived from its entries or from a snapshot of them.
+pub(crate) struct Prefix<P> {
+    /// The regimes of this prefix, derived from its entries or from a snapshot of them.
     lineage: Lineage<P>,
     base: u64,
     base_hash: RunningHash,
@@ -24,7 +24,7 @@ pub(super) struct Chain<P> {
     base_applied: Applied,
     /// The entries after `base`.
     entries: Entries<P>,
-    /// The running hash at the end of each piece, and its place. The chain works out those between.
+    /// The running hash at the end of each piece, and its index. The prefix works out those between.
     hashes: VecDeque<(u64, RunningHash)>,
     /// The last configuration at or before `base`, and all later ones.
     configs: BTreeMap<u64, Config<P>>,
@@ -32,8 +32,8 @@ pub(super) struct Chain<P> {
     applied: Applied,
 }
 
-impl<P: Peer> Chain<P> {
-    pub(super) fn new() -> Self {
+impl<P: Peer> Prefix<P> {
+    pub(crate) fn new() -> Self {
         Self {
             lineage: Lineage::default(),
             base: 0,
@@ -46,8 +46,8 @@ impl<P: Peer> Chain<P> {
         }
     }
 
-    /// Creates a chain that begins after a snapshot and has no entries yet.
-    pub(super) fn from_snapshot(snapshot: &Snapshot<P>) -> Self {
+    /// Creates a prefix that begins after a snapshot and has no entries yet.
+    pub(crate) fn from_snapshot(snapshot: &Snapshot<P>) -> Self {
         Self {
             lineage: snapshot.lineage.clone(),
             base: snapshot.index,
@@ -61,40 +61,40 @@ impl<P: Peer> Chain<P> {
 
     /// Appends the next entries. Returns the number of the first ones that the exactly-once table does not apply. It
     /// applies the others.
-    pub(super) fn push(&mut self, piece: Piece<P>) -> u64 {
-        let place = self.decided() + 1;
+    pub(crate) fn push(&mut self, piece: Piece<P>) -> u64 {
+        let index = self.decided() + 1;
         if let Piece::Other(entry) = &piece {
             if let Some(config) = entry.config() {
-                self.configs.insert(place, config.clone());
+                self.configs.insert(index, config.clone());
             }
-            if let Some(regime) = entry.begins(place) {
-                self.lineage.push(place, regime);
+            if let Some(regime) = entry.begins(index) {
+                self.lineage.push(index, regime);
             }
         }
         let hash = piece.hash_after(self.hash());
-        let repeated = self.applied.fold(&piece, place);
+        let repeated = self.applied.fold(&piece, index);
         self.entries.push(piece);
         self.hashes.push_back((self.decided(), hash));
         repeated
     }
 
     /// Removes the entries after `len`, which is not below the base, and returns them.
-    pub(super) fn cut(&mut self, len: u64) -> Entries<P> {
+    pub(crate) fn cut(&mut self, len: u64) -> Entries<P> {
         let hash = self.hash_at(len);
         let cut = self.entries.split_off(len.saturating_sub(self.base));
-        self.hashes.retain(|(place, _)| *place < len);
+        self.hashes.retain(|(index, _)| *index < len);
         self.hashes.extend(hash.filter(|_| self.base < len).map(|hash| (len, hash)));
         self.lineage.cut(len);
         self.configs.split_off(&(len + 1));
         self.applied = self.base_applied.clone();
-        for (place, piece) in self.entries.placed(self.base) {
-            self.applied.fold(piece, place);
+        for (index, piece) in self.entries.indexed(self.base) {
+            self.applied.fold(piece, index);
         }
         cut
     }
 
     /// Drops the entries up to `base` from memory. Lines that share a batch with later ones stay.
-    pub(super) fn trim(&mut self, base: u64) {
+    pub(crate) fn trim(&mut self, base: u64) {
         let leaving = self.entries.last_cut(base.saturating_sub(self.base));
         let base = self.base + leaving;
         let Some(hash) = self.hash_at(base).filter(|_| leaving > 0) else {
@@ -105,82 +105,82 @@ impl<P: Peer> Chain<P> {
             self.base += piece.count();
         }
         self.base_hash = hash;
-        self.hashes.retain(|(place, _)| base < *place);
+        self.hashes.retain(|(index, _)| base < *index);
         if let Some((last, _)) = self.config_at(self.base) {
             self.configs = self.configs.split_off(&last);
         }
     }
 
-    pub(super) fn base(&self) -> u64 {
+    pub(crate) fn base(&self) -> u64 {
         self.base
     }
 
-    /// Returns the history of the chain.
-    pub(super) fn regime(&self) -> Option<Regime<P>> {
+    /// Returns the history of the prefix.
+    pub(crate) fn regime(&self) -> Option<Regime<P>> {
         self.lineage.regime()
     }
 
-    pub(super) fn lineage(&self) -> &Lineage<P> {
+    pub(crate) fn lineage(&self) -> &Lineage<P> {
         &self.lineage
     }
 
-    pub(super) fn decided(&self) -> u64 {
+    pub(crate) fn decided(&self) -> u64 {
         self.base + self.entries.len()
     }
 
-    pub(super) fn hash(&self) -> RunningHash {
+    pub(crate) fn hash(&self) -> RunningHash {
         self.hashes.back().map_or(self.base_hash, |(_, hash)| *hash)
     }
 
-    /// Returns the running hash at a place, if it is in memory.
-    pub(super) fn hash_at(&self, len: u64) -> Option<RunningHash> {
+    /// Returns the running hash at an index, if it is in memory.
+    pub(crate) fn hash_at(&self, len: u64) -> Option<RunningHash> {
         if len < self.base || self.decided() < len {
             return None;
         }
-        let known = self.hashes.partition_point(|(place, _)| *place <= len);
+        let known = self.hashes.partition_point(|(index, _)| *index <= len);
         let known = known.checked_sub(1).and_then(|last| self.hashes.get(last)).copied();
         let (from, hash) = known.unwrap_or((self.base, self.base_hash));
         Some(self.between(from, len).fold(hash, |hash, piece| piece.hash_after(hash)))
     }
 
-    /// Returns the entry at a place, counted from 1, if it is in memory.
-    pub(super) fn get(&self, index: u64) -> Option<Arc<Entry<P>>> {
+    /// Returns the entry at an index, counted from 1, if it is in memory.
+    pub(crate) fn get(&self, index: u64) -> Option<Arc<Entry<P>>> {
         self.entries.get(index.checked_sub(self.base + 1)?)
     }
 
-    /// Returns a message with the entries after `from`, as many as fit. Returns none if the chain is empty.
-    pub(super) fn lesson(&self, from: u64) -> Option<Lesson<P>> {
+    /// Returns a message with the entries after `from`, as many as fit. Returns none if the prefix is empty.
+    pub(crate) fn batch(&self, from: u64) -> Option<Lesson<P>> {
         let (hash, entries) = (self.hash_at(from), within_message(self.after(from)));
         Some(Lesson { regime: self.regime()?, from, hash, entries, decided: self.decided() })
     }
 
-    /// Returns the entries in memory, each piece with the place of its first entry.
-    pub(super) fn placed(&self) -> impl DoubleEndedIterator<Item = (u64, &Piece<P>)> {
-        self.entries.placed(self.base)
+    /// Returns the entries in memory, each piece with the index of its first entry.
+    pub(crate) fn indexed(&self) -> impl DoubleEndedIterator<Item = (u64, &Piece<P>)> {
+        self.entries.indexed(self.base)
     }
 
     /// Returns all entries after `from` that are in memory.
-    pub(super) fn after(&self, from: u64) -> impl Iterator<Item = Piece<P>> {
+    pub(crate) fn after(&self, from: u64) -> impl Iterator<Item = Piece<P>> {
         self.between(from, u64::MAX)
     }
 
     /// Returns the entries after `from` up to `to` that are in memory.
-    pub(super) fn between(&self, from: u64, to: u64) -> impl Iterator<Item = Piece<P>> {
+    pub(crate) fn between(&self, from: u64, to: u64) -> impl Iterator<Item = Piece<P>> {
         self.entries.range(from.saturating_sub(self.base)..to.saturating_sub(self.base))
     }
 
     /// Returns the exactly-once table after all entries.
-    pub(super) fn applied(&self) -> &Applied {
+    pub(crate) fn applied(&self) -> &Applied {
         &self.applied
     }
 
-    /// Returns the configuration in force, along with its place.
-    pub(super) fn config(&self) -> Option<(u64, &Config<P>)> {
+    /// Returns the configuration in force, along with its index.
+    pub(crate) fn config(&self) -> Option<(u64, &Config<P>)> {
         self.config_at(self.decided())
     }
 
-    /// Returns a snapshot of the whole chain, without the application's state.
-    pub(super) fn snapshot(&self) -> Option<Snapshot<P>> {
+    /// Returns a snapshot of the whole prefix, without the application's state.
+    pub(crate) fn snapshot(&self) -> Option<Snapshot<P>> {
         let (config_index, config) = self.config()?;
         Some(Snapshot {
             index: self.decided(),
@@ -193,13 +193,13 @@ impl<P: Peer> Chain<P> {
         })
     }
 
-    /// Returns the configuration in force at a place, along with its own place.
-    pub(super) fn config_at(&self, index: u64) -> Option<(u64, &Config<P>)> {
+    /// Returns the configuration in force at an index, along with its own index.
+    pub(crate) fn config_at(&self, index: u64) -> Option<(u64, &Config<P>)> {
         self.configs.range(..=index).next_back().map(|(at, config)| (*at, config))
     }
 
-    /// Returns the place of the last configuration, or 0 if there is none.
-    pub(super) fn config_index(&self) -> u64 {
+    /// Returns the index of the last configuration, or 0 if there is none.
+    pub(crate) fn config_index(&self) -> u64 {
         self.configs.last_key_value().map_or(0, |(at, _)| *at)
     }
 }
@@ -210,7 +210,7 @@ pub(crate) fn within_message<P>(pieces: impl Iterator<Item = Piece<P>>) -> Entri
 }
 
 /// Returns the first pieces, up to a weight. The very first always fits.
-pub(super) fn within<P>(weight: usize, pieces: impl Iterator<Item = Piece<P>>) -> Entries<P> {
+pub(crate) fn within<P>(weight: usize, pieces: impl Iterator<Item = Piece<P>>) -> Entries<P> {
     let mut entries = Entries::default();
     for piece in pieces {
         let is_full =

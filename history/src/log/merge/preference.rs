@@ -2,18 +2,18 @@
 
 use std::time::Instant;
 
-use super::clock::Clock;
-use super::effects::{Effects, Review};
-use super::entry::Peer;
-use super::limits::TAKEOVER_TIMEOUT;
-use super::output::LogEvent;
-use super::peers::Peers;
-use super::replica::Replica;
 use crate::Regime;
+use crate::log::clock::Clock;
+use crate::log::effects::{Effects, Review};
+use crate::log::entry::Peer;
+use crate::log::limits::TAKEOVER_TIMEOUT;
+use crate::log::output::LogEvent;
+use crate::log::peers::Peers;
+use crate::log::replica::Replica;
 
 /// The history that the group prefers, as far as this peer knows.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Histories<P> {
+pub(crate) struct Preference<P> {
     /// The time of the next choice, if nothing changes before.
     review_at: Option<Instant>,
     /// The last announcement to the reachable peers: this log's history, and true if its promise may not count there.
@@ -26,27 +26,27 @@ pub(super) struct Histories<P> {
     handed_over: Option<(Regime<P>, Instant)>,
 }
 
-impl<P: Peer> Histories<P> {
-    pub(super) fn new() -> Self {
+impl<P: Peer> Preference<P> {
+    pub(crate) fn new() -> Self {
         Self { review_at: None, told: (None, false), best: None, stands: true, handed_over: None }
     }
 
     /// Returns the preferred history, or `None` if no history has a quorum in reach.
-    pub(super) fn best(&self) -> Option<Regime<P>> {
+    pub(crate) fn best(&self) -> Option<Regime<P>> {
         self.best
     }
 
-    pub(super) fn stands(&self) -> bool {
+    pub(crate) fn stands(&self) -> bool {
         self.stands
     }
 
-    pub(super) fn review_at(&self) -> Option<Instant> {
+    pub(crate) fn review_at(&self) -> Option<Instant> {
         self.review_at
     }
 
     /// Chooses the preferred history anew, if anything that decides it may have changed. A leader of another history
     /// then hands the lead over to a member of the preferred one. `leads` is true if this peer's log is established.
-    pub(super) fn review(
+    pub(crate) fn review(
         &mut self,
         leads: bool,
         replica: &Replica<P>,
@@ -55,23 +55,23 @@ impl<P: Peer> Histories<P> {
         effects: &mut Effects<P>,
     ) {
         let is_due = self.review_at.is_some_and(|at| at <= clock.now);
-        if !effects.take_review(Review::Histories) && !is_due {
+        if !effects.take_review(Review::Preference) && !is_due {
             return;
         }
         effects.review(Review::Voters);
         self.review_at = None;
         let mine = replica.history();
         // Without a ballot here, the promise of this peer may not count for entries that it gave up.
-        let told = (mine, replica.accepted_here().is_none() && replica.acceptor().left().is_some());
+        let told = (mine, replica.accepted_here().is_none() && replica.acceptor().abandoned().is_some());
         if self.told != told {
             self.told = told;
             peers.report_to_all(replica, effects);
         }
-        let meets_others = peers.standings().any_elsewhere(mine);
+        let meets_others = peers.statuses().any_elsewhere(mine);
         self.best = match meets_others {
             true => {
-                let leader = if peers.is_elected() { mine } else { peers.shown_regime() };
-                peers.standings().best(peers.me(), &replica.standing(), leader)
+                let leader = if peers.is_elected() { mine } else { peers.leader_history() };
+                peers.statuses().best(peers.me(), &replica.status(), leader)
             }
             false => mine,
         };
@@ -95,19 +95,19 @@ impl<P: Peer> Histories<P> {
         clock: Clock,
         effects: &mut Effects<P>,
     ) {
-        let (me, mine, standings) = (peers.me(), replica.standing(), peers.standings());
-        let Some(best) = self.best.or_else(|| standings.largest(me, &mine)) else {
+        let (me, mine, statuses) = (peers.me(), replica.status(), peers.statuses());
+        let Some(best) = self.best.or_else(|| statuses.largest(me, &mine)) else {
             return;
         };
         let again_at = self.handed_over.filter(|(regime, _)| *regime == best).map(|(_, at)| at + TAKEOVER_TIMEOUT);
-        let can_confirm = leads && standings.has_quorum(me, &mine);
+        let can_confirm = leads && statuses.has_quorum(me, &mine);
         let settled_at = can_confirm.then(|| peers.view_settles_at(replica, clock));
         let at = again_at.max(settled_at).filter(|at| clock.now < *at);
         if at.is_some() {
             self.review_at = at;
             return;
         }
-        let members: Vec<P> = standings.members(best).collect();
+        let members: Vec<P> = statuses.members(best).collect();
         if let Some(to) = peers.members().in_rank(&members).first().copied() {
             self.handed_over = Some((best, clock.now));
             self.review_at = Some(clock.now + TAKEOVER_TIMEOUT);

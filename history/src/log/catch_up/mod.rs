@@ -1,0 +1,4 @@
+//! Catch-up: fetches decided entries.
+
+pub(super) mod learner;
+pub(super) mod sources;

@@ -1,0 +1,4 @@
+//! Competing histories.
+
+pub(super) mod preference;
+pub(super) mod switch;

@@ -1,0 +1,5 @@
+//! Changes of the voters.
+
+pub(super) mod fixed;
+pub(super) mod succession;
+pub(super) mod voters;
