@@ -1,26 +1,24 @@
-//! The state machine of one member's log: it hands each input to the parts that it concerns.
+//! The inputs and outputs of one member's log.
 
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 
-use super::catch_up::learner::{CatchUp, Learner};
+use super::catch_up::learner::CatchUp;
 use super::clock::Clock;
-use super::effects::{AfterSync, Effects, Review};
-use super::limits::TAKEOVER_TIMEOUT;
+use super::effects::{Effects, Review};
+use super::merge::policy;
 use super::merge::preference::Preference;
-use super::message::{Beat, Lesson};
-use super::paxos::follower::Follower;
-use super::paxos::leader::Reported;
-use super::paxos::proposer::{Lead, Proposer};
-use super::peers::{LeaderView, Peers};
+use super::message::dropped;
+use super::paxos::proposer::Lead;
+use super::peers::Peers;
 use super::reconfiguration::voters::Voters;
 use super::replica::Replica;
 use super::{
     Config, DiskState, Durable, Entries, Entry, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Peer, Piece,
     Read, Write,
 };
-use crate::{Batch, Index, Regime, Session};
+use crate::{Batch, Index, Session};
 
 impl<P: Peer> Log<P> {
     /// Returns the log of a newcomer: empty, and of no regime until a peer sends entries.
@@ -173,6 +171,8 @@ impl<P: Peer> Log<P> {
         self.step(now, |log| {
             if from != log.peers.me() && message.is_sound(from) {
                 log.receive(from, message);
+            } else {
+                dropped(message.kind(), from, "it is malformed");
             }
         });
     }
@@ -186,7 +186,7 @@ impl<P: Peer> Log<P> {
     /// [`MAX_MESSAGE_BYTES`](crate::MAX_MESSAGE_BYTES) and [`MAX_MESSAGE_ENTRIES`](crate::MAX_MESSAGE_ENTRIES) of them.
     /// The caller reads them after all writes that it polled before.
     pub fn handle_read(&mut self, read: Read<P>, entries: Entries<P>, now: Instant) {
-        self.step(now, |log| log.learner().on_read(read, entries));
+        self.step(now, |log| log.server().on_read(read, entries));
     }
 
     /// Stops this peer from raising a ballot, except in a takeover, or lets it again. One that no quorum can answer would
@@ -263,7 +263,9 @@ impl<P: Peer> Log<P> {
         if self.effects.is_idle() {
             self.effects.send_ack();
             if let Some(leading) = self.lead.leading_mut() {
-                leading.flush(self.preference.best(), &self.replica, &self.peers, self.clock, &mut self.effects);
+                let is_unrivalled =
+                    || policy::is_unrivalled(&self.peers, self.preference.best(), &self.replica, self.clock);
+                leading.flush(is_unrivalled, &self.replica, &self.peers, self.clock, &mut self.effects);
             }
         }
         self.effects.poll_transmit()
@@ -277,160 +279,5 @@ impl<P: Peer> Log<P> {
     /// Returns the next request to read the store. The caller passes the result to [`handle_read`](Self::handle_read).
     pub fn poll_read(&mut self) -> Option<Read<P>> {
         self.effects.poll_read()
-    }
-
-    fn step(&mut self, now: Instant, input: impl FnOnce(&mut Self)) {
-        self.clock.now = self.clock.now.max(now);
-        input(self);
-        while let Some(output) = self.effects.disk.pop_written() {
-            self.release(output);
-        }
-        self.advance();
-    }
-
-    fn receive(&mut self, peer: P, message: LogMessage<P>) {
-        match message {
-            LogMessage::Prepare(theirs) => {
-                // In a takeover, any reachable peer gets an answer.
-                if self.peers.leader() == Some(peer) || theirs.person && self.peers.members().is_reachable(peer) {
-                    self.follower(peer).on_prepare(theirs);
-                }
-            }
-            LogMessage::Promise(theirs) => {
-                let lacks = self.proposer().on_promise(peer, theirs);
-                self.fetch(lacks);
-            }
-            LogMessage::More { ballot, from } => self.follower(peer).on_more(ballot, from),
-            LogMessage::Sync(piece) => {
-                if !self.follower(peer).on_sync(piece) {
-                    self.peers.report(peer, &self.replica, &mut self.effects);
-                }
-            }
-            LogMessage::Accept { ballot, prev_len, entries, decided } => {
-                self.follower(peer).on_accept(ballot, prev_len, entries, decided);
-            }
-            LogMessage::Accepted { ballot, len } => self.proposer().on_accepted(peer, ballot, len),
-            LogMessage::Beat(beat) => self.on_beat(peer, &beat),
-            LogMessage::Ask { ballot, accepted, len, decided, hash } => {
-                self.proposer().on_ask(peer, ballot, Reported { accepted, len, decided, hash: Some(hash) });
-            }
-            LogMessage::Nack { promised } => self.replica.see(Some(promised)),
-            LogMessage::Stale { chain, decided } => {
-                self.lead.preparing_mut().into_iter().for_each(|preparing| preparing.note_withdrawn(peer));
-                let is_behind = self.replica.decided() < decided && self.replica.is_of(Some(chain));
-                self.fetch(self.lead.preparing().filter(|_| is_behind).map(|_| (peer, chain)));
-            }
-            LogMessage::Fetch { regime, from, hash } => self.learner().on_fetch(peer, regime, from, hash),
-            LogMessage::Learn(batch) => self.on_learn(peer, batch),
-            LogMessage::Snapshot(piece) => {
-                if self.learner().on_snapshot(peer, piece) {
-                    self.lead.end();
-                }
-            }
-            LogMessage::Status { standing, reply } => self.learner().on_status(peer, standing, reply),
-            LogMessage::Leaving => self.peers.leave(peer, &mut self.effects),
-        }
-    }
-
-    fn on_beat(&mut self, from: P, beat: &Beat<P>) {
-        let is_elected = self.peers.leader() == Some(from);
-        if self.follower(from).on_beat(beat, is_elected) {
-            if is_elected {
-                let Beat { ballot, regime, sure, .. } = *beat;
-                self.peers.note_view(LeaderView { ballot, regime, sure }, &mut self.effects);
-            }
-            self.learner().on_beat(from, beat);
-        }
-    }
-
-    fn on_learn(&mut self, from: P, batch: Lesson<P>) {
-        if let Some(is_displaced) = self.learner().on_learn(from, batch) {
-            if is_displaced {
-                self.lead.end();
-            }
-            let lacks = self.proposer().establish();
-            self.fetch(lacks);
-        }
-    }
-
-    /// Lets output go whose changes are on disk.
-    fn release(&mut self, output: AfterSync<P>) {
-        match output {
-            AfterSync::Send(to, message) => self.effects.send(to, *message),
-            // Another log has replaced the accepted one since, perhaps one of another regime.
-            AfterSync::Accepted(_, ballot, _) if self.replica.acceptor().accepted() != Some(ballot) => {}
-            AfterSync::Accepted(..) if self.config.has_store && !self.peers.is_state_durable => {}
-            AfterSync::Accepted(to, ballot, len) if to == self.peers.me() => {
-                self.proposer().on_accepted(to, ballot, len);
-            }
-            AfterSync::Accepted(to, ballot, len) => self.effects.acknowledge(to, ballot, len),
-            AfterSync::OwnPromise(ballot) => {
-                let lacks = self.proposer().on_own_promise(ballot);
-                self.fetch(lacks);
-            }
-            AfterSync::Snapshot(index) => self.replica.snapshot_written(index),
-        }
-    }
-
-    /// Does the work that is due after any change.
-    fn advance(&mut self) {
-        let now = self.clock.now;
-        self.catch_up.review(self.replica.decided_history());
-        if self.begins_at().is_some_and(|at| at <= now) {
-            self.replica.begin(self.peers.foundation(), &mut self.effects);
-        }
-        if self.peers.must_adopt(&self.replica) {
-            self.lead.elect(false, now);
-            self.learner().pursue_switch();
-        } else if self.peers.is_elected() && self.lead.elected_at().is_none() {
-            self.lead.elect(true, now);
-        }
-        self.proposer().outbid();
-        let leads = self.lead.leading().is_some();
-        self.preference.review(leads, &self.replica, &self.peers, self.clock, &mut self.effects);
-        let lacks = self.proposer().advance();
-        self.fetch(lacks);
-        if let Some(leading) = self.lead.leading_mut()
-            && let Some(next) = self.voters.review(leading, &self.replica, &self.peers, now, &mut self.effects)
-        {
-            self.proposer().append(Entry::Config(next).into());
-        }
-        let leading = self.lead.leading();
-        self.voters.advance_departure(leading, &self.replica, &self.peers, self.clock, &mut self.effects);
-        self.voters.confirm_to_leaving(&self.replica, &self.peers, &mut self.effects);
-        self.voters.review_quorum(&self.replica, &self.peers, &mut self.effects);
-        let prepares = self.lead.preparing().is_some();
-        self.replica.review_snapshot(&self.config, prepares, &mut self.effects);
-    }
-
-    /// Returns the time at which a leader that finds no log anywhere begins one. An earlier log may exist at a member
-    /// that died before it could share it. If that member comes back, two groups meet.
-    pub(crate) fn begins_at(&self) -> Option<Instant> {
-        let may_begin = self.replica.is_blank()
-            && !self.peers.statuses().any_elsewhere(None)
-            && !self.peers.reaches_stored_history();
-        self.lead.elected_at().filter(|_| may_begin).map(|since| since + TAKEOVER_TIMEOUT)
-    }
-
-    /// Fetches decided entries that a future leader lacks.
-    fn fetch(&mut self, lacks: Option<(P, Regime<P>)>) {
-        if let Some((peer, regime)) = lacks {
-            self.learner().fetch(peer, regime);
-        }
-    }
-
-    fn follower(&mut self, leader: P) -> Follower<'_, P> {
-        let Self { clock, asks_at, replica, effects, .. } = self;
-        Follower { leader, clock: *clock, asks_at, replica, effects }
-    }
-
-    fn proposer(&mut self) -> Proposer<'_, P> {
-        let Self { lead, clock, peers, replica, effects, .. } = self;
-        Proposer { lead, clock: *clock, peers, replica, effects }
-    }
-
-    fn learner(&mut self) -> Learner<'_, P> {
-        let Self { catch_up, config, clock, peers, replica, effects, .. } = self;
-        Learner { catch_up, has_store: config.has_store, clock: *clock, peers, replica, effects }
     }
 }

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use tracing::trace;
 
 use super::entries::Entries;
 use super::entry::{Config, Peer, RunningHash};
@@ -287,6 +288,23 @@ pub struct SnapshotPiece<P> {
     pub state: Bytes,
 }
 
+impl<P: Peer> Promise<P> {
+    /// Returns the key by which accepted logs are ordered: the ballot, then the length.
+    pub(crate) fn rank(&self) -> (Option<Ballot<P>>, u64) {
+        (self.accepted, self.len)
+    }
+
+    /// Returns the index up to which the promised entries are here.
+    pub(crate) fn reaches(&self) -> u64 {
+        self.from + self.entries.len()
+    }
+
+    /// Returns true if all promised entries are here.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.reaches() >= self.len
+    }
+}
+
 impl<P: Peer> Standing<P> {
     /// Returns the history of the log.
     pub fn regime(&self) -> Option<Regime<P>> {
@@ -380,4 +398,9 @@ impl<P: Peer> LogMessage<P> {
         };
         is_plausible && lengths.iter().all(|len| *len < MAX_NUMBER) && entries <= MAX_MESSAGE_ENTRIES as u64
     }
+}
+
+/// Traces a message that has no effect.
+pub(crate) fn dropped<P: Peer>(kind: &str, from: P, why: &str) {
+    trace!(kind, ?from, why, "dropped a message");
 }

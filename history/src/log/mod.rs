@@ -22,28 +22,35 @@
 //!            handle_message ─▶ acceptor ── Op ──▶ disk ── poll_write ─▶
 //!   leader: propose ─────────▶   │ tail           │ handle_written
 //!                                ▼ decided        ▼
-//!            Learn ───────────▶ chain         gated output: Promise, Accepted, own vote ── poll_transmit ─▶
+//!            Learn ───────────▶ prefix        gated output: Promise, Accepted, own vote ── poll_transmit ─▶
 //!                                │
 //!                                ▼ poll_event: Decided, in order
 //! ```
 //!
-//! The *tail* holds the entries that this peer accepted and does not know to be decided. The *chain* holds the decided
-//! ones. Output that depends on a write leaves only when the write is durable. A `Learn` fills the chain. It never
+//! The *tail* holds the entries that this peer accepted and does not know to be decided. The *prefix* holds the decided
+//! ones. Output that depends on a write leaves only when the write is durable. A `Learn` fills the prefix. It never
 //! changes what the acceptor promised or accepted, except when the peer leaves its history.
 //!
 //! # Parts
 //!
-//! [`Log`] hands each input to the parts that it concerns, and then reviews what may have changed. `replica` is this
-//! peer's copy of the log: an `acceptor`, a `chain` and its `snapshots`. `peers` knows the other members. Three roles
-//! work on the copy: a `follower` answers its leader, a `proposer` prepares and leads, and a `learner` fetches decided
-//! entries. `histories` chooses between histories that meet, and `voters` chooses the voters, with `floor` if their
-//! number is fixed. Whatever leaves the log goes through `effects`.
+//! Read `replica` and `paxos` first. Each folder imports only from those above it in this table.
+//!
+//! | folder | contents |
+//! | --- | --- |
+//! | `replica` | this peer's copy: the acceptor, the decided prefix, its snapshots, and their executable invariants |
+//! | `peers` | who is reachable, who is elected, and what their logs and disks report |
+//! | `merge` | takeovers and competing histories |
+//! | `paxos` | prepare, the choice of log, accept and decide |
+//! | `catch_up` | fetching and serving decided entries and snapshots |
+//! | `reconfiguration` | the choice of voters |
+//!
+//! `step` routes each input to them, and whatever leaves the log goes through `effects`.
 //!
 //! # Invariants
 //!
 //! 1. Any two members of a regime agree on every place that both have decided.
 //! 2. A promise never goes back, not even across a crash. Nor does the accepted log while the history is the same.
-//!    The chain only grows, unless its member gives up the history for another.
+//!    The prefix only grows, unless its member gives up the history for another.
 //! 3. A ballot has one leader, and logs accepted under the same ballot are prefixes of each other.
 //! 4. Every log established later in the regime has all entries that a quorum ever acknowledged.
 //! 5. A ballot, a promise or an acknowledgement leaves only when its content is on disk.
@@ -68,6 +75,7 @@ mod piece;
 mod quorum;
 mod reconfiguration;
 mod replica;
+mod step;
 mod view;
 
 use std::time::Instant;

@@ -1,5 +1,4 @@
-//! The way of decided entries to members that did not vote on them: such a member fetches and learns them. This changes
-//! no acceptor's promise or accepted log, unless the member gives up its history for another.
+//! Fetches decided entries. This changes neither the promise nor the accepted log, unless the peer switches histories.
 //!
 //! A log gives up decided entries in one way only. Its elected leader shows in a [`Beat`](LogMessage::Beat) that it is
 //! sure of another history, and then sends the entries decided there. No status, answer or snapshot of any other peer
@@ -13,12 +12,12 @@ use crate::log::catch_up::sources::Sources;
 use crate::log::clock::Clock;
 use crate::log::dedup::{MAX_APPLIED_SESSIONS, SessionRow};
 use crate::log::effects::{AfterSync, Effects};
-use crate::log::entries::Entries;
 use crate::log::entry::{Peer, RunningHash};
 use crate::log::limits::MAX_STATE_BYTES;
+use crate::log::merge::policy;
 use crate::log::merge::switch::HistorySwitch;
-use crate::log::message::{Beat, Lesson, LogMessage, Snapshot, SnapshotPiece, Standing};
-use crate::log::output::{Alarm, LogEvent, Read};
+use crate::log::message::{Beat, Lesson, LogMessage, Snapshot, SnapshotPiece, Standing, dropped};
+use crate::log::output::{Alarm, LogEvent};
 use crate::log::peers::Peers;
 use crate::log::replica::Replica;
 use crate::{Applied, Regime};
@@ -75,12 +74,12 @@ impl<P: Peer> CatchUp<P> {
         self.fetching.take_if(|fetching| fetching.peer == peer);
     }
 
-    /// Ends the search for a way into another history, because another leader is elected.
+    /// Ends a history switch, because another leader is elected.
     pub(crate) fn cancel_switch(&mut self) {
         self.switch = None;
     }
 
-    /// Ends that search if it began in another history than `regime`, the present one.
+    /// Ends a history switch if it began in another history than `regime`, the present one.
     pub(crate) fn review(&mut self, regime: Option<Regime<P>>) {
         self.switch.take_if(|switch| switch.left() != regime);
     }
@@ -108,7 +107,7 @@ impl<P: Peer> Learner<'_, P> {
             },
             Some(regime) => {
                 // A history without any entry known to be decided has nothing to fetch.
-                let enters = decided > 0 && self.peers.may_enter(regime, self.replica);
+                let enters = decided > 0 && policy::may_enter(self.peers, regime, self.replica);
                 if enters {
                     self.fetch(from, regime);
                 }
@@ -133,7 +132,7 @@ impl<P: Peer> Learner<'_, P> {
         if is_elsewhere
             && is_synced
             && self.peers.leader() == Some(from)
-            && self.peers.may_switch(regime, self.replica, self.clock.now)
+            && policy::may_switch(self.peers, regime, self.replica, self.clock.now)
             && self.replica.return_to_accepted(beat.decided, self.effects)
         {
             self.peers.report(from, self.replica, self.effects);
@@ -167,51 +166,6 @@ impl<P: Peer> Learner<'_, P> {
         Some(LogMessage::Fetch { regime, from, hash })
     }
 
-    /// Answers a fetch. Entries that are no longer in memory come from the store, if there is one.
-    pub(crate) fn on_fetch(&mut self, from: P, regime: Regime<P>, after: u64, hash: RunningHash) {
-        let (prefix, decided) = (self.replica.prefix(), self.replica.decided());
-        if prefix.regime() != Some(regime) {
-            return;
-        }
-        match prefix.hash_at(after.min(decided)) {
-            Some(mine) if mine == hash && after <= decided => {
-                prefix.batch(after).into_iter().for_each(|batch| self.send_batch(from, batch));
-            }
-            // The peer has another log, or a longer one. It gets a hash of this log, and searches for the common part.
-            Some(mine) => {
-                let (at, entries) = (after.min(decided), Entries::default());
-                self.effects
-                    .send(from, LogMessage::Learn(Lesson { regime, from: at, hash: Some(mine), entries, decided }));
-            }
-            None if self.has_store => {
-                let most = self.peers.members().reachable().count().max(16);
-                self.effects.read(Read { to: from, from: after, regime, decided }, most);
-            }
-            None => self.replica.snapshots().send(from, regime, self.effects),
-        }
-    }
-
-    /// Sends the entries that the store has read.
-    pub(crate) fn on_read(&mut self, read: Read<P>, mut entries: Entries<P>) {
-        let Read { to, from, regime, decided } = read;
-        if self.replica.decided_history() != Some(regime) {
-            return;
-        }
-        // A store that began with a snapshot has no entries before it.
-        if entries.is_empty() && from < self.replica.prefix().base() {
-            return self.replica.snapshots().send(to, regime, self.effects);
-        }
-        // The store's entries after `decided` were only accepted at the time of the request. Voters may have decided
-        // others since.
-        entries.truncate(decided.saturating_sub(from));
-        self.send_batch(to, Lesson { regime, from, hash: None, entries, decided });
-    }
-
-    fn send_batch(&mut self, to: P, mut batch: Lesson<P>) {
-        self.peers.pacing.fit(to, &mut batch, self.clock.now);
-        self.effects.send(to, LogMessage::Learn(batch));
-    }
-
     /// Returns true if this log learns from `peer`: it leads, or this log asked it last.
     fn is_source(&self, peer: P) -> bool {
         let was_asked = self.catch_up.fetching.as_ref().is_some_and(|fetching| fetching.peer == peer);
@@ -220,14 +174,12 @@ impl<P: Peer> Learner<'_, P> {
         self.peers.leader() == Some(peer) || was_asked || continues
     }
 
-    /// Takes decided entries from another peer. Returns `None` if they are of no use, and otherwise true if the
-    /// accepted entries gave way to them: see [`Replica::learn`].
+    /// Takes decided entries from another peer. Returns `None` if they are of no use, and otherwise true if they
+    /// displaced the accepted log: see [`Replica::learn`].
     pub(crate) fn on_learn(&mut self, from: P, batch: Lesson<P>) -> Option<bool> {
         let Lesson { regime, from: after, hash, ref entries, decided } = batch;
-        if !self.is_source(from) {
-            return None;
-        }
-        if !entries.is_sound(after) {
+        if !self.is_source(from) || !entries.is_sound(after) {
+            dropped("Learn", from, "it is unrequested, or malformed");
             return None;
         }
         // The leader's news and repeated answers come beside the batch that is under way. Asking again would double it.
@@ -240,7 +192,8 @@ impl<P: Peer> Learner<'_, P> {
             return None;
         }
         let (before, is_same) = (self.replica.decided(), self.replica.decided_history() == Some(regime));
-        if !is_same && !self.peers.may_enter(regime, self.replica) {
+        if !is_same && !policy::may_enter(self.peers, regime, self.replica) {
+            dropped("Learn", from, "this peer may not enter that history");
             return None;
         }
         if entries.is_empty()
@@ -259,6 +212,7 @@ impl<P: Peer> Learner<'_, P> {
             return None;
         }
         if !is_same && !self.replica.leads_into(regime) && !self.continues(&batch) {
+            dropped("Learn", from, "that history lacks entries decided here");
             return None;
         }
         let (mut entries, leader_ballot) = (batch.entries, self.peers.leader_ballot());
@@ -286,17 +240,18 @@ impl<P: Peer> Learner<'_, P> {
         self.effects.emit(LogEvent::Alarm(Alarm::Diverged { peer, index }));
     }
 
-    /// Returns the search for a way into `regime`, if `peer` shows it.
+    /// Returns the switch to `regime`, if `peer` is its source.
     fn switch_to(&self, regime: Regime<P>, peer: P) -> Option<&HistorySwitch<P>> {
         let switch = self.catch_up.switch.as_ref()?;
         (switch.left() == self.replica.decided_history() && (switch.regime(), switch.peer()) == (regime, peer))
             .then_some(switch)
     }
 
-    /// Starts or continues the change to the history of [its guide](Peers::guide), if this log may give up its own.
+    /// Starts or continues the change to the history of [its guide](policy::guide), if this log may give up its own.
     pub(crate) fn pursue_switch(&mut self) {
-        let may_switch = |(_, regime): &(P, Regime<P>)| self.peers.may_switch(*regime, self.replica, self.clock.now);
-        let Some((leader, regime)) = self.peers.guide(self.replica).filter(may_switch) else {
+        let may_switch =
+            |(_, regime): &(P, Regime<P>)| policy::may_switch(self.peers, *regime, self.replica, self.clock.now);
+        let Some((leader, regime)) = policy::guide(self.peers, self.replica).filter(may_switch) else {
             return self.catch_up.cancel_switch();
         };
         if self.switch_to(regime, leader).is_none() {
@@ -317,23 +272,23 @@ impl<P: Peer> Learner<'_, P> {
             return;
         };
         let regime = batch.regime;
-        let leads_on = switch.take(batch, self.replica.prefix());
+        let has_progressed = switch.take(batch, self.replica.prefix());
         let (peer, is_ready) = (switch.peer(), switch.is_ready());
         if is_ready
-            && self.peers.guide(self.replica) == Some((peer, regime))
-            && self.peers.may_switch(regime, self.replica, self.clock.now)
+            && policy::guide(self.peers, self.replica) == Some((peer, regime))
+            && policy::may_switch(self.peers, regime, self.replica, self.clock.now)
         {
             self.replica.switch_history(switch.finish(), self.peers.leader_ballot(), self.effects);
             return self.peers.report(peer, self.replica, self.effects);
         }
         self.catch_up.switch = Some(switch);
-        if leads_on && !is_ready {
+        if has_progressed && !is_ready {
             self.fetch(peer, regime);
         }
     }
 
     /// Takes a piece of a snapshot that is ahead of the decided entries here. The snapshot may also be of the history
-    /// for which this peer gives up its own. Returns true if the log goes on from the snapshot now.
+    /// for which this peer gives up its own. Returns true if the snapshot was installed.
     pub(crate) fn on_snapshot(&mut self, from: P, piece: SnapshotPiece<P>) -> bool {
         let SnapshotPiece { regime, index, hash, lineage, config, config_index, floor, at, rows, of, state } = piece;
         let is_sound = of <= MAX_APPLIED_SESSIONS as u64
@@ -343,6 +298,7 @@ impl<P: Peer> Learner<'_, P> {
             && lineage.at(index).is_some()
             && state.len() <= MAX_STATE_BYTES;
         if !is_sound || !self.is_source(from) || !self.may_skip_to(from, regime, index) {
+            dropped("Snapshot", from, "it is unrequested, outdated or malformed");
             return false;
         }
         if self.has_store && at == 0 && self.switch_to(regime, from).is_none() && self.asks_elsewhere(from, regime) {
@@ -353,6 +309,7 @@ impl<P: Peer> Learner<'_, P> {
         let begun = PartialSnapshot { peer: from, regime, index, rows: Vec::new(), floor, state };
         let mut partial = known.unwrap_or(begun);
         if at != partial.rows.len() as u64 {
+            dropped("Snapshot", from, "an earlier piece is missing");
             return false;
         }
         partial.rows.extend(rows);
@@ -363,15 +320,15 @@ impl<P: Peer> Learner<'_, P> {
         let PartialSnapshot { rows, floor, state, .. } = partial;
         let applied = Applied::from_rows(floor, rows);
         let snapshot = Snapshot { index, hash, lineage, config, config_index, applied, state };
-        let is_jump = self.switch_to(regime, from).is_none();
-        if is_jump {
+        let installs = self.switch_to(regime, from).is_none();
+        if installs {
             self.replica.install(snapshot, self.peers.leader_ballot(), self.effects);
         } else if let Some(switch) = &mut self.catch_up.switch {
             switch.take_start(snapshot, self.replica.prefix());
         }
         self.catch_up.fetching = None;
         self.fetch(from, regime);
-        is_jump
+        installs
     }
 
     /// Asks another peer for the entries that `from` has only as a snapshot. Returns false if nobody has them.
@@ -385,14 +342,16 @@ impl<P: Peer> Learner<'_, P> {
         }
         let next = sources.next(regime, self.peers);
         self.catch_up.end_fetch(from);
-        next.into_iter().for_each(|peer| self.fetch(peer, regime));
+        if let Some(peer) = next {
+            self.fetch(peer, regime);
+        }
         true
     }
 
     /// Returns true if a snapshot of this history may replace the log here.
     fn may_skip_to(&self, from: P, regime: Regime<P>, index: u64) -> bool {
         match self.replica.decided_history() {
-            None => self.peers.may_enter(regime, self.replica),
+            None => policy::may_enter(self.peers, regime, self.replica),
             // The accepted log may be of a takeover of this history. Only the heartbeat of a newer leader lets this
             // peer drop it.
             Some(mine) if mine == regime => {
@@ -400,7 +359,7 @@ impl<P: Peer> Learner<'_, P> {
                 index > self.replica.decided() && (self.replica.accepted_history() == Some(mine) || is_newer)
             }
             Some(_) if self.switch_to(regime, from).is_some() => {
-                self.peers.may_switch(regime, self.replica, self.clock.now)
+                policy::may_switch(self.peers, regime, self.replica, self.clock.now)
             }
             Some(_) => self.replica.leads_into(regime) && index > self.replica.decided(),
         }

@@ -1,4 +1,7 @@
-//! Catch-up: fetches decided entries.
+//! Catch-up: brings decided entries to peers that did not vote on them.
+//!
+//! A `learner` fetches them from any peer's `server`. One with a disk tries all `sources` before it settles for a snapshot.
 
 pub(super) mod learner;
-pub(super) mod sources;
+pub(super) mod server;
+mod sources;

@@ -7,6 +7,7 @@ use crate::log::clock::Clock;
 use crate::log::effects::{Effects, Review};
 use crate::log::entry::Peer;
 use crate::log::limits::TAKEOVER_TIMEOUT;
+use crate::log::merge::policy;
 use crate::log::output::LogEvent;
 use crate::log::peers::Peers;
 use crate::log::replica::Replica;
@@ -68,12 +69,11 @@ impl<P: Peer> Preference<P> {
             peers.report_to_all(replica, effects);
         }
         let meets_others = peers.statuses().any_elsewhere(mine);
-        self.best = match meets_others {
-            true => {
-                let leader = if peers.is_elected() { mine } else { peers.leader_history() };
-                peers.statuses().best(peers.me(), &replica.status(), leader)
-            }
-            false => mine,
+        self.best = if meets_others {
+            let leader = if peers.is_elected() { mine } else { peers.leader_history() };
+            peers.statuses().best(peers.me(), &replica.status(), leader)
+        } else {
+            mine
         };
         let stands = !meets_others || mine.is_some() && (self.best.is_none() || self.best == mine);
         if self.stands != stands {
@@ -101,7 +101,7 @@ impl<P: Peer> Preference<P> {
         };
         let again_at = self.handed_over.filter(|(regime, _)| *regime == best).map(|(_, at)| at + TAKEOVER_TIMEOUT);
         let can_confirm = leads && statuses.has_quorum(me, &mine);
-        let settled_at = can_confirm.then(|| peers.view_settles_at(replica, clock));
+        let settled_at = can_confirm.then(|| policy::view_settles_at(peers, replica, clock));
         let at = again_at.max(settled_at).filter(|at| clock.now < *at);
         if at.is_some() {
             self.review_at = at;

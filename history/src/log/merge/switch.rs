@@ -1,11 +1,12 @@
-//! The search for the common part of two logs of different histories, and for the entries that follow it in the other.
-//! A member completes this search before it gives up its own history.
+//! A history switch: finds the last index that two logs have in common, and gathers the other log from there. A peer
+//! completes this search before it rolls anything back.
 
 use crate::Regime;
 use crate::log::entries::Entries;
 use crate::log::entry::{Peer, RunningHash};
 use crate::log::limits::MAX_SYNC_BYTES;
 use crate::log::message::{Lesson, Snapshot};
+use crate::log::replica::histories::Replacement;
 use crate::log::replica::prefix::Prefix;
 
 /// The state of a change to another history. The search halves a range of indexes until both logs have the same hash at
@@ -33,16 +34,6 @@ pub(crate) struct HistorySwitch<P> {
     /// True if the other history has begun by the end of `gathered`.
     has_begun: bool,
     is_ready: bool,
-}
-
-/// The other history's log, as this member takes it over.
-pub(crate) struct Replacement<P> {
-    /// The snapshot to begin anew with, if memory has no index that both logs have in common.
-    pub(crate) start: Option<Box<Snapshot<P>>>,
-    /// The last common index, or the index of `start`.
-    pub(crate) common: u64,
-    /// The other log's entries after that index.
-    pub(crate) entries: Entries<P>,
 }
 
 /// The range of indexes that may contain the last common one.

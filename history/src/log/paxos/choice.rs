@@ -1,100 +1,180 @@
-//! A promised log, as a future leader compares it with its own.
+//! Phase 1's result: the log that a new leader continues.
+//!
+//! The leader takes the greatest promised log, by ballot and then length. It already has every entry that a promiser
+//! knows to be decided, and compares the greatest log with that prefix:
+//!
+//! | the greatest log | [`Choice`] |
+//! | --- | --- |
+//! | has not fully arrived, cannot be compared, or lacks a quorum | none yet |
+//! | is the leader's own, and contains the prefix | `Keep` |
+//! | is another's, and contains the prefix | `Adopt` |
+//! | ends within the prefix | `Truncate` |
+//! | conflicts with it, in a takeover | `Truncate` |
+//! | conflicts with it, and the prefix has grown since the leader's own promise | `Retry` |
+//! | conflicts with it, and the prefix ends with a configuration | `Truncate` |
+//! | conflicts with it, and a promiser's ballot was erased by version 0.1.1 or earlier | `Truncate` |
+//! | conflicts with it otherwise | `Alarm` |
 
-use crate::Regime;
-use crate::log::entry::{Fork, Peer};
-use crate::log::message::Promise;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use crate::Ballot;
+use crate::log::merge::promises as merge;
+use crate::log::quorum::QuorumRule;
 use crate::log::replica::Replica;
+use crate::log::replica::acceptor::LogState;
+use crate::log::{Entries, Peer, Promise};
 
-/// How a promised log relates to the entries that the future leader knows to be decided.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fit {
-    /// Nothing is known yet, or nothing needs to be: it is checked when it is adopted.
-    Unchecked,
-    /// It contains them, and more.
-    Continues,
-    /// Other entries were decided in its indexes.
-    Aside,
-    /// It begins before the entries in memory. Only its own peer can compare the two, by catching up.
-    Unknown,
+/// The ballot and length of the chosen log. A follower that has accepted under that ballot keeps its entries.
+pub(super) type Prior<P> = (Option<Ballot<P>>, u64);
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Choice<P> {
+    /// Lead the own accepted log.
+    Keep(Prior<P>),
+    /// Replace the own log after `start`.
+    Adopt { start: u64, entries: Entries<P>, prior: Prior<P> },
+    /// Lead the prefix alone: nothing after it can have been chosen.
+    Truncate,
+    /// Prepare again, because a greater ballot has decided entries meanwhile.
+    Retry,
+    /// Stop: a voter has lost entries that it had acknowledged.
+    Alarm,
 }
 
-impl<P: Peer> Promise<P> {
-    /// Tells how this log relates to the decided entries. `is_current` is false if these have grown since the `Prepare`.
-    pub(crate) fn fit(&self, own: &Replica<P>, is_current: bool) -> Fit {
-        if self.len <= own.decided() || !own.is_of(self.regime) {
-            return Fit::Unchecked;
-        }
-        if self.shares_ballot(own) && own.has_accepted_others() {
-            return Fit::Aside;
-        }
-        if !self.is_ahead(own) || self.from >= own.decided() {
-            return Fit::Unchecked;
-        }
-        if let Some(fit) = self.compare(own) {
-            return fit;
-        }
-        // A promiser leaves out the entries that both peers knew to be decided, unless it has set its log aside.
-        let is_aside = self.chain == own.decided_history() && self.from < self.decided;
-        if is_aside && is_current { Fit::Aside } else { Fit::Unknown }
-    }
+/// The promises for one ballot.
+#[derive(Clone, Copy)]
+pub(super) struct Promises<'a, P> {
+    pub(super) me: P,
+    pub(super) by_peer: &'a BTreeMap<P, Promise<P>>,
+    /// A takeover needs no quorum.
+    pub(super) is_takeover: bool,
+}
 
-    /// Returns the index up to which the promised entries are here.
-    pub(crate) fn reaches(&self) -> u64 {
-        self.from + self.entries.len()
-    }
+/// How a promised log relates to the leader's prefix.
+#[derive(PartialEq, Eq)]
+enum Relation<P> {
+    /// It is the leader's own, and contains the prefix.
+    Own,
+    /// It contains the prefix, and has these entries after this index.
+    Extends(u64, Entries<P>),
+    EndsWithin,
+    Conflicts,
+    Incomplete,
+    /// It begins before the entries in memory. Only the promiser can compare the two, by catching up.
+    Incomparable,
+}
 
-    /// Returns true if all promised entries are here.
-    pub(crate) fn is_complete(&self) -> bool {
-        self.reaches() >= self.len
-    }
-
-    /// Returns the history of this log, if its peer knows entries of it to be decided which the own log lacks.
-    pub(crate) fn knows_more(&self, own: &Replica<P>) -> Option<Regime<P>> {
-        let chain = self.chain.filter(|chain| !self.withheld && own.is_of(Some(*chain)))?;
-        (self.decided > own.decided()).then_some(chain)
-    }
-
-    /// Returns true if this log has entries that the own log lacks. A log of another history always counts as ahead.
-    pub(crate) fn is_ahead(&self, own: &Replica<P>) -> bool {
-        let is_elsewhere = self.accepted.is_some() && self.regime != own.accepted_history();
-        !self.withheld && (is_elsewhere || (self.accepted, self.len) > (own.acceptor().accepted(), own.len()))
-    }
-
-    /// Compares a log that spans the last decided entry with the decided entries. Returns `None` if no running hash is
-    /// known within it: neither the own one where it begins, nor that of a takeover among its entries.
-    fn compare(&self, own: &Replica<P>) -> Option<Fit> {
-        if !self.is_complete() {
-            return Some(Fit::Unchecked);
-        }
-        let at_fork = || self.fork().map(|fork| (fork.index, fork.hash)).filter(|(at, _)| self.from <= *at);
-        let known = own.prefix().hash_at(self.from).map(|hash| (self.from, hash)).or_else(at_fork)?;
-        let mut ends = [known, (own.decided(), own.prefix().hash())];
-        ends.sort_by_key(|(index, _)| *index);
-        let [(first, before), (last, after)] = ends;
-        let is_same = self.entries.hash_after(before, first - self.from..last - self.from) == after;
-        Some(if is_same { Fit::Continues } else { Fit::Aside })
-    }
-
-    /// Returns the last takeover among the promised entries.
-    fn fork(&self) -> Option<Fork<P>> {
-        self.entries.configs(self.from).rev().find_map(|(_, config)| config.fork)
-    }
-
-    /// Returns true if this log was accepted under the same ballot as the own log, so that one continues the other.
-    fn shares_ballot(&self, own: &Replica<P>) -> bool {
-        self.accepted.is_some() && (self.accepted, self.regime) == (own.acceptor().accepted(), own.accepted_history())
-    }
-
-    /// Returns true if this log has all entries decided in the own log. It is of this history, or of a takeover that
-    /// forked after those entries.
-    pub(crate) fn leads_on(&self, own: &Replica<P>) -> bool {
-        if self.accepted.is_none() || own.is_of(self.regime) {
-            return true;
-        }
-        let (Some(fork), Some(hash)) = (self.fork(), own.prefix().hash_at(self.from)) else {
-            return false;
+/// Chooses the log to lead, or returns `None` if that takes more promises.
+pub(super) fn choose_log<P: Peer>(promises: Promises<'_, P>, own: &Replica<P>) -> Option<Choice<P>> {
+    promises.candidates(own).find_map(|(peer, greatest)| {
+        let choice = match promises.relation(peer, greatest, own) {
+            Relation::Incomplete | Relation::Incomparable => return None,
+            Relation::Own => Choice::Keep(greatest.rank()),
+            Relation::Extends(start, entries) => {
+                // A log that was set aside may share its ballot with stale ones, so that ballot vouches for nothing.
+                let prior = if own.acceptor().is_aligned() { greatest.rank() } else { (None, 0) };
+                Choice::Adopt { start, entries, prior }
+            }
+            Relation::EndsWithin => Choice::Truncate,
+            Relation::Conflicts if promises.is_takeover => Choice::Truncate,
+            Relation::Conflicts if promises.are_outdated(own) => Choice::Retry,
+            // The previous voters may have decided that configuration without any of these. Had these decided anything
+            // since, the greatest log would contain it.
+            Relation::Conflicts if own.prefix().config_index() == own.decided() => Choice::Truncate,
+            Relation::Conflicts if promises.by_peer.values().any(has_erased_ballot) => Choice::Truncate,
+            Relation::Conflicts => Choice::Alarm,
         };
-        let there = self.entries.hash_after(hash, 0..fork.index.saturating_sub(self.from));
-        own.decided() <= fork.index && there == fork.hash
+        (promises.is_takeover || promises.are_quorum(greatest, &choice, own)).then_some(choice)
+    })
+}
+
+/// Returns true if a promised log has entries that the own log lacks.
+pub(super) fn is_ahead<P: Peer>(promise: &Promise<P>, own: &Replica<P>) -> bool {
+    !promise.withheld && (merge::is_foreign(promise, own) || promise.rank() > (own.acceptor().accepted(), own.len()))
+}
+
+impl<'a, P: Peer> Promises<'a, P> {
+    /// Returns the promiser of the greatest log, if it must catch up before that log can be compared.
+    pub(super) fn incomparable(self, own: &Replica<P>) -> Option<P> {
+        let mut candidates = self.candidates(own);
+        candidates.find(|(peer, log)| self.relation(*peer, log, own) == Relation::Incomparable).map(|(peer, _)| peer)
     }
+
+    /// Returns the greatest log with its promiser. There are several only while histories compete.
+    fn candidates(self, own: &Replica<P>) -> impl Iterator<Item = (P, &'a Promise<P>)> {
+        let candidates = merge::candidates(self.by_peer, self.me, self.is_takeover).into_iter();
+        candidates
+            .filter(move |(peer, log)| merge::is_eligible((*peer != self.me && is_ahead(log, own)).then_some(log), own))
+    }
+
+    fn relation(self, peer: P, log: &Promise<P>, own: &Replica<P>) -> Relation<P> {
+        let (decided, state) = (own.decided(), own.acceptor().state());
+        if peer == self.me || !is_ahead(log, own) {
+            return match state {
+                LogState::Aligned => Relation::Own,
+                _ if own.len() <= decided => Relation::EndsWithin,
+                _ => Relation::Conflicts,
+            };
+        }
+        // Of two logs with one ballot, the longer continues the shorter.
+        let continues_own = log.accepted == own.acceptor().accepted() && !merge::is_foreign(log, own);
+        if !log.is_complete() {
+            Relation::Incomplete
+        } else if log.reaches() < decided || log.reaches() == decided && log.from < own.prefix().base() {
+            Relation::EndsWithin
+        } else if continues_own && state == LogState::Diverged && decided < log.len {
+            Relation::Conflicts
+        } else if decided <= log.from {
+            Relation::Extends(log.from, log.entries.clone())
+        } else {
+            match contains_prefix(log, own) {
+                Some(true) => Relation::Extends(decided, log.entries.range(decided - log.from..u64::MAX).collect()),
+                Some(false) => Relation::Conflicts,
+                None if is_set_aside(log, own) && !self.are_outdated(own) => Relation::Conflicts,
+                None => Relation::Incomparable,
+            }
+        }
+    }
+
+    /// Returns true if these are a quorum of every configuration that is live in the chosen log.
+    fn are_quorum(self, greatest: &Promise<P>, choice: &Choice<P>, own: &Replica<P>) -> bool {
+        let live = match choice {
+            Choice::Keep(_) => own.live_configs(),
+            Choice::Adopt { start, entries, .. } => own.live_in(*start, entries),
+            _ => own.live_in(own.decided(), &Entries::default()),
+        };
+        let counted = merge::counted(self.by_peer, greatest);
+        !live.is_empty()
+            && live.iter().all(|config| config.is_quorum(QuorumRule::TieBroken, |peer| counted.contains(&peer)))
+    }
+
+    /// Returns true if the prefix has grown since the leader's own promise.
+    fn are_outdated(self, own: &Replica<P>) -> bool {
+        self.by_peer.get(&self.me).is_some_and(|promise| promise.decided < own.decided())
+    }
+}
+
+/// Compares a log that spans the end of the prefix with it. Returns `None` if no running hash is known within that log:
+/// neither the own one where it begins, nor that of a fork point among its entries.
+fn contains_prefix<P: Peer>(log: &Promise<P>, own: &Replica<P>) -> Option<bool> {
+    let at_fork = || merge::fork_of(log).map(|fork| (fork.index, fork.hash)).filter(|(index, _)| log.from <= *index);
+    let known = own.prefix().hash_at(log.from).map(|hash| (log.from, hash)).or_else(at_fork)?;
+    let mut ends = [known, (own.decided(), own.prefix().hash())];
+    ends.sort_by_key(|(index, _)| *index);
+    let [(first, before), (last, after)] = ends;
+    Some(log.entries.hash_after(before, first - log.from..last - log.from) == after)
+}
+
+/// A promiser omits the entries that both peers know to be decided, unless it has set its log aside.
+fn is_set_aside<P: Peer>(log: &Promise<P>, own: &Replica<P>) -> bool {
+    log.chain == own.decided_history() && log.from < log.decided
+}
+
+/// Versions up to 0.1.1 erase the ballot of a log that a snapshot covers, so a stale log can outrank it. The prefix has
+/// all that was chosen in such a log.
+fn has_erased_ballot<P>(promise: &Promise<P>) -> bool {
+    promise.accepted.is_none() && promise.len > 0
 }

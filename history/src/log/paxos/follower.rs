@@ -3,14 +3,17 @@
 use std::cmp::Ordering;
 use std::time::Instant;
 
+use tracing::trace;
+
+use crate::Ballot;
 use crate::log::clock::Clock;
 use crate::log::effects::{AfterSync, Effects};
 use crate::log::entries::Entries;
 use crate::log::entry::{Peer, RunningHash};
-use crate::log::message::{Beat, LogMessage, Prepare, SyncPiece};
+use crate::log::merge::promises::Kinship;
+use crate::log::message::{Beat, LogMessage, Prepare, SyncPiece, dropped};
 use crate::log::output::{Alarm, LogEvent};
 use crate::log::replica::Replica;
-use crate::{Ballot, Regime};
 
 /// This peer as the follower of one leader, while it answers a message.
 pub(crate) struct Follower<'a, P> {
@@ -25,33 +28,31 @@ pub(crate) struct Follower<'a, P> {
 impl<P: Peer> Follower<'_, P> {
     /// Answers a `Prepare` with a promise, or refuses it.
     pub(crate) fn on_prepare(&mut self, theirs: Prepare<P>) {
-        let Prepare { ballot, chain, regime, config_index, .. } = theirs;
-        let known_there = |mine: Option<Regime<P>>| mine.is_some() && (mine == chain || mine == regime);
-        let could_learn = known_there(self.replica.decided_history());
-        let is_kin = could_learn || known_there(self.replica.accepted_history());
+        let Prepare { ballot, config_index, .. } = theirs;
+        let kinship = Kinship::with(&theirs, self.replica);
         let accepted = self.replica.acceptor().accepted();
         match Some(ballot).cmp(&self.replica.acceptor().promised()) {
             Ordering::Less => return self.refuse(),
-            Ordering::Equal if accepted == Some(ballot) => return,
-            _ if could_learn && config_index < self.replica.prefix().config_index() => return self.send_stale(),
+            Ordering::Equal if accepted == Some(ballot) => return dropped("Prepare", self.leader, "it is a repeat"),
+            _ if kinship.shares_prefix && config_index < self.replica.prefix().config_index() => {
+                return self.send_stale();
+            }
             Ordering::Equal => {}
             Ordering::Greater => self.replica.promise(ballot, self.effects),
         }
-        // The leader's accepted log can only be compared with this one if both are of one history.
-        let has = match regime == self.replica.accepted_history() {
-            true => (theirs.accepted, theirs.len),
-            false => (None, theirs.decided),
-        };
-        let is_ahead = is_kin && (accepted, self.replica.len()) > has;
+        let has = if kinship.shares_log { (theirs.accepted, theirs.len) } else { (None, theirs.decided) };
+        let is_ahead = kinship.is_related && (accepted, self.replica.len()) > has;
         // The leader does not need the entries that it knows to be decided, as far as this log is known to have the
         // same.
         let known = theirs.decided.min(self.replica.acceptor().tail_start());
-        let after = match is_ahead {
-            false => self.replica.len(),
-            true if accepted == has.0 => has.1.max(known),
-            true => known,
+        let after = if !is_ahead {
+            self.replica.len()
+        } else if accepted == has.0 {
+            has.1.max(known)
+        } else {
+            known
         };
-        self.send_promise(ballot, after, !is_kin);
+        self.send_promise(ballot, after, !kinship.is_related);
     }
 
     /// Sends the next piece of the accepted log.
@@ -59,12 +60,14 @@ impl<P: Peer> Follower<'_, P> {
         let acceptor = self.replica.acceptor();
         if acceptor.promised() == Some(ballot) && acceptor.accepted() != Some(ballot) {
             self.send_promise(ballot, after, false);
+        } else {
+            dropped("More", self.leader, "the promised log has been replaced");
         }
     }
 
     /// Sends a promise with the entries after `after`. It withholds them if they are of another history.
     fn send_promise(&mut self, ballot: Ballot<P>, after: u64, withheld: bool) {
-        // Entries that were set aside are in memory, even if the chain begins after them.
+        // Entries that were set aside are in memory, even if the prefix begins after them.
         let in_memory = self.replica.prefix().base().min(self.replica.acceptor().tail_start());
         if after < in_memory && after < self.replica.len() {
             return self.send_stale();
@@ -79,7 +82,7 @@ impl<P: Peer> Follower<'_, P> {
         }
     }
 
-    /// Takes over the leader's log, once all pieces of it are here. Returns false if that would change entries decided
+    /// Adopts the leader's log, once all pieces of it are here. Returns false if that would change entries decided
     /// here. Another leader has superseded this one then, and it lacks newer decisions.
     pub(crate) fn on_sync(&mut self, sync: SyncPiece<P>) -> bool {
         let SyncPiece { ballot, start, hash, .. } = sync;
@@ -88,6 +91,7 @@ impl<P: Peer> Follower<'_, P> {
             return true;
         }
         if !self.agrees_with(&sync) {
+            dropped("Sync", self.leader, "the logs differ before its start");
             self.disagree_with(&sync);
             return true;
         }
@@ -162,6 +166,8 @@ impl<P: Peer> Follower<'_, P> {
             self.replica.append(entries, self.effects);
             self.acknowledge(ballot);
             self.replica.decide_to(decided.min(self.replica.len()), self.effects);
+        } else {
+            dropped("Accept", self.leader, "it is a repeat, or malformed");
         }
     }
 
@@ -213,7 +219,9 @@ impl<P: Peer> Follower<'_, P> {
     }
 
     fn refuse(&mut self) {
-        let refusal = self.replica.acceptor().refusal();
-        refusal.into_iter().for_each(|refusal| self.effects.send(self.leader, refusal));
+        if let Some(refusal) = self.replica.acceptor().refusal() {
+            trace!(leader = ?self.leader, ?refusal, "refused a lower ballot");
+            self.effects.send(self.leader, refusal);
+        }
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
+use crate::Ballot;
 use crate::log::clock::Clock;
 use crate::log::effects::Effects;
 use crate::log::entry::{Peer, RunningHash};
@@ -11,7 +12,6 @@ use crate::log::peers::Peers;
 use crate::log::quorum::QuorumRule;
 use crate::log::replica::Replica;
 use crate::log::replica::prefix::within_message;
-use crate::{Ballot, Regime};
 
 /// The state of an established leader.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -165,11 +165,11 @@ impl<P: Peer> Leading<P> {
         self.progress.entry(to).or_default().sent = Some(total);
     }
 
-    /// Sends followers and learners the entries that they were not sent yet, and heartbeats. `best` is the history that
-    /// the group prefers.
+    /// Sends followers and learners the entries that they were not sent yet, and heartbeats. `is_unrivalled` matters
+    /// only for [`Beat::sure`].
     pub(crate) fn flush(
         &mut self,
-        best: Option<Regime<P>>,
+        is_unrivalled: impl FnOnce() -> bool,
         replica: &Replica<P>,
         peers: &Peers<P>,
         clock: Clock,
@@ -190,7 +190,7 @@ impl<P: Peer> Leading<P> {
         }
         let synced = targets.iter().copied().filter(|peer| beats || due && !told.contains(peer)).collect();
         let learners: Vec<P> = peers.members().reachable().filter(|peer| !targets.contains(peer)).collect();
-        let (regime, sure) = (replica.decided_history(), self.is_sure(best, replica, peers, clock));
+        let (regime, sure) = (replica.decided_history(), is_unrivalled() && self.has_fresh_quorum(replica, peers));
         effects.send_all(synced, LogMessage::Beat(Beat { ballot, regime, len, decided, sync: true, sure }));
         let sent_to_learners = std::mem::replace(&mut self.sent_to_learners, decided);
         if sent_to_learners < decided
@@ -234,22 +234,14 @@ impl<P: Peer> Leading<P> {
         told
     }
 
-    /// Returns true if members of other histories should give theirs up for this one. A quorum, or half of the voters
-    /// with the tie-breaker, must have answered since the last peer became reachable or was lost. And the group must
-    /// prefer this history among all reachable ones.
-    fn is_sure(&self, best: Option<Regime<P>>, replica: &Replica<P>, peers: &Peers<P>, clock: Clock) -> bool {
-        let Some((_, config)) = replica.prefix().config() else {
-            return false;
-        };
+    /// Returns true if a quorum has answered since the last peer became reachable or was lost.
+    fn has_fresh_quorum(&self, replica: &Replica<P>, peers: &Peers<P>) -> bool {
         let since = peers.members().changed_at();
         let answered = |voter: P| {
             let acked_at = || self.progress.get(&voter).and_then(|progress| progress.acked_at);
             voter == peers.me() || peers.members().is_reachable(voter) && acked_at() >= Some(since)
         };
-        peers.view_settles_at(replica, clock) <= clock.now
-            && best == replica.decided_history()
-            && replica.accepted_history() == replica.decided_history()
-            && config.is_quorum(QuorumRule::TieBroken, answered)
+        replica.prefix().config().is_some_and(|(_, config)| config.is_quorum(QuorumRule::TieBroken, answered))
     }
 
     /// Returns the reachable peers that should hold the whole log: the live voters, and the member that is to become

@@ -1,17 +1,17 @@
-//! The promises that a future leader gathers, and the log that it may go on with.
+//! Phase 1: a future leader gathers promises.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use crate::log::clock::Clock;
 use crate::log::effects::Effects;
-use crate::log::entries::Entries;
 use crate::log::entry::Peer;
+use crate::log::merge::promises as merge;
 use crate::log::message::{LogMessage, Prepare, Promise};
-use crate::log::paxos::choice::Fit;
+use crate::log::paxos::choice::{Promises, is_ahead};
 use crate::log::peers::Peers;
-use crate::log::quorum::QuorumRule;
 use crate::log::replica::Replica;
+use crate::log::replica::acceptor::LogState;
 use crate::{Ballot, Regime};
 
 /// The state between `Prepare` and enough promises.
@@ -25,18 +25,6 @@ pub(crate) struct Preparing<P> {
     /// True if the rest of a promise will never come.
     is_withdrawn: bool,
     next_beat: Instant,
-}
-
-/// The greatest log among the promises.
-pub(crate) struct Established<P> {
-    /// True if that is the log of this peer.
-    pub(crate) mine: bool,
-    /// True if that log is known to differ from the decided entries, and is longer than they are.
-    pub(crate) is_aside: bool,
-    pub(crate) start: u64,
-    pub(crate) entries: Entries<P>,
-    /// The ballot under which that log was accepted, and its length.
-    pub(crate) prior: (Option<Ballot<P>>, u64),
 }
 
 impl<P: Peer> Preparing<P> {
@@ -61,23 +49,8 @@ impl<P: Peer> Preparing<P> {
         self.promises
     }
 
-    /// Returns true if this peer learnt decided entries since its own promise. Another leader decided them under a
-    /// greater ballot.
-    pub(crate) fn is_superseded(&self, me: P, decided: u64) -> bool {
-        self.promises.get(&me).is_some_and(|own| own.decided < decided)
-    }
-
-    /// Returns true if a promiser has entries, but has forgotten the ballot under which it last accepted. The greatest
-    /// log among the promises may then be older than the decided entries.
-    pub(crate) fn lacks_a_ballot(&self) -> bool {
-        self.promises.values().any(|promised| promised.accepted.is_none() && promised.len > 0)
-    }
-
-    /// Returns a promiser whose log is the greatest, but begins too early to be compared with the decided entries.
-    pub(crate) fn incomparable(&self, me: P, replica: &Replica<P>) -> Option<P> {
-        let (mut candidates, is_current) =
-            (self.candidates(me).into_iter(), !self.is_superseded(me, replica.decided()));
-        candidates.find(|(_, greatest)| greatest.fit(replica, is_current) == Fit::Unknown).map(|(peer, _)| peer)
+    pub(super) fn promises(&self, me: P) -> Promises<'_, P> {
+        Promises { me, by_peer: &self.promises, is_takeover: self.takes_over() }
     }
 
     /// Notes that a peer no longer has the log that it promised. That matters if a part of the promise is missing.
@@ -116,23 +89,19 @@ impl<P: Peer> Preparing<P> {
         if !self.promises.contains_key(&peers.me()) {
             return;
         }
-        let mut asked: BTreeSet<P> = match self.takes_over() {
-            true => peers.members().reachable().collect(),
-            // A peer with a greater log makes the promises of peers count that gave theirs up, even if it has no vote:
-            // see `counted`.
-            false => {
-                let beyond = peers.statuses().accepted_beyond(replica.history(), replica.accepted_here());
-                replica.live_voters().into_iter().chain(beyond).collect()
-            }
+        let mut asked: BTreeSet<P> = if self.takes_over() {
+            peers.members().reachable().collect()
+        } else {
+            replica.live_voters().into_iter().chain(merge::witnesses(replica, peers)).collect()
         };
         // The voters of the greatest log will be live too.
         let promised = self.promises.values().flat_map(|promised| promised.entries.configs(promised.from));
         asked.extend(promised.flat_map(|(_, config)| config.voters.iter().copied()));
         asked.retain(|peer| !self.promises.contains_key(peer));
-        // A promiser omits the entries that this peer claims to have, so it claims no log that a jump has passed.
-        let (accepted, len) = match replica.has_passed_accepted() {
-            true => (None, replica.decided()),
-            false => (replica.acceptor().accepted(), replica.len()),
+        // A promiser omits the entries that this peer claims to have, so it claims no log that it cannot compare.
+        let (accepted, len) = match replica.acceptor().state() {
+            LogState::Compacted => (None, replica.decided()),
+            _ => (replica.acceptor().accepted(), replica.len()),
         };
         let prepare = LogMessage::Prepare(Prepare {
             ballot: self.ballot,
@@ -154,7 +123,7 @@ impl<P: Peer> Preparing<P> {
     pub(crate) fn ask_more(&self, peer: P, replica: &Replica<P>, effects: &mut Effects<P>) {
         if let Some(known) = self.promises.get(&peer)
             && !known.is_complete()
-            && known.is_ahead(replica)
+            && is_ahead(known, replica)
         {
             effects.send(peer, LogMessage::More { ballot: self.ballot, from: known.reaches() });
         }
@@ -166,7 +135,7 @@ impl<P: Peer> Preparing<P> {
     /// ballot. The decided entries show which configurations are live, and so which promises a log needs.
     pub(crate) fn knows_more(&self, replica: &Replica<P>, peers: &Peers<P>) -> Option<(P, Regime<P>)> {
         let mut reachable = self.promises.iter().filter(|(peer, _)| peers.members().is_reachable(**peer));
-        reachable.find_map(|(peer, promised)| Some((*peer, promised.knows_more(replica)?)))
+        reachable.find_map(|(peer, promised)| Some((*peer, merge::longer_prefix(promised, replica)?)))
     }
 
     /// Returns true if this peer can no longer get what it needs from a promiser, because that is out of reach or has
@@ -174,97 +143,14 @@ impl<P: Peer> Preparing<P> {
     pub(crate) fn is_broken_off(&self, replica: &Replica<P>, peers: &Peers<P>) -> bool {
         let is_lost = |peer: P| peer != peers.me() && !peers.members().is_reachable(peer);
         let mut lost = self.promises.iter().filter(|(peer, _)| is_lost(**peer));
-        self.is_withdrawn || lost.any(|(_, promised)| !promised.is_complete() || promised.knows_more(replica).is_some())
+        self.is_withdrawn
+            || lost.any(|(_, promised)| !promised.is_complete() || merge::longer_prefix(promised, replica).is_some())
     }
 
-    /// Returns the log to go on with, if its promises are a quorum of each configuration that is live in it. The log of
-    /// the latest takeover comes first, since that may have been decided. The logs of earlier histories follow. A
-    /// person's takeover needs no quorum: it waits for all reachable peers, or for two seconds.
-    pub(crate) fn established(&self, replica: &Replica<P>, peers: &Peers<P>, now: Instant) -> Option<Established<P>> {
+    /// Returns true once the own promise is durable. A takeover also waits a while for all reachable peers.
+    pub(super) fn may_choose(&self, peers: &Peers<P>, now: Instant) -> bool {
         let is_silent = |peer: P| !self.promises.contains_key(&peer);
         let waits = self.takeover.is_some_and(|until| now < until) && peers.members().reachable().any(is_silent);
-        if is_silent(peers.me()) || waits {
-            return None;
-        }
-        let mut candidates = self.candidates(peers.me()).into_iter();
-        candidates.find_map(|(peer, greatest)| self.established_log(peers.me(), peer, greatest, replica))
+        !is_silent(peers.me()) && !waits
     }
-
-    /// Returns the greatest log of a history, if enough peers have promised for this peer to lead it. `peer` promised it.
-    fn established_log(&self, me: P, peer: P, greatest: &Promise<P>, replica: &Replica<P>) -> Option<Established<P>> {
-        let mine = peer == me || !greatest.is_ahead(replica);
-        let fit = greatest.fit(replica, !self.is_superseded(me, replica.decided()));
-        let is_usable = match mine {
-            true => !is_left_behind(replica),
-            false if greatest.regime == replica.accepted_history() && is_left_behind(replica) => false,
-            false => fit != Fit::Unknown && greatest.is_complete() && greatest.leads_on(replica),
-        };
-        let is_aside = match mine {
-            true => !replica.acceptor().is_aligned() && replica.len() > replica.decided(),
-            false => fit == Fit::Aside,
-        };
-        if !is_usable {
-            return None;
-        }
-        let (start, entries) = match mine {
-            true => (replica.len(), Entries::default()),
-            false if is_aside => (replica.decided(), Entries::default()),
-            false if fit == Fit::Continues => {
-                (replica.decided(), greatest.entries.range(replica.decided() - greatest.from..u64::MAX).collect())
-            }
-            false => (greatest.from, greatest.entries.clone()),
-        };
-        if !self.takes_over() {
-            let counted = self.counted(greatest.regime, greatest.accepted);
-            let live = replica.live_in(start, &entries);
-            let quorum_index =
-                live.iter().all(|config| config.is_quorum(QuorumRule::TieBroken, |voter| counted.contains(&voter)));
-            if live.is_empty() || !quorum_index {
-                return None;
-            }
-        }
-        Some(Established { mine, is_aside, start, entries, prior: (greatest.accepted, greatest.len) })
-    }
-
-    /// Returns the greatest log of each history among the promises, each with its peer. The log of the latest takeover
-    /// comes first. If a person takes over again, the log that was accepted last comes first.
-    fn candidates(&self, me: P) -> Vec<(P, &Promise<P>)> {
-        let mut greatest: BTreeMap<Regime<P>, (P, &Promise<P>)> = BTreeMap::new();
-        let weight = |peer: P, promised: &Promise<P>| (promised.accepted, promised.len, peer == me);
-        for (peer, promised) in &self.promises {
-            let Some(regime) = promised.regime.filter(|_| !promised.withheld) else { continue };
-            let known = greatest.entry(regime).or_insert((*peer, promised));
-            if weight(known.0, known.1) < weight(*peer, promised) {
-                *known = (*peer, promised);
-            }
-        }
-        let mut candidates: Vec<_> = greatest.into_values().rev().collect();
-        if self.takes_over() {
-            candidates.sort_by_key(|(peer, promised)| std::cmp::Reverse(weight(*peer, promised)));
-        }
-        candidates
-    }
-
-    /// Returns the peers whose promises count in a history. `accepted` is the greatest ballot under which any of them
-    /// accepted entries of it.
-    ///
-    /// A peer that left its entries behind counts like one with an empty log, if it acknowledged them before that
-    /// ballot. The log accepted under that ballot then contains them. Otherwise only the peer itself would know them,
-    /// and it has forgotten.
-    fn counted(&self, regime: Option<Regime<P>>, accepted: Option<Ballot<P>>) -> BTreeSet<P> {
-        let counts = |promised: &Promise<P>| match promised.regime == regime && promised.accepted.is_some() {
-            true => !promised.withheld,
-            false => promised.left.is_none() || promised.left < accepted,
-        };
-        self.promises.iter().filter(|(_, promised)| counts(promised)).map(|(peer, _)| *peer).collect()
-    }
-}
-
-/// Returns true if the accepted log is of a takeover that the entries decided here have passed by. No leader may go on
-/// with such a log, neither this peer nor a peer that it sends the log to.
-pub(crate) fn is_left_behind<P: Peer>(replica: &Replica<P>) -> bool {
-    let mut forks = replica.acceptor().configs().values().filter_map(|config| config.fork);
-    forks.any(|fork| {
-        fork.index < replica.decided() && replica.prefix().lineage().at(fork.index + 1) != Some(fork.regime)
-    })
 }

@@ -1,23 +1,27 @@
-//! The way to the lead: prepare, gather promises, establish. Then the leader proposes entries.
+//! The proposer: prepares a ballot, establishes a log under it, and appends entries.
 
+use std::collections::BTreeMap;
 use std::time::Instant;
+
+use tracing::{debug, info};
 
 use crate::log::clock::Clock;
 use crate::log::effects::{AfterSync, Effects, Review};
 use crate::log::entries::Entries;
-use crate::log::entry::{Config, Entry, Peer};
-use crate::log::limits::{MAX_SYNC_BYTES, MAX_UNDECIDED_BYTES, MAX_VOTERS, TAKEOVER_TIMEOUT};
-use crate::log::message::Promise;
+use crate::log::entry::{Entry, Peer};
+use crate::log::limits::{MAX_SYNC_BYTES, MAX_UNDECIDED_BYTES, TAKEOVER_TIMEOUT};
+use crate::log::merge::takeover;
+use crate::log::message::{Promise, dropped};
 use crate::log::output::{Alarm, LogEvent};
+use crate::log::paxos::choice::{Choice, Prior, choose_log};
 use crate::log::paxos::leader::{Leading, Reported};
-use crate::log::paxos::prepare::{Established, Preparing};
+use crate::log::paxos::prepare::Preparing;
 use crate::log::peers::Peers;
 use crate::log::piece::Piece;
-use crate::log::reconfiguration::fixed;
 use crate::log::replica::Replica;
 use crate::{Applied, Ballot, Regime};
 
-/// The lead of this peer, or its way there.
+/// The proposer's state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Lead<P> {
     role: Role<P>,
@@ -41,7 +45,7 @@ enum Role<P> {
     Leading(Leading<P>),
 }
 
-/// This peer as a leader, or on its way there, while it handles an input.
+/// This peer as a proposer, while it handles an input.
 pub(crate) struct Proposer<'a, P> {
     pub(crate) lead: &'a mut Lead<P>,
     pub(crate) clock: Clock,
@@ -75,7 +79,9 @@ impl<P: Peer> Lead<P> {
 
     /// Ends the lead, or the attempt.
     pub(crate) fn end(&mut self) {
-        self.role = Role::Following;
+        if !matches!(std::mem::replace(&mut self.role, Role::Following), Role::Following) {
+            debug!("following");
+        }
     }
 
     pub(crate) fn elected_at(&self) -> Option<Instant> {
@@ -139,7 +145,7 @@ impl<P: Peer> Proposer<'_, P> {
         }
     }
 
-    /// Does the work that is due on the way to the lead. Returns decided entries to fetch: see
+    /// Begins or repeats phase 1, if that is due. Returns decided entries to fetch: see
     /// [`establish`](Self::establish).
     pub(crate) fn advance(&mut self) -> Option<(P, Regime<P>)> {
         let is_due = |at: Instant| at <= self.clock.now;
@@ -151,7 +157,7 @@ impl<P: Peer> Proposer<'_, P> {
                 None
             }
             Role::Preparing(preparing) if is_due(preparing.next_beat()) => {
-                if let Some(peer) = preparing.incomparable(self.peers.me(), self.replica) {
+                if let Some(peer) = preparing.promises(self.peers.me()).incomparable(self.replica) {
                     // The status makes that peer catch up, and its next promise shows the result.
                     let takes_over = preparing.takes_over();
                     self.peers.report(peer, self.replica, self.effects);
@@ -170,14 +176,10 @@ impl<P: Peer> Proposer<'_, P> {
     /// count for the second.
     pub(crate) fn prepare(&mut self, takes_over: bool) {
         self.lead.retry_at = None;
-        let Some(history) = self.replica.history() else {
-            return;
-        };
         let (me, now, acceptor) = (self.peers.me(), self.clock.now, self.replica.acceptor());
         let seen = acceptor.promised().max(acceptor.seen()).max(self.peers.statuses().seen());
-        let highest = seen.map_or(history, |seen| seen.regime.max(history));
-        let regime = if takes_over { highest.taken_over(me) } else { highest };
-        let ballot = Ballot::above(seen, regime, me);
+        let Some(ballot) = takeover::next_ballot(seen, takes_over, me, self.replica) else { return };
+        debug!(?ballot, takes_over, "preparing");
         self.replica.promise(ballot, self.effects);
         let until = takes_over.then(|| now + TAKEOVER_TIMEOUT);
         self.lead.role = Role::Preparing(Preparing::new(ballot, until, now + self.clock.heartbeat));
@@ -204,6 +206,7 @@ impl<P: Peer> Proposer<'_, P> {
         };
         let brings_config = theirs.entries.configs(theirs.from).next().is_some();
         if preparing.ballot() != theirs.ballot || !preparing.take(from, theirs, self.replica) {
+            dropped("Promise", from, "it does not answer the current prepare");
             return None;
         }
         if brings_config {
@@ -228,91 +231,52 @@ impl<P: Peer> Proposer<'_, P> {
         }
         let lacks = preparing.knows_more(self.replica, self.peers);
         if lacks.is_none()
-            && let Some(log) = preparing.established(self.replica, self.peers, self.clock.now)
+            && preparing.may_choose(self.peers, self.clock.now)
+            && let Some(choice) = choose_log(preparing.promises(self.peers.me()), self.replica)
             && let Role::Preparing(preparing) = std::mem::replace(&mut self.lead.role, Role::Following)
         {
-            self.lead(preparing, log);
+            self.conclude(preparing, choice);
         }
         lacks
     }
 
-    /// Adopts a log under the own ballot, and begins to lead.
-    fn lead(&mut self, preparing: Preparing<P>, log: Established<P>) {
-        let (me, ballot, takes_over) = (self.peers.me(), preparing.ballot(), preparing.takes_over());
-        let (decided, is_aligned) = (self.replica.decided(), self.replica.acceptor().is_aligned());
-        let is_superseded = preparing.is_superseded(me, decided);
-        let Established { mine, is_aside, start, entries, prior } = log;
-        let (start, entries, prior) = match mine {
-            true if is_aligned => (start, entries, prior),
-            // A log that begins before the entries in memory is only established if it has nothing to add to them.
-            false if start < self.replica.prefix().base() => (decided, Entries::default(), (None, 0)),
-            false if is_aligned && start + entries.len() >= decided => (start, entries, prior),
-            // The log accepted here differs from the decided one. Others may have accepted the same under one ballot, so
-            // that ballot says nothing about the log to go on with.
-            false if start + entries.len() >= decided => (start, entries, (None, 0)),
-            // More entries were decided meanwhile than were promised.
-            _ => (decided, Entries::default(), (None, 0)),
+    /// Ends phase 1: accepts the chosen log under the own ballot and leads it, or gives up.
+    fn conclude(&mut self, preparing: Preparing<P>, choice: Choice<P>) {
+        let (ballot, decided) = (preparing.ballot(), self.replica.decided());
+        let (start, entries, prior) = match choice {
+            Choice::Keep(prior) => (self.replica.len(), Entries::default(), prior),
+            Choice::Adopt { start, entries, prior } => (start, entries, prior),
+            Choice::Truncate => (decided, Entries::default(), (None, 0)),
+            Choice::Retry => {
+                debug!(?ballot, "superseded while preparing");
+                self.lead.retry_at = Some(self.clock.now + self.clock.heartbeat / 4);
+                return;
+            }
+            Choice::Alarm => {
+                self.lead.is_stopped = true;
+                return self.effects.emit(LogEvent::Alarm(Alarm::DecidedWouldChange { ballot, decided }));
+            }
         };
-        let is_whole = !is_aside && self.replica.adopt(ballot, start, entries, self.effects);
-        // The promised logs may lack the last entry decided here, if that is a configuration. The voters before it
-        // decided it without any of the new voters: perhaps the tie-breaker of two did so alone. The new voters have
-        // decided nothing yet. That would take a quorum of them, and the greatest log would then have this
-        // configuration too. They may also lack entries that a promiser has only in a snapshot. Nothing after those was
-        // decided either, or a promiser would have it under a greater ballot, or know it to be decided.
-        let is_explained = self.replica.prefix().config_index() == decided || preparing.lacks_a_ballot();
-        let may_cut = takes_over || !is_superseded && is_explained;
-        if !(is_whole || may_cut && self.replica.adopt(ballot, decided, Entries::default(), self.effects)) {
-            return self.give_up(ballot, is_superseded);
-        }
-        self.effects.review(Review::Voters);
-        let promises = preparing.into_promises();
+        self.replica.accept(ballot, start, entries, self.effects);
+        let (takes_over, promises) = (preparing.takes_over(), preparing.into_promises());
         if takes_over {
-            // A member of another history cannot vote before it has moved to this one.
-            let kin = promises.iter().filter(|(_, promised)| promised.regime.is_some() && !promised.withheld);
-            self.take_over(ballot, &kin.map(|(peer, _)| *peer).collect::<Vec<P>>());
+            takeover::begin(ballot, &promises, self.replica, self.peers, self.effects);
         }
-        let prior = if is_whole && !takes_over { prior } else { (None, 0) };
-        let mut leading = Leading::new(ballot, prior, self.replica.decided(), self.clock.now);
+        self.become_leader(ballot, if takes_over { (None, 0) } else { prior }, promises);
+    }
+
+    /// Begins phase 2 by syncing those that have promised.
+    fn become_leader(&mut self, ballot: Ballot<P>, prior: Prior<P>, promises: BTreeMap<P, Promise<P>>) {
+        info!(?ballot, decided = self.replica.decided(), len = self.replica.len(), "leading the log");
+        let (me, mut leading) = (self.peers.me(), Leading::new(ballot, prior, self.replica.decided(), self.clock.now));
         for (peer, Promise { accepted, len, decided, .. }) in promises.into_iter().filter(|(peer, _)| *peer != me) {
             let hash = self.replica.prefix().hash_at(decided);
             leading.sync(peer, Reported { accepted, len, decided, hash }, MAX_SYNC_BYTES, self.replica, self.effects);
         }
         self.lead.role = Role::Leading(leading);
         self.lead.proposed = Some(self.replica.applied_to_all());
+        self.effects.review(Review::Voters);
         self.effects.acknowledge_when_written(me, ballot, self.replica.len());
-    }
-
-    /// Gives up the attempt to lead, because the greatest log among the promises lacks entries decided here.
-    fn give_up(&mut self, ballot: Ballot<P>, is_superseded: bool) {
-        if is_superseded {
-            self.lead.retry_at = Some(self.clock.now + self.clock.heartbeat / 4);
-        } else {
-            self.lead.is_stopped = true;
-            let decided = self.replica.decided();
-            self.effects.emit(LogEvent::Alarm(Alarm::DecidedWouldChange { ballot, decided }));
-        }
-    }
-
-    /// Begins the history of a takeover by the highest-ranked of `voters`, this peer among them.
-    fn take_over(&mut self, ballot: Ballot<P>, voters: &[P]) {
-        let me = self.peers.me();
-        if self.replica.is_blank() {
-            // There is nothing to take over.
-            return self.replica.begin(self.peers.foundation(), self.effects);
-        }
-        let mut ranked = self.peers.members().in_rank(voters);
-        ranked.truncate(MAX_VOTERS);
-        if !ranked.contains(&me) {
-            ranked.pop();
-            ranked.push(me);
-        }
-        if let Some(founders) = &self.peers.founders {
-            let config = self.replica.prefix().config().map_or(founders, |(_, config)| config);
-            ranked = fixed::after_takeover(config, voters, self.peers);
-        }
-        if let Some(config) = Config::of(&ranked) {
-            self.replica.take_over(config, ballot, self.effects);
-        }
     }
 
     /// Appends the next entries to the log. Returns false, and changes nothing, if this peer does not lead or the log
@@ -351,6 +315,8 @@ impl<P: Peer> Proposer<'_, P> {
             && leading.targets(self.replica, self.peers).contains(&from)
         {
             leading.sync(from, theirs, self.peers.pacing.window(from), self.replica, self.effects);
+        } else {
+            dropped("Ask", from, "this peer does not sync the sender under that ballot");
         }
     }
 
@@ -361,6 +327,8 @@ impl<P: Peer> Proposer<'_, P> {
             && len <= self.replica.len()
         {
             leading.on_accepted((from, len), self.replica, self.clock.now, self.effects);
+        } else {
+            dropped("Accepted", from, "this peer does not lead that log");
         }
     }
 }

@@ -17,7 +17,6 @@ use crate::log::peers::disks::DiskState;
 use crate::log::peers::members::{Loss, Members};
 use crate::log::peers::pacing::Pacing;
 use crate::log::peers::statuses::Statuses;
-use crate::log::quorum::QuorumRule;
 use crate::log::replica::Replica;
 use crate::{Ballot, Regime};
 
@@ -79,6 +78,18 @@ impl<P: Peer> Peers<P> {
 
     pub(crate) fn statuses(&self) -> &Statuses<P> {
         &self.statuses
+    }
+
+    pub(crate) fn disks(&self) -> &BTreeMap<P, DiskState> {
+        &self.disks
+    }
+
+    pub(crate) fn view(&self) -> Option<LeaderView<P>> {
+        self.view
+    }
+
+    pub(crate) fn started(&self) -> Instant {
+        self.started
     }
 
     pub(crate) fn leader(&self) -> Option<P> {
@@ -155,32 +166,6 @@ impl<P: Peer> Peers<P> {
         self.disks.values().any(|disk| disk.has_history)
     }
 
-    /// Returns true if this peer has founded a log that nobody has used, and a peer in reach has a used one on its disk.
-    /// It then leads nothing until it has adopted that history, which would otherwise lose for want of a quorum.
-    pub(crate) fn must_adopt(&self, replica: &Replica<P>) -> bool {
-        self.founders.is_none()
-            && replica.is_unused_foundation_of(self.me)
-            && self.disks.values().any(|disk| disk.is_used)
-    }
-
-    /// Returns the history that this peer [must adopt](Self::must_adopt) and a member to get it from, once one is known.
-    pub(crate) fn to_adopt(&self, replica: &Replica<P>) -> Option<(P, Regime<P>)> {
-        if !self.must_adopt(replica) {
-            return None;
-        }
-        let used = self
-            .disks
-            .iter()
-            .filter(|(peer, disk)| disk.is_used && self.statuses.is_elsewhere(**peer, replica.decided_history()));
-        let histories = used.filter_map(|(peer, _)| Some((*peer, self.statuses.get(*peer)?.regime()?)));
-        histories.max_by_key(|(peer, regime)| (self.leader == Some(*peer), self.statuses.members(*regime).count()))
-    }
-
-    /// Returns the peer whose history may replace this one: the elected leader, unless there is one to adopt.
-    pub(crate) fn guide(&self, replica: &Replica<P>) -> Option<(P, Regime<P>)> {
-        self.to_adopt(replica).or(self.leader.zip(self.leader_history()))
-    }
-
     /// Returns true if a voter is present and can write.
     pub(crate) fn can_vote(&self, voter: P, replica: &Replica<P>) -> bool {
         self.is_present(voter, replica) && !self.has_failed_disk(voter)
@@ -233,7 +218,9 @@ impl<P: Peer> Peers<P> {
             self.report(leader, replica, effects);
         } else if self.statuses.get(leader).is_some_and(|theirs| theirs.seen < replica.acceptor().seen()) {
             // The leader needs a ballot above all that any member here has seen.
-            replica.acceptor().refusal().into_iter().for_each(|refusal| effects.send(leader, refusal));
+            if let Some(refusal) = replica.acceptor().refusal() {
+                effects.send(leader, refusal);
+            }
         }
     }
 
@@ -258,60 +245,8 @@ impl<P: Peer> Peers<P> {
         left < view.max(replica.accepted_here()).max(self.statuses.greatest_accepted(history))
     }
 
-    /// Returns true if this log may learn entries of another history without giving up any decided entry.
-    ///
-    /// It may if it has accepted the beginning of that history. Otherwise the elected leader must be of that history,
-    /// and be sure of it unless this log has no vote on record. If no leader has shown a history, this log must have no
-    /// decided entry, or neither a vote nor a promise.
-    pub(crate) fn may_enter(&self, regime: Regime<P>, replica: &Replica<P>) -> bool {
-        let acceptor = replica.acceptor();
-        let votes = acceptor.accepted().is_some() || acceptor.abandoned().is_some();
-        match self.view {
-            _ if replica.accepted_history() == Some(regime) => true,
-            Some(view) if view.regime.is_some() => view.regime == Some(regime) && (view.sure || !votes),
-            _ => replica.decided_history().is_none() || !votes && acceptor.promised().is_none(),
-        }
-    }
-
-    /// Returns true if this peer may give up its history for `regime`. The elected leader must have shown that it is
-    /// sure of that one, unless this peer has only an unused log to lose.
-    pub(crate) fn may_switch(&self, regime: Regime<P>, replica: &Replica<P>, now: Instant) -> bool {
-        self.view.is_some_and(|view| view.sure && view.regime == Some(regime)) && self.may_leave(replica, now)
-            || self.to_adopt(replica).is_some_and(|(_, stored)| stored == regime)
-    }
-
-    /// Returns true if this peer may give up its history at all, for one of three reasons. The history confirms no
-    /// line. Its quorum is reachable, and the group prefers another all the same. Too many of its voters have been away
-    /// for too long.
-    fn may_leave(&self, replica: &Replica<P>, now: Instant) -> bool {
-        let Some((_, config)) = replica.prefix().config() else {
-            return true;
-        };
-        let may_return = |voter: P| {
-            let back_by = self.members.remove_at(voter, config.voters.len(), self.started);
-            self.is_present(voter, replica) || back_by.is_some_and(|at| now < at)
-        };
-        replica.prefix().applied().is_empty()
-            || self.statuses.has_quorum(self.me, &replica.status())
-            || !config.is_quorum(QuorumRule::TieBroken, may_return)
-    }
-
     /// Returns true once every reachable peer has sent its status and its greatest ballot, or had 2 s for that.
     pub(crate) fn has_heard_everybody(&self, now: Instant) -> bool {
         self.statuses.len() >= self.members.reachable().count() || self.members.changed_at() + TAKEOVER_TIMEOUT <= now
-    }
-
-    /// Returns the time from which this peer prefers one history to another without waiting for more statuses.
-    pub(crate) fn view_settles_at(&self, replica: &Replica<P>, clock: Clock) -> Instant {
-        let all_known = self.statuses.len() >= self.members.reachable().count() && !self.awaits_voters(replica);
-        self.members.changed_at() + if all_known { clock.heartbeat } else { TAKEOVER_TIMEOUT }
-    }
-
-    /// Returns true if several histories have met, and a voter of one may still come: networks meet link by link.
-    fn awaits_voters(&self, replica: &Replica<P>) -> bool {
-        let own = replica.prefix().config().map(|(_, config)| config);
-        let mut voters = self.statuses.configs().chain(own).flat_map(|config| &config.voters);
-        self.statuses.any_elsewhere(replica.history())
-            && voters.any(|voter| *voter != self.me && self.members.may_come(*voter))
     }
 }

@@ -45,12 +45,3 @@ pub(crate) fn spares<P: Peer>(config: &Config<P>, peers: &Peers<P>) -> impl Iter
         |peer: &P| !config.has(*peer) && peers.has_durable_state(*peer) && !peers.members().is_leaving(*peer);
     peers.members().ranked().iter().copied().filter(is_spare)
 }
-
-/// Returns the voters after a takeover by the members that are `present`. Missing voters keep the remaining seats until
-/// spares replace them, so that a quorum is never smaller than before.
-pub(crate) fn after_takeover<P: Peer>(config: &Config<P>, present: &[P], peers: &Peers<P>) -> Vec<P> {
-    let mut voters = peers.members().in_rank(present);
-    voters.retain(|peer| peers.has_durable_state(*peer));
-    let missing: Vec<P> = config.voters.iter().copied().filter(|voter| !voters.contains(voter)).collect();
-    voters.into_iter().chain(missing).take(config.voters.len()).collect()
-}

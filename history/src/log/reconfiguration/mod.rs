@@ -1,4 +1,6 @@
-//! Changes of the voters.
+//! Changes of the voters. Each is one [`Config`](crate::Config) entry, which the previous voters decide.
+//!
+//! `voters` follows the members as they come and go, unless the number is `fixed`. `succession` moves a vote to a new id.
 
 pub(super) mod fixed;
 pub(super) mod succession;

@@ -5,7 +5,7 @@ use crate::log::durable::{Durable, Op};
 use crate::log::effects::Effects;
 use crate::log::entries::Entries;
 use crate::log::entry::{Config, Entry, Peer};
-use crate::log::paxos::prepare::is_left_behind;
+use crate::log::merge::promises::has_failed_takeover;
 use crate::log::piece::Piece;
 use crate::log::quorum::QuorumRule;
 use crate::log::replica::Replica;
@@ -22,7 +22,7 @@ pub fn hand_over<P: Peer>(durable: &Durable<P>, from: P, to: P) -> Vec<Op<P>> {
     let is_quorum = |config: &Config<P>| config.is_quorum(QuorumRule::TieBroken, |voter| voter == from);
     // Entries that this member gave up may be decided, and then only others know them.
     let knows_all = acceptor.is_aligned() && (acceptor.accepted().is_some() || acceptor.abandoned().is_none());
-    let may_lead = knows_all && !is_left_behind(&replica) && !live.is_empty() && live.iter().all(is_quorum);
+    let may_lead = knows_all && !has_failed_takeover(&replica) && !live.is_empty() && live.iter().all(is_quorum);
     let Some(history) = replica.history().filter(|_| may_lead) else {
         return Vec::new();
     };

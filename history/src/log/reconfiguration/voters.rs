@@ -75,7 +75,7 @@ impl<P: Peer> Voters<P> {
         self.review_at = None;
         let (_, config) = replica.prefix().config()?;
         let members = peers.members();
-        // With a floor, no removal is more drastic than another, and every addition is urgent.
+        // With a fixed number, no removal is more drastic than another, and every addition is urgent.
         let (voters, voters_for_adding) =
             if peers.founders.is_some() { (usize::MAX, 0) } else { (config.voters.len(), config.voters.len()) };
         let removals = config.voters.iter().filter_map(|voter| members.remove_at(*voter, voters, leading.since()));

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use tracing::debug;
+
 use crate::log::durable::{Durable, Op};
 use crate::log::effects::{Effects, Review};
 use crate::log::entries::Entries;
@@ -13,9 +15,7 @@ use crate::{Ballot, Batch, Regime};
 
 /// The acceptor of whole-log Paxos.
 ///
-/// Its log is the prefix up to `fork`, followed by `tail`. Usually `fork` is the end of the decided entries (*aligned*).
-/// An acceptor may learn decided entries that it never accepted. Its log then stays at `fork` while the prefix grows,
-/// until a leader syncs it.
+/// Its log is the decided prefix up to `tail_start`, followed by `tail`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Acceptor<P> {
     promised: Option<Ballot<P>>,
@@ -25,12 +25,28 @@ pub(crate) struct Acceptor<P> {
     /// The greatest ballot that this peer has seen.
     seen: Option<Ballot<P>>,
     tail_start: u64,
-    aligned: bool,
+    state: LogState,
     tail: Entries<P>,
     /// The configurations in `tail`, by index.
     configs: BTreeMap<u64, Config<P>>,
     /// An incomplete sync from a leader.
     staged: Option<Staged<P>>,
+}
+
+/// How the accepted log relates to the decided prefix.
+///
+/// A peer may learn decided entries that it never accepted. Its accepted log is then *set aside*: it stays as it was
+/// acknowledged, with its ballot, while the prefix grows. A leader's sync aligns the two again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum LogState {
+    /// It contains the whole prefix. Only such a log takes further entries.
+    Aligned,
+    /// Set aside: it is a proper beginning of the prefix.
+    Behind,
+    /// Set aside: it has an entry at whose index another was decided.
+    Diverged,
+    /// Set aside: it ends before the entries in memory, so the two cannot be compared.
+    Compacted,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -49,7 +65,7 @@ impl<P: Peer> Acceptor<P> {
             abandoned: durable.left,
             seen: durable.promised,
             tail_start: durable.base,
-            aligned: true,
+            state: LogState::Aligned,
             tail: Entries::default(),
             configs: BTreeMap::new(),
             staged: None,
@@ -59,9 +75,10 @@ impl<P: Peer> Acceptor<P> {
     }
 
     /// Puts the log `aside` after `fork`, as it was before a restart.
-    pub(crate) fn restore_aside(&mut self, fork: u64, aside: Entries<P>) {
-        (self.aligned, self.tail_start) = (false, fork);
+    pub(crate) fn restore_aside(&mut self, fork: u64, aside: Entries<P>, base: u64) {
+        self.tail_start = fork;
         self.extend(aside);
+        self.state = self.state_aside(base);
     }
 
     pub(crate) fn promised(&self) -> Option<Ballot<P>> {
@@ -85,7 +102,11 @@ impl<P: Peer> Acceptor<P> {
     }
 
     pub(crate) fn is_aligned(&self) -> bool {
-        self.aligned
+        self.state == LogState::Aligned
+    }
+
+    pub(crate) fn state(&self) -> LogState {
+        self.state
     }
 
     pub(crate) fn tail(&self) -> &Entries<P> {
@@ -125,6 +146,9 @@ impl<P: Peer> Acceptor<P> {
 
     /// Promises to accept nothing under a lower ballot.
     pub(crate) fn promise(&mut self, ballot: Ballot<P>, effects: &mut Effects<P>) {
+        if self.promised != Some(ballot) {
+            debug!(?ballot, "promised");
+        }
         (self.promised, self.staged) = (Some(ballot), None);
         self.see(Some(ballot));
         effects.disk.write(Op::Promised(ballot));
@@ -152,9 +176,9 @@ impl<P: Peer> Acceptor<P> {
 
     /// Ends the accepted log with the decided entries, if it was set aside.
     pub(crate) fn align(&mut self, decided: u64, effects: &mut Effects<P>) {
-        if !self.aligned {
+        if !self.is_aligned() {
             self.drop_tail(decided, effects);
-            self.aligned = true;
+            self.enter(LogState::Aligned);
             effects.disk.write(Op::DropAside);
         }
     }
@@ -169,6 +193,7 @@ impl<P: Peer> Acceptor<P> {
             effects.review(Review::Preference);
         }
         self.promise(ballot, effects);
+        debug!(?ballot, start, entries = entries.len(), "accepted a leader's log");
         self.accepted = Some(ballot);
         effects.disk.write(Op::Accepted(Some(ballot)));
         self.append(entries, effects);
@@ -176,7 +201,7 @@ impl<P: Peer> Acceptor<P> {
 
     /// Appends entries to the accepted log.
     pub(crate) fn append(&mut self, entries: Entries<P>, effects: &mut Effects<P>) {
-        debug_assert!(self.aligned);
+        debug_assert!(self.is_aligned());
         if entries.is_empty() {
             return;
         }
@@ -217,13 +242,14 @@ impl<P: Peer> Acceptor<P> {
 
     /// Keeps the accepted log aside from `fork` on, because other voters decided an entry that it lacks there.
     pub(crate) fn set_aside(&mut self, fork: u64, effects: &mut Effects<P>) {
-        (self.aligned, self.staged) = (false, None);
+        self.staged = None;
+        self.enter(if self.tail.is_empty() { LogState::Behind } else { LogState::Diverged });
         effects.disk.write(Op::SetAside(fork));
     }
 
     /// Takes the accepted log back that was set aside, in place of the entries decided after its fork.
     pub(crate) fn bring_back(&mut self, effects: &mut Effects<P>) {
-        self.aligned = true;
+        self.enter(LogState::Aligned);
         let entries = self.tail.clone();
         for op in [Op::DropAside, Op::Truncate(self.tail_start), Op::Append { after: self.tail_start, entries }] {
             effects.disk.write(op);
@@ -237,7 +263,8 @@ impl<P: Peer> Acceptor<P> {
     /// under a greater one.
     pub(crate) fn abandon_history(&mut self, decided: u64, leader_ballot: Option<Ballot<P>>, effects: &mut Effects<P>) {
         self.drop_tail(decided, effects);
-        (self.aligned, self.accepted, self.staged) = (false, None, None);
+        (self.accepted, self.staged) = (None, None);
+        self.enter(LogState::Behind);
         for op in [Op::DropAside, Op::Truncate(decided), Op::SetAside(decided), Op::Accepted(None)] {
             effects.disk.write(op);
         }
@@ -251,16 +278,16 @@ impl<P: Peer> Acceptor<P> {
 
     /// Returns true if the accepted log has all entries of a snapshot. `hash` is the running hash where the tail begins.
     pub(crate) fn leads_to(&self, snapshot: &Snapshot<P>, hash: RunningHash) -> bool {
-        self.aligned
+        self.is_aligned()
             && (self.tail_start..=self.len()).contains(&snapshot.index)
             && self.tail.hash_after(hash, 0..snapshot.index - self.tail_start) == snapshot.hash
     }
 
-    /// Goes on after a snapshot to which the accepted log does not [lead](Self::leads_to). That log is set aside and
+    /// Continues after a snapshot to which the accepted log does not [lead](Self::leads_to). That log is set aside and
     /// keeps its ballot, as when other entries are learnt.
-    pub(crate) fn jump(&mut self, snapshot: &Snapshot<P>, effects: &mut Effects<P>) {
+    pub(crate) fn install(&mut self, snapshot: &Snapshot<P>, effects: &mut Effects<P>) {
         self.staged = None;
-        if self.aligned {
+        if self.is_aligned() {
             self.set_aside(self.tail_start, effects);
         }
         effects.disk.write(Op::Restart(Box::new(snapshot.clone())));
@@ -269,9 +296,34 @@ impl<P: Peer> Acceptor<P> {
     /// Drops all accepted entries that are not decided, so that the accepted log ends at `decided`.
     pub(crate) fn accept_nothing(&mut self, decided: u64, effects: &mut Effects<P>) {
         self.drop_tail(decided, effects);
-        (self.aligned, self.accepted) = (true, None);
+        self.accepted = None;
+        self.enter(LogState::Aligned);
         effects.disk.write(Op::DropAside);
         effects.disk.write(Op::Accepted(None));
+    }
+
+    /// Notes that memory holds only the decided entries after `base`.
+    pub(super) fn handle_compaction(&mut self, base: u64) {
+        if !self.is_aligned() {
+            self.enter(self.state_aside(base));
+        }
+    }
+
+    /// Returns the state that this log has while it is set aside, and memory begins after `base`.
+    pub(super) fn state_aside(&self, base: u64) -> LogState {
+        if self.len() <= base {
+            LogState::Compacted
+        } else if self.tail.is_empty() {
+            LogState::Behind
+        } else {
+            LogState::Diverged
+        }
+    }
+
+    fn enter(&mut self, state: LogState) {
+        if std::mem::replace(&mut self.state, state) != state {
+            debug!(?state, len = self.len(), "the accepted log changed its state");
+        }
     }
 
     fn extend(&mut self, entries: Entries<P>) {

@@ -1,28 +1,30 @@
 //! This peer's copy of the log: the decided entries, and the accepted ones after them.
 
 pub(super) mod acceptor;
+mod compaction;
+pub(super) mod histories;
 pub(super) mod prefix;
 pub(super) mod snapshots;
+mod validate;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::Bytes;
+use tracing::debug;
 
 use crate::log::durable::{Durable, Op};
 use crate::log::effects::{Effects, Review};
 use crate::log::entries::Entries;
-use crate::log::entry::{Config, Entry, Fork, Peer};
-use crate::log::limits::{LogConfig, MAX_PROPOSED};
+use crate::log::entry::{Config, Entry, Peer};
+use crate::log::limits::MAX_PROPOSED;
 use crate::log::lineage::Lineage;
-use crate::log::merge::switch::Replacement;
-use crate::log::message::{Promise, Snapshot, Standing, SyncPiece};
+use crate::log::message::{Promise, Standing, SyncPiece};
 use crate::log::output::LogEvent;
 use crate::log::piece::Piece;
 use crate::log::quorum::QuorumRule;
 use crate::log::replica::acceptor::Acceptor;
 use crate::log::replica::prefix::{Prefix, within_message};
 use crate::log::replica::snapshots::Snapshots;
-use crate::{Applied, Ballot, Index, Regime};
+use crate::{Applied, Ballot, Index};
 
 /// The copy of the log at one peer. Every change of it adds to the next batch for the disk.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -30,7 +32,7 @@ pub(crate) struct Replica<P> {
     prefix: Prefix<P>,
     acceptor: Acceptor<P>,
     snapshots: Snapshots<P>,
-    /// The number of jumps, without an event for every index between.
+    /// Counts snapshot installs and resets, which skip indexes.
     installs: u64,
 }
 
@@ -56,7 +58,7 @@ impl<P: Peer> Replica<P> {
             }
             Some(fork) => {
                 replica.decide_to(replica.acceptor.len(), effects);
-                replica.acceptor.restore_aside(fork, aside);
+                replica.acceptor.restore_aside(fork, aside, replica.prefix.base());
             }
         }
         replica
@@ -84,67 +86,12 @@ impl<P: Peer> Replica<P> {
         self.acceptor.len()
     }
 
-    /// Returns the history of the decided entries.
-    pub(crate) fn decided_history(&self) -> Option<Regime<P>> {
-        self.prefix.regime()
-    }
-
     pub(crate) fn installs(&self) -> u64 {
         self.installs
     }
 
     pub(crate) fn is_blank(&self) -> bool {
         self.prefix.decided() == 0 && self.acceptor.len() == 0
-    }
-
-    /// Returns true if the decided entries include one of a user, or a change of the voters.
-    pub(crate) fn is_used(&self) -> bool {
-        !self.prefix.applied().is_empty() || self.prefix.config_index() > 1
-    }
-
-    /// Returns true if `founder` began this log and has accepted nothing but notes since. As its only voter ever, the
-    /// founder knows that nothing else can have been decided.
-    pub(crate) fn is_unused_foundation_of(&self, founder: P) -> bool {
-        !self.is_used()
-            && self.prefix.config().is_some_and(|(_, config)| config.voters == [founder])
-            && self.acceptor.abandoned().is_none()
-            && self.acceptor.tail().iter().all(|entry| matches!(*entry, Entry::Note { .. }))
-    }
-
-    /// Returns the history of the accepted log, or that of the decided entries if nothing else is accepted.
-    pub(crate) fn accepted_history(&self) -> Option<Regime<P>> {
-        self.acceptor.begins().or_else(|| self.prefix.regime())
-    }
-
-    /// Returns the history of this log: that of its decided entries, or else that of its accepted ones.
-    pub(crate) fn history(&self) -> Option<Regime<P>> {
-        self.prefix.regime().or_else(|| self.accepted_history())
-    }
-
-    /// Returns true if this log is of that history, by its decided entries or by its accepted ones.
-    pub(crate) fn is_of(&self, regime: Option<Regime<P>>) -> bool {
-        regime.is_some() && (regime == self.prefix.regime() || regime == self.accepted_history())
-    }
-
-    /// Returns true if the accepted log continues all entries decided here, and is of that history.
-    pub(crate) fn leads_into(&self, regime: Regime<P>) -> bool {
-        self.acceptor.is_aligned() && self.accepted_history() == Some(regime)
-    }
-
-    /// Returns true if the accepted log is set aside, and ends before the entries in memory. It may agree with the
-    /// decided entries or not.
-    pub(crate) fn has_passed_accepted(&self) -> bool {
-        !self.acceptor.is_aligned() && self.len() <= self.prefix.base()
-    }
-
-    /// Returns true if the accepted log is known to differ from the decided entries.
-    pub(crate) fn has_accepted_others(&self) -> bool {
-        !self.acceptor.is_aligned() && !self.acceptor.tail().is_empty() && !self.has_passed_accepted()
-    }
-
-    /// Returns the ballot under which this peer accepted its log, if that log is of this history.
-    pub(crate) fn accepted_here(&self) -> Option<Ballot<P>> {
-        self.acceptor.accepted().filter(|_| self.accepted_history() == self.history())
     }
 
     /// Returns the accepted entries after `from`, which is not below the prefix's base.
@@ -254,17 +201,6 @@ impl<P: Peer> Replica<P> {
         self.decide_to(1, effects);
     }
 
-    /// Begins the history of a takeover right after the last decided entry, so it shares all entries up to there with
-    /// the history before. The undecided entries follow, without their configurations.
-    pub(crate) fn take_over(&mut self, mut config: Config<P>, ballot: Ballot<P>, effects: &mut Effects<P>) {
-        // A foundation is decided from the start, even if this peer never got that news.
-        self.decide_to(1, effects);
-        config.fork = Some(Fork { regime: ballot.regime, index: self.prefix.decided(), hash: self.prefix.hash() });
-        let rest = self.acceptor.tail().pieces().filter(|piece| piece.config().is_none()).cloned();
-        let entries = [Entry::Config(config).into()].into_iter().chain(rest).collect();
-        self.acceptor.fork_tail(entries, ballot, effects);
-    }
-
     /// Replaces the log after `start` with `entries`, all under `ballot`, in one transaction. Returns false, and
     /// changes nothing, if that would cut decided entries, or if `start` is too early to compare them.
     pub(crate) fn adopt(
@@ -274,7 +210,7 @@ impl<P: Peer> Replica<P> {
         mut entries: Entries<P>,
         effects: &mut Effects<P>,
     ) -> bool {
-        let (decided, history) = (self.prefix.decided(), self.accepted_history());
+        let decided = self.prefix.decided();
         if self.acceptor.is_synced(ballot) && start + entries.len() <= self.acceptor.len() {
             // This sync is late: entries that this peer acknowledged since must stay.
             return true;
@@ -287,12 +223,18 @@ impl<P: Peer> Replica<P> {
             }
             entries = entries.split_off(known);
         }
-        self.acceptor.align(decided, effects);
-        self.acceptor.accept(ballot, start.max(decided), entries, effects);
+        self.accept(ballot, start.max(decided), entries, effects);
+        true
+    }
+
+    /// Like [`adopt`](Self::adopt), for a `start` that is not within the prefix.
+    pub(crate) fn accept(&mut self, ballot: Ballot<P>, start: u64, entries: Entries<P>, effects: &mut Effects<P>) {
+        let history = self.accepted_history();
+        self.acceptor.align(self.prefix.decided(), effects);
+        self.acceptor.accept(ballot, start, entries, effects);
         if history.is_some() && history != self.accepted_history() {
             self.acceptor.note_abandoned(ballot, effects);
         }
-        true
     }
 
     /// Decides the accepted entries up to `len`.
@@ -341,7 +283,8 @@ impl<P: Peer> Replica<P> {
         let repeated = self.prefix.push(piece.clone());
         // A member that restarts without a configuration needs the voters before it too, and they may be gone.
         effects.disk.write_decided(self.prefix.decided(), is_config);
-        if is_config {
+        if let Some(config) = piece.config() {
+            debug!(index = before + 1, voters = ?config.voters, "decided a configuration");
             effects.review(Review::Voters);
             effects.review(Review::Preference);
         }
@@ -354,10 +297,10 @@ impl<P: Peer> Replica<P> {
         }
     }
 
-    /// Takes the next decided entries, whichever voters decided them. Stops at a takeover that left another log, or
-    /// this one at another index. `leader_ballot` is the ballot of the elected leader.
+    /// Takes the next decided entries, whichever voters decided them. Stops at a takeover whose fork point differs
+    /// from the end of the prefix. `leader_ballot` is the ballot of the elected leader.
     ///
-    /// Returns true if the accepted entries gave way. If this peer leads, another ballot has superseded its own then,
+    /// Returns true if they displaced the accepted log. If this peer leads, another ballot has superseded its own then,
     /// and no log would keep the entries that it appends.
     pub(crate) fn learn(
         &mut self,
@@ -389,148 +332,7 @@ impl<P: Peer> Replica<P> {
             effects.disk.write(Op::Append { after, entries: Entries::from_iter([piece.clone()]) });
             self.settle(piece, effects);
         }
+        self.acceptor.handle_compaction(self.prefix.base());
         is_displaced
-    }
-
-    /// Replaces this history with the other, in one transaction.
-    pub(crate) fn switch_history(
-        &mut self,
-        replacement: Replacement<P>,
-        leader_ballot: Option<Ballot<P>>,
-        effects: &mut Effects<P>,
-    ) {
-        let Replacement { start, common, entries } = replacement;
-        self.mark_decided(effects);
-        match start {
-            Some(snapshot) => {
-                self.reset_prefix(Some(&snapshot), effects);
-                // The log on disk may be shorter than the snapshot, or begin after it.
-                effects.disk.write(Op::Restart(snapshot.clone()));
-                self.acceptor.abandon_history(snapshot.index, leader_ballot, effects);
-                self.acceptor.accept_nothing(snapshot.index, effects);
-                self.skip_to(*snapshot, effects);
-            }
-            None if common < self.prefix.decided() => self.roll_back(common, leader_ballot, effects),
-            None => {}
-        }
-        self.learn(entries, leader_ballot, effects);
-        effects.disk.write_decided(self.prefix.decided(), true);
-        effects.review(Review::Preference);
-    }
-
-    /// Returns to the accepted log, of which another history has `decided` entries by now. This log had set it aside to
-    /// learn entries that were decided in its own history, and gives these up. Returns false, and changes nothing, if the
-    /// accepted log was not set aside, or memory no longer has the index where the two part.
-    pub(crate) fn return_to_accepted(&mut self, decided: u64, effects: &mut Effects<P>) -> bool {
-        let fork = self.acceptor.tail_start();
-        if self.acceptor.is_aligned() || fork < self.prefix.base() || decided <= fork {
-            return false;
-        }
-        self.mark_decided(effects);
-        emit_undecided(fork, &self.prefix.cut(fork), effects);
-        self.acceptor.bring_back(effects);
-        self.snapshots.replace(None);
-        self.decide_to(decided.min(self.len()), effects);
-        effects.review(Review::Preference);
-        true
-    }
-
-    /// Brings the decided length on disk up to date before a cut, since a store saves only what it knows was decided.
-    fn mark_decided(&self, effects: &mut Effects<P>) {
-        effects.disk.write(Op::Decided(self.prefix.decided()));
-    }
-
-    /// Gives up the entries decided here after `common`.
-    fn roll_back(&mut self, common: u64, leader_ballot: Option<Ballot<P>>, effects: &mut Effects<P>) {
-        if common < self.prefix.base() {
-            // Memory no longer has the common part, so the log begins anew with the other's first entry.
-            self.reset_prefix(None, effects);
-        }
-        let dropped = self.prefix.cut(common);
-        emit_undecided(common, &dropped, effects);
-        self.acceptor.abandon_history(self.prefix.decided(), leader_ballot, effects);
-        self.snapshots.replace(None);
-    }
-
-    fn reset_prefix(&mut self, snapshot: Option<&Snapshot<P>>, effects: &mut Effects<P>) {
-        self.installs += 1;
-        let base = self.prefix.base();
-        // The snapshot covers the entries that both histories have in common, and they keep their indexes.
-        let common = snapshot.map_or(0, |there| self.prefix.lineage().shared(&there.lineage).min(there.index));
-        let dropped = self.prefix.cut(base).split_off(common.saturating_sub(base));
-        emit_undecided(base.max(common), &dropped, effects);
-        self.prefix = snapshot.map_or_else(Prefix::new, Prefix::from_snapshot);
-    }
-
-    /// Goes on from a snapshot that continues the decided entries. `leader_ballot` is the ballot of the elected leader.
-    ///
-    /// If the accepted log leads through the snapshot, its entries are decided and stay on disk: this peer may be one of
-    /// the majority that has them. Otherwise the log jumps.
-    pub(crate) fn install(
-        &mut self,
-        snapshot: Snapshot<P>,
-        leader_ballot: Option<Ballot<P>>,
-        effects: &mut Effects<P>,
-    ) {
-        if self.acceptor.leads_to(&snapshot, self.prefix.hash()) {
-            return self.decide_to(snapshot.index, effects);
-        }
-        if self.accepted_history().is_some_and(|accepted| Some(accepted) != snapshot.lineage.regime()) {
-            self.acceptor.abandon_history(self.prefix.decided(), leader_ballot, effects);
-        }
-        self.installs += 1;
-        self.prefix = Prefix::from_snapshot(&snapshot);
-        self.acceptor.jump(&snapshot, effects);
-        self.skip_to(snapshot, effects);
-    }
-
-    fn skip_to(&mut self, snapshot: Snapshot<P>, effects: &mut Effects<P>) {
-        effects.review(Review::Preference);
-        if let Some(index) = Index::new(snapshot.index) {
-            effects.emit(LogEvent::Skipped { index, state: snapshot.state.clone() });
-        }
-        self.snapshots.replace(Some(snapshot));
-    }
-
-    /// Takes a snapshot if one is due, and drops the entries from memory that a snapshot covers, except the latest
-    /// ones. `prepares` is true if this peer has promised its accepted log to itself, and needs it.
-    pub(crate) fn review_snapshot(&mut self, config: &LogConfig, prepares: bool, effects: &mut Effects<P>) {
-        // The next snapshot begins as soon as this one is on disk.
-        let old = self.prefix.decided().saturating_sub(config.keep_entries as u64);
-        let covered = self.snapshots.covers().min(old.max(self.snapshots.expired));
-        self.snapshots.review(&self.prefix, config, effects);
-        let has_aside = !self.acceptor.is_aligned() && !self.acceptor.tail().is_empty();
-        let is_outdated =
-            has_aside && !prepares && self.accepted_history() == self.prefix.regime() && self.acceptor.len() <= covered;
-        // The indexes of all entries that were set aside were decided long ago, and no leader may ever sync this peer if
-        // it has no vote. But it keeps them if its promise would not count without their ballot.
-        if is_outdated && self.acceptor.abandoned() < self.acceptor.accepted() {
-            self.acceptor.accept_nothing(self.prefix.decided(), effects);
-        }
-        // While the acceptor has undecided entries, the prefix must reach back to their fork.
-        let needed = if is_outdated || self.acceptor.tail().is_empty() { u64::MAX } else { self.acceptor.tail_start() };
-        self.prefix.trim(covered.min(needed));
-    }
-
-    /// Completes a snapshot with the application's state.
-    pub(crate) fn keep_state(&mut self, index: Index, state: Bytes, effects: &mut Effects<P>) -> bool {
-        self.snapshots.keep_state(index, state, effects)
-    }
-
-    pub(crate) fn snapshots_mut(&mut self) -> &mut Snapshots<P> {
-        &mut self.snapshots
-    }
-
-    /// Notes that the snapshot at `index` is on disk.
-    pub(crate) fn snapshot_written(&mut self, index: u64) {
-        self.snapshots.written(index);
-    }
-}
-
-fn emit_undecided<P: Peer>(common: u64, dropped: &Entries<P>, effects: &mut Effects<P>) {
-    for (at, entry) in (common + 1..).zip(dropped.iter()).collect::<Vec<_>>().into_iter().rev() {
-        if let Some(index) = Index::new(at) {
-            effects.emit(LogEvent::Undecided { index, entry });
-        }
     }
 }

@@ -1,4 +1,4 @@
-//! The prefix of decided entries. It only grows, unless the member gives up its history for another.
+//! The decided prefix of the log. It only grows, unless the peer switches histories.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

@@ -1,0 +1,67 @@
+//! Serves decided entries from memory or from the store, and a snapshot for those that neither has.
+
+use crate::Regime;
+use crate::log::clock::Clock;
+use crate::log::effects::Effects;
+use crate::log::message::dropped;
+use crate::log::peers::Peers;
+use crate::log::replica::Replica;
+use crate::log::{Entries, Lesson, LogMessage, Peer, Read, RunningHash};
+
+/// This peer as a source of decided entries, while it handles an input.
+pub(crate) struct Server<'a, P> {
+    pub(crate) has_store: bool,
+    pub(crate) clock: Clock,
+    pub(crate) peers: &'a mut Peers<P>,
+    pub(crate) replica: &'a Replica<P>,
+    pub(crate) effects: &'a mut Effects<P>,
+}
+
+impl<P: Peer> Server<'_, P> {
+    /// Answers a fetch. Entries that are no longer in memory come from the store, if there is one.
+    pub(crate) fn on_fetch(&mut self, from: P, regime: Regime<P>, after: u64, hash: RunningHash) {
+        let (prefix, decided) = (self.replica.prefix(), self.replica.decided());
+        if prefix.regime() != Some(regime) {
+            return dropped("Fetch", from, "it asks for another history");
+        }
+        match prefix.hash_at(after.min(decided)) {
+            Some(mine) if mine == hash && after <= decided => {
+                if let Some(batch) = prefix.batch(after) {
+                    self.send_batch(from, batch);
+                }
+            }
+            // The peer has another log, or a longer one. It gets a hash of this log, and searches for the common part.
+            Some(mine) => {
+                let (at, entries) = (after.min(decided), Entries::default());
+                self.effects
+                    .send(from, LogMessage::Learn(Lesson { regime, from: at, hash: Some(mine), entries, decided }));
+            }
+            None if self.has_store => {
+                let most = self.peers.members().reachable().count().max(16);
+                self.effects.read(Read { to: from, from: after, regime, decided }, most);
+            }
+            None => self.replica.snapshots().send(from, regime, self.effects),
+        }
+    }
+
+    /// Sends the entries that the store has read.
+    pub(crate) fn on_read(&mut self, read: Read<P>, mut entries: Entries<P>) {
+        let Read { to, from, regime, decided } = read;
+        if self.replica.decided_history() != Some(regime) {
+            return;
+        }
+        // A store that began with a snapshot has no entries before it.
+        if entries.is_empty() && from < self.replica.prefix().base() {
+            return self.replica.snapshots().send(to, regime, self.effects);
+        }
+        // The store's entries after `decided` were only accepted at the time of the request. Voters may have decided
+        // others since.
+        entries.truncate(decided.saturating_sub(from));
+        self.send_batch(to, Lesson { regime, from, hash: None, entries, decided });
+    }
+
+    fn send_batch(&mut self, to: P, mut batch: Lesson<P>) {
+        self.peers.pacing.fit(to, &mut batch, self.clock.now);
+        self.effects.send(to, LogMessage::Learn(batch));
+    }
+}

@@ -1,0 +1,83 @@
+//! One case for each row of the table.
+
+use bytes::Bytes;
+
+use super::*;
+use crate::Regime;
+use crate::log::effects::Effects;
+use crate::log::{Config, Durable, Entry, Piece};
+
+/// Each letter is an entry, and `C` a configuration of three voters.
+fn entries(letters: &str) -> Entries<u8> {
+    let entry = |letter| match letter {
+        b'C' => Entry::Config(Config { voters: vec![0, 1, 2], tie_breaker: 0, fork: None }),
+        _ => Entry::Note { tag: letter.into(), body: Bytes::new() },
+    };
+    letters.bytes().map(entry).map(Piece::from).collect()
+}
+
+fn ballot(round: u64) -> Option<Ballot<u8>> {
+    (round > 0).then_some(Ballot { regime: Regime::founded(0), round, peer: 0 })
+}
+
+/// Returns a replica that has accepted a log in a round, and then learnt a prefix.
+fn replica(round: u64, log: &str, prefix: &str) -> Replica<u8> {
+    let disk = Durable {
+        promised: ballot(9),
+        accepted: ballot(round),
+        decided: 1,
+        entries: entries(log),
+        ..Durable::default()
+    };
+    let mut replica = Replica::new(0, disk, &mut Effects::new());
+    replica.learn(entries(&prefix[1..]), None, &mut Effects::new());
+    replica
+}
+
+fn promises(replicas: &[&Replica<u8>]) -> BTreeMap<u8, Promise<u8>> {
+    (0..).zip(replicas.iter().map(|replica| replica.promise_for(ballot(9).unwrap(), 1, false))).collect()
+}
+
+fn choose(by_peer: &BTreeMap<u8, Promise<u8>>, own: &Replica<u8>) -> Option<Choice<u8>> {
+    choose_log(Promises { me: 0, by_peer, is_takeover: false }, own)
+}
+
+#[test]
+fn the_greatest_log_is_compared_with_the_prefix() {
+    let adopt = |start, letters, prior| Choice::Adopt { start, entries: entries(letters), prior };
+    for (own, other, choice) in [
+        ((2, "Cab", "Ca"), (1, "Cxyz", "C"), Choice::Keep((ballot(2), 3))),
+        ((1, "Cxyz", "C"), (2, "Ca", "C"), adopt(1, "a", (ballot(2), 2))),
+        ((1, "Cx", "Ca"), (2, "Cab", "C"), adopt(2, "b", (None, 0))),
+        ((1, "C", "CabC"), (2, "Ca", "C"), Choice::Truncate),
+        ((1, "C", "CaC"), (2, "Cxyz", "C"), Choice::Truncate),
+        ((0, "Cab", "Cab"), (2, "Cxyz", "C"), Choice::Truncate),
+        ((1, "C", "Cab"), (2, "Cxyz", "C"), Choice::Alarm),
+        ((2, "Cxyz", "Cab"), (1, "C", "C"), Choice::Alarm),
+    ] {
+        let [leader, voter] = [own, other].map(|(round, log, prefix)| replica(round, log, prefix));
+        assert_eq!(choose(&promises(&[&leader, &voter]), &leader), Some(choice), "{own:?} and {other:?}");
+        assert_eq!(choose(&promises(&[&leader]), &leader), None, "{own:?} is no quorum");
+    }
+}
+
+#[test]
+fn a_log_that_has_not_fully_arrived_is_awaited() {
+    let leader = replica(1, "C", "C");
+    let mut promises = promises(&[&leader, &replica(2, "Cab", "C")]);
+    promises.get_mut(&1).unwrap().entries.truncate(1);
+    assert_eq!(choose(&promises, &leader), None);
+}
+
+#[test]
+fn a_conflict_with_later_decisions_is_no_alarm() {
+    let promises = promises(&[&replica(1, "C", "C"), &replica(2, "Cxyz", "C")]);
+    assert_eq!(choose(&promises, &replica(1, "C", "Cab")), Some(Choice::Retry));
+}
+
+#[test]
+fn a_takeover_needs_no_quorum_and_drops_a_conflicting_log() {
+    let leader = replica(2, "Cxyz", "Cab");
+    let promises = Promises { me: 0, by_peer: &promises(&[&leader]), is_takeover: true };
+    assert_eq!(choose_log(promises, &leader), Some(Choice::Truncate));
+}

@@ -1,0 +1,155 @@
+//! Which history a replica belongs to, and how it forks or rolls back. Only takeovers and merges need this.
+
+use tracing::info;
+
+use super::Replica;
+use super::prefix::Prefix;
+use crate::log::effects::{Effects, Review};
+use crate::log::{Config, Entries, Entry, Fork, LogEvent, Op, Peer, Snapshot};
+use crate::{Ballot, Index, Regime};
+
+/// The other history's log, as this member takes it over.
+pub(crate) struct Replacement<P> {
+    /// The snapshot to begin anew with, if memory has no index that both logs have in common.
+    pub(crate) start: Option<Box<Snapshot<P>>>,
+    /// The last common index, or the index of `start`.
+    pub(crate) common: u64,
+    /// The other log's entries after that index.
+    pub(crate) entries: Entries<P>,
+}
+
+impl<P: Peer> Replica<P> {
+    /// Returns the history of the decided entries.
+    pub(crate) fn decided_history(&self) -> Option<Regime<P>> {
+        self.prefix.regime()
+    }
+
+    /// Returns the history of the accepted log, or that of the decided entries if nothing else is accepted.
+    pub(crate) fn accepted_history(&self) -> Option<Regime<P>> {
+        self.acceptor.begins().or_else(|| self.prefix.regime())
+    }
+
+    /// Returns the history of this log: that of its decided entries, or else that of its accepted ones.
+    pub(crate) fn history(&self) -> Option<Regime<P>> {
+        self.prefix.regime().or_else(|| self.accepted_history())
+    }
+
+    /// Returns true if this log is of that history, by its decided entries or by its accepted ones.
+    pub(crate) fn is_of(&self, regime: Option<Regime<P>>) -> bool {
+        regime.is_some() && (regime == self.prefix.regime() || regime == self.accepted_history())
+    }
+
+    /// Returns true if the accepted log continues all entries decided here, and is of that history.
+    pub(crate) fn leads_into(&self, regime: Regime<P>) -> bool {
+        self.acceptor.is_aligned() && self.accepted_history() == Some(regime)
+    }
+
+    /// Returns the ballot under which this peer accepted its log, if that log is of this history.
+    pub(crate) fn accepted_here(&self) -> Option<Ballot<P>> {
+        self.acceptor.accepted().filter(|_| self.accepted_history() == self.history())
+    }
+
+    /// Returns true if the decided entries include one of a user, or a change of the voters.
+    pub(crate) fn is_used(&self) -> bool {
+        !self.prefix.applied().is_empty() || self.prefix.config_index() > 1
+    }
+
+    /// Returns true if `founder` began this log and has accepted nothing but notes since. As its only voter ever, the
+    /// founder knows that nothing else can have been decided.
+    pub(crate) fn is_unused_foundation_of(&self, founder: P) -> bool {
+        !self.is_used()
+            && self.prefix.config().is_some_and(|(_, config)| config.voters == [founder])
+            && self.acceptor.abandoned().is_none()
+            && self.acceptor.tail().iter().all(|entry| matches!(*entry, Entry::Note { .. }))
+    }
+
+    /// Begins the history of a takeover right after the last decided entry, so it shares all entries up to there with
+    /// the history before. The undecided entries follow, without their configurations.
+    pub(crate) fn take_over(&mut self, mut config: Config<P>, ballot: Ballot<P>, effects: &mut Effects<P>) {
+        // A foundation is decided from the start, even if this peer never got that news.
+        self.decide_to(1, effects);
+        config.fork = Some(Fork { regime: ballot.regime, index: self.prefix.decided(), hash: self.prefix.hash() });
+        let rest = self.acceptor.tail().pieces().filter(|piece| piece.config().is_none()).cloned();
+        let entries = [Entry::Config(config).into()].into_iter().chain(rest).collect();
+        self.acceptor.fork_tail(entries, ballot, effects);
+    }
+
+    /// Replaces this history with the other, in one transaction.
+    pub(crate) fn switch_history(
+        &mut self,
+        replacement: Replacement<P>,
+        leader_ballot: Option<Ballot<P>>,
+        effects: &mut Effects<P>,
+    ) {
+        let Replacement { start, common, entries } = replacement;
+        info!(common, decided = self.decided(), "switching to another history");
+        self.mark_decided(effects);
+        match start {
+            Some(snapshot) => {
+                self.reset_prefix(Some(&snapshot), effects);
+                // The log on disk may be shorter than the snapshot, or begin after it.
+                effects.disk.write(Op::Restart(snapshot.clone()));
+                self.acceptor.abandon_history(snapshot.index, leader_ballot, effects);
+                self.acceptor.accept_nothing(snapshot.index, effects);
+                self.skip_to(*snapshot, effects);
+            }
+            None if common < self.prefix.decided() => self.roll_back(common, leader_ballot, effects),
+            None => {}
+        }
+        self.learn(entries, leader_ballot, effects);
+        effects.disk.write_decided(self.prefix.decided(), true);
+        effects.review(Review::Preference);
+    }
+
+    /// Returns to the accepted log, of which another history has `decided` entries by now. This log had set it aside to
+    /// learn entries that were decided in its own history, and gives these up. Returns false, and changes nothing, if the
+    /// accepted log was not set aside, or memory no longer has the index where the two part.
+    pub(crate) fn return_to_accepted(&mut self, decided: u64, effects: &mut Effects<P>) -> bool {
+        let fork = self.acceptor.tail_start();
+        if self.acceptor.is_aligned() || fork < self.prefix.base() || decided <= fork {
+            return false;
+        }
+        self.mark_decided(effects);
+        emit_undecided(fork, &self.prefix.cut(fork), effects);
+        self.acceptor.bring_back(effects);
+        self.snapshots.replace(None);
+        self.decide_to(decided.min(self.len()), effects);
+        effects.review(Review::Preference);
+        true
+    }
+
+    /// Brings the decided length on disk up to date before a cut, since a store saves only what it knows was decided.
+    fn mark_decided(&self, effects: &mut Effects<P>) {
+        effects.disk.write(Op::Decided(self.prefix.decided()));
+    }
+
+    /// Gives up the entries decided here after `common`.
+    fn roll_back(&mut self, common: u64, leader_ballot: Option<Ballot<P>>, effects: &mut Effects<P>) {
+        if common < self.prefix.base() {
+            // Memory no longer has the common part, so the log begins anew with the other's first entry.
+            self.reset_prefix(None, effects);
+        }
+        let dropped = self.prefix.cut(common);
+        emit_undecided(common, &dropped, effects);
+        self.acceptor.abandon_history(self.prefix.decided(), leader_ballot, effects);
+        self.snapshots.replace(None);
+    }
+
+    fn reset_prefix(&mut self, snapshot: Option<&Snapshot<P>>, effects: &mut Effects<P>) {
+        self.installs += 1;
+        let base = self.prefix.base();
+        // The snapshot covers the entries that both histories have in common, and they keep their indexes.
+        let common = snapshot.map_or(0, |there| self.prefix.lineage().shared(&there.lineage).min(there.index));
+        let dropped = self.prefix.cut(base).split_off(common.saturating_sub(base));
+        emit_undecided(base.max(common), &dropped, effects);
+        self.prefix = snapshot.map_or_else(Prefix::new, Prefix::from_snapshot);
+    }
+}
+
+fn emit_undecided<P: Peer>(common: u64, dropped: &Entries<P>, effects: &mut Effects<P>) {
+    for (at, entry) in (common + 1..).zip(dropped.iter()).collect::<Vec<_>>().into_iter().rev() {
+        if let Some(index) = Index::new(at) {
+            effects.emit(LogEvent::Undecided { index, entry });
+        }
+    }
+}

@@ -1,0 +1,186 @@
+//! One step of the log: routes an input to its role, releases what has become durable, and does the work that is due.
+
+use std::time::Instant;
+
+use super::catch_up::learner::Learner;
+use super::catch_up::server::Server;
+use super::effects::AfterSync;
+use super::limits::TAKEOVER_TIMEOUT;
+use super::merge::policy;
+use super::message::dropped;
+use super::paxos::follower::Follower;
+use super::paxos::leader::Reported;
+use super::paxos::proposer::Proposer;
+use super::peers::LeaderView;
+use super::{Beat, Entry, Lesson, Log, LogMessage, Peer};
+use crate::Regime;
+
+impl<P: Peer> Log<P> {
+    pub(super) fn step(&mut self, now: Instant, input: impl FnOnce(&mut Self)) {
+        self.clock.now = self.clock.now.max(now);
+        let before = cfg!(debug_assertions).then(|| self.replica.watermarks());
+        input(self);
+        while let Some(output) = self.effects.disk.pop_written() {
+            self.release(output);
+        }
+        self.advance();
+        if let Some(before) = before {
+            self.replica.validate(&before, self.established());
+        }
+    }
+
+    pub(super) fn receive(&mut self, peer: P, message: LogMessage<P>) {
+        match message {
+            LogMessage::Prepare(theirs) => {
+                // In a takeover, any reachable peer gets an answer.
+                if self.peers.leader() == Some(peer) || theirs.person && self.peers.members().is_reachable(peer) {
+                    self.follower(peer).on_prepare(theirs);
+                } else {
+                    dropped("Prepare", peer, "its sender is not the elected leader");
+                }
+            }
+            LogMessage::Promise(theirs) => {
+                let lacks = self.proposer().on_promise(peer, theirs);
+                self.fetch(lacks);
+            }
+            LogMessage::More { ballot, from } => self.follower(peer).on_more(ballot, from),
+            LogMessage::Sync(piece) => {
+                if !self.follower(peer).on_sync(piece) {
+                    self.peers.report(peer, &self.replica, &mut self.effects);
+                }
+            }
+            LogMessage::Accept { ballot, prev_len, entries, decided } => {
+                self.follower(peer).on_accept(ballot, prev_len, entries, decided);
+            }
+            LogMessage::Accepted { ballot, len } => self.proposer().on_accepted(peer, ballot, len),
+            LogMessage::Beat(beat) => self.on_beat(peer, &beat),
+            LogMessage::Ask { ballot, accepted, len, decided, hash } => {
+                self.proposer().on_ask(peer, ballot, Reported { accepted, len, decided, hash: Some(hash) });
+            }
+            LogMessage::Nack { promised } => self.replica.see(Some(promised)),
+            LogMessage::Stale { chain, decided } => {
+                if let Some(preparing) = self.lead.preparing_mut() {
+                    preparing.note_withdrawn(peer);
+                }
+                let is_behind = self.replica.decided() < decided && self.replica.is_of(Some(chain));
+                self.fetch(self.lead.preparing().filter(|_| is_behind).map(|_| (peer, chain)));
+            }
+            LogMessage::Fetch { regime, from, hash } => self.server().on_fetch(peer, regime, from, hash),
+            LogMessage::Learn(batch) => self.on_learn(peer, batch),
+            LogMessage::Snapshot(piece) => {
+                if self.learner().on_snapshot(peer, piece) {
+                    self.lead.end();
+                }
+            }
+            LogMessage::Status { standing, reply } => self.learner().on_status(peer, standing, reply),
+            LogMessage::Leaving => self.peers.leave(peer, &mut self.effects),
+        }
+    }
+
+    fn on_beat(&mut self, from: P, beat: &Beat<P>) {
+        let is_elected = self.peers.leader() == Some(from);
+        if self.follower(from).on_beat(beat, is_elected) {
+            if is_elected {
+                let Beat { ballot, regime, sure, .. } = *beat;
+                self.peers.note_view(LeaderView { ballot, regime, sure }, &mut self.effects);
+            }
+            self.learner().on_beat(from, beat);
+        }
+    }
+
+    fn on_learn(&mut self, from: P, batch: Lesson<P>) {
+        if let Some(is_displaced) = self.learner().on_learn(from, batch) {
+            if is_displaced {
+                self.lead.end();
+            }
+            let lacks = self.proposer().establish();
+            self.fetch(lacks);
+        }
+    }
+
+    /// Lets output go whose changes are on disk.
+    fn release(&mut self, output: AfterSync<P>) {
+        match output {
+            AfterSync::Send(to, message) => self.effects.send(to, *message),
+            // Another log has replaced the accepted one since, perhaps one of another regime.
+            AfterSync::Accepted(_, ballot, _) if self.replica.acceptor().accepted() != Some(ballot) => {}
+            AfterSync::Accepted(..) if self.config.has_store && !self.peers.is_state_durable => {}
+            AfterSync::Accepted(to, ballot, len) if to == self.peers.me() => {
+                self.proposer().on_accepted(to, ballot, len);
+            }
+            AfterSync::Accepted(to, ballot, len) => self.effects.acknowledge(to, ballot, len),
+            AfterSync::OwnPromise(ballot) => {
+                let lacks = self.proposer().on_own_promise(ballot);
+                self.fetch(lacks);
+            }
+            AfterSync::Snapshot(index) => self.replica.snapshot_written(index),
+        }
+    }
+
+    /// Does the work that is due after any change.
+    fn advance(&mut self) {
+        let now = self.clock.now;
+        self.catch_up.review(self.replica.decided_history());
+        if self.begins_at().is_some_and(|at| at <= now) {
+            self.replica.begin(self.peers.foundation(), &mut self.effects);
+        }
+        if policy::must_adopt(&self.peers, &self.replica) {
+            self.lead.elect(false, now);
+            self.learner().pursue_switch();
+        } else if self.peers.is_elected() && self.lead.elected_at().is_none() {
+            self.lead.elect(true, now);
+        }
+        self.proposer().outbid();
+        let leads = self.lead.leading().is_some();
+        self.preference.review(leads, &self.replica, &self.peers, self.clock, &mut self.effects);
+        let lacks = self.proposer().advance();
+        self.fetch(lacks);
+        if let Some(leading) = self.lead.leading_mut()
+            && let Some(next) = self.voters.review(leading, &self.replica, &self.peers, now, &mut self.effects)
+        {
+            self.proposer().append(Entry::Config(next).into());
+        }
+        let leading = self.lead.leading();
+        self.voters.advance_departure(leading, &self.replica, &self.peers, self.clock, &mut self.effects);
+        self.voters.confirm_to_leaving(&self.replica, &self.peers, &mut self.effects);
+        self.voters.review_quorum(&self.replica, &self.peers, &mut self.effects);
+        let prepares = self.lead.preparing().is_some();
+        self.replica.review_snapshot(&self.config, prepares, &mut self.effects);
+    }
+
+    /// Returns the time at which a leader that finds no log anywhere begins one. An earlier log may exist at a member
+    /// that died before it could share it. If that member comes back, two groups meet.
+    pub(crate) fn begins_at(&self) -> Option<Instant> {
+        let may_begin = self.replica.is_blank()
+            && !self.peers.statuses().any_elsewhere(None)
+            && !self.peers.reaches_stored_history();
+        self.lead.elected_at().filter(|_| may_begin).map(|since| since + TAKEOVER_TIMEOUT)
+    }
+
+    /// Fetches decided entries that a future leader lacks.
+    fn fetch(&mut self, lacks: Option<(P, Regime<P>)>) {
+        if let Some((peer, regime)) = lacks {
+            self.learner().fetch(peer, regime);
+        }
+    }
+
+    fn follower(&mut self, leader: P) -> Follower<'_, P> {
+        let Self { clock, asks_at, replica, effects, .. } = self;
+        Follower { leader, clock: *clock, asks_at, replica, effects }
+    }
+
+    pub(super) fn proposer(&mut self) -> Proposer<'_, P> {
+        let Self { lead, clock, peers, replica, effects, .. } = self;
+        Proposer { lead, clock: *clock, peers, replica, effects }
+    }
+
+    fn learner(&mut self) -> Learner<'_, P> {
+        let Self { catch_up, config, clock, peers, replica, effects, .. } = self;
+        Learner { catch_up, has_store: config.has_store, clock: *clock, peers, replica, effects }
+    }
+
+    pub(super) fn server(&mut self) -> Server<'_, P> {
+        let Self { config, clock, peers, replica, effects, .. } = self;
+        Server { has_store: config.has_store, clock: *clock, peers, replica, effects }
+    }
+}
