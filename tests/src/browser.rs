@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use crate::bell::{Bell, PATIENCE};
 use crate::http::{attempt, exchange};
+use crate::ports;
 use crate::process::Process;
 
 /// The programs of Debian's packages `chromium` and `chromium-driver`.
@@ -45,11 +46,11 @@ impl Browser {
         // Several that start at once, and read hundreds of megabytes for the first time, would each take very long.
         let _alone = STARTING.lock().unwrap_or_else(PoisonError::into_inner);
         let bell = Arc::<Bell>::default();
-        let driver = Process::start(DRIVER, Command::new(DRIVER).arg("--port=0"), bell.clone(), |_| ());
+        // With port 0, the driver takes a free port of IPv6, and exits if a connection has that number in IPv4.
+        let port = ports::free();
+        let driver = Process::start(DRIVER, Command::new(DRIVER).arg(format!("--port={port}")), bell.clone(), |_| ());
         let look = || driver.stdout().into_iter().find(|line| line.contains("started successfully on port"));
-        let started = bell.wait(START, look).unwrap_or_else(|| panic!("{DRIVER} does not start within {START:?}"));
-        let port = started.trim_end_matches('.').rsplit(' ').next().and_then(|port| port.parse().ok());
-        let port = port.unwrap_or_else(|| panic!("no port in `{started}`"));
+        bell.wait(START, look).unwrap_or_else(|| panic!("{DRIVER} does not start within {START:?}"));
         let size = format!("--window-size={width},{height}");
         // Tests often run as root, where the browser has no sandbox.
         let arguments = ["--headless=new", "--no-sandbox", "--disable-dev-shm-usage", &size];
