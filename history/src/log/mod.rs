@@ -48,13 +48,14 @@
 //!
 //! # Invariants
 //!
-//! 1. Any two members of a regime agree on every place that both have decided.
-//! 2. A promise never goes back, not even across a crash. Nor does the accepted log while the history is the same.
-//!    The prefix only grows, unless its member gives up the history for another.
+//! 1. Any two members of a regime agree on every index that both have decided.
+//! 2. A promise never goes back, not even across a crash. Within one history, neither does the accepted log, by ballot
+//!    and then length, whatever snapshots are taken or installed. The prefix only grows within a history and a run.
 //! 3. A ballot has one leader, and logs accepted under the same ballot are prefixes of each other.
 //! 4. Every log established later in the regime has all entries that a quorum ever acknowledged.
 //! 5. A ballot, a promise or an acknowledgement leaves only when its content is on disk.
 //! 6. A leader proposes no configuration while another is undecided.
+//! 7. A snapshot covers only decided entries, and a voter that lacks the state behind one acknowledges nothing.
 
 mod catch_up;
 mod clock;

@@ -16,7 +16,7 @@ pub(crate) type Id = u8;
 
 /// The beginning of the model's time. There is no other way to make an instant than to read the clock.
 #[allow(clippy::disallowed_methods)]
-static START: LazyLock<Instant> = LazyLock::new(Instant::now);
+pub(crate) static START: LazyLock<Instant> = LazyLock::new(Instant::now);
 
 /// The bounds: how often each thing may happen in one run.
 #[derive(Clone, Copy)]

@@ -51,14 +51,12 @@ impl Advance {
     pub fn note(&mut self, run: u32, now: Standing) -> Verdict {
         let before = self.runs.insert(run, now).unwrap_or_default();
         let same_history = before.left == now.left;
-        // A snapshot stands for all that was accepted.
-        let stood_for = now.accepted.is_none() && (before.len..=now.decided).contains(&now.len);
         for (goes_back, what) in [
             (now.left < before.left, "what it left"),
             (now.promised < before.promised, "what it promised"),
             (before.regime.is_some() && now.regime.is_none() && same_history, "its history"),
             (before.regime == now.regime && now.decided < before.decided, "what it decided"),
-            (same_history && now.accepted < before.accepted && !stood_for, "its ballot"),
+            (same_history && now.accepted < before.accepted, "its ballot"),
             (now.accepted.is_some() && now.accepted == before.accepted && now.len < before.len, "what it accepted"),
         ] {
             if goes_back {

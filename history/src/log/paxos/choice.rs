@@ -174,7 +174,7 @@ fn is_set_aside<P: Peer>(log: &Promise<P>, own: &Replica<P>) -> bool {
 }
 
 /// Versions up to 0.1.1 erase the ballot of a log that a snapshot covers, so a stale log can outrank it. The prefix has
-/// all that was chosen in such a log.
+/// all that was chosen in such a log. A founder has its first entry without any ballot.
 fn has_erased_ballot<P>(promise: &Promise<P>) -> bool {
-    promise.accepted.is_none() && promise.len > 0
+    promise.accepted.is_none() && promise.len > 1
 }

@@ -302,10 +302,15 @@ impl<P: Peer> Acceptor<P> {
         effects.disk.write(Op::Accepted(None));
     }
 
-    /// Notes that memory holds only the decided entries after `base`.
-    pub(super) fn handle_compaction(&mut self, base: u64) {
+    /// Notes that memory holds only the decided entries after `base`. The messages of a log that ends before them can no
+    /// longer be chosen at their indexes, so they are offered again.
+    pub(super) fn handle_compaction(&mut self, base: u64, effects: &mut Effects<P>) {
+        let next = self.state_aside(base);
+        if self.state == LogState::Diverged && next == LogState::Compacted {
+            emit_dropped(&self.tail, effects);
+        }
         if !self.is_aligned() {
-            self.enter(self.state_aside(base));
+            self.enter(next);
         }
     }
 

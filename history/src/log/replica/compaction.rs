@@ -30,7 +30,7 @@ impl<P: Peer> Replica<P> {
         self.installs += 1;
         self.prefix = Prefix::from_snapshot(&snapshot);
         self.acceptor.install(&snapshot, effects);
-        self.acceptor.handle_compaction(snapshot.index);
+        self.acceptor.handle_compaction(snapshot.index, effects);
         self.skip_to(snapshot, effects);
     }
 
@@ -50,18 +50,16 @@ impl<P: Peer> Replica<P> {
         let old = self.prefix.decided().saturating_sub(config.keep_entries as u64);
         let covered = self.snapshots.covers().min(old.max(self.snapshots.expired));
         self.snapshots.review(&self.prefix, config, effects);
-        let has_aside = !self.acceptor.is_aligned() && !self.acceptor.tail().is_empty();
-        let is_outdated =
-            has_aside && !prepares && self.accepted_history() == self.prefix.regime() && self.acceptor.len() <= covered;
-        // The indexes of all entries that were set aside were decided long ago, and no leader may ever sync this peer if
-        // it has no vote. But it keeps them if its promise would not count without their ballot.
-        if is_outdated && self.acceptor.abandoned() < self.acceptor.accepted() {
-            self.acceptor.accept_nothing(self.prefix.decided(), effects);
-        }
+        // A peer without a vote may never be synced, so a log that it set aside long ago must not hold up the trimming.
+        // That log and its ballot stay.
+        let is_outdated = !self.acceptor.is_aligned()
+            && !prepares
+            && self.len() <= covered
+            && self.accepted_history() == self.decided_history();
         // While the acceptor has undecided entries, the prefix must reach back to their fork.
         let needed = if is_outdated || self.acceptor.tail().is_empty() { u64::MAX } else { self.acceptor.tail_start() };
         self.prefix.trim(covered.min(needed));
-        self.acceptor.handle_compaction(self.prefix.base());
+        self.acceptor.handle_compaction(self.prefix.base(), effects);
     }
 
     /// Completes a snapshot with the application's state.

@@ -332,7 +332,7 @@ impl<P: Peer> Replica<P> {
             effects.disk.write(Op::Append { after, entries: Entries::from_iter([piece.clone()]) });
             self.settle(piece, effects);
         }
-        self.acceptor.handle_compaction(self.prefix.base());
+        self.acceptor.handle_compaction(self.prefix.base(), effects);
         is_displaced
     }
 }

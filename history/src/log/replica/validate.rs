@@ -35,6 +35,7 @@ impl<P: Peer> Replica<P> {
         require(before.promised <= after.promised, "a promise never goes back");
         require(before.abandoned <= after.abandoned, "the abandoned ballot never goes back");
         if (before.histories, before.abandoned) == (after.histories, after.abandoned) {
+            require(before.accepted <= after.accepted, "the accepted log never goes back");
             require(before.decided <= after.decided, "the prefix only grows");
         }
 

@@ -53,6 +53,7 @@ fn the_greatest_log_is_compared_with_the_prefix() {
         ((1, "C", "CaC"), (2, "Cxyz", "C"), Choice::Truncate),
         ((0, "Cab", "Cab"), (2, "Cxyz", "C"), Choice::Truncate),
         ((1, "C", "Cab"), (2, "Cxyz", "C"), Choice::Alarm),
+        ((0, "C", "Cab"), (2, "Cxyz", "C"), Choice::Alarm),
         ((2, "Cxyz", "Cab"), (1, "C", "C"), Choice::Alarm),
     ] {
         let [leader, voter] = [own, other].map(|(round, log, prefix)| replica(round, log, prefix));
