@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use group::extension::Extension;
 use group::service::{Excerpt, Next, Position};
 use group::{Group, Now};
+use overlay::PeerId;
 use tracing::{info, warn};
 
 use super::offers::Offers;
@@ -53,6 +54,8 @@ enum Phase {
     Reading(Excerpt, u64),
     /// Offers of a snapshot that fills this gap, until the deadline.
     Searching(Excerpt, Instant),
+    /// The sync of the log up to this offer.
+    Syncing(PeerId, Snapshot),
     /// A peer's snapshot, or the initial state.
     Loading,
     /// The sync before a save, or the save, which began at this time.
@@ -108,6 +111,14 @@ impl Replica {
                 }
             },
             (Phase::Reading(..), Outcome::Failed(why)) => self.retry(format!("cannot read the log: {why}"), now),
+            // A takeover forks where the stored log ends, and would discard a state that is ahead of that.
+            (Phase::Syncing(peer, offer), Outcome::Synced(confirmed)) => {
+                if offer.position.index() <= confirmed && !offer.position.has_diverged(group.history().log()) {
+                    self.begin(Phase::Loading, Task::Install(peer, offer), outbox);
+                } else {
+                    self.retry_at = Some(now.instant + RETRY);
+                }
+            }
             (Phase::Loading, Outcome::Loaded(snapshot)) => {
                 (self.applied, self.saved, self.unsaved) = (snapshot.position, snapshot, 0);
                 // After a reset, only the first entries show whether the disk has them all.
@@ -149,6 +160,10 @@ impl Replica {
         }
         self.retry_at.take_if(|due| *due <= now.instant);
         match &self.phase {
+            // The vote ends at once, however long the current task takes.
+            _ if self.is_complete && self.applied.has_diverged(group.history().log()) => {
+                self.report(false, group, outbox, now)
+            }
             Phase::Idle if self.is_save_due(now.instant) => self.begin(Phase::Saving(now.instant), Task::Sync, outbox),
             Phase::Idle => {
                 self.wanted = 0;
@@ -159,14 +174,17 @@ impl Replica {
                 // Peers get their answers meanwhile, or two members with gaps would wait for each other.
                 self.offers.answer(self.saved, outbox);
                 match self.offers.choose(gap) {
-                    Some((peer, offer)) => self.begin(Phase::Loading, Task::Install(peer, offer), outbox),
+                    Some((peer, offer)) if offer.position.index() <= group.confirmed() => {
+                        self.begin(Phase::Syncing(peer, offer), Task::Sync, outbox);
+                    }
+                    Some(_) if *deadline <= now.instant => self.retry_recovery("the log must catch up first", now),
                     None if self.offers.have_all_answered() || *deadline <= now.instant => {
                         self.retry_recovery("no member in reach has one", now);
                     }
-                    None => return false,
+                    _ => return false,
                 }
             }
-            Phase::Loading => {
+            Phase::Syncing(..) | Phase::Loading => {
                 self.offers.answer(self.saved, outbox);
                 return false;
             }
@@ -218,6 +236,7 @@ impl Replica {
 
     /// Tells the group what the snapshot covers, and whether the stored log goes on from there.
     fn report(&mut self, is_complete: bool, group: &mut Group, outbox: &mut Outbox, now: Now) {
+        let is_complete = is_complete && !self.applied.has_diverged(group.history().log());
         self.is_complete = is_complete;
         outbox.push_back(Output::State(Task::RefuseReads(!is_complete)));
         group.handle_state(self.saved.position.index(), is_complete, now);
