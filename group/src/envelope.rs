@@ -14,6 +14,7 @@ use crate::private_line::PrivateLine;
 use crate::service::Tags;
 use crate::service::bootstrap::Stance;
 use crate::service::level::Levels;
+use crate::service::resize::Counts;
 
 /// The first byte of a frame that holds an [`Envelope`].
 pub(crate) const ENVELOPE: u8 = 2;
@@ -68,6 +69,8 @@ pub(crate) enum Envelope {
     BarrierAt(u64, u64),
     /// Tag 13, urgent, before each stance, in answer to a hello, and whenever it changes.
     Levels(Levels),
+    /// Tag 14, urgent, with each tag 13 once the number of voters has changed, and every second while there is one voter.
+    Counts(Counts),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -109,6 +112,7 @@ impl Envelope {
             Self::Barrier(number) => encode(&(ENVELOPE, 11_u16, number)),
             Self::BarrierAt(number, index) => encode(&(ENVELOPE, 12_u16, number, index)),
             Self::Levels(levels) => encode(&(ENVELOPE, 13_u16, levels)),
+            Self::Counts(counts) => encode(&(ENVELOPE, 14_u16, counts)),
         }
     }
 
@@ -129,13 +133,19 @@ impl Envelope {
             [0, 11, content @ ..] => decode(content).map(Self::Barrier),
             [0, 12, content @ ..] => decode(content).map(|(number, index)| Self::BarrierAt(number, index)),
             [0, 13, content @ ..] => decode(content).map(Self::Levels),
+            [0, 14, content @ ..] => decode(content).map(Self::Counts),
             _ => Err(DecodeError::FrameKind(ENVELOPE)),
         }
     }
 
+    /// Returns true for what passes between peers before they know that they have the same fixed voters.
+    pub(crate) fn is_for_gate(&self) -> bool {
+        matches!(self, Self::Stance(..) | Self::Levels(_) | Self::Counts(_))
+    }
+
     pub(crate) fn is_urgent(&self) -> bool {
         let is_of_the_lead = matches!(self, Self::Renewal(_) | Self::Grant(..) | Self::Appointment);
-        is_of_the_lead || matches!(self, Self::Stance(..) | Self::Levels(_) | Self::Barrier(_) | Self::BarrierAt(..))
+        is_of_the_lead || self.is_for_gate() || matches!(self, Self::Barrier(_) | Self::BarrierAt(..))
     }
 }
 
@@ -148,10 +158,11 @@ pub(crate) mod tests {
 
     use super::*;
     use crate::lease::Outstanding;
+    use crate::service::resize::CountSet;
     use crate::service::{Charter, Level};
 
     /// One envelope of each tag, with its bytes.
-    pub(crate) fn golden() -> [(Envelope, String); 15] {
+    pub(crate) fn golden() -> [(Envelope, String); 16] {
         let (uuid, id) = (Uuid::from_bytes([7; 16]), "07".repeat(16));
         let mut state = DiskState::default();
         state.has_history = true;
@@ -167,6 +178,8 @@ pub(crate) mod tests {
         let message = history::MessageId { session: Session::new(uuid), number: 2 };
         let line = PrivateLine { id: message, from: peer, to: peer, sent_at: Default::default(), text: "b".into() };
         let charter = Charter { founders: vec![peer], is_sealed: true };
+        let counts =
+            Counts { current: 1.try_into().unwrap(), accepted: CountSet::default().with(1).with(3), has_seed: true };
         let mut tags = Tags::default();
         tags.insert("a=b".parse().unwrap()).unwrap();
         [
@@ -175,6 +188,7 @@ pub(crate) mod tests {
             (Envelope::Tags(tags), format!("020009{one}{one}61{one}62")),
             (Envelope::Appointment, "02000a".into()),
             (Envelope::Levels(Levels { understood: Level::TWO, bound: Level::ONE }), "02000d00020001".into()),
+            (Envelope::Counts(counts), format!("02000e{one}0a01")),
             (Envelope::Barrier(1), format!("02000b{one}")),
             (Envelope::BarrierAt(1, 2), format!("02000c{one}{two}")),
             (Envelope::Private("a".parse().unwrap(), line), format!("020007{one}61{id}{two}{id}{id}{zero}{one}62")),

@@ -16,6 +16,7 @@ use crate::lease::Record;
 use crate::proposals::{self, Proposals};
 use crate::service::level::{self, Level, SNAPSHOT_MARK};
 use crate::service::once::{self, Keys, Run, RunKey, Runs};
+use crate::service::resize::{self, Resizes};
 use crate::text;
 
 /// The state at some place of the log, with enough of it to go back as far as the log can.
@@ -45,6 +46,8 @@ struct State {
     /// What takes the place of `runs` at level 2.
     #[serde(skip)]
     keys: Option<Keys>,
+    #[serde(skip)]
+    resizes: Resizes,
 }
 
 /// The part of a log entry that concerns the state.
@@ -53,6 +56,8 @@ enum Step {
     Leaders(leaders::Note),
     Runs(MessageId, once::Step),
     Level,
+    Resize(MessageId, resize::Request),
+    Resized(MessageId),
 }
 
 impl State {
@@ -71,6 +76,15 @@ impl State {
             }
             Step::Runs(id, step) => {
                 self.runs.apply(id, step);
+                None
+            }
+            Step::Resize(id, request) => {
+                self.raise_level();
+                self.resizes.request(id, request);
+                None
+            }
+            Step::Resized(id) => {
+                self.resizes.complete(id);
                 None
             }
             Step::Level => {
@@ -108,6 +122,10 @@ impl Fold {
         if self.state.keys.is_some() { Level::TWO } else { Level::ONE }
     }
 
+    pub(crate) fn resizes(&self) -> Resizes {
+        self.state.resizes
+    }
+
     pub(crate) fn run(&self, key: RunKey) -> Option<&Run> {
         self.state.keys.as_ref().map_or_else(|| self.state.runs.get(key), |keys| keys.get(key))
     }
@@ -128,7 +146,6 @@ impl Fold {
         let mut changed = self.refold();
         self.at = index.number() + piece.count() - 1;
         // Most lines are chat.
-        let is_step = |body: &[u8]| Body::is_of_proposals(body) || once::Step::is_step(body);
         let concerns_state = piece.lines().is_none_or(|lines| lines.bodies().any(is_step));
         if !applies || !concerns_state {
             return changed;
@@ -168,7 +185,9 @@ impl Fold {
     /// Restores the state that a snapshot kept for a place. Returns the proposals that changed.
     pub(crate) fn restore(&mut self, index: u64, kept: &[u8]) -> Vec<MessageId> {
         (self.base, self.lease) = (State::default(), Record::UnknownThrough(index));
-        if let Some(Ok((state, lease, keys))) = kept.strip_prefix(&SNAPSHOT_MARK).map(overlay::decode) {
+        if let Some(Ok((state, lease, keys, resizes))) = kept.strip_prefix(&SNAPSHOT_MARK).map(overlay::decode) {
+            (self.base, self.lease) = (State { keys: Some(keys), resizes, ..state }, lease);
+        } else if let Some(Ok((state, lease, keys))) = kept.strip_prefix(&SNAPSHOT_MARK).map(overlay::decode) {
             (self.base, self.lease) = (State { keys: Some(keys), ..state }, lease);
         } else if let Ok((state, lease, runs)) = overlay::decode(kept) {
             (self.base, self.lease) = (State { runs, ..state }, lease);
@@ -196,6 +215,9 @@ impl Fold {
     /// Returns the state for a snapshot.
     pub(crate) fn kept(&self) -> Bytes {
         let encoded = match &self.state.keys {
+            Some(keys) if self.state.resizes.latest.is_some() => {
+                overlay::encode(&(SNAPSHOT_MARK, &self.state, self.lease, keys, self.state.resizes))
+            }
             Some(keys) => overlay::encode(&(SNAPSHOT_MARK, &self.state, self.lease, keys)),
             None if self.has_fixed_voters => overlay::encode(&(&self.state, self.lease, &self.state.runs)),
             None => overlay::encode(&self.state),
@@ -205,6 +227,11 @@ impl Fold {
             Bytes::new()
         })
     }
+}
+
+/// Returns true if the body of a message concerns the state, and so is not for the application.
+pub(crate) fn is_step(body: &[u8]) -> bool {
+    Body::is_of_proposals(body) || once::Step::is_step(body) || resize::Request::is_request(body)
 }
 
 /// Returns the part of an entry that concerns the state, if there is one.
@@ -221,12 +248,16 @@ fn step_of(entry: &Entry<PeerId>) -> Option<Step> {
             };
             Some(Step::Proposals(step))
         }
+        Entry::Line(say) if resize::Request::is_request(&say.body) => {
+            resize::Request::read(&say.body).map(|request| Step::Resize(say.id, request))
+        }
         Entry::Line(say) => once::Step::read(&say.body).map(|step| Step::Runs(say.id, step)),
         Entry::Note { tag: proposals::NOTE, body } => {
             overlay::decode(body).ok().map(|note| Step::Proposals(proposals::Step::Note(note)))
         }
         Entry::Note { tag: leaders::NOTE, body } => overlay::decode(body).ok().map(Step::Leaders),
         Entry::Note { tag: level::NOTE, .. } => Some(Step::Level),
+        Entry::Note { tag: resize::NOTE, body } => overlay::decode(body).ok().map(Step::Resized),
         _ => None,
     }
 }

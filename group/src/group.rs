@@ -16,6 +16,7 @@ mod outgoing;
 mod output;
 mod peers;
 mod requests;
+mod resize;
 mod retention;
 mod services;
 mod settings;

@@ -10,6 +10,7 @@ mod obstacle;
 pub(crate) mod once;
 mod position;
 mod readiness;
+pub(crate) mod resize;
 mod tags;
 
 use std::collections::BTreeSet;
@@ -25,6 +26,7 @@ pub use self::obstacle::Obstacle;
 pub use self::once::{ClaimTime, Run, RunKey, RunKeyError, RunState};
 pub use self::position::{Excerpt, Next, Position, Progress};
 pub use self::readiness::Unready;
+pub use self::resize::VotersError;
 pub use self::tags::{Tag, TagError, Tags};
 use crate::error::Ended;
 use crate::name::Name;
@@ -37,7 +39,7 @@ pub const MAX_STOPPING: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Service {
-    /// The number of voters that a blank member insists on. Without it, the member joins a group of either kind.
+    /// A number of voters that the group must have, or have had. Without it, a blank member joins a group of either kind.
     pub voters: Option<VoterCount>,
     /// The charter that the disk has kept.
     pub charter: Option<Charter>,

@@ -82,7 +82,7 @@ pub use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 pub use crate::transfer::files::{Download, FileError};
 pub use ::group::service::{
     Level, Obstacle, Run, RunKey, RunKeyError, RunState, StepDownError, Tag, TagError, Tags, Unready, UpgradeError,
-    VoterCountError,
+    VoterCountError, VotersError,
 };
 pub use ::group::{
     AllowError, AppendError, BacklogFull, ByeReason, CalcError, CastError, Delivery, Ended, Entry, Event,

@@ -73,7 +73,11 @@ impl Engine {
             Self { cx, members, membership, requests, replies, users, direct, voting, forgers, layers, gate, saved };
         engine.cx.timeline.history_mut().log_mut().hold_back(true, now.instant);
         engine.apply_fixed_voters();
-        if founds {
+        engine.review_counts();
+        if founds && engine.gate.is_closed() {
+            // There is nobody to ask whether the number of voters has changed.
+            engine.membership.give_up(&mut engine.cx);
+        } else if founds {
             membership::found(&mut engine.members, &engine.cx);
             engine.advance();
         }
@@ -207,7 +211,12 @@ impl Engine {
                 }
             }
         }
+        self.review_counts();
         self.gate.allows_join(&mut self.membership, &mut self.cx)
+    }
+
+    fn review_counts(&mut self) {
+        self.gate.resize.review(self.voting.fold().resizes(), self.cx.timeline.history().log(), &self.gate.bootstrap);
     }
 
     /// Binds this member to the level of its log or of its fellow founders. Returns true if that is a higher one.
@@ -248,6 +257,9 @@ impl Engine {
     fn update_leadership(&mut self, is_leaving: bool) {
         let level = self.voting.fold().level();
         self.gate.upgrade.put_note(level, self.members.partners().iter().copied(), &mut self.cx);
+        if !is_leaving {
+            self.gate.resize.advance(self.voting.fold().resizes(), &mut self.cx);
+        }
         self.layers.leasing.handle_level(level);
         if let Some(cause) = self.layers.update_leadership(self.voting.lease(), is_leaving, &self.members, &mut self.cx)
         {

@@ -10,6 +10,7 @@ use tracing::warn;
 use super::context::Context;
 use super::membership::Membership;
 use super::outbox::Outbox;
+use super::resize::Resize;
 use super::settings::Settings;
 use super::upgrade::Upgrade;
 use crate::envelope::Envelope;
@@ -36,6 +37,7 @@ const MAX_REFUSED: usize = 1_024;
 pub(super) struct Gate {
     pub(super) bootstrap: Bootstrap,
     pub(super) upgrade: Upgrade,
+    pub(super) resize: Resize,
     /// The reachable peers that the other parts do not see.
     blocked: BTreeMap<PeerId, BlockedPeer>,
     /// The peers with another history, each with the end of its refusal.
@@ -67,18 +69,19 @@ impl Gate {
         let (blocked, foreign, has_new_foreigner, ask_at, duties) = Default::default();
         let level = service.map(|service| service.level).unwrap_or_default();
         let upgrade = Upgrade::new(level, matches!(stance, Stance::Blank(_)));
+        let resize = Resize::new(service.and_then(|service| service.voters), matches!(stance, Stance::Blank(_)));
         let bootstrap = Bootstrap::new(settings.me.id, stance);
         let stopping = service.map(|service| service.stopping).unwrap_or_default();
-        Self { bootstrap, upgrade, blocked, foreign, has_new_foreigner, ask_at, duties, stopping }
+        Self { bootstrap, upgrade, resize, blocked, foreign, has_new_foreigner, ask_at, duties, stopping }
     }
 
     pub(super) fn charter(&self) -> Option<&Charter> {
         self.bootstrap.stance().sealed()
     }
 
-    /// Returns true while this member requires fixed voters and has no sealed initial configuration.
+    /// Returns true while this member requires fixed voters and has no sealed initial configuration with its number.
     pub(super) fn is_closed(&self) -> bool {
-        self.bootstrap.is_strict() && self.charter().is_none()
+        self.bootstrap.is_strict() && self.charter().is_none() || self.resize.mismatch().is_some()
     }
 
     /// Returns true if the other parts may see a peer.
@@ -169,14 +172,16 @@ impl Gate {
     }
 
     /// Returns false while this member may not join a group. A newcomer then waits, or gives up.
-    pub(super) fn allows_join(&self, membership: &mut Membership, cx: &mut Context) -> bool {
+    pub(super) fn allows_join(&mut self, membership: &mut Membership, cx: &mut Context) -> bool {
         if !membership.is_joining() {
             return true;
         }
         let is_hopeless = self.obstacle().is_some_and(|(_, is_hopeless)| is_hopeless);
         let is_held_up = is_hopeless || self.is_closed();
         // A group that this member could join may still answer, but another history will not turn into its own.
-        if is_hopeless && (!self.is_closed() || membership.is_overdue(cx.now.instant)) {
+        if is_hopeless && (!self.is_closed() || membership.is_overdue(cx.now.instant))
+            || self.resize.is_overdue(cx.now.instant)
+        {
             membership.give_up(cx);
         } else if is_held_up {
             membership.wait(cx.now.instant);
@@ -202,6 +207,9 @@ impl Gate {
 
     /// Returns what keeps this member out of its group, and true if waiting will not help.
     pub(super) fn obstacle(&self) -> Option<(Obstacle, bool)> {
+        if let Some(current) = self.resize.mismatch() {
+            return Some((Obstacle::OwnVoters(current), true));
+        }
         let foreign: Option<Vec<Address>> = self.bootstrap.leads_only_to(|peer| self.foreign.contains_key(&peer));
         foreign.map(|addresses| (Obstacle::Foreign(addresses), true)).or_else(|| self.bootstrap.obstacle())
     }
@@ -217,7 +225,14 @@ impl Gate {
     }
 
     pub(super) fn send_levels(&self, to: Vec<PeerId>, outbox: &mut Outbox) {
+        self.send_counts(to.clone(), outbox);
         outbox.multicast(to, Message::Envelope(Envelope::Levels(self.upgrade.own())));
+    }
+
+    pub(super) fn send_counts(&self, to: Vec<PeerId>, outbox: &mut Outbox) {
+        if let Some(counts) = self.resize.announcement() {
+            outbox.multicast(to, Message::Envelope(Envelope::Counts(counts)));
+        }
     }
 
     fn send_state(&self, to: Vec<PeerId>, asks: bool, outbox: &mut Outbox) {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
+use bytes::Bytes;
 use history::{Ballot, MessageId};
 use overlay::{Address, PeerId};
 
@@ -12,8 +13,10 @@ use super::{Group, Now, Settings, membership};
 use crate::error::BacklogFull;
 use crate::name::Name;
 use crate::service::once::Step;
+use crate::service::resize::Request;
 use crate::service::{
     Charter, ClaimTime, Duty, Level, Obstacle, Run, RunKey, RunState, Service, StepDownError, Tags, UpgradeError,
+    VoterCount, VotersError,
 };
 
 impl Group {
@@ -102,6 +105,80 @@ impl Group {
         }
     }
 
+    // The number of voters.
+
+    /// Notes whether an address to join through leads elsewhere than to this member. Call it about once a second.
+    pub fn handle_seeds(&mut self, has_seed: bool, now: Now) {
+        if self.history().log().fixed_voters() == Some(1) {
+            self.step(now, |engine| engine.gate.resize.has_seed = has_seed);
+            let Engine { gate, members, cx, .. } = &mut self.engine;
+            gate.send_counts(members.peers().reachable().collect(), &mut cx.outbox);
+        }
+    }
+
+    /// Begins to change the number of voters, and returns the request, or `None` if that number is already the goal. It
+    /// has succeeded once it is [confirmed](Self::has_confirmed), and [`voter_goal`](Self::voter_goal) has been reached.
+    ///
+    /// This member judges by its own log, so pass a [barrier](Self::request_barrier) first.
+    ///
+    /// # Errors
+    ///
+    /// See [`VotersError`]. Nothing has changed then.
+    pub fn set_voters(&mut self, count: VoterCount, now: Now) -> Result<Option<MessageId>, VotersError> {
+        let (goal, is_reached) = self.voter_goal().ok_or(VotersError::NeedsVoters)?;
+        let current = self.history().log().fixed_voters().ok_or(VotersError::NeedsVoters)?;
+        match (self.spares_lacking(count), self.lone_founder()) {
+            _ if self.level() < Level::TWO => return Err(VotersError::NeedsUpgrade),
+            _ if count == goal => return Ok(None),
+            _ if !self.has_quorum() => return Err(VotersError::NoQuorum),
+            // A change whose spares have gone may be called off, or it would block all others.
+            _ if !is_reached && (count.get() != current || self.spares_lacking(goal) == 0) => {
+                return Err(VotersError::Busy(goal));
+            }
+            (lacking @ 1.., _) => return Err(VotersError::TooFewSpares { lacking, current }),
+            (_, Some(name)) if current == 1 && count.get() > 1 => return Err(VotersError::WouldFoundAgain(name)),
+            _ => {}
+        }
+        let request = Request { after: self.engine.voting.fold().resizes().latest_id(), count };
+        self.put(request.to_body(), now).map(Some).map_err(|_| VotersError::NoQuorum)
+    }
+
+    /// Returns the number of fixed voters that was requested last, and true once the group has moved to it.
+    pub fn voter_goal(&self) -> Option<(VoterCount, bool)> {
+        let (resizes, current) = (self.engine.voting.fold().resizes(), self.history().log().fixed_voters()?);
+        match resizes.latest {
+            Some((_, goal)) => Some((goal, resizes.is_complete && goal.get() == current)),
+            None => Some((current.try_into().ok()?, true)),
+        }
+    }
+
+    /// Returns the number of voters that this member was started with.
+    pub fn configured_voters(&self) -> Option<VoterCount> {
+        self.engine.gate.resize.configured
+    }
+
+    /// Returns how many more spares it takes to grow to `count` voters. Missing voters use up spares too.
+    pub fn spares_lacking(&self, count: VoterCount) -> usize {
+        let log = self.history().log();
+        let Some((_, config)) = log.config().filter(|(_, config)| config.voters.len() < count.get()) else { return 0 };
+        let missing = log.missing_voters();
+        let present = config.voters.iter().filter(|voter| !missing.contains(voter)).count();
+        count.get().saturating_sub(present + log.spares().len())
+    }
+
+    /// Returns a founder or voter in reach that is not known to have another member to join through.
+    fn lone_founder(&self) -> Option<Name> {
+        let Engine { gate, members, .. } = &self.engine;
+        let is_lone = |peer: &PeerId| {
+            if *peer == self.me().id {
+                return !gate.resize.has_seed;
+            }
+            members.peers().reaches(*peer) && gate.bootstrap.counts_of(*peer).is_none_or(|counts| !counts.has_seed)
+        };
+        let mut suspects = self.charter()?.founders().iter().copied().chain(self.history().log().voters());
+        suspects.find(is_lone).map(|peer| self.name_of(peer))
+    }
+
     // The lease.
 
     /// Notes that the application has guards of the [lease](Self::lease) that this member holds, or that it has dropped
@@ -156,7 +233,7 @@ impl Group {
     ///
     /// The backlog of unconfirmed messages is full.
     pub fn claim(&mut self, key: RunKey, now: Now) -> Result<MessageId, BacklogFull> {
-        self.put(&Step::Claim { key, runner: self.name().clone(), at: now.wall }, now)
+        self.put(Step::Claim { key, runner: self.name().clone(), at: now.wall }.to_body(), now)
     }
 
     /// Like [`claim`](Self::claim), at level 2. Only such claims let old keys expire there.
@@ -165,7 +242,7 @@ impl Group {
     ///
     /// The backlog of unconfirmed messages is full.
     pub fn claim_at(&mut self, key: RunKey, time: ClaimTime, now: Now) -> Result<MessageId, BacklogFull> {
-        self.put(&Step::TimedClaim { key, runner: self.name().clone(), at: now.wall, time }, now)
+        self.put(Step::TimedClaim { key, runner: self.name().clone(), at: now.wall, time }.to_body(), now)
     }
 
     /// Records that the caller of [`claim_at`](Self::claim_at) knows that it has won.
@@ -174,7 +251,7 @@ impl Group {
     ///
     /// The backlog of unconfirmed messages is full.
     pub fn begin_run(&mut self, (key, claim): (RunKey, MessageId), now: Now) -> Result<MessageId, BacklogFull> {
-        self.put(&Step::Begin { key, claim }, now)
+        self.put(Step::Begin { key, claim }.to_body(), now)
     }
 
     /// Returns true if the run of a key is known to have begun, or `None` if it was claimed at level 1, which does not
@@ -194,7 +271,7 @@ impl Group {
         state: Option<RunState>,
         now: Now,
     ) -> Result<MessageId, BacklogFull> {
-        self.put(&Step::End { key, claim, state }, now)
+        self.put(Step::End { key, claim, state }.to_body(), now)
     }
 
     /// Returns the run of a key. It counts as lost while the process that claimed it is not on the roster.
@@ -206,9 +283,9 @@ impl Group {
         Some(if is_gone { Run { state: RunState::Lost, ..run } } else { run })
     }
 
-    fn put(&mut self, step: &Step, now: Now) -> Result<MessageId, BacklogFull> {
+    fn put(&mut self, body: Bytes, now: Now) -> Result<MessageId, BacklogFull> {
         let timeline = &mut self.at(now).cx.timeline;
-        timeline.say_encoded(timeline.run(), step.to_body(), now.instant)
+        timeline.say_encoded(timeline.run(), body, now.instant)
     }
 
     // Replicated state.

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::charter::{Charter, VoterCount};
 use super::obstacle::Obstacle;
+use super::resize::Counts;
 
 /// What a member is bound to, as it tells the others.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -38,6 +39,8 @@ pub(crate) struct Bootstrap {
     listed: Option<Vec<(Address, Option<PeerId>)>>,
     /// The stances of the reachable peers that have reported one.
     reports: BTreeMap<PeerId, Stance>,
+    /// What they have reported about the number of voters.
+    counts: BTreeMap<PeerId, Counts>,
 }
 
 impl Stance {
@@ -60,7 +63,7 @@ impl Stance {
 
 impl Bootstrap {
     pub(crate) fn new(me: PeerId, stance: Stance) -> Self {
-        Self { me, stance, storing: None, listed: None, reports: BTreeMap::new() }
+        Self { me, stance, storing: None, listed: None, reports: BTreeMap::new(), counts: BTreeMap::new() }
     }
 
     pub(crate) fn handle_listed(&mut self, listed: Vec<(Address, Option<PeerId>)>) {
@@ -75,8 +78,13 @@ impl Bootstrap {
         }
     }
 
+    pub(crate) fn handle_counts(&mut self, from: PeerId, counts: Counts) {
+        self.counts.insert(from, counts);
+    }
+
     pub(crate) fn handle_unreachable(&mut self, peer: PeerId) {
         self.reports.remove(&peer);
+        self.counts.remove(&peer);
     }
 
     /// Notes that this member has joined a group without fixed voters, or founded one.
@@ -111,6 +119,19 @@ impl Bootstrap {
         self.reports.get(&peer)
     }
 
+    pub(crate) fn counts_of(&self, peer: PeerId) -> Option<Counts> {
+        self.counts.get(&peer).copied()
+    }
+
+    /// Returns true if a peer of this member's group knows that it has, or has had, this number of voters.
+    pub(crate) fn is_vouched_for(&self, voters: usize) -> bool {
+        self.counts.keys().any(|peer| self.accepts(*peer) && self.vouches(*peer, voters))
+    }
+
+    fn vouches(&self, peer: PeerId, voters: usize) -> bool {
+        self.counts_of(peer).is_some_and(|counts| counts.accepted.contains(voters))
+    }
+
     /// Returns true if this member deals only with peers that have its sealed charter.
     pub(crate) fn is_strict(&self) -> bool {
         self.stance.voters().is_some() || self.storing.is_some()
@@ -140,10 +161,14 @@ impl Bootstrap {
             (self.stance.voters().filter(|_| self.stance.sealed().is_none())?, self.listed.as_ref()?);
         let others = || listed.iter().filter(|(_, peer)| *peer != Some(self.me));
         let reported = || others().filter_map(|(at, peer)| Some((at, (*peer)?, self.reports.get(peer.as_ref()?)?)));
-        for (address, _, theirs) in reported() {
+        for (address, peer, theirs) in reported() {
             match theirs.voters() {
                 None => return Some((Obstacle::Unfixed(address.clone()), *theirs == Stance::Unfixed)),
-                Some(other) if other != voters => return Some((Obstacle::Voters(address.clone(), other), true)),
+                Some(_) if self.stance.founders().is_none() && self.vouches(peer, voters) => return None,
+                Some(other) if other != voters => {
+                    let current = self.counts_of(peer).map_or(other, |counts| counts.current.get());
+                    return Some((Obstacle::Voters(address.clone(), current), true));
+                }
                 Some(_) => {}
             }
         }
@@ -172,15 +197,19 @@ impl Bootstrap {
 
     /// Returns a sealed charter that this member may adopt: a peer's, or its own once all founders have pledged.
     fn sealing(&self) -> Option<Charter> {
-        let fits = |charter: &&Charter| match self.stance.founders() {
+        let fits = |peer: PeerId, charter: &Charter| match self.stance.founders() {
             Some(founders) => founders == charter.founders,
-            None => self.stance.voters().is_none_or(|voters| voters == charter.founders.len()),
+            None => {
+                self.stance.voters().is_none_or(|voters| voters == charter.founders.len() || self.vouches(peer, voters))
+            }
         };
         let own = self.stance.founders().filter(|founders| {
             founders.iter().all(|peer| *peer == self.me || self.reports.get(peer) == Some(&self.stance))
         });
         let own = own.map(|founders| Charter { founders: founders.to_vec(), is_sealed: true });
-        own.or_else(|| self.reports.values().filter_map(Stance::sealed).find(fits).cloned())
+        own.or_else(|| {
+            self.reports.iter().find_map(|(peer, theirs)| theirs.sealed().filter(|it| fits(*peer, it))).cloned()
+        })
     }
 
     /// Returns the founders to which a blank member may pledge itself: those of its list, or of another founder's.

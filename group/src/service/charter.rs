@@ -15,7 +15,10 @@ pub struct VoterCount(usize);
 
 /// A number that cannot be that of the voters.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
-#[error("the number of voters must be 1, 3, 5 or 7: an even number survives no more failures than the one below it")]
+#[error(
+    "the number of voters must be 1, 3, 5 or 7: more only slow the group down, and an even number survives no \
+     more failures than the one below it"
+)]
 #[non_exhaustive]
 pub struct VoterCountError;
 

@@ -29,7 +29,8 @@ impl Level {
     /// The rules of version 0.1.1, whose members can take part.
     pub const ONE: Self = Self(1);
 
-    /// Once-keys age by the voters' clocks, and the lease follows the timeout up to a minute.
+    /// Once-keys age by the voters' clocks, the lease follows the timeout up to a minute, and the number of voters can
+    /// change.
     pub const TWO: Self = Self(2);
 
     /// The highest level that this version understands.

@@ -22,7 +22,7 @@ pub enum Obstacle {
         voters: usize,
     },
     /// The member at this address has another number of voters.
-    #[error("the member at {0} has --voters {1}: all members need the same number, which is fixed at the founding")]
+    #[error("the member at {0} has --voters {1}: join with the same number, which only `folkmoot voters` changes")]
     Voters(Address, usize),
     /// The member at this address has no fixed voters.
     #[error("the member at {0} runs without --voters: start it with that option and an empty data directory")]
@@ -41,6 +41,9 @@ pub enum Obstacle {
         list(.0)
     )]
     Interrupted(Vec<Address>),
+    /// This member's group has this number of voters, and is not known ever to have had the configured one.
+    #[error("this member belongs to a group with --voters {0}: give that number, or none")]
+    OwnVoters(usize),
 }
 
 fn list(addresses: &[Address]) -> String {

@@ -12,6 +12,7 @@ use super::merge::preference::Preference;
 use super::message::dropped;
 use super::paxos::proposer::Lead;
 use super::peers::Peers;
+use super::reconfiguration::fixed;
 use super::reconfiguration::voters::Voters;
 use super::replica::Replica;
 use super::{
@@ -70,6 +71,18 @@ impl<P: Peer> Log<P> {
         let mut founders = founders.to_vec();
         founders.sort_unstable();
         self.step(now, |log| log.peers.founders = Config::of(&founders));
+    }
+
+    /// Moves a group with [fixed voters](Self::fix_voters) towards `count` of them, if this peer leads. Call it after every
+    /// input until [`fixed_voters`](Self::fixed_voters) has that number, which must be odd and at most
+    /// [`MAX_VOTERS`](crate::MAX_VOTERS).
+    pub fn resize(&mut self, count: usize) {
+        let is_valid = self.peers.founders.is_some() && count % 2 == 1 && count <= super::MAX_VOTERS;
+        if let Some(leading) = self.lead.leading_mut().filter(|_| is_valid)
+            && let Some(next) = fixed::resized(count, leading, &self.replica, &self.peers)
+        {
+            self.proposer().append(Entry::Config(next).into());
+        }
     }
 
     /// Notes whether the application still lacks the state that replaces entries missing from this peer's disk.

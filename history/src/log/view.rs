@@ -7,6 +7,7 @@ use super::entry::{Config, Entry, Peer, RunningHash};
 use super::limits::TAKEOVER_TIMEOUT;
 use super::paxos::leader::Leading;
 use super::quorum::QuorumRule;
+use super::reconfiguration::fixed;
 use super::{DiskState, Entries, Lineage, Log, Standing, within_message};
 use crate::{Applied, Ballot, Batch, Index, Regime, Session, Verdict};
 
@@ -55,9 +56,15 @@ impl<P: Peer> Log<P> {
         missing
     }
 
-    /// Returns the number of voters, if it is [fixed](Self::fix_voters).
+    /// Returns the number of voters in force, if it is [fixed](Self::fix_voters).
     pub fn fixed_voters(&self) -> Option<usize> {
-        self.peers.founders.as_ref().map(|founders| founders.voters.len())
+        let founders = self.peers.founders.as_ref()?;
+        Some(self.config().map_or(founders, |(_, config)| config).voters.len())
+    }
+
+    /// Returns the members without a vote whose disks have the history and the application's state.
+    pub fn spares(&self) -> Vec<P> {
+        self.config().into_iter().flat_map(|(_, config)| fixed::spares(config, &self.peers)).collect()
     }
 
     /// Returns how many more members with disks a takeover needs. With fixed voters it needs a majority of their number.

@@ -100,6 +100,7 @@ impl Context<'_> {
             versions,
             disk: self.outputs.storage.as_ref().map(Storage::details),
             fixed_voters: log.fixed_voters(),
+            voter_goal: group.voter_goal().filter(|(_, is_reached)| !is_reached).map(|(goal, _)| goal.get()),
             level: group.charter().map(|_| group.level()),
             voter_names: names(log.voters()),
             failed_voters: names(failed),

@@ -18,6 +18,7 @@ use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::join;
 use group::service::Duty;
+use group::service::Obstacle;
 use group::{ByeReason, Event, Now};
 use member::{Member, Output};
 use transport::runtime;
@@ -62,7 +63,7 @@ pub(crate) struct Driver {
 
 impl Driver {
     pub(crate) fn new(member: Member, inputs: Inputs, outputs: Outputs, config: Config) -> Self {
-        let (handlers, monitor) = (Handlers::default(), Monitor::new(config.timeout));
+        let (handlers, monitor) = (Handlers::default(), Monitor::new(config.timeout, config.leaders.clone()));
         Self { member, inputs, outputs, handlers, monitor, config, exit: None }
     }
 
@@ -329,7 +330,10 @@ impl Driver {
             }
             Output::Group(group::Output::NotJoined(attempts)) => {
                 let failure = StartError::not_joined(self.config.join_timeout, attempts, group.me().id);
-                let failure = group.obstacle().map_or(failure.into(), BuildError::Obstacle);
+                let failure = match (group.obstacle(), self.config.data_dir.clone()) {
+                    (Some(Obstacle::OwnVoters(count)), Some(path)) => BuildError::OtherVoters(path, count),
+                    (obstacle, _) => obstacle.map_or(failure.into(), BuildError::Obstacle),
+                };
                 self.exit(ByeReason::Left, Some(failure));
             }
             Output::Group(group::Output::Expelled) => self.exit(ByeReason::Removed, Some(StartError::Removed.into())),

@@ -15,7 +15,7 @@ use transport::Mesh;
 
 use super::outputs::Outputs;
 use crate::status::diagnosis::{Finding, Host, black_hole_to_group, diagnose};
-use crate::status::{capacity, work};
+use crate::status::{capacity, voters, work};
 
 /// The least time between two samples. They happen when the driver wakes anyway.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(900);
@@ -32,6 +32,8 @@ const WRITES: u32 = 4;
 #[derive(Debug, Default)]
 pub(crate) struct Monitor {
     timeout: Duration,
+    /// The configured addresses to join through.
+    seeds: Vec<Address>,
     next_sample: Option<Instant>,
     next_diagnosis: Option<Instant>,
     /// The number and the total time of the writes when the disk was last judged, and whether it was slow.
@@ -46,8 +48,8 @@ pub(crate) struct Monitor {
 }
 
 impl Monitor {
-    pub(super) fn new(timeout: Duration) -> Self {
-        Self { timeout, ..Self::default() }
+    pub(super) fn new(timeout: Duration, seeds: Vec<Address>) -> Self {
+        Self { timeout, seeds, ..Self::default() }
     }
 
     /// Passes what the mesh has measured to the member, and what the member has heard to the mesh, if it is time for that.
@@ -62,6 +64,7 @@ impl Monitor {
         let mut own = condition(group, mesh, self.timeout);
         own.has_slow_disk = storage.is_some_and(|storage| self.is_slow(&storage.syncs()) || !storage.details().fit);
         group.handle_condition(own, now);
+        group.handle_seeds(group.is_member() && self.seeds.iter().any(|seed| !self.is_own(seed)), now);
         mesh.set_voters(group.history().log().voters().into_iter().collect());
         for (peer, theirs) in group.conditions().iter().filter(|(_, theirs)| !theirs.addresses.is_empty()) {
             mesh.set_alternates(*peer, &theirs.addresses);
@@ -173,6 +176,7 @@ pub(super) fn findings(member: &Member, outputs: &Outputs, now: Now) -> Vec<Find
     let can_upgrade = group.level() < Level::LATEST && group.check_upgrade(now.instant).is_ok();
     let mut findings = diagnose(&group.roster().filter_map(host).collect(), missing);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade));
+    findings.extend(voters::diagnose(group, now.instant));
     findings.extend(capacity::diagnose(group.name(), usage(member, outputs)));
     findings.sort_by_key(|finding| finding.kind.urgency());
     findings

@@ -64,7 +64,8 @@ impl Builder {
     /// Insists on a group with this fixed number of voters: 1, 3, 5 or 7. It needs a data directory, which remembers it.
     ///
     /// The group is founded when [`Config::leaders`] leads to exactly that many members without a history, this one
-    /// included. Until then, or until an existing group answers, the start waits.
+    /// included. Until then, or until an existing group answers, the start waits. After [`Node::set_voters`], the
+    /// present number and all earlier ones are accepted.
     pub fn voters(mut self, voters: impl Into<Option<usize>>) -> Self {
         self.extras.voters = voters.into();
         self

@@ -1,16 +1,16 @@
-//! The lead as services use it: the guard of the lease, stepping down, tags, and the level of the group.
+//! The lead as services use it: the guard of the lease, stepping down, tags, and the level and size of the group.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use group::service::{Level, StepDownError, Tags, UpgradeError};
+use group::service::{Level, StepDownError, Tags, UpgradeError, VotersError};
 use group::{Ended, Leader, Name};
 use member::confirm_timeout;
 use overlay::PeerId;
 use transport::runtime;
 
-use super::Node;
-use crate::driver::Context;
+use super::{Node, voters};
+use crate::driver::{Context, Handle};
 use crate::services::leading::{Leading, Wait};
 
 /// The pause between two looks at a handover.
@@ -125,6 +125,18 @@ impl Node {
             runtime::sleep(LOOK_INTERVAL).await;
         }
         Ok(Level::LATEST)
+    }
+
+    /// Moves a group with fixed voters to 1, 3, 5 or 7 of them, and returns once the new voters have confirmed that. Any
+    /// member may call it, from level 2 on. Repeating a call is harmless.
+    ///
+    /// Growing takes a spare for each new seat. When the group shrinks, the other voters stay members, as spares.
+    ///
+    /// # Errors
+    ///
+    /// See [`VotersError`].
+    pub async fn set_voters(&self, count: usize) -> Result<(), VotersError> {
+        voters::change(&Handle(self.calls.downgrade()), count.try_into()?).await
     }
 
     /// Returns true if the voters are fixed, and those in reach are a majority only with the member of this name.

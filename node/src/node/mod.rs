@@ -16,6 +16,7 @@ mod start;
 #[cfg(feature = "cli")]
 mod unseen;
 pub(crate) mod upload;
+mod voters;
 
 use std::net::SocketAddr;
 use std::sync::Arc;

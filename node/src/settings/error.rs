@@ -82,8 +82,8 @@ pub enum BuildError {
         "{0} needs a group with fixed voters: start every member with --voters N, such as --voters 3, and --data-dir"
     )]
     NeedsVoters(&'static str),
-    /// A data directory whose group was founded with another number of voters.
-    #[error("{path} belongs to a group with --voters {1}, which is fixed at the founding: give that number, or none", path = .0.display())]
+    /// A data directory whose group has never had the configured number of voters.
+    #[error("{path} belongs to a group with --voters {1}, which is fixed until `folkmoot voters` changes it: give that number, or none", path = .0.display())]
     OtherVoters(PathBuf, usize),
     /// A data directory whose group has no fixed voters.
     #[error(

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_channel::Sender;
-use group::service::{MAX_STOPPING, Obstacle, Tag};
+use group::service::{Charter, Level, MAX_STOPPING, Obstacle, Tag};
 use member::{Limit, Reading, Setup};
 use store::Keep;
 
@@ -83,8 +83,15 @@ impl Extras {
     pub(crate) fn check(&self, config: &Config, saved: Option<&Saved>) -> Result<(), BuildError> {
         let stored = saved.and_then(|saved| saved.charter.as_ref()).map(|charter| charter.founders().len());
         let path = || config.data_dir.clone().unwrap_or_default();
+        // Whether the number has changed since the founding is for the log or the peers to say.
+        let may_have_changed = saved.is_some_and(|saved| {
+            saved.charter.as_ref().is_some_and(Charter::is_sealed)
+                && (Level::ONE < saved.level || saved.restored.log.is_empty())
+        });
         match (self.voters, stored) {
-            (Some(wanted), Some(stored)) if wanted != stored => Err(BuildError::OtherVoters(path(), stored)),
+            (Some(wanted), Some(stored)) if wanted != stored && !may_have_changed => {
+                Err(BuildError::OtherVoters(path(), stored))
+            }
             (Some(_), None) if saved.is_some_and(|saved| !saved.restored.log.is_empty()) => {
                 Err(BuildError::Unfixed(path()))
             }

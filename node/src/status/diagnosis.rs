@@ -68,6 +68,10 @@ pub enum FindingKind {
     Certificate,
     /// This member's `--notify` command has failed, so that somebody may not have been paged.
     NotifyFailed,
+    /// This member was started with an earlier number of voters.
+    OutdatedVoters,
+    /// A change of the number of voters has lost the spares that it needs.
+    ResizeStalled,
 }
 
 impl FindingKind {
@@ -100,6 +104,10 @@ impl FindingKind {
             Self::Resting => "repair its work; it tries again by itself, or at once after `step-down` with its name",
             Self::MixedCommands => "give all members the same command, or run each job in a --group of its own",
             Self::OldLevel => "run `folkmoot upgrade`, once you no longer need a way back to version 0.1.1",
+            Self::OutdatedVoters => {
+                "update --voters, and list all voters in --leader; that can wait for the next restart"
+            }
+            Self::ResizeStalled => "start them, or call the change off by `folkmoot voters` with the present number",
             Self::NearLimit => "make room before it is full",
             Self::Certificate => "put a valid certificate and key at --web-cert and --web-key, which needs no restart",
             Self::NotifyFailed => "check the command, and read the chat for the calls that it missed",
@@ -114,6 +122,8 @@ impl Finding {
             FindingKind::SinglePointOfFailure
             | FindingKind::WorkStalled
             | FindingKind::MixedCommands
+            | FindingKind::OutdatedVoters
+            | FindingKind::ResizeStalled
             | FindingKind::NearLimit => true,
             FindingKind::MtuBlackHole | FindingKind::TimeoutTooShort => self.members.contains(me),
             FindingKind::AddressLost | FindingKind::Undialable | FindingKind::Barred => {

@@ -3,6 +3,7 @@
 pub(crate) mod capacity;
 pub(crate) mod diagnosis;
 pub(crate) mod reports;
+pub(crate) mod voters;
 pub(crate) mod work;
 
 use std::time::Duration;

@@ -52,6 +52,9 @@ pub struct Details {
     /// The number of voters, if the group was founded with a fixed one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fixed_voters: Option<usize>,
+    /// The number to which it is changing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub voter_goal: Option<usize>,
     /// The level of such a group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub level: Option<Level>,

@@ -1,12 +1,12 @@
 //! What a group with fixed voters promises to services.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 use std::time::Instant;
 
 use group::Lease;
-use history::{Ballot, Entry, Lineage, MessageId, Regime};
+use history::{Ballot, Entry, Index, Lineage, Log, MessageId, Regime};
 use overlay::PeerId;
 
 use super::Verdict;
@@ -25,6 +25,12 @@ pub struct Services {
     frontier: Option<(Regime<PeerId>, u64)>,
     /// That entry, unless its history has lost a majority of the disks.
     latest: Option<Arc<Entry<PeerId>>>,
+    /// The number of voters that confirmed it.
+    deciders: usize,
+    /// The number of voters after it.
+    voters: Option<usize>,
+    /// The numbers of voters that somebody has asked for.
+    requested: BTreeSet<usize>,
     /// The least index that each open read must get, with its history.
     reads: BTreeMap<u64, (Regime<PeerId>, u64)>,
     /// The number of jobs that have begun.
@@ -55,9 +61,12 @@ impl Services {
         Ok(())
     }
 
-    /// Notes the last entry that a member has confirmed.
-    pub fn note_confirmed(&mut self, regime: Regime<PeerId>, index: u64, entry: Arc<Entry<PeerId>>) {
+    /// Notes the last entry that a member has confirmed, and the number of `voters` after it.
+    pub fn note_confirmed(&mut self, regime: Regime<PeerId>, index: u64, entry: Arc<Entry<PeerId>>, voters: usize) {
         if self.frontier < Some((regime, index)) {
+            // The previous voters confirm a configuration.
+            let before = self.voters.replace(voters).filter(|_| matches!(*entry, Entry::Config(_)));
+            self.deciders = before.unwrap_or(voters);
             (self.frontier, self.latest) = (Some((regime, index)), Some(entry));
         }
     }
@@ -72,18 +81,25 @@ impl Services {
         self.frontier.map(|(_, index)| index).zip(self.latest.as_deref())
     }
 
-    /// Fixed quorum: the number of `voters` stays `fixed`, and more than half as many `disks` give the latest state.
+    /// Notes that somebody asks for this number of voters.
+    pub fn note_requested(&mut self, voters: usize) {
+        self.requested.insert(voters);
+    }
+
+    /// Fixed quorum: the number of `voters` is that of the `founders` or was asked for, and the `disks` that give the latest
+    /// state are a majority of those that confirmed it.
     ///
     /// # Errors
     ///
-    /// There are too few of either.
-    pub fn check_floor(fixed: usize, voters: usize, disks: usize) -> Verdict {
-        if voters != fixed || 2 * disks <= fixed {
-            return Err(format!(
-                "fixed quorum: {voters} of {fixed} voters are left, and the latest state is on {disks} disks"
-            ));
+    /// Either is not so.
+    pub fn check_floor(&self, founders: usize, voters: usize, disks: Option<usize>) -> Verdict {
+        if voters != founders && !self.requested.contains(&voters) {
+            return Err(format!("fixed quorum: there are {voters} voters, which nobody asked for"));
         }
-        Ok(())
+        match disks.filter(|disks| 2 * disks <= self.deciders) {
+            Some(disks) => Err(format!("fixed quorum: the latest state is on {disks} disks of {}", self.deciders)),
+            None => Ok(()),
+        }
     }
 
     /// Exclusive job and growing tokens: a job begins after the last has ended, and has a greater token.
@@ -151,6 +167,18 @@ impl Services {
     /// Notes an entry that some member has reported as confirmed.
     pub fn note_entry(&mut self, lineage: &Lineage<PeerId>, index: u64, id: MessageId) {
         self.entries.insert((index, lineage.at(index)), id);
+    }
+
+    /// Notes the entries that a sole voter confirms as it starts, for which it has no events.
+    pub fn note_restored(&mut self, log: &Log<PeerId>) {
+        let Some((_, known)) = self.frontier.filter(|_| self.voters == Some(1)) else { return };
+        for index in (known + 1..=log.decided()).filter_map(Index::new) {
+            if let Some(Entry::Line(say)) = log.get(index).as_deref()
+                && group::own_entry(index, say).is_some()
+            {
+                self.note_entry(log.lineage(), index.number(), say.id);
+            }
+        }
     }
 
     /// State equivalence: the state at an index is the fold of all entries of its history up to it.

@@ -7,4 +7,6 @@ mod mutations;
 mod random;
 mod schedules;
 mod services;
+mod state;
+mod voters;
 mod work;

@@ -16,7 +16,7 @@ pub(crate) const SECOND: Duration = Duration::from_secs(1);
 pub(crate) const STEP: Duration = Duration::from_millis(50);
 
 /// The longest time for a group to recover, including the hold of a member that fell often.
-const RECOVERY: Duration = Duration::from_secs(120);
+pub(crate) const RECOVERY: Duration = Duration::from_secs(120);
 
 pub(crate) fn world(seed: u64, voters: usize) -> (World, Vec<HostId>) {
     let (mut world, hosts) = loud_world(seed, voters);
@@ -150,7 +150,7 @@ fn play(seed: u64) -> [u64; 5] {
 }
 
 /// Asks for a takeover until a disk has it as confirmed. Before that, a change of leader may end the attempt.
-fn take_over(world: &mut World, hosts: &[HostId]) {
+pub(crate) fn take_over(world: &mut World, hosts: &[HostId]) {
     let has_forked = |world: &World| {
         let settled = hosts.iter().filter(|host| world.has_idle_disk(**host));
         settled.filter_map(|host| world.group(*host)?.history().log().regime()).any(|regime| regime.number > 0)

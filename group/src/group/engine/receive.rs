@@ -16,9 +16,7 @@ impl Engine {
         let mut casts = Vec::new();
         for frame in frames {
             match message::read_frame(frame) {
-                Ok(Incoming::Message(message))
-                    if matches!(*message, Message::Envelope(Envelope::Stance(..) | Envelope::Levels(_))) =>
-                {
+                Ok(Incoming::Message(message)) if matches!(&*message, Message::Envelope(it) if it.is_for_gate()) => {
                     self.handle_bootstrap_state(from, *message);
                 }
                 _ if self.gate.is_blocked(from) => self.gate.handle_other(from, &mut self.cx),
@@ -56,6 +54,7 @@ impl Engine {
                 self.update_gate();
             }
             (Some(_), Message::Envelope(Envelope::Levels(levels))) => self.gate.upgrade.handle_report(from, levels),
+            (Some(_), Message::Envelope(Envelope::Counts(counts))) => self.gate.bootstrap.handle_counts(from, counts),
             _ => {}
         }
     }

@@ -138,7 +138,7 @@ impl Layers {
             Envelope::Barrier(number) => self.barriers.handle_request(from, number),
             Envelope::BarrierAt(number, index) => self.barriers.handle_answer(number, index),
             // The engine gives these to other parts.
-            Envelope::Private(..) | Envelope::Stance(..) | Envelope::Levels(_) => {}
+            Envelope::Private(..) | Envelope::Stance(..) | Envelope::Levels(_) | Envelope::Counts(_) => {}
         }
     }
 

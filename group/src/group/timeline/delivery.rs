@@ -12,10 +12,10 @@ use super::recent::Recent;
 use crate::body::{Body, own_entry};
 use crate::event::Event;
 use crate::extension;
+use crate::fold::is_step;
 use crate::group::outbox::Outbox;
 use crate::group::output::Output;
 use crate::news::News;
-use crate::service::once::Step;
 
 /// Entries that the group has decided.
 #[derive(Clone, Debug)]
@@ -161,7 +161,7 @@ impl Delivery {
         if let Entry::Line(say) = entry {
             // A returning member may have been welcomed into another history. Then the application knows the places of
             // that one.
-            let is_internal = Body::is_of_proposals(&say.body) || Step::is_step(&say.body);
+            let is_internal = is_step(&say.body);
             let has_events = !is_internal && extension::annotation(&say.body).is_none();
             if self.recent.was_shown(index) && has_events {
                 self.unconfirm(say.id, index, outbox);

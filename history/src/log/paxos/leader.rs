@@ -30,6 +30,8 @@ pub(crate) struct Leading<P> {
     decided_before: (u64, u64),
     /// The member that the leader syncs in order to make it a voter.
     candidate: Option<P>,
+    /// The spares that it syncs in order to add seats for them.
+    recruits: Vec<P>,
 }
 
 /// The progress of a follower.
@@ -66,6 +68,7 @@ impl<P: Peer> Leading<P> {
             since: now,
             decided_before: (decided, decided),
             candidate: None,
+            recruits: Vec::new(),
         }
     }
 
@@ -90,6 +93,12 @@ impl<P: Peer> Leading<P> {
         // The next beat tells a new candidate at once, so that it asks for the entries it lacks.
         self.beat_due |= candidate.is_some() && candidate != self.candidate;
         self.candidate = candidate;
+    }
+
+    /// Sets the spares to sync in order to add seats for them.
+    pub(crate) fn recruit(&mut self, spares: Vec<P>) {
+        self.beat_due |= spares.iter().any(|spare| !self.recruits.contains(spare));
+        self.recruits = spares;
     }
 
     /// Returns the length of the log that a follower has on disk.
@@ -244,11 +253,11 @@ impl<P: Peer> Leading<P> {
         replica.prefix().config().is_some_and(|(_, config)| config.is_quorum(QuorumRule::TieBroken, answered))
     }
 
-    /// Returns the reachable peers that should hold the whole log: the live voters, and the member that is to become
-    /// one.
+    /// Returns the reachable peers that should hold the whole log: the live voters, and the members that are to
+    /// become voters.
     pub(crate) fn targets(&self, replica: &Replica<P>, peers: &Peers<P>) -> BTreeSet<P> {
         let mut targets = replica.live_voters();
-        targets.extend(self.candidate);
+        targets.extend(self.candidate.iter().chain(&self.recruits));
         targets.retain(|peer| *peer != peers.me() && peers.members().is_reachable(*peer));
         targets
     }

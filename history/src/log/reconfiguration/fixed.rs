@@ -1,7 +1,9 @@
-//! The choice of voters in a group whose number of voters is fixed: they are replaced one by one, and never dropped.
+//! The choice of voters in a group whose number of voters is fixed: a lost voter is replaced and never dropped,
+//! and the number changes only on request.
 
 use std::time::Instant;
 
+use crate::log::MAX_VOTERS;
 use crate::log::entry::{Config, Peer};
 use crate::log::paxos::leader::Leading;
 use crate::log::peers::Peers;
@@ -37,6 +39,37 @@ pub(crate) fn replacement<P: Peer>(
         .iter()
         .all(|of| of.is_quorum(QuorumRule::Strict, |voter| peers.can_vote(voter, replica)))
         .then_some(next)
+}
+
+/// Returns the configuration with `count` voters that should follow, once its new voters have caught up. Those that stay
+/// are the leader, and then the healthy voters by rank.
+///
+/// The number changes in one step. The old and the new majorities need not overlap, because a leader needs a quorum of
+/// each live configuration.
+pub(crate) fn resized<P: Peer>(
+    count: usize,
+    leading: &mut Leading<P>,
+    replica: &Replica<P>,
+    peers: &Peers<P>,
+) -> Option<Config<P>> {
+    let (_, config) = replica.prefix().config()?;
+    let missing = count.saturating_sub(config.voters.len());
+    leading.recruit(if missing > 0 { spares(config, peers).take(MAX_VOTERS).collect() } else { Vec::new() });
+    if count == config.voters.len() || !replica.acceptor().configs().is_empty() {
+        return None;
+    }
+    let is_healthy = |peer: P| {
+        let stays = peers.can_vote(peer, replica) && !peers.members().is_leaving(peer);
+        stays && peers.has_durable_state(peer) && leading.keeps_up(peer)
+    };
+    let mut voters = peers.members().in_rank(&config.voters);
+    voters.sort_by_key(|voter| {
+        (!peers.can_vote(*voter, replica), !peers.has_durable_state(*voter), *voter != peers.me())
+    });
+    voters.extend(spares(config, peers).filter(|spare| is_healthy(*spare)));
+    let next = Config::of(&peers.members().in_rank(voters.get(..count)?))?;
+    let has_quorum = config.is_quorum(QuorumRule::Strict, |voter| peers.can_vote(voter, replica));
+    (has_quorum && next.is_quorum(QuorumRule::Strict, is_healthy)).then_some(next)
 }
 
 /// Returns the members that could take a voter's place, the highest-ranked first.

@@ -6,7 +6,7 @@ use crate::text::{self, TextError};
 use crate::{
     AllowError, CalcError, ClaimError, Ended, FileError, FileId, Full, HistoryError, Hook, HookError, InviteOnceError,
     KeepError, LeaderError, MsgError, Name, NameRefusal, PeerId, PostError, ProposeError, RemoveError, RemoveRefusal,
-    SayError, StepDownError, TakeoverError, TopicError, UpgradeError, UserRefusal, VoteError,
+    SayError, StepDownError, TakeoverError, TopicError, UpgradeError, UserRefusal, VoteError, VotersError,
 };
 
 /// The reasons why a command failed.
@@ -83,6 +83,8 @@ pub(crate) enum CommandError {
     Claim(#[from] ClaimError),
     #[error(transparent)]
     Upgrade(#[from] UpgradeError),
+    #[error(transparent)]
+    Voters(#[from] VotersError),
     #[error("{0} connections hold a guard or a run already, or wait for one: try again when some have ended")]
     TooManyHolders(usize),
     #[error("nobody was removed: {0}")]
@@ -188,6 +190,7 @@ impl CommandError {
             Self::StepDown(error) => step_down_code(error),
             Self::Claim(error) => claim_code(error),
             Self::Upgrade(error) => upgrade_code(error),
+            Self::Voters(error) => voters_code(error),
             Self::Takeover(error) => takeover_code(error),
             Self::File(error) => file_code(error),
             Self::Hook(error) => hook_code(error),
@@ -262,5 +265,14 @@ fn upgrade_code(error: &UpgradeError) -> &'static str {
         UpgradeError::Unconfirmed => "no_quorum",
         UpgradeError::Ended(_) => "left",
         _ => "not_upgradable",
+    }
+}
+
+fn voters_code(error: &VotersError) -> &'static str {
+    match error {
+        VotersError::NeedsVoters => "no_voters",
+        VotersError::NoQuorum | VotersError::Unfinished => "no_quorum",
+        VotersError::Ended(_) => "left",
+        _ => "not_resizable",
     }
 }

@@ -78,6 +78,7 @@ pub(crate) enum Command {
         heir: Option<String>,
     },
     Upgrade,
+    Voters(usize),
     Held(Held),
     Streamed(Streamed),
     History(Query),
@@ -181,7 +182,9 @@ impl Command {
                 (MembersOnly, false)
             }
             Self::Streamed(_) => (MembersOnly, false),
-            Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } | Self::Upgrade => (MembersOnly, true),
+            Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } | Self::Upgrade | Self::Voters(_) => {
+                (MembersOnly, true)
+            }
             Self::Send { .. } | Self::Fetch { .. } | Self::Files | Self::NewWeb | Self::StepDown { .. } => {
                 (MembersOnly, true)
             }
@@ -251,6 +254,7 @@ impl Command {
             Self::Members => Reply::Members(Tagged { list: node.members().await?, tags: node.tags().await? }),
             Self::Leader => reports::leader(node).await?,
             Self::StepDown { heir } => Reply::SteppedDown { leader: node.step_down(heir.as_deref()).await? },
+            Self::Voters(count) => node.set_voters(count).await.map(|()| Reply::Voters { voters: count })?,
             Self::Upgrade => Reply::Upgraded { level: node.upgrade().await? },
             Self::Held(_) | Self::Streamed(_) => {
                 return Err(CommandError::Invalid("only the control socket takes this command".into()));

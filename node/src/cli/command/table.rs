@@ -3,6 +3,8 @@
 use std::fmt::Display;
 use std::str::FromStr;
 
+use group::service::VoterCount;
+
 use super::arguments::{Arguments, Target};
 use super::paging::{MAX_LINES, USUAL_LINES};
 use super::{Command, Held, HookCommand, Streamed};
@@ -95,6 +97,11 @@ pub(crate) static COMMANDS: &[Definition] = &[
     .in_shell(&["name"], "Hand the lead over, to NAME or to the next that can work"),
     define("upgrade", "", "raises a group with fixed voters to level 2, for good", |_| Ok(Command::Upgrade))
         .in_shell(&[], "Raise the group to level 2; there is no way back to version 0.1.1"),
+    define("voters", "COUNT", "changes the number of fixed voters to 1, 3, 5 or 7", |given| {
+        let count = given.number("count")?.ok_or("the number of voters is missing: give 1, 3, 5 or 7")?;
+        count.to_string().parse::<VoterCount>().map(|count| Command::Voters(count.get())).map_err(|why| why.to_string())
+    })
+    .in_shell(&["count"], "Change the number of voters to 1, 3, 5 or 7"),
     define("history", "[N]", "the last N lines (20) with their places and times; · marks one without a place", history)
         .in_shell(&["last"], "Show the last N lines [default: 20]"),
     define("search", "WORDS", "the last 20 lines with all the words, \"phrases\", prefix* and from:NAME", search)

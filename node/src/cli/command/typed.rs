@@ -40,8 +40,8 @@ static OWN: [Form; 5] = [
 ];
 
 /// The commands of programs for which a person types something else, or nothing.
-const REPLACED: [&str; 13] = [
-    "say", "invite", "takeover", "events", "leave", "upgrade", "lead", "release", "once", "finish", "upload",
+const REPLACED: [&str; 14] = [
+    "say", "invite", "takeover", "events", "leave", "upgrade", "voters", "lead", "release", "once", "finish", "upload",
     "download", "backup",
 ];
 

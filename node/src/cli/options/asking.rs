@@ -8,7 +8,7 @@ use structopt::clap::{App, AppSettings, Arg, ArgMatches};
 use structopt::{StructOpt, StructOptInternal as _};
 
 use super::help::{HELP_WIDTH, SETTINGS};
-use super::values::{count, path};
+use super::values::{count, path, voters};
 use crate::Timestamp;
 use crate::cli::command::{COMMANDS, Definition};
 use crate::cli::display::clock;
@@ -164,6 +164,7 @@ impl StructOpt for Asking {
                 let text = given.values_of(field)?.collect::<Vec<_>>().join(" ");
                 let value = match kind {
                     "[N]" => json!(count(&text).ok()),
+                    "COUNT" => json!(voters(&text).ok()),
                     "[new]" => json!(true),
                     "NAMES" => json!(text.split_whitespace().collect::<Vec<_>>()),
                     _ => json!(text),
@@ -198,6 +199,7 @@ fn operands(command: &Definition) -> impl Iterator<Item = (&'static str, &'stati
 fn subcommand<'a, 'b>(command: &Definition) -> Option<App<'a, 'b>> {
     let operand = |(field, kind)| match kind {
         "[N]" => Arg::with_name(field).value_name("N").validator(|text| count(&text).map(drop)),
+        "COUNT" => Arg::with_name(field).value_name("N").required(true).validator(|text| voters(&text).map(drop)),
         "[NAME]" => Arg::with_name(field).value_name("NAME"),
         "[new]" => Arg::with_name(field).possible_value("new"),
         "[new|revoke" => Arg::with_name(field).possible_values(&["new", "revoke"]).requires("name"),
@@ -227,6 +229,7 @@ fn subcommand<'a, 'b>(command: &Definition) -> Option<App<'a, 'b>> {
 fn meaning(placeholder: &str) -> &'static str {
     match placeholder.trim_matches(['[', ']']) {
         "N" => "The number of messages",
+        "COUNT" => "The number of voters",
         "NAME" => "The name",
         "NAMES" => "The names of all voters that are gone",
         "TEXT" => "The text; several words are joined by spaces",

@@ -46,8 +46,8 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
     };
     (command["do"], command["shown"]) = (json!(name), json!(!json));
     let mut member = find(&target)?;
-    // A handover waits for the leader's work to stop, and an upgrade for a quorum.
-    let answer = if ["step-down", "upgrade"].contains(&name) {
+    // A handover waits for the leader's work to stop, and the others for a quorum.
+    let answer = if ["step-down", "upgrade", "voters"].contains(&name) {
         member.ask_at_length(&command, |_| {})?
     } else {
         member.ask(&command)?
@@ -77,9 +77,9 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
         Some(_) if reply["entries"].is_array() => print(&pages::shown(&line, name == "search")?)?,
         shown => shown.map_or(Ok(()), print)?,
     }
-    // The advice to raise the level is no fault, and must not make a script press for a step that cannot be undone.
+    // Advice is no fault, and must not make a script press for a restart, or for a step that cannot be undone.
     let mut findings = reply["findings"].as_array().into_iter().flatten();
-    Ok(u8::from(findings.any(|finding| finding["kind"] != "old_level")))
+    Ok(u8::from(findings.any(|finding| !matches!(finding["kind"].as_str(), Some("old_level" | "outdated_voters")))))
 }
 
 /// Reads the text of a message from stdin, without the line break that ends it.

@@ -13,6 +13,7 @@ use crate::cli::command::json::answer;
 use crate::cli::process::exit::Failure;
 use crate::cli::settings::place::Target;
 use crate::cli::stdio::stdout;
+use crate::transfer::files::finish_saving;
 use crate::{FileError, FileId};
 
 pub(super) fn run(target: &Target, file: &str, output: &Path, json: bool) -> Result<(), Failure> {
@@ -70,7 +71,7 @@ fn stream(member: &mut Member, id: FileId, path: &Path) -> Result<Answer, Failur
         }
         if id_of(&part).map_err(unusable)? == id {
             is_saved(path, id)?;
-            return part.sync_all().and_then(|()| fs::rename(&partial, path)).map(|()| fetched).map_err(unusable);
+            return finish_saving(&part, &partial, path).map(|()| fetched).map_err(unusable);
         }
         // What an earlier attempt has left is damaged.
         part.set_len(0).map_err(unusable)?;

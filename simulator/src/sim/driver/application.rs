@@ -85,12 +85,15 @@ impl Driver<'_> {
                 self.fail("state equivalence: it downloads the state of another history")
             }
             Task::Install(peer, offer) => {
+                if self.disk().log.decided < offer.position.index() {
+                    self.fail("safe saving: it downloads a state that is ahead of the stored log");
+                }
                 let state = self.disks.contents(peer).map(|disk| disk.saved.clone());
                 (DOWNLOAD_TIME, Input::Downloaded(peer, state.filter(|state| state.snapshot() == offer)))
             }
             task => (TASK_TIME, Input::Task(task)),
         };
-        let takes = self.scheduler.between(takes);
+        let takes = self.scheduler.between(takes) + self.process.application.task_delay;
         self.input_after(takes, input);
     }
 

@@ -59,6 +59,7 @@ impl Observer {
         self.log(scheduler, format_args!("{label} is process {}", process.pid.run));
         self.trace.set_name(process.info.id, label);
         self.invariants.started(process.pid.run, process.info.id, scheduler.now());
+        self.invariants.services.note_restored(process.group().history().log());
     }
 
     pub(super) fn invariants_mut(&mut self) -> &mut Invariants {
@@ -106,12 +107,12 @@ impl Observer {
         if let Some(index) = history::Index::new(log.decided()).filter(|index| index.number() > 1)
             && let Some(entry) = log.get(index)
         {
-            services.note_confirmed(regime, index.number(), entry);
+            services.note_confirmed(regime, index.number(), entry, config.voters.len());
         }
         let holders = |(index, entry)| disks.all().filter(|disk| disk.gives_state_at(index, entry)).count();
-        let holders = services.latest().map_or(fixed, holders);
+        let holders = services.latest().map(holders);
         services.note_history(regime)?;
-        Services::check_floor(fixed, config.voters.len(), holders)
+        services.check_floor(fixed, config.voters.len(), holders)
     }
 
     /// Returns true once every two heartbeats.

@@ -29,6 +29,8 @@ pub(crate) struct Job {
 
 #[derive(Debug, Default)]
 pub(crate) struct Application {
+    /// How much longer than usual a task of the state machine takes.
+    pub(crate) task_delay: Duration,
     /// What the group was last told about the founders' addresses.
     pub(crate) listed: Option<Vec<(Address, Option<PeerId>)>>,
     pub(crate) job: Option<Job>,

@@ -29,7 +29,11 @@ impl World {
         let founds = identity == Identity::Lost && self.mutations.has(&Mutation::FreeFounding);
         let start = Start { priority, ..Start::joining(host, if founds { &[] } else { founders }) };
         match self.processes.last_identity(host).filter(|_| identity == Identity::Kept) {
-            Some((id, Incarnation(last))) => self.start_as(&start, id, Incarnation(last + 1)),
+            Some((id, Incarnation(last))) => {
+                // A returning member also dials those that it remembers.
+                let start = Start { via: self.processes.hosts().collect(), ..start };
+                self.start_as(&start, id, Incarnation(last + 1));
+            }
             None => self.start(&start),
         }
     }
@@ -190,6 +194,12 @@ impl World {
             disk.hang(self.scheduler.now() + time);
             self.log(format_args!("the disk of {host} hangs for {time:?}"));
         }
+    }
+
+    /// Makes each further task of a process's state machine take this much longer.
+    pub fn delay_tasks(&mut self, host: HostId, delay: Duration) {
+        self.log(format_args!("the state machine of {host} is delayed by {delay:?}"));
+        self.drive(host, |driver| driver.process.application.task_delay = delay);
     }
 
     /// Makes the saved state unreadable on the disk of a member that is not running.

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use group::service::VotersError;
+
 use super::World;
 use crate::invariants::work::{self, Host, Truth};
 use crate::sim::event::Input;
@@ -50,6 +52,25 @@ impl World {
             has_begun
         };
         self.drive(host, upgrade) == Some(true)
+    }
+
+    /// Begins to change the number of voters. Returns `None` unless a member runs on that host.
+    pub fn set_voters(&mut self, host: HostId, count: usize) -> Option<Result<(), VotersError>> {
+        self.group(host).filter(|group| group.is_member())?;
+        self.log(format_args!("{host} asks for {count} voters"));
+        self.observer.invariants_mut().services.note_requested(count);
+        // Every simulated member lists all founders.
+        for host in self.running() {
+            self.drive(host, |driver| {
+                driver.call(|group, now| group.handle_seeds(true, now));
+                driver.flush();
+            });
+        }
+        self.drive(host, |driver| {
+            let outcome = driver.call(|group, now| group.set_voters(count.try_into()?, now).map(drop));
+            driver.flush();
+            outcome
+        })
     }
 
     /// Returns true if the process on a host would answer yes on `/ready`.

@@ -106,6 +106,7 @@ fn an_upgrade_keeps_the_keys_and_the_job_and_reaches_a_member_that_restarts() {
     recover(&mut world, &hosts);
     world.run(SECOND * 15);
     assert!(hosts.iter().all(|host| level(&world, *host) == Level::ONE), "nothing upgrades by itself");
+    assert_eq!(world.set_voters(hosts[0], 1), Some(Err(group::service::VotersError::NeedsUpgrade)));
 
     let (jobs, follower) = (world.invariants().services.jobs, hosts.iter().find(|host| Some(**host) != world.leader()));
     let follower = *follower.unwrap();

@@ -146,6 +146,7 @@ pub(crate) fn status(
     rows.push(["confirmed".to_owned(), confirmed]);
     rows.push(["waiting".to_owned(), count(status.unconfirmed as u64)]);
     let fixed = details.and_then(|details| details.fixed_voters).map(|fixed| format!(" (fixed at {fixed})"));
+    let fixed = details.and_then(|details| details.voter_goal).map(|goal| format!(" (changing to {goal})")).or(fixed);
     let names =
         details.filter(|details| !details.voter_names.is_empty()).map(|it| format!(": {}", list(&it.voter_names)));
     rows.push([

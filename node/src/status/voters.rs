@@ -1,0 +1,27 @@
+//! Findings about the number of voters.
+
+use std::time::Instant;
+
+use group::Group;
+
+use super::diagnosis::{Finding, FindingKind};
+
+/// Reports a change that cannot finish, or a `--voters` that a finished one has outdated.
+pub(crate) fn diagnose(group: &Group, now: Instant) -> Option<Finding> {
+    // A member that is catching up passes through earlier numbers.
+    group.readiness(now).ok()?;
+    let (goal, is_reached) = group.voter_goal()?;
+    let (kind, members, problem) = if is_reached {
+        let (name, own) = (group.name(), group.configured_voters().filter(|own| *own != goal)?);
+        let problem = format!("{name} runs with an outdated --voters {own}, since the group has changed to {goal}");
+        (FindingKind::OutdatedVoters, vec![name.clone()], problem)
+    } else {
+        let lacking = Some(group.spares_lacking(goal)).filter(|lacking| *lacking > 0)?;
+        (
+            FindingKind::ResizeStalled,
+            Vec::new(),
+            format!("the change to {goal} voters waits for spares, and lacks {lacking}"),
+        )
+    };
+    Some(Finding { kind, members, problem, remedy: kind.remedy() })
+}

@@ -1,0 +1,140 @@
+//! The number of voters changes, and the invariants of services hold throughout.
+
+use std::time::Duration;
+
+use group::service::VotersError;
+use rand::rngs::SmallRng;
+use rand::seq::IndexedRandom as _;
+use rand::{RngExt as _, SeedableRng as _};
+use simulator::sim::{HostId, Identity, Rule, Verdict, World};
+
+use crate::services::{RECOVERY, SECOND, STEP, loud_world, play_all, recover, world, write};
+
+#[test]
+fn the_voters_change_whatever_happens() {
+    play_all(&testkit::seeds("SIM", 300, 100).into_iter().step_by(3).collect::<Vec<_>>(), play);
+}
+
+#[test]
+fn of_two_changes_at_once_only_one_happens() {
+    let (mut world, hosts) = with_spares(loud_world(1, 3), 5);
+    assert_eq!([world.set_voters(hosts[1], 5), world.set_voters(hosts[2], 1)], [Some(Ok(())), Some(Ok(()))]);
+    world.run_until(SECOND, Duration::from_micros(100), |world| goal(world, hosts[0]) != Some((3, true))).unwrap();
+    let (first, _) = goal(&world, hosts[0]).unwrap();
+    assert_eq!(world.set_voters(hosts[0], 3), Some(Err(VotersError::Busy(first.try_into().unwrap()))));
+    world.run(SECOND * 5);
+    assert_eq!(settle(&mut world, &hosts), first);
+}
+
+#[test]
+fn a_change_that_loses_a_spare_leaves_the_voters_alone_and_can_be_called_off() {
+    let (mut world, hosts) = with_spares(loud_world(1, 1), 3);
+    assert_eq!(world.set_voters(hosts[0], 5), Some(Err(VotersError::TooFewSpares { lacking: 2, current: 1 })));
+    world.power_off(hosts[2]);
+    assert_eq!(world.set_voters(hosts[0], 3), Some(Ok(())));
+    world.run(SECOND * 15);
+    assert_eq!((goal(&world, hosts[0]), voters(&world, hosts[0])), (Some((3, false)), vec![hosts[0]]));
+    assert_eq!(world.set_voters(hosts[1], 5), Some(Err(VotersError::Busy(3.try_into().unwrap()))));
+    assert_eq!(world.set_voters(hosts[1], 1), Some(Ok(())));
+    world.run(SECOND);
+    assert_eq!(settle(&mut world, &hosts), 1);
+}
+
+#[test]
+fn missing_voters_lose_their_seats_first() {
+    let (mut world, mut hosts) = with_spares(loud_world(1, 5), 5);
+    hosts.sort_by_key(|host| world.group(*host).unwrap().rank());
+    hosts.split_off(3).into_iter().for_each(|host| world.crash(host));
+    world.run(SECOND * 10);
+    assert_eq!(world.set_voters(hosts[0], 3), Some(Ok(())));
+    world.run(SECOND);
+    assert_eq!((settle(&mut world, &hosts), voters(&world, hosts[0]).len()), (3, 3));
+}
+
+/// Asks for random numbers, each followed by faults within the milliseconds that a change takes. The last change must
+/// complete, and its voters must go on alone although everybody loses power at that moment.
+fn play(seed: u64) {
+    let mut dice = SmallRng::seed_from_u64(seed);
+    let size = [3, 3, 5, 5, 5, 7][dice.random_range(0..6)];
+    let any_count = |dice: &mut SmallRng| 1 + 2 * dice.random_range(0..=size / 2);
+    let (mut world, hosts) = with_spares(world(seed, any_count(&mut dice)), size);
+    for _ in 0..dice.random_range(2..8) {
+        let any = *hosts.choose(&mut dice).unwrap();
+        write(&mut world, any, dice.random_range(0..8));
+        world.set_voters(any, any_count(&mut dice));
+        for _ in 0..dice.random_range(0..3) {
+            world.run(Duration::from_millis(dice.random_range(0..40)));
+            suffer(&mut world, &hosts, &mut dice);
+            world.read(any);
+        }
+        world.run(STEP * [0, 1, 10, 40][dice.random_range(0..4)]);
+        if dice.random_bool(0.6) {
+            settle(&mut world, &hosts);
+        }
+    }
+    settle(&mut world, &hosts);
+    world.run(SECOND * 3);
+    let (asker, count) = (*hosts.choose(&mut dice).unwrap(), any_count(&mut dice));
+    let is_done = |world: &World| goal(world, asker) == Some((count, true));
+    let has_changed = (0..RECOVERY.as_secs()).any(|_| {
+        world.set_voters(asker, count);
+        world.run_until(SECOND, Duration::from_millis(1), is_done).is_some()
+    });
+    if !has_changed {
+        world.fail("the change does not complete");
+    }
+    let seated = voters(&world, asker);
+    hosts.iter().for_each(|host| world.power_off(*host));
+    assert_eq!((seated.len(), settle(&mut world, &seated)), (count, count), "seed {seed}");
+}
+
+fn suffer(world: &mut World, hosts: &[HostId], dice: &mut SmallRng) {
+    let victim = world.worker().filter(|_| dice.random_bool(0.5)).unwrap_or(*hosts.choose(dice).unwrap());
+    let during = Duration::ZERO..STEP * dice.random_range(1..100);
+    match dice.random_range(0..8) {
+        0 => world.crash(victim),
+        1 => world.power_off(victim),
+        2 => world.pause(victim),
+        3 => world.rules(Rule::around(victim, during, &Verdict::Drop)),
+        4 => world.step_down(victim),
+        5 => world.leave(victim),
+        6 => world.hang_disk(victim, during.end),
+        _ => hosts.iter().for_each(|host| world.power_off(*host)),
+    }
+}
+
+/// Founds a group, and adds spares until it has `size` members.
+fn with_spares((mut world, mut hosts): (World, Vec<HostId>), size: usize) -> (World, Vec<HostId>) {
+    recover(&mut world, &hosts);
+    hosts.resize_with(size, || world.add_host());
+    settle(&mut world, &hosts);
+    world.run(SECOND);
+    (world, hosts)
+}
+
+/// Ends all faults, and waits until these hosts are ready, no change is under way and the job runs. Returns the number
+/// of voters.
+fn settle(world: &mut World, hosts: &[HostId]) -> usize {
+    world.peace();
+    let agreed = |world: &World| {
+        let (count, _) = goal(world, hosts[0]).filter(|_| world.worker().is_some())?;
+        hosts.iter().all(|host| world.is_ready(*host) && goal(world, *host) == Some((count, true))).then_some(count)
+    };
+    for _ in 0..RECOVERY.as_secs() {
+        hosts.iter().for_each(|host| world.serve(*host, Identity::Kept, 0));
+        world.run_until(SECOND, STEP, |world| agreed(world).is_some());
+        if let Some(count) = agreed(world) {
+            return count;
+        }
+    }
+    world.fail("the group does not settle on a number of voters");
+}
+
+fn goal(world: &World, host: HostId) -> Option<(usize, bool)> {
+    world.group(host)?.voter_goal().map(|(count, is_reached)| (count.get(), is_reached))
+}
+
+/// Returns the running voters, as a host knows them.
+fn voters(world: &World, host: HostId) -> Vec<HostId> {
+    world.group(host).unwrap().history().log().voters().into_iter().filter_map(|id| world.host_of(id)).collect()
+}
