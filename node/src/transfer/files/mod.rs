@@ -200,7 +200,7 @@ impl Files {
                 progress(pull.done(), size);
             }
             is_saved(&path, &pull.manifest)?;
-            fs::rename(&partial, &path).map(|()| size).map_err(failed)
+            finish_saving(&part, &partial, &path).map(|()| size).map_err(failed)
         };
         self.transfer(&self.reads, move |files| runtime::block_on(save(files))).await
     }
@@ -250,6 +250,15 @@ impl Drop for Turn {
     fn drop(&mut self) {
         let _ = self.0.try_recv();
     }
+}
+
+/// Moves a fetched file from its `partial` path to its final one, where it survives a loss of power.
+pub(crate) fn finish_saving(part: &File, partial: &Path, path: &Path) -> io::Result<()> {
+    part.sync_all()?;
+    fs::rename(partial, path)?;
+    // The user may have chosen a directory that cannot be read or synced. The file is whole all the same.
+    let _ = store::platform::sync_directory(&path.with_file_name("."));
+    Ok(())
 }
 
 /// Returns true if a path has this very file, and false if it has nothing that would be lost.

@@ -83,7 +83,8 @@ impl<'a> Incoming<'a> {
         hashes.sync_all().and_then(|()| part.sync_all())?;
         fs::rename(path(self.name, ".part")?, path(id, "")?)?;
         let _ = fs::remove_file(path(id, ".expired")?);
-        store::platform::sync_directory(&path(id, "")?.with_file_name("."))
+        // The folder itself may be new, so its name in the data directory needs a sync too.
+        path(id, "")?.ancestors().skip(1).take(2).try_for_each(store::platform::sync_directory)
     }
 
     fn failed(&self, error: io::Error) -> FileError {
