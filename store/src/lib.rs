@@ -43,6 +43,7 @@ mod files;
 mod footing;
 mod high_water;
 mod identity;
+mod inherited;
 pub mod lock;
 mod log_bounds;
 mod messages;

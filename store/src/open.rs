@@ -24,7 +24,7 @@ use super::high_water::{HighWater, HighWaterFile};
 use super::log_bounds::LogBounds;
 use super::quarantine;
 use super::schema;
-use super::{backup, charter, identity, names};
+use super::{backup, charter, identity, inherited, names};
 use crate::lock::{DirectoryLock, LockError};
 use crate::platform::{create_private_directory, sync_directory};
 
@@ -71,6 +71,7 @@ pub(super) fn open(directory: &Path) -> Result<Unlocked, Unusable> {
             warn!(moved_to = %aside.display(), "the data directory has lost its history.db: this is a new member");
         }
     }
+    inherited::sync(&files);
     let (mut database, found) = load(&files).map_err(|trouble| trouble.explain(&files))?;
     let recovered = recovered(&database).map_err(|trouble| trouble.explain(&files))?;
     let charter = charter::read(&database.connection).map_err(|error| Trouble::from(error).explain(&files))?;

@@ -1,0 +1,45 @@
+//! Syncing what a member finds in its data directory, before it relies on that.
+//!
+//! A file that can be read need not be on disk. The last run may have been killed between a rename and its sync, or a
+//! person may have just created or moved the directory.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
+use std::path::Path;
+
+use tracing::warn;
+
+use super::files::Files;
+use crate::platform::sync_directory;
+
+/// Syncs the directory's own name, the database, the keys, the snapshots, and the names in `files`. The contents of
+/// those could take long, and other members have copies.
+///
+/// The database must not be open yet, because closing a file releases SQLite's locks on it.
+pub(super) fn sync(files: &Files) {
+    let [parent, secret, state, blobs] = ["..", "secret", "state", "files"].map(|name| files.directory.join(name));
+    let snapshots = fs::read_dir(&state).into_iter().flatten().flatten().map(|entry| entry.path());
+    let snapshots = snapshots.filter(|path| path.extension().is_some_and(|found| found == "snapshot"));
+    for path in snapshots.chain([files.history(), files.identity(), secret, state, blobs, parent]) {
+        // The parent may be closed to this user, or on a read-only file system that has no syncs.
+        if let Err(error) = sync_if_present(&path)
+            && !matches!(
+                error.kind(),
+                ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem | ErrorKind::InvalidInput
+            )
+        {
+            warn!(%error, path = %path.display(), "cannot sync this path, so it may not survive a loss of power");
+        }
+    }
+}
+
+fn sync_if_present(path: &Path) -> io::Result<()> {
+    match fs::metadata(path) {
+        Ok(found) if found.is_dir() => sync_directory(path),
+        // Windows syncs only files that are open for writing.
+        Ok(found) if found.is_file() => {
+            File::options().write(true).open(path).or_else(|_| File::open(path))?.sync_all()
+        }
+        _ => Ok(()),
+    }
+}
