@@ -3,7 +3,7 @@
 //! A client sends lines, and gets one line for each, in order: `set KEY VALUE`, `cas KEY OLD NEW`, `get KEY`, or
 //! `peek KEY` for a read that may be stale. `-` stands for no value. Lines that are sent together run concurrently.
 //! A `cas` that finds another value answers with that value. `missing` counts the voters that are away, and
-//! `takeover NAME...` goes on without them.
+//! `takeover NAME...` goes on without them. `voters` counts all voters, and `voters N` changes their number.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -66,11 +66,17 @@ async fn answer(node: &Node, store: &Replicated<Store>, line: String) -> Result<
         ["peek", key] => store.read_local(look_up(key.into())).await?.0,
         ["set", _, _] | ["cas", _, _, _] => store.submit(KIND, line.clone().into()).await?,
         ["missing"] => node.status().await?.missing.len().to_string(),
+        ["voters"] => node.status().await?.voters.to_string(),
+        ["voters", count] => {
+            let count = count.parse().map_err(|_| format!("`{count}` is not a number of voters"))?;
+            node.set_voters(count).await.map(|()| "ok".into())?
+        }
         ["takeover", ref lost @ ..] => match node.disks_lacking().await? {
             0 => node.takeover(lost.iter().map(|name| name.to_string()).collect()).await.map(|()| "ok".into())?,
             lacking => Err(format!("a takeover needs {lacking} more members that have the state"))?,
         },
-        _ => Err("write `set KEY VALUE`, `cas KEY OLD NEW`, `get KEY`, `peek KEY`, `missing` or `takeover NAME...`")?,
+        _ => Err("write `set KEY VALUE`, `cas KEY OLD NEW`, `get KEY`, `peek KEY`, `missing`, `voters [N]` \
+                  or `takeover NAME...`")?,
     })
 }
 
@@ -110,7 +116,7 @@ async fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     }
     let listener = TcpListener::bind(clients).await?;
     let builder = Node::builder(config)
-        .voters(founders.len())
+        .voters(setting("KV_VOTERS")?.map_or(Ok(founders.len()), usize::try_from)?)
         .keep(Keep::Bytes(setting("KV_KEEP_MIB")?.unwrap_or(100) << 20))
         .tag(Tag::new("kv", &listener.local_addr()?.to_string())?);
     let (node, mut events, store) = builder.start_with(Store::default()).await?;
