@@ -19,7 +19,7 @@ use crate::load::{Kind, Turn};
 pub(crate) const HOSTS: [&str; 5] = ["a", "b", "c", "d", "e"];
 
 /// The longest wait for a recovery. A member that fell often is held back for up to a minute.
-const RECOVERY: Duration = Duration::from_secs(90);
+pub(crate) const RECOVERY: Duration = Duration::from_secs(90);
 
 /// Returns the number of faults for a test: `SERVICE_FAULTS`, or 40, divided by `share`.
 pub(crate) fn count(share: usize) -> usize {

@@ -10,6 +10,7 @@ mod library;
 mod linearizable;
 mod load;
 mod one_at_a_time;
+mod power;
 mod state;
 mod trio;
 mod work;

@@ -1,15 +1,14 @@
-//! The jobs of a site, as they record themselves and as the system shows them.
+//! The jobs that share a directory, as they record themselves and as the system shows them.
 
 use std::fs;
+use std::path::Path;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::faults::Site;
-
 /// A job. Each of its processes holds the lock until it ends, so a job that cannot get it has met another.
-pub(super) const JOB: &str = r#"
+pub(crate) const JOB: &str = r#"
 exec 9>>lock
 flock --nonblock 9 && company=alone || company=overlap
 if [ -e "$FOLKMOOT_NAME.broken" ] || [ -e database.down ]; then fate=fails; else fate=works; fi
@@ -31,7 +30,7 @@ const SAMPLE: Duration = Duration::from_millis(20);
 
 /// One start of a job.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Run {
+pub(crate) struct Run {
     pub(super) fence: String,
     pub(super) host: String,
     id: i32,
@@ -50,7 +49,7 @@ impl Run {
     }
 
     /// Returns true if the job has begun its work, and has neither ended nor hung since.
-    pub(super) fn works(&self) -> bool {
+    pub(crate) fn works(&self) -> bool {
         !self.fails && self.is_alive() && !self.proc("stat").contains(") T ")
     }
 
@@ -69,14 +68,14 @@ impl Run {
     }
 }
 
-pub(super) fn latest(site: &Site) -> Option<Run> {
-    whole_lines(site).lines().next_back().map(Run::parse)
+pub(crate) fn latest(home: &Path) -> Option<Run> {
+    whole_lines(home).lines().next_back().map(Run::parse)
 }
 
 /// Checks that no job has met another, and that tokens grow. Only the restart of a job that has failed, by itself or as
 /// one of the `killed`, keeps its token.
-pub(super) fn check(site: &Site, killed: &[Run]) {
-    let runs: Vec<_> = whole_lines(site).lines().map(Run::parse).collect();
+pub(crate) fn check(home: &Path, killed: &[Run]) {
+    let runs: Vec<_> = whole_lines(home).lines().map(Run::parse).collect();
     for (earlier, later) in runs.iter().zip(runs.iter().skip(1)) {
         assert!(later.is_alone, "two jobs ran at once: {earlier:?} and {later:?}");
         let is_restart = earlier.supervisor == later.supervisor && (earlier.fails || killed.contains(earlier));
@@ -86,10 +85,10 @@ pub(super) fn check(site: &Site, killed: &[Run]) {
 }
 
 /// Returns the times for which no job has worked, once the sender of `end` is gone.
-pub(super) fn gaps(site: &Site, end: &Receiver<()>) -> Vec<Duration> {
+pub(super) fn gaps(home: &Path, end: &Receiver<()>) -> Vec<Duration> {
     let (mut gaps, mut since) = (Vec::new(), None::<Instant>);
     while end.recv_timeout(SAMPLE) == Err(RecvTimeoutError::Timeout) {
-        if latest(site).is_some_and(|run| run.works()) {
+        if latest(home).is_some_and(|run| run.works()) {
             gaps.extend(since.take().map(|since| since.elapsed()));
         } else {
             since.get_or_insert_with(Instant::now);
@@ -98,8 +97,8 @@ pub(super) fn gaps(site: &Site, end: &Receiver<()>) -> Vec<Duration> {
     gaps
 }
 
-fn whole_lines(site: &Site) -> String {
-    let mut text = fs::read_to_string(site.path("journal")).unwrap_or_default();
+fn whole_lines(home: &Path) -> String {
+    let mut text = fs::read_to_string(home.join("journal")).unwrap_or_default();
     text.truncate(text.rfind('\n').unwrap_or_default());
     text
 }

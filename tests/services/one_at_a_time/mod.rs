@@ -1,6 +1,6 @@
 //! Jobs under random faults: they never overlap, their tokens only grow, and a healthy one soon runs again.
 
-mod journal;
+pub(crate) mod journal;
 
 use std::cell::RefCell;
 use std::io::{self, Write as _};
@@ -66,7 +66,7 @@ impl<'a> Jobs<'a> {
 
     /// Returns the job that works outside the `spared` hosts, once it has passed its check under the current lease.
     fn healthy(&self, spared: &[&str]) -> Option<Run> {
-        let run = journal::latest(self.site).filter(|run| !spared.contains(&&*run.host) && run.works())?;
+        let run = journal::latest(self.site.home()).filter(|run| !spared.contains(&&*run.host) && run.works())?;
         let (leader, status) = (self.ask(&run.host, "leader"), self.ask(&run.host, "status"));
         let has_passed = status["work"]["at"] == run.host && status["work"]["why"].is_null();
         (leader["lease"] == true && leader["fence"] == run.fence && has_passed).then_some(run)
@@ -83,7 +83,7 @@ impl<'a> Jobs<'a> {
     }
 
     fn kill_at(&self, hosts: &[&str]) {
-        let run = journal::latest(self.site).filter(|run| hosts.contains(&&*run.host));
+        let run = journal::latest(self.site.home()).filter(|run| hosts.contains(&&*run.host));
         self.killed.borrow_mut().extend(run.filter(|run| run.signal(Signal::KILL)));
     }
 
@@ -175,7 +175,7 @@ fn endure(site: &Site, mut dice: SmallRng, left: &AtomicUsize) -> Vec<Duration> 
     let mut fleet = Fleet::start(site, &jobs, SmallRng::from_rng(&mut dice));
     thread::scope(|scope| {
         let (watching, end) = mpsc::channel();
-        let watcher = scope.spawn(move || journal::gaps(site, &end));
+        let watcher = scope.spawn(move || journal::gaps(site.home(), &end));
         while left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok() {
             if dice.random_bool(0.5) {
                 fleet.suffer();
@@ -183,7 +183,7 @@ fn endure(site: &Site, mut dice: SmallRng, left: &AtomicUsize) -> Vec<Duration> 
                 jobs.suffer(&mut dice);
                 fleet.until_whole();
             }
-            journal::check(site, &jobs.killed.borrow());
+            journal::check(site.home(), &jobs.killed.borrow());
         }
         drop(watching);
         watcher.join().unwrap()
