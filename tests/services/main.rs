@@ -13,4 +13,5 @@ mod one_at_a_time;
 mod power;
 mod state;
 mod trio;
+mod voters;
 mod work;

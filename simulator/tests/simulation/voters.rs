@@ -59,7 +59,7 @@ fn play(seed: u64) {
     let any_count = |dice: &mut SmallRng| 1 + 2 * dice.random_range(0..=size / 2);
     let (mut world, hosts) = with_spares(world(seed, any_count(&mut dice)), size);
     for _ in 0..dice.random_range(2..8) {
-        let any = *hosts.choose(&mut dice).unwrap();
+        let any = *hosts.choose(&mut dice).expect("there are hosts");
         write(&mut world, any, dice.random_range(0..8));
         world.set_voters(any, any_count(&mut dice));
         for _ in 0..dice.random_range(0..3) {
@@ -74,7 +74,7 @@ fn play(seed: u64) {
     }
     settle(&mut world, &hosts);
     world.run(SECOND * 3);
-    let (asker, count) = (*hosts.choose(&mut dice).unwrap(), any_count(&mut dice));
+    let (asker, count) = (*hosts.choose(&mut dice).expect("there are hosts"), any_count(&mut dice));
     let is_done = |world: &World| goal(world, asker) == Some((count, true));
     let has_changed = (0..RECOVERY.as_secs()).any(|_| {
         world.set_voters(asker, count);
@@ -89,7 +89,8 @@ fn play(seed: u64) {
 }
 
 fn suffer(world: &mut World, hosts: &[HostId], dice: &mut SmallRng) {
-    let victim = world.worker().filter(|_| dice.random_bool(0.5)).unwrap_or(*hosts.choose(dice).unwrap());
+    let victim =
+        world.worker().filter(|_| dice.random_bool(0.5)).unwrap_or(*hosts.choose(dice).expect("there are hosts"));
     let during = Duration::ZERO..STEP * dice.random_range(1..100);
     match dice.random_range(0..8) {
         0 => world.crash(victim),
@@ -136,5 +137,13 @@ fn goal(world: &World, host: HostId) -> Option<(usize, bool)> {
 
 /// Returns the running voters, as a host knows them.
 fn voters(world: &World, host: HostId) -> Vec<HostId> {
-    world.group(host).unwrap().history().log().voters().into_iter().filter_map(|id| world.host_of(id)).collect()
+    world
+        .group(host)
+        .expect("it runs")
+        .history()
+        .log()
+        .voters()
+        .into_iter()
+        .filter_map(|id| world.host_of(id))
+        .collect()
 }

@@ -158,11 +158,13 @@ fn objection(story: impl FnOnce(&mut Rack, &Clients<'_>, &mut SmallRng)) -> Opti
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn a_store_stays_linearizable_while_its_voters_change_and_lose_power() {
     assert_eq!(objection(|rack, clients, dice| grow_and_shrink(rack, clients, dice)), None);
 }
 
 #[test]
+#[ignore = "long: run by `scripts/check campaigns`"]
 fn jobs_stay_apart_and_their_tokens_grow_while_the_voters_change_and_lose_power() {
     grow_and_shrink(&mut Rack::of(1), &Job, &mut dice());
 }

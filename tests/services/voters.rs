@@ -1,0 +1,83 @@
+//! `folkmoot voters N`, as an operator uses it.
+
+use mesh_tests::places::eventually;
+use mesh_tests::{Launch, Process};
+use serde_json::json;
+
+use crate::trio::{Trio, event, fails, spawn};
+
+fn start(trio: &Trio, at: usize, voters: &str) -> Process {
+    let member = trio.start(at, &["--voters", voters]);
+    event(&member, "ready");
+    member
+}
+
+fn stop(member: Process) {
+    member.close_stdin();
+    assert_eq!(member.exit_code(), 0);
+}
+
+fn change(trio: &Trio, at: usize, count: usize) {
+    let outcome = trio.ask(at, &["voters", &count.to_string()]);
+    assert_eq!((outcome.code, &trio.status(at)["fixed_voters"]), (0, &json!(count)), "{:?}", outcome.stderr);
+}
+
+fn refuses(trio: &Trio, count: &str, why: &str) {
+    let before = trio.status(0)["voter_names"].clone();
+    let (outcome, after) = (trio.ask(0, &["voters", count]), trio.status(0));
+    assert!(outcome.code != 0 && outcome.stderr.concat().contains(why), "{:?}, not {why}", outcome.stderr);
+    assert!(after["voter_names"] == before && after["voter_goal"].is_null(), "{after}");
+}
+
+/// Returns alice's launch without any `--leader`.
+fn alone(trio: &Trio) -> Launch {
+    let launch = Launch::new("alice", &trio.group).port(trio.ports[0]).with("--priority", 3);
+    launch.with("--data-dir", trio.path("alice").display()).with("--control", trio.path("alice.sock").display())
+}
+
+#[test]
+fn one_voter_grows_to_three_that_outlive_it() {
+    let trio = Trio::new();
+    let alice = spawn("alice", &mut alone(&trio).with("--voters", 1).json());
+    trio.until_leads(0);
+    refuses(&trio, "2", "1, 3, 5 or 7");
+    refuses(&trio, "3", "start 2 more");
+    let _spares = [1, 2].map(|at| start(&trio, at, "1"));
+    refuses(&trio, "3", "alice would found a second group");
+
+    stop(alice);
+    let alice = start(&trio, 0, "1");
+    trio.until_leads(0);
+    change(&trio, 2, 3);
+    change(&trio, 1, 3);
+    drop(alice);
+    trio.until_leads(1);
+    eventually("bob is told to update", || trio.json(1, "doctor").to_string().contains("outdated_voters"));
+
+    std::fs::remove_dir_all(trio.path("alice")).unwrap();
+    let _alice = start(&trio, 0, "3");
+    trio.until_leads(0);
+}
+
+#[test]
+fn a_member_that_missed_a_change_returns_under_the_new_number() {
+    let trio = Trio::new();
+    let [alice, bob, carol] = trio.found(&[]);
+    eventually("carol is at level 2", || trio.status(2)["level"] == 2);
+    stop(carol);
+    change(&trio, 1, 1);
+    stop(start(&trio, 2, "1"));
+    stop(bob);
+    drop(alice);
+    fails(&trio.start(0, &["--voters", "5"]), 6, "--voters 1, which");
+    let _alice = start(&trio, 0, "1");
+    trio.until_leads(0);
+}
+
+#[test]
+fn a_group_without_fixed_voters_is_refused() {
+    let trio = Trio::new();
+    let _alice = spawn("alice", &mut alone(&trio).json());
+    trio.until_leads(0);
+    refuses(&trio, "3", "only a group with --voters");
+}
