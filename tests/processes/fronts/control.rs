@@ -249,7 +249,8 @@ fn a_program_that_does_not_read_its_events_is_cut_off_and_the_chat_goes_on() {
     // JSON writes this character with six.
     let long = "\u{1}".repeat(60_000);
     for _ in 0..60 {
-        mesh.peer("bob").tell(json!({"do": "say", "text": long}));
+        let id = mesh.peer("bob").say(&long);
+        mesh.peer("alice").wait("the long message", |event| event.is("message") && event["id"] == id);
     }
     mesh.say_to_all("bob", "I am fine");
     mesh.say_to_all("alice", "so am I");
