@@ -96,9 +96,9 @@ fn thousands_of_silent_connections_keep_nobody_out_and_end() {
     let owner = Visitor::owner(mesh.peer("alice"));
     let mut events = owner.follow("");
     let mut silent: Vec<_> = (0..1_500).map(|_| TcpStream::connect(("127.0.0.1", owner.port())).unwrap()).collect();
-    // The time of the last connection begins here. Making the others can take seconds, if the listener's queue fills up.
-    let began = Instant::now();
     assert_eq!(owner.get("/").status, 200);
+    // A connection's time counts from when the member accepts it. It accepts them in order, so it has them all by now.
+    let began = Instant::now();
     mesh.peer("alice").say("still here");
     events.hears("still here");
     let mut last = silent.pop().unwrap();
