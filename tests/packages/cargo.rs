@@ -79,8 +79,19 @@ fn a_program_with_its_own_rusqlite_embeds_the_library_from_git() {
 
 #[test]
 fn the_libraries_can_be_packaged() {
-    let libraries =
-        ["chat", "election", "group", "history", "member", "node", "overlay", "secure", "store", "transport"];
+    let libraries = [
+        "chat",
+        "election",
+        "group",
+        "history",
+        "keyspace",
+        "member",
+        "node",
+        "overlay",
+        "secure",
+        "store",
+        "transport",
+    ];
     // Cargo caches packaged crates by their version and target folder, so an old folder would verify old sources.
     let target = tempfile::tempdir().unwrap();
     std::os::unix::fs::symlink(program::node().parent().unwrap(), target.path().join("debug")).unwrap();

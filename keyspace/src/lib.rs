@@ -1,0 +1,36 @@
+//! The replicated keys, sessions and named locks of a group with `--locks`.
+//!
+//! Every member applies the same [`Command`]s to a [`Keyspace`], in the order of the log. This crate reads no clock, opens
+//! no file and draws no random number, so all of them reach the same state.
+//!
+//! # Time
+//!
+//! A session ends when its [`Timer`] runs out. Only the leader runs timers, and renewals never enter the log, so an idle
+//! group writes nothing. A leader first logs [`Command::Watch`] with its fence. From then on, a late
+//! [`Command::Timeout`] of an earlier leader is ignored, and cannot end a session that the new one has renewed.
+//!
+//! # Late writes
+//!
+//! An entry may be confirmed long after its caller has given up. So each [`Command::Write`] carries the index that its
+//! member had applied, and is [`Outcome::Stale`] if another member has changed one of its keys since.
+
+mod command;
+mod keys;
+mod limits;
+mod query;
+mod sessions;
+mod snapshot;
+mod state;
+
+pub use crate::command::{
+    Command, Condition, Fence, Operation, Outcome, Refusal, SessionId, SessionSpec, Terms, Timer,
+};
+pub use crate::keys::Item;
+pub use crate::limits::{
+    MAX_BYTES, MAX_DELAY, MAX_KEY_BYTES, MAX_KEYS, MAX_SESSIONS, MAX_TTL, MAX_VALUE_BYTES, MIN_TTL,
+};
+pub use crate::query::{Found, Query};
+pub use crate::sessions::{Lock, Session};
+#[doc(hidden)]
+pub use crate::state::fuzz;
+pub use crate::state::{Keyspace, Usage};

@@ -1,0 +1,27 @@
+//! The limits of the keyspace. They decide the outcome of commands, so changing one needs a new level.
+
+use std::time::Duration;
+
+/// The longest key, and the longest name of a lock or a session, in bytes.
+pub const MAX_KEY_BYTES: usize = 512;
+
+/// The longest value in bytes. With its key, it fits one entry of the log.
+pub const MAX_VALUE_BYTES: usize = 60 * 1024;
+
+/// The most keys. As many again may be in a lock delay.
+pub const MAX_KEYS: usize = 10_000;
+
+/// The most bytes of all keys and values.
+pub const MAX_BYTES: usize = 16 * 1024 * 1024;
+
+/// The most sessions, including those of named locks and those whose delay is running.
+pub const MAX_SESSIONS: usize = 1_000;
+
+/// The shortest time to live.
+pub const MIN_TTL: Duration = Duration::from_secs(1);
+
+/// The longest time to live.
+pub const MAX_TTL: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// The longest lock delay or stopping time.
+pub const MAX_DELAY: Duration = Duration::from_secs(60);

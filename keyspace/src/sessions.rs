@@ -1,0 +1,176 @@
+//! The sessions of clients and of named locks.
+//!
+//! The sessions with a lock's name form its queue, in the order of their creation. The first has the fencing token.
+
+use std::collections::BTreeMap;
+use std::io::{self, Read, Write};
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::command::{Fence, Refusal, SessionId, SessionSpec, Terms, Timer};
+use crate::limits::MAX_SESSIONS;
+use crate::snapshot::{put, put_all, take, take_all};
+
+/// A session that can hold keys, or that holds or waits for a named lock.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Session {
+    /// Its id.
+    pub id: SessionId,
+    /// Its terms.
+    pub terms: Terms,
+    /// The index of the entry that created it.
+    pub create_index: u64,
+    role: Role,
+    /// True while its delay is running.
+    has_ended: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+enum Role {
+    Client { deletes: bool },
+    Waiter,
+    Holder(Fence),
+}
+
+/// A named lock that is not free.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Lock {
+    /// The terms of its holder, with the names of both.
+    pub terms: Terms,
+    /// The holder's fencing token.
+    pub token: Fence,
+    /// True if the holder has expired, and its stopping time is running.
+    pub has_expired: bool,
+    /// The members of those who wait for it, the next first.
+    pub waiting: Vec<String>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Sessions {
+    all: BTreeMap<SessionId, Arc<Session>>,
+    /// The index of the last change.
+    index: u64,
+}
+
+impl Session {
+    /// Returns its fencing token, if it holds a named lock.
+    pub fn token(&self) -> Option<Fence> {
+        if let Role::Holder(token) = self.role { Some(token) } else { None }
+    }
+
+    /// Returns true if it can hold keys. Clients see no other sessions.
+    pub fn is_client(&self) -> bool {
+        matches!(self.role, Role::Client { .. })
+    }
+
+    /// Returns true if its keys are deleted when it ends.
+    pub fn deletes(&self) -> bool {
+        self.role == Role::Client { deletes: true }
+    }
+
+    /// Returns its timer, with the full length.
+    pub fn timer(&self) -> (Timer, Duration) {
+        match self.role {
+            _ if self.has_ended => (Timer::Lift(self.id), self.terms.delay),
+            // Patroni halves its TTL because Consul doubles it. An earlier end would allow two primaries.
+            Role::Client { .. } => (Timer::Expire(self.id), 2 * self.terms.ttl),
+            Role::Waiter | Role::Holder(_) => (Timer::Expire(self.id), self.terms.ttl),
+        }
+    }
+}
+
+impl Sessions {
+    pub(crate) fn create(&mut self, id: SessionId, spec: &SessionSpec, index: u64) -> Result<(), Refusal> {
+        self.insert(id, &spec.terms, Role::Client { deletes: spec.deletes }, index)
+    }
+
+    /// Adds a session to the queue of its lock. `token` is for a holder that begins at this index.
+    pub(crate) fn enqueue(&mut self, id: SessionId, terms: &Terms, waits: bool, token: Fence) -> Result<(), Refusal> {
+        terms.check_for_lock()?;
+        let role = match self.all.values().find(|it| it.token().is_some() && it.terms.name == terms.name) {
+            None => Role::Holder(token),
+            Some(_) if waits => Role::Waiter,
+            Some(holder) => return Err(Refusal::Held(holder.terms.member.clone())),
+        };
+        self.insert(id, terms, role, token.round)
+    }
+
+    pub(crate) fn begin_delay(&mut self, id: SessionId, index: u64) {
+        self.all.entry(id).and_modify(|session| Arc::make_mut(session).has_ended = true);
+        self.index = index;
+    }
+
+    /// Removes a session. If it held a lock, the next in the queue gets `token`.
+    pub(crate) fn remove(&mut self, id: SessionId, token: Fence) {
+        self.index = token.round;
+        let Some(holder) = self.all.remove(&id).filter(|session| session.token().is_some()) else { return };
+        let queue = self.all.values_mut().filter(|it| it.role == Role::Waiter && it.terms.name == holder.terms.name);
+        if let Some(next) = queue.min_by_key(|waiter| waiter.create_index) {
+            Arc::make_mut(next).role = Role::Holder(token);
+        }
+    }
+
+    /// Returns a session, even if it has ended.
+    pub(crate) fn get(&self, id: SessionId) -> Option<&Arc<Session>> {
+        self.all.get(&id)
+    }
+
+    pub(crate) fn live(&self, id: SessionId) -> Option<&Arc<Session>> {
+        self.get(id).filter(|session| !session.has_ended)
+    }
+
+    pub(crate) fn client(&self, id: SessionId) -> Option<&Arc<Session>> {
+        self.live(id).filter(|session| session.is_client())
+    }
+
+    pub(crate) fn clients(&self) -> impl Iterator<Item = &Arc<Session>> {
+        self.all.values().filter(|session| session.is_client() && !session.has_ended)
+    }
+
+    pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = &Session> {
+        self.all.values().map(Arc::as_ref)
+    }
+
+    pub(crate) fn locks(&self) -> Vec<Lock> {
+        let mut queued: Vec<_> = self.iter().filter(|session| !session.is_client()).collect();
+        queued.sort_by_key(|session| (&session.terms.name, session.create_index));
+        let lock = |queue: &[&Session]| {
+            let (holder, waiters) = queue.split_first()?;
+            let waiting = waiters.iter().map(|waiter| waiter.terms.member.clone()).collect();
+            Some(Lock { terms: holder.terms.clone(), token: holder.token()?, has_expired: holder.has_ended, waiting })
+        };
+        queued.chunk_by(|one, other| one.terms.name == other.terms.name).filter_map(lock).collect()
+    }
+
+    pub(crate) fn index(&self) -> u64 {
+        self.index
+    }
+
+    pub(crate) fn save(&self, to: &mut dyn Write) -> io::Result<()> {
+        put(&self.index, to)?;
+        put_all(self.iter(), to)
+    }
+
+    pub(crate) fn load(from: &mut dyn Read) -> io::Result<Self> {
+        let index = take(from)?;
+        let all: Vec<Session> = take_all(from)?;
+        all.iter().try_for_each(|session| session.terms.check()).map_err(io::Error::other)?;
+        Ok(Self { all: all.into_iter().map(|session| (session.id, session.into())).collect(), index })
+    }
+
+    fn insert(&mut self, id: SessionId, terms: &Terms, role: Role, index: u64) -> Result<(), Refusal> {
+        if self.all.contains_key(&id) {
+            return Err(Refusal::InvalidSession);
+        }
+        if self.all.len() >= MAX_SESSIONS {
+            return Err(Refusal::SessionsFull);
+        }
+        self.all.insert(id, Session { id, terms: terms.clone(), create_index: index, role, has_ended: false }.into());
+        self.index = index;
+        Ok(())
+    }
+}

@@ -1,0 +1,217 @@
+//! The whole state, and the effect of each command on it.
+
+use std::io::{self, Read, Write};
+use std::time::Duration;
+
+use history::Regime;
+use overlay::PeerId;
+use serde::Serialize;
+use uuid::Uuid;
+
+use crate::command::{Command, Condition, Fence, Operation, Outcome, Refusal, SessionId, Timer};
+use crate::keys::{Attempt, Change, Keys};
+use crate::query::{Found, Query};
+use crate::sessions::{Session, Sessions};
+use crate::snapshot::{put, take};
+
+/// The beginning of a snapshot.
+const FORMAT: &[u8; 20] = b"folkmoot keyspace 1\n";
+
+/// The keys, sessions and named locks after some entry of the log.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Keyspace {
+    keys: Keys,
+    sessions: Sessions,
+    /// The greatest fence of any [`Command::Watch`].
+    watcher: Option<Fence>,
+    /// The timers that the watcher has handed over.
+    remainders: Vec<(Timer, Duration)>,
+}
+
+/// How much a keyspace holds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Usage {
+    /// The number of keys.
+    pub keys: usize,
+    /// The bytes of keys and values.
+    pub bytes: usize,
+    /// The number of sessions of all kinds.
+    pub sessions: usize,
+    /// The number of named locks that are not free.
+    pub held: usize,
+    /// The number of sessions that wait for one.
+    pub waiting: usize,
+}
+
+impl Keyspace {
+    /// Reads what [`save`](Self::save) wrote.
+    ///
+    /// # Errors
+    ///
+    /// The reader fails, or has something else.
+    pub fn load(from: &mut dyn Read) -> io::Result<Self> {
+        let mut format = Vec::new();
+        from.take(FORMAT.len() as u64).read_to_end(&mut format)?;
+        if format != FORMAT {
+            return Err(io::Error::other("--locks cannot read it: it is a program's own state, or of a later version"));
+        }
+        let (watcher, remainders) = take(from)?;
+        Ok(Self { keys: Keys::load(from)?, sessions: Sessions::load(from)?, watcher, remainders })
+    }
+
+    /// Applies the entry at `index`, which the run `author` of a member has written.
+    pub fn apply(&mut self, index: u64, author: history::Session, command: &Command) -> Outcome {
+        let applied = match command {
+            Command::Write { seen, operation, .. } => {
+                self.write(operation, Attempt { change: Change { index, author: Some(author) }, seen: *seen })
+            }
+            Command::Watch(fence) if self.watcher <= Some(*fence) => Ok(Outcome::Watching {
+                previous: self.watcher.replace(*fence),
+                remainders: std::mem::take(&mut self.remainders),
+            }),
+            Command::Timeout(fence, timer) if self.watcher == Some(*fence) => Ok(self.time_out(*timer, index)),
+            Command::Handover(fence, remainders) if self.watcher == Some(*fence) => {
+                self.remainders.clone_from(remainders);
+                Ok(Outcome::Done(true))
+            }
+            Command::Lock { id, terms, waits } => {
+                self.sessions.enqueue(*id, terms, *waits, self.token(index)).map(|()| Outcome::Done(true))
+            }
+            Command::Unlock(id) if self.sessions.get(*id).is_some_and(|session| !session.is_client()) => {
+                self.sessions.remove(*id, self.token(index));
+                Ok(Outcome::Done(true))
+            }
+            _ => Ok(Outcome::Done(false)),
+        };
+        applied.unwrap_or_else(Outcome::Refused)
+    }
+
+    /// Answers a query.
+    pub fn read(&self, query: &Query) -> Found {
+        let mut found = Found { index: self.index_of(query), ..Found::default() };
+        match query {
+            Query::Key(key) => found.items.extend(self.keys.get(key).cloned()),
+            Query::Tree(prefix) => found.items.extend(self.keys.under(prefix).cloned()),
+            Query::Session(id) => found.sessions.extend(self.sessions.client(*id).cloned()),
+            Query::Sessions => found.sessions.extend(self.sessions.clients().cloned()),
+            Query::Locks => found.locks = self.sessions.locks(),
+        }
+        found
+    }
+
+    /// Returns an index of at least 1 that grows whenever the result of a query changes. It may also grow otherwise.
+    pub fn index_of(&self, query: &Query) -> u64 {
+        let deleted = self.keys.last_deletion();
+        let index = match query {
+            Query::Key(key) => self.keys.get(key).map_or(deleted, |item| item.modify_index()),
+            Query::Tree(prefix) => self.keys.under(prefix).map(|item| item.modify_index()).fold(deleted, u64::max),
+            Query::Session(_) | Query::Sessions | Query::Locks => self.sessions.index(),
+        };
+        index.max(1)
+    }
+
+    /// Returns a session of either kind, unless it has ended.
+    pub fn session(&self, id: SessionId) -> Option<&Session> {
+        self.sessions.live(id).map(AsRef::as_ref)
+    }
+
+    /// Returns the timers that the leader must run, with their full lengths. They change only with the
+    /// [index](Self::index_of) of [`Query::Sessions`].
+    pub fn timers(&self) -> impl Iterator<Item = (Timer, Duration)> {
+        self.sessions.iter().map(Session::timer)
+    }
+
+    /// Returns the fence of the leader that runs the timers.
+    pub fn watcher(&self) -> Option<Fence> {
+        self.watcher
+    }
+
+    /// Returns how much it holds.
+    pub fn usage(&self) -> Usage {
+        let held = self.sessions.iter().filter(|session| session.token().is_some()).count();
+        let waiting = self.sessions.iter().filter(|session| !session.is_client()).count() - held;
+        Usage { keys: self.keys.count(), bytes: self.keys.bytes(), sessions: self.sessions.iter().len(), held, waiting }
+    }
+
+    /// Writes the whole state.
+    ///
+    /// # Errors
+    ///
+    /// The writer fails.
+    pub fn save(&self, to: &mut dyn Write) -> io::Result<()> {
+        to.write_all(FORMAT)?;
+        put(&(self.watcher, &self.remainders), to)?;
+        self.keys.save(to)?;
+        self.sessions.save(to)
+    }
+
+    fn write(&mut self, operation: &Operation, by: Attempt) -> Result<Outcome, Refusal> {
+        operation.check()?;
+        Ok(match operation {
+            Operation::Put { condition: Condition::Acquire(id), .. } if self.sessions.client(*id).is_none() => {
+                return Err(Refusal::InvalidSession);
+            }
+            Operation::Put { key, value, flags, condition } => self.keys.put(key, value, *flags, *condition, by),
+            Operation::Delete(key, if_index) => self.keys.delete(key, *if_index, by),
+            Operation::DeleteTree(prefix) => self.keys.delete_tree(prefix, by),
+            Operation::Create(id, spec) => {
+                self.sessions.create(*id, spec, by.change.index)?;
+                Outcome::Done(true)
+            }
+            Operation::Destroy(id) => {
+                if self.sessions.client(*id).is_some() {
+                    self.end(*id, by.change.index);
+                }
+                Outcome::Done(true)
+            }
+        })
+    }
+
+    fn time_out(&mut self, timer: Timer, index: u64) -> Outcome {
+        let (Timer::Expire(id) | Timer::Lift(id)) = timer;
+        match self.sessions.get(id).map(|session| session.timer().0).filter(|running| *running == timer) {
+            Some(Timer::Expire(_)) => self.end(id, index),
+            Some(Timer::Lift(_)) => {
+                self.keys.lift(id);
+                self.sessions.remove(id, self.token(index));
+            }
+            None => return Outcome::Done(false),
+        }
+        Outcome::Done(true)
+    }
+
+    /// Ends a session. It stays for its delay if it held anything.
+    fn end(&mut self, id: SessionId, index: u64) {
+        let Some(session) = self.sessions.live(id) else { return };
+        let keys = self.keys.evict(id, session.deletes(), index);
+        if session.terms.delay.is_zero() || keys.is_empty() && session.token().is_none() {
+            self.sessions.remove(id, self.token(index));
+        } else {
+            self.keys.delay(keys, id);
+            self.sessions.begin_delay(id, index);
+        }
+    }
+
+    /// Returns the token of a lock that is granted at this index. The history comes first, because a takeover may reuse
+    /// indexes.
+    fn token(&self, index: u64) -> Fence {
+        let regime = self.watcher.map_or(Regime::founded(PeerId::new(Uuid::max())), |watcher| watcher.regime);
+        Fence { regime, round: index, peer: PeerId::new(Uuid::nil()) }
+    }
+}
+
+/// Reads any bytes as a snapshot and as an entry, for a fuzzer.
+pub fn fuzz(bytes: &[u8]) {
+    let mut keyspace = Keyspace::load(&mut FORMAT.chain(bytes)).unwrap_or_default();
+    if let Some(command) = Command::decode(bytes) {
+        keyspace.apply(1, history::Session::new(Uuid::nil()), &command);
+    }
+    let mut saved = Vec::new();
+    keyspace.save(&mut saved).expect("a vector takes all bytes");
+    assert_eq!(keyspace.timers().count(), keyspace.usage().sessions);
+    assert_eq!(Keyspace::load(&mut &saved[..]).ok(), Some(keyspace));
+}
+
+#[cfg(test)]
+mod tests;

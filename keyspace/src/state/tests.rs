@@ -1,0 +1,183 @@
+use super::*;
+use crate::{MAX_BYTES, MAX_KEYS, MAX_SESSIONS, MAX_VALUE_BYTES, SessionSpec, Terms};
+
+const YES: Outcome = Outcome::Done(true);
+const NO: Outcome = Outcome::Done(false);
+const SECOND: Duration = Duration::from_secs(1);
+
+#[test]
+fn a_late_write_replaces_nothing_that_another_member_did_meanwhile() {
+    let operations =
+        [put("k", Condition::Always), Operation::Delete("k".into(), None), Operation::DeleteTree("".into())];
+    for (exists, newer, late) in [(0, 0), (0, 1), (0, 2), (1, 0), (2, 0)].iter().flat_map(|&(newer, late)| {
+        [false, true].map(|exists| (exists, operations[newer].clone(), operations[late].clone()))
+    }) {
+        let mut log = Log::default();
+        log.write(put(if exists { "k" } else { "other" }, Condition::Always));
+        let seen = log.index;
+        assert_eq!(log.write_as(2, seen, newer), YES);
+        // The late author's own deletion must not hide the other's.
+        log.write_as(1, seen, Operation::Delete("unrelated".into(), None));
+        assert_eq!(log.write_as(1, seen, late.clone()), Outcome::Stale, "{late:?}");
+        assert_eq!(log.write(late), YES);
+    }
+}
+
+#[test]
+fn the_writes_of_one_member_do_not_refuse_each_other() {
+    let (mut log, set) = (Log::default(), put("k", Condition::Always));
+    for operation in [set.clone(), set.clone(), Operation::Delete("k".into(), None), set] {
+        assert_eq!(log.write_as(1, 0, operation), YES);
+    }
+}
+
+#[test]
+fn only_the_latest_watcher_ends_a_session_or_hands_over() {
+    let (mut log, remainders) = (Log::default(), vec![(Timer::Expire(id(1)), SECOND)]);
+    log.write(create(1));
+    log.apply(Command::Watch(fence(2)));
+    for late in [Command::Watch(fence(1)), expire(1, 1), Command::Handover(fence(1), remainders.clone())] {
+        assert_eq!(log.apply(late), NO);
+    }
+    log.apply(Command::Handover(fence(2), remainders.clone()));
+    assert_eq!(log.apply(Command::Watch(fence(3))), Outcome::Watching { previous: Some(fence(2)), remainders });
+    // That one may have renewed the session, so the remainders hold only once.
+    assert_eq!(log.apply(Command::Watch(fence(4))), Outcome::Watching { previous: Some(fence(3)), remainders: vec![] });
+    assert_eq!((log.apply(expire(4, 1)), log.state.session(id(1))), (YES, None));
+}
+
+#[test]
+fn a_lock_delay_outlasts_its_deleted_key_and_is_lifted_alone() {
+    let mut log = Log::default();
+    log.apply(Command::Watch(fence(1)));
+    for (session, key) in [(1, "a"), (2, "b")] {
+        log.write(create(session));
+        log.write(put(key, Condition::Acquire(id(session))));
+        log.write(Operation::Destroy(id(session)));
+    }
+    log.write(create(3));
+    log.apply(Command::Timeout(fence(1), Timer::Lift(id(1))));
+    assert_eq!(log.state.usage().keys, 0);
+    assert_eq!(["a", "b"].map(|key| log.write(put(key, Condition::Acquire(id(3))))), [YES, NO]);
+}
+
+#[test]
+fn a_named_lock_goes_to_its_waiters_in_order_and_clients_cannot_touch_it() {
+    let mut log = Log::default();
+    log.apply(Command::Watch(fence(1)));
+    assert_eq!([3, 2, 1].map(|session| log.apply(lock(session, true))), [YES; 3]);
+    assert_eq!(log.apply(lock(4, false)), Outcome::Refused(Refusal::Held("m".into())));
+    log.write(Operation::Destroy(id(3)));
+    assert_eq!(log.write(put("k", Condition::Acquire(id(3)))), Outcome::Refused(Refusal::InvalidSession));
+    assert_eq!(log.state.read(&Query::Sessions).sessions, []);
+    let holder = |log: &Log| (1..=3).find_map(|n| Some((n, log.state.session(id(n))?.token()?.round)));
+    assert_eq!(holder(&log), Some((3, 2)));
+    log.apply(Command::Unlock(id(3)));
+    assert_eq!(holder(&log), Some((2, log.index)));
+    log.apply(expire(1, 2));
+    assert_eq!(holder(&log), None, "the stopping time is running");
+    log.apply(Command::Timeout(fence(1), Timer::Lift(id(2))));
+    assert_eq!(holder(&log), Some((1, log.index)));
+}
+
+#[test]
+fn a_full_keyspace_refuses_only_what_would_grow_it() {
+    for (size, fitting) in [(0, MAX_KEYS), (MAX_VALUE_BYTES, MAX_BYTES / (MAX_VALUE_BYTES + 5))] {
+        let (mut log, value) = (Log::default(), bytes::Bytes::from(vec![0; size]));
+        let put =
+            |n| Operation::Put { key: format!("{n:05}"), value: value.clone(), flags: 0, condition: Condition::Always };
+        assert!((0..fitting).all(|n| log.write(put(n)) == YES));
+        assert_eq!(log.write(put(fitting)), Outcome::Refused(Refusal::KeysFull));
+        assert_eq!([put(0), Operation::Delete("00000".into(), None), put(fitting)].map(|it| log.write(it)), [YES; 3]);
+    }
+    let mut log = Log::default();
+    assert!((1..=MAX_SESSIONS as u128).all(|n| log.write(create(n)) == YES));
+    assert_eq!(log.write(create(0)), Outcome::Refused(Refusal::SessionsFull));
+    assert!(Command::Handover(fence(1), log.state.timers().collect()).encode().len() <= MAX_VALUE_BYTES);
+    assert_eq!([Operation::Destroy(id(1)), create(0)].map(|it| log.write(it)), [YES; 2]);
+}
+
+#[test]
+fn entries_and_snapshots_keep_their_bytes() {
+    let write = |operation| Command::Write { seen: 99, waited_ms: 1, operation };
+    let commands = [
+        Command::Watch(fence(1)),
+        write(create(1)),
+        write(put("a", Condition::Acquire(id(1)))),
+        write(put("b", Condition::Always)),
+        write(put("b", Condition::Index(4))),
+        write(put("b", Condition::Release(id(1)))),
+        write(Operation::Delete("c".into(), Some(1))),
+        write(Operation::DeleteTree("d".into())),
+        write(Operation::Destroy(id(1))),
+        lock(2, true),
+        lock(3, true),
+        Command::Unlock(id(4)),
+        expire(1, 4),
+        Command::Handover(fence(1), vec![(Timer::Lift(id(1)), SECOND)]),
+    ];
+    let (mut log, mut saved) = (Log::default(), Vec::new());
+    commands.iter().for_each(|command| _ = log.apply(command.clone()));
+    log.state.save(&mut saved).unwrap();
+    assert_eq!(Keyspace::load(&mut &saved[..]).unwrap(), log.state);
+    assert!((0..saved.len()).all(|length| Keyspace::load(&mut &saved[..length]).is_err()));
+    let hex = |bytes: Vec<u8>| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>() + "\n";
+    assert_eq!(
+        commands.iter().map(Command::encode).chain([saved]).map(hex).collect::<String>(),
+        include_str!("golden.hex")
+    );
+}
+
+#[derive(Default)]
+struct Log {
+    state: Keyspace,
+    index: u64,
+}
+
+impl Log {
+    fn apply_as(&mut self, author: u128, command: Command) -> Outcome {
+        self.index += 1;
+        self.state.apply(self.index, history::Session::new(Uuid::from_u128(author)), &command)
+    }
+
+    fn apply(&mut self, command: Command) -> Outcome {
+        self.apply_as(1, command)
+    }
+
+    fn write_as(&mut self, author: u128, seen: u64, operation: Operation) -> Outcome {
+        self.apply_as(author, Command::Write { seen, waited_ms: 0, operation })
+    }
+
+    fn write(&mut self, operation: Operation) -> Outcome {
+        self.write_as(1, self.index, operation)
+    }
+}
+
+fn id(number: u128) -> SessionId {
+    SessionId(Uuid::from_u128(number))
+}
+
+fn fence(round: u64) -> Fence {
+    let peer = PeerId::new(Uuid::from_u128(9));
+    Fence { regime: Regime::founded(peer), round, peer }
+}
+
+fn terms() -> Terms {
+    Terms { name: "n".into(), member: "m".into(), ttl: SECOND, delay: SECOND }
+}
+
+fn put(key: &str, condition: Condition) -> Operation {
+    Operation::Put { key: key.into(), value: "v".into(), flags: 7, condition }
+}
+
+fn create(session: u128) -> Operation {
+    Operation::Create(id(session), SessionSpec { terms: terms(), deletes: true })
+}
+
+fn lock(session: u128, waits: bool) -> Command {
+    Command::Lock { id: id(session), terms: terms(), waits }
+}
+
+fn expire(round: u64, session: u128) -> Command {
+    Command::Timeout(fence(round), Timer::Expire(id(session)))
+}
