@@ -50,6 +50,10 @@ pub enum Capacity {
     ReleasedFacts,
     /// The group's decisions about removed members.
     Removals,
+    /// The keys of `--locks`, by their number or their bytes.
+    Keys,
+    /// The sessions of `--locks`, including the holders and waiters of named locks.
+    Sessions,
 }
 
 /// Returns the part of a limit that is used.

@@ -15,6 +15,7 @@ use crate::leaders::{self, Leaders};
 use crate::lease::Record;
 use crate::proposals::{self, Proposals};
 use crate::service::level::{self, Level, SNAPSHOT_MARK};
+use crate::service::machine::{self, Machine};
 use crate::service::once::{self, Keys, Run, RunKey, Runs};
 use crate::service::resize::{self, Resizes};
 use crate::text;
@@ -48,6 +49,9 @@ struct State {
     keys: Option<Keys>,
     #[serde(skip)]
     resizes: Resizes,
+    /// The group's state machine, and the index of the note that named it.
+    #[serde(skip)]
+    machine: Option<(Machine, u64)>,
 }
 
 /// The part of a log entry that concerns the state.
@@ -58,6 +62,7 @@ enum Step {
     Level,
     Resize(MessageId, resize::Request),
     Resized(MessageId),
+    Machine(Machine),
 }
 
 impl State {
@@ -85,6 +90,11 @@ impl State {
             }
             Step::Resized(id) => {
                 self.resizes.complete(id);
+                None
+            }
+            Step::Machine(machine) => {
+                self.raise_level();
+                self.machine.get_or_insert((machine, index));
                 None
             }
             Step::Level => {
@@ -124,6 +134,14 @@ impl Fold {
 
     pub(crate) fn resizes(&self) -> Resizes {
         self.state.resizes
+    }
+
+    pub(crate) fn machine(&self) -> Option<(Machine, u64)> {
+        self.state.machine
+    }
+
+    pub(crate) fn keyspace_origin(&self) -> Option<u64> {
+        self.state.machine.filter(|(machine, _)| *machine == Machine::Keyspace).map(|(_, index)| index)
     }
 
     pub(crate) fn run(&self, key: RunKey) -> Option<&Run> {
@@ -185,9 +203,12 @@ impl Fold {
     /// Restores the state that a snapshot kept for a place. Returns the proposals that changed.
     pub(crate) fn restore(&mut self, index: u64, kept: &[u8]) -> Vec<MessageId> {
         (self.base, self.lease) = (State::default(), Record::UnknownThrough(index));
-        if let Some(Ok((state, lease, keys, resizes))) = kept.strip_prefix(&SNAPSHOT_MARK).map(overlay::decode) {
+        let marked = kept.strip_prefix(&SNAPSHOT_MARK);
+        if let Some(Ok((state, lease, keys, resizes, machine))) = marked.map(overlay::decode) {
+            (self.base, self.lease) = (State { keys: Some(keys), resizes, machine, ..state }, lease);
+        } else if let Some(Ok((state, lease, keys, resizes))) = marked.map(overlay::decode) {
             (self.base, self.lease) = (State { keys: Some(keys), resizes, ..state }, lease);
-        } else if let Some(Ok((state, lease, keys))) = kept.strip_prefix(&SNAPSHOT_MARK).map(overlay::decode) {
+        } else if let Some(Ok((state, lease, keys))) = marked.map(overlay::decode) {
             (self.base, self.lease) = (State { keys: Some(keys), ..state }, lease);
         } else if let Ok((state, lease, runs)) = overlay::decode(kept) {
             (self.base, self.lease) = (State { runs, ..state }, lease);
@@ -215,6 +236,9 @@ impl Fold {
     /// Returns the state for a snapshot.
     pub(crate) fn kept(&self) -> Bytes {
         let encoded = match &self.state.keys {
+            Some(keys) if self.state.machine.is_some() => {
+                overlay::encode(&(SNAPSHOT_MARK, &self.state, self.lease, keys, self.state.resizes, self.state.machine))
+            }
             Some(keys) if self.state.resizes.latest.is_some() => {
                 overlay::encode(&(SNAPSHOT_MARK, &self.state, self.lease, keys, self.state.resizes))
             }
@@ -258,6 +282,7 @@ fn step_of(entry: &Entry<PeerId>) -> Option<Step> {
         Entry::Note { tag: leaders::NOTE, body } => overlay::decode(body).ok().map(Step::Leaders),
         Entry::Note { tag: level::NOTE, .. } => Some(Step::Level),
         Entry::Note { tag: resize::NOTE, body } => overlay::decode(body).ok().map(Step::Resized),
+        Entry::Note { tag: machine::NOTE, body } => overlay::decode(body).ok().map(Step::Machine),
         _ => None,
     }
 }

@@ -6,6 +6,7 @@
 pub(crate) mod bootstrap;
 mod charter;
 pub(crate) mod level;
+pub(crate) mod machine;
 mod obstacle;
 pub(crate) mod once;
 mod position;
@@ -22,6 +23,7 @@ use thiserror::Error;
 
 pub use self::charter::{Charter, VoterCount, VoterCountError};
 pub use self::level::{Level, UpgradeError};
+pub use self::machine::Machine;
 pub use self::obstacle::Obstacle;
 pub use self::once::{ClaimTime, Run, RunKey, RunKeyError, RunState};
 pub use self::position::{Excerpt, Next, Position, Progress};
@@ -49,6 +51,8 @@ pub struct Service {
     pub tags: Tags,
     /// The highest level that any write to the disk has [needed](Level::needed_for).
     pub level: Level,
+    /// True if the member's state machine is the [keyspace](Machine::Keyspace).
+    pub has_keyspace: bool,
 }
 
 /// An action for the driver: see [`Group::poll_duty`](crate::Group::poll_duty).

@@ -15,6 +15,9 @@ pub const TAG_WORK: u16 = TAG_STATE_REQUEST + 1;
 /// The tag of the questions and answers about the voters' clocks.
 pub const TAG_CLOCK: u16 = TAG_STATE_REQUEST + 2;
 
+/// The tag of the renewals of sessions, and their answers.
+pub const TAG_RENEWAL: u16 = group::extension::FIRST_TAG + 9;
+
 pub(crate) fn send(to: Vec<PeerId>, tag: u16, message: &impl Serialize, outbox: &mut Outbox) {
     if !to.is_empty() {
         outbox.push_back(Output::Send(to, tag, overlay::encode(message).expect("its texts are short")));

@@ -3,9 +3,9 @@
 use std::time::Instant;
 
 use bytes::Bytes;
-use chat::{Alert, AlertError, Annotation, Chat, FileLimits, HookId, KeepError, Kept, Record, SecretTag};
-use group::service::{RunKey, RunState, Service, StepDownError};
-use group::{Group, Name, NameRefusal, Now, Recovered, SayError, Settings};
+use chat::{Alert, AlertError, Annotation, Chat, HookId, KeepError, Kept, SecretTag};
+use group::service::{RunKey, RunState, StepDownError};
+use group::{Group, Name, NameRefusal, Now, SayError, Settings};
 use history::{Ballot, MessageId};
 use overlay::PeerId;
 
@@ -15,36 +15,13 @@ use crate::claims::Claims;
 use crate::guards::Guards;
 use crate::holdback;
 use crate::identity::{self, Removable};
+use crate::locks::{LockError, LockEvent, LockOptions, LockStatus, Locks, Request};
+use crate::machine::Choice;
 use crate::output::{Outbox, Output};
-use crate::retention::{Limit, Retention};
-use crate::state::{Outcome, Replica, Requests, Snapshot};
-use crate::work::{CheckRun, Failure, Work, WorkSetup, WorkStatus};
-
-/// What a member starts from, beside the group's [`Settings`].
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Setup {
-    /// The settings for fixed voters.
-    pub service: Service,
-    /// The rest of what the disk kept, if there is a disk.
-    pub recovered: Option<Recovered>,
-    /// The chat's stored records, in the order in which they were stored.
-    pub records: Vec<Record>,
-    /// The index after which the disk has all entries.
-    pub log_base: u64,
-    /// The snapshot that the state machine has loaded, or the default if it had none. `None` without a state machine.
-    pub snapshot: Option<Snapshot>,
-    /// How much of the log to keep. `None` keeps it all.
-    pub keep: Option<Limit>,
-    /// The member's job and checks.
-    pub work: WorkSetup,
-    /// The limits on guests' files.
-    pub files: FileLimits,
-    /// How private messages reach the member's reader.
-    pub reading: Reading,
-    /// True if no person sits at the member.
-    pub is_headless: bool,
-}
+use crate::retention::Retention;
+use crate::setup::Setup;
+use crate::state::{Image, Outcome, Replica, Requests};
+use crate::work::{CheckRun, Failure, Work, WorkStatus};
 
 /// One member: a [`Group`] with the chat, its work, the lease's guards, claims, replicated state and retention above it.
 ///
@@ -65,16 +42,20 @@ pub struct Member {
     claims: Claims,
     requests: Requests,
     replica: Option<Replica>,
+    choice: Choice,
+    locks: Option<Locks>,
     retention: Option<Retention>,
     outbox: Outbox,
 }
 
 impl Member {
     /// Creates a member, which begins to join or found its group.
-    pub fn new(settings: Settings, setup: Setup, now: Now) -> Self {
+    pub fn new(settings: Settings, mut setup: Setup, now: Now) -> Self {
+        let (machine, has_keyspace) = (setup.machine(), setup.keyspace.is_some());
+        setup.service.has_keyspace = has_keyspace;
         let (mut chat, seed) = (Chat::new(settings.me.id, setup.records, now.instant), settings.seed);
         chat.set_file_limits(setup.files);
-        let work = Work::new(setup.work, seed, setup.snapshot.is_some(), setup.service.stopping, now.instant);
+        let work = Work::new(setup.work, seed, machine, setup.service.stopping, now.instant);
         let mut group = Group::with_service(settings, setup.service, now);
         group.enable_extensions();
         if setup.is_headless {
@@ -86,11 +67,13 @@ impl Member {
         if let Some(recovered) = setup.recovered {
             group.recover(recovered, now);
         }
-        let replica = setup.snapshot.map(|saved| Replica::new(saved, setup.log_base, seed, &mut group, now));
+        let replica =
+            setup.snapshot.map(|saved| Replica::new(saved, has_keyspace, setup.log_base, seed, &mut group, now));
         let (claims, (guards, requests, outbox)) = (Claims::new(seed), Default::default());
         let retention = setup.keep.map(Retention::new);
         let chat = ChatLayer::new(chat, setup.reading);
-        Self { group, chat, work, guards, claims, requests, replica, retention, outbox }
+        let (choice, locks) = (Choice::new(machine), setup.keyspace.map(|image| Locks::new(image, seed, now.instant)));
+        Self { group, chat, work, guards, claims, requests, replica, choice, locks, retention, outbox }
     }
 
     /// Returns the next thing to do.
@@ -105,7 +88,7 @@ impl Member {
     /// 3. **Work:** the member judges its fitness, announces it, and steers the lead. One that must not work has given
     ///    up the lease by the next step.
     /// 4. **Guards** follow the lease, before anything that may take long.
-    /// 5. **The state machine** gets its next task, and then its reads and writes go on.
+    /// 5. **The state machine** gets its next task, and then its reads, writes and **locks** go on.
     /// 6. **Claims** go on, callers get their verdicts, and the news of runs is appended.
     /// 7. **Retention**, the group's duties and its reads of displaced messages, which only ask for the disk.
     pub fn poll_output(&mut self, now: Now) -> Option<Output> {
@@ -122,6 +105,7 @@ impl Member {
             self.claims.poll_timeout(),
             self.requests.poll_timeout(),
             self.replica.as_ref().and_then(Replica::poll_timeout),
+            self.locks.as_ref().and_then(Locks::poll_timeout),
             self.retention.as_ref().and_then(Retention::poll_timeout),
         ];
         dues.into_iter().flatten().min()
@@ -144,9 +128,19 @@ impl Member {
     }
 
     /// Takes the outcome of the last [`Output::State`].
-    pub fn handle_outcome(&mut self, outcome: Outcome, now: Now) {
-        if let Some(replica) = &mut self.replica {
-            replica.handle_outcome(outcome, &mut self.group, &mut self.outbox, now);
+    pub fn handle_outcome(&mut self, mut outcome: Outcome, now: Now) {
+        let Self { group, replica: Some(replica), locks, outbox, .. } = self else { return };
+        let Some(locks) = locks else { return replica.handle_outcome(outcome, group, outbox, now) };
+        locks.handle_outcome(&mut outcome, group);
+        let mut tasks = Outbox::new();
+        replica.handle_outcome(outcome, group, &mut tasks, now);
+        locks.run_tasks(tasks, replica, group, outbox, now);
+    }
+
+    /// Takes the keyspace that the driver has loaded, just before the [`Outcome::Loaded`].
+    pub fn handle_keyspace(&mut self, image: Image) {
+        if let Some(locks) = &mut self.locks {
+            locks.load(image);
         }
     }
 
@@ -271,6 +265,9 @@ impl Member {
     /// Leaves the group, as [`Group::leave`] does. The others remember how its work has gone.
     pub fn leave(&mut self, now: Now) {
         self.work.leave(&self.guards, &self.group, &mut self.outbox, now.instant);
+        if let Some(locks) = &mut self.locks {
+            locks.holds.leave(&mut self.group, &mut self.outbox, now);
+        }
         self.group.leave(now);
     }
 
@@ -312,6 +309,32 @@ impl Member {
         self.requests.read(request, &mut self.group, now);
     }
 
+    /// Begins a request for the keyspace. [`Output::Answered`] follows.
+    pub fn ask_keyspace(&mut self, number: u64, request: Request, now: Now) {
+        let locks = self.locks.as_mut().ok_or(LockError::Disabled);
+        if let Err(error) = locks.and_then(|locks| locks.ask(number, request, &mut self.group, now)) {
+            self.outbox.push_back(Output::Answered(number, Err(error)));
+        }
+    }
+
+    /// Asks for a named lock, of which [`Output::Lock`] tells from now on.
+    pub fn lock(&mut self, request: u64, name: &str, options: LockOptions, now: Now) {
+        let (locks, terms) =
+            (self.locks.as_mut().ok_or(LockError::Disabled), options.terms(name, self.group.name().as_str()));
+        if let Err(error) = locks.and_then(|locks| locks.holds.add(request, terms?, options.waits, now.instant)) {
+            self.outbox.push_back(Output::Lock(request, LockEvent::Failed(error)));
+        }
+    }
+
+    /// Releases a named lock, or stops waiting for it. Unless its work `has_stopped`, it is left to expire.
+    pub fn unlock(&mut self, request: u64, has_stopped: bool, now: Now) {
+        match &mut self.locks {
+            Some(locks) if has_stopped => locks.holds.release(request, &mut self.outbox, now.instant),
+            Some(locks) => locks.holds.abandon(request),
+            None => {}
+        }
+    }
+
     /// Returns the group, for its inputs and commands. Only the member may poll it.
     pub fn group_mut(&mut self) -> &mut Group {
         &mut self.group
@@ -335,6 +358,16 @@ impl Member {
     /// Returns true while the leader, here or elsewhere, waits for its work to stop before it hands over.
     pub fn is_leader_releasing(&self) -> bool {
         self.work.is_leader_releasing(&self.group)
+    }
+
+    /// Returns this member's copy of the keyspace, which may be stale.
+    pub fn keyspace(&self) -> Option<&Image> {
+        self.locks.as_ref().map(Locks::image)
+    }
+
+    /// Returns the state of `--locks`, if this member, another one or the group has that.
+    pub fn lock_status(&self) -> Option<LockStatus> {
+        LockStatus::of(self.keyspace(), &self.work, &self.group)
     }
 
     /// Returns the chat.
@@ -375,12 +408,14 @@ impl Member {
 
     /// Runs the first step of the polling order that has work. Returns true if another step may have some by now.
     fn step(&mut self, now: Now) -> bool {
-        let Self { group, chat, work, guards, claims, requests, replica, retention, outbox } = self;
+        let Self { group, chat, work, guards, claims, requests, replica, choice, locks, retention, outbox } = self;
+        choice.refuse_other(work, group, outbox);
         let output = group.poll_output();
         while let Some(extension) = group.poll_extension() {
             let is_taken = work.handle_extension(&extension, outbox, now.instant)
                 || claims.handle_extension(&extension, outbox, now)
-                || replica.as_mut().is_some_and(|replica| replica.handle_extension(&extension));
+                || replica.as_mut().is_some_and(|replica| replica.handle_extension(&extension))
+                || locks.as_mut().is_some_and(|locks| locks.handle_extension(&extension));
             if !is_taken {
                 chat.handle_extension(extension, group, outbox, now);
             }
@@ -399,7 +434,11 @@ impl Member {
             || chat.poll(group, outbox, now)
             || work.poll(guards, group, outbox, now)
             || guards.poll(group, outbox, now)
-            || replica.as_mut().is_some_and(|replica| replica.poll(group, outbox, now))
+            || choice.poll(work, group, now)
+            || replica.as_mut().is_some_and(|replica| match locks {
+                Some(locks) => locks.poll(replica, work, group, outbox, now),
+                None => replica.poll(group, outbox, now),
+            })
             || requests.poll(group, outbox, now)
             || claims.poll(group, outbox, now);
         if !has_worked {

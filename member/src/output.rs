@@ -6,12 +6,13 @@ use std::time::Instant;
 
 use chat::{Annotation, FileId, Guests, Notice, Record};
 use group::extension::Extension;
-use group::service::Duty;
+use group::service::{Duty, Machine};
 use group::{Event, Lease, Message};
 use history::{Ballot, DisplacedRead, MessageId};
 use overlay::PeerId;
 
 use crate::check::CheckRun;
+use crate::response::{LockError, LockEvent, Response};
 use crate::task::Task;
 use crate::verdict::{ClaimError, Verdict};
 
@@ -74,4 +75,10 @@ pub enum Output {
     State(Task),
     /// A request to measure the stored log: see [`Member::handle_usage`](crate::Member::handle_usage).
     MeasureLog,
+    /// The answer to a [request for the keyspace](crate::Member::ask_keyspace).
+    Answered(u64, Result<Response, LockError>),
+    /// News of a [named lock](crate::Member::lock).
+    Lock(u64, LockEvent),
+    /// The group has this state machine, and this member another. It must leave.
+    OtherMachine(Machine),
 }

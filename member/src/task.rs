@@ -1,7 +1,8 @@
 //! The work that a member gives its state machine, and what comes back.
 
-use group::service::{Excerpt, Position};
+use group::service::{Excerpt, Position, Progress};
 use history::Entries;
+use keyspace::Keyspace;
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
@@ -15,12 +16,23 @@ pub struct Snapshot {
     pub size: u64,
 }
 
-/// Work for the driver. Each but the last has one [`Outcome`], and the member waits for that.
+/// The keyspace at a position. The member applies its entries itself, and the driver only saves and loads it.
+#[derive(Clone, Debug, Default)]
+pub struct Image {
+    /// The entries that it has applied.
+    pub progress: Progress,
+    /// Their result.
+    pub keyspace: Keyspace,
+}
+
+/// Work for the driver. Each but the last two has one [`Outcome`], and the member waits for that.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Task {
     /// Read the stored entries after this index, without waiting for writes: [`Outcome::Read`].
     Read(u64),
+    /// Read the log's latest snapshot before this index: [`Outcome::Start`].
+    FindStart(u64),
     /// Apply these entries: [`Outcome::Applied`].
     Apply(Excerpt),
     /// Mark the stored log as confirmed as far as the group has, and make that durable: [`Outcome::Synced`].
@@ -33,6 +45,8 @@ pub enum Task {
     Reset,
     /// Refuse local reads from now on (true), or serve them again. They may be stale, but a lost state is no answer.
     RefuseReads(bool),
+    /// Take this as the state for the next [`Save`](Self::Save).
+    Stage(Box<Image>),
 }
 
 /// The result of a [`Task`].
@@ -41,6 +55,8 @@ pub enum Task {
 pub enum Outcome {
     /// The entries, which are none if the disk has deleted the first.
     Read(Entries<PeerId>),
+    /// The progress at that snapshot, if there is one.
+    Start(Option<Progress>),
     /// The position that the state has reached.
     Applied(Position),
     /// The confirmed length of the log on disk.

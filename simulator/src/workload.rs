@@ -17,6 +17,8 @@ pub struct Workload {
     pub has_job_check: bool,
     /// False for a plain member, which lacks the group's state machine.
     pub has_state_machine: bool,
+    /// True if that machine is the keyspace of `--locks`.
+    pub has_keyspace: bool,
 }
 
 /// The kinds of work.
@@ -57,7 +59,7 @@ pub enum Probe {
 impl Default for Workload {
     fn default() -> Self {
         let (program, health) = (Program::Guard, Health::Well);
-        Self { program, health, host_check: None, has_job_check: false, has_state_machine: true }
+        Self { program, health, host_check: None, has_job_check: false, has_state_machine: true, has_keyspace: false }
     }
 }
 

@@ -236,10 +236,21 @@ pub(super) fn write_snapshot(connection: &Connection, snapshot: &Snapshot<PeerId
 
 /// Reads the earliest snapshot and the latest. If a snapshot does not name its history, `regime` is that history.
 pub(super) fn snapshots(connection: &Connection, regime: Option<Regime<PeerId>>) -> Result<Vec<Snapshot<PeerId>>> {
-    let mut statement = connection.prepare(
-        "SELECT idx, state, program, checksum FROM snapshot
-         WHERE idx IN ((SELECT min(idx) FROM snapshot), (SELECT max(idx) FROM snapshot)) ORDER BY idx",
-    )?;
+    snapshots_at(connection, "(SELECT min(idx) FROM snapshot), (SELECT max(idx) FROM snapshot)", regime)
+}
+
+/// Reads the latest snapshot before an index.
+pub(super) fn snapshot_before(connection: &Connection, index: u64) -> Result<Option<Snapshot<PeerId>>> {
+    Ok(snapshots_at(connection, &format!("SELECT max(idx) FROM snapshot WHERE idx < {index}"), None)?.pop())
+}
+
+fn snapshots_at(
+    connection: &Connection,
+    indexes: &str,
+    regime: Option<Regime<PeerId>>,
+) -> Result<Vec<Snapshot<PeerId>>> {
+    let sql = format!("SELECT idx, state, program, checksum FROM snapshot WHERE idx IN ({indexes}) ORDER BY idx");
+    let mut statement = connection.prepare(&sql)?;
     let mut rows = statement.query([])?;
     let mut snapshots = Vec::new();
     while let Some(row) = rows.next()? {

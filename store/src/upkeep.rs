@@ -3,7 +3,10 @@
 use futures::FutureExt as _;
 use group::HistoryError;
 use group::service::Charter;
+use history::Snapshot;
+use overlay::PeerId;
 
+use super::columns;
 use super::commit::Chore;
 use super::queue::Queue;
 use super::reader::Reader;
@@ -46,6 +49,18 @@ impl Upkeep<'_> {
         keep: Keep,
     ) -> impl Future<Output = Result<(u64, Option<Expired>), HistoryError>> + Send + use<> {
         self.reader.ask(move |reader| reader.damage.note(retention::review(&mut reader.connection, keep)))
+    }
+
+    /// Reads the log's latest snapshot before an index.
+    ///
+    /// # Errors
+    ///
+    /// The log cannot be read, or too many requests wait.
+    pub fn snapshot_before(
+        self,
+        index: u64,
+    ) -> impl Future<Output = Result<Option<Snapshot<PeerId>>, HistoryError>> + Send + use<> {
+        self.reader.ask(move |reader| reader.damage.note(columns::snapshot_before(&reader.connection, index)))
     }
 
     /// Takes a part of the log out of the search index. It must still be there for that.

@@ -65,8 +65,9 @@ impl Engine {
         let members = Members::new(&settings, now.instant);
         let membership = Membership::new(&settings, now.instant);
         let direct = DirectMessages::new(run_of(&settings.me).private_session());
-        let layers = Layers::new(&settings, service.unwrap_or_default().tags);
-        let (requests, replies, users, forgers, saved, mut outbox) = Default::default();
+        let Service { tags, has_keyspace, .. } = service.unwrap_or_default();
+        let (layers, saved) = (Layers::new(&settings, tags), SavedState::new(has_keyspace));
+        let (requests, replies, users, forgers, mut outbox) = Default::default();
         let (timeline, fold) = Timeline::new(settings, gate.charter().is_some(), &mut outbox, now.instant);
         let (cx, voting) = (Context { now, timeline, outbox }, Voting::new(fold));
         let mut engine =
@@ -237,6 +238,7 @@ impl Engine {
         }
         self.advance_join();
         self.drain();
+        self.saved.handle_origin(self.voting.fold().keyspace_origin());
         self.saved.update_log(&mut self.cx);
         self.layers.review(&self.members, &mut self.cx);
         self.voting.review(&self.members, &mut self.cx);

@@ -12,6 +12,7 @@ use super::layers::Cause;
 use super::{Group, Now, Settings, membership};
 use crate::error::BacklogFull;
 use crate::name::Name;
+use crate::service::machine::{self, Machine};
 use crate::service::once::Step;
 use crate::service::resize::Request;
 use crate::service::{
@@ -290,6 +291,31 @@ impl Group {
 
     // Replicated state.
 
+    /// Returns the state machine that the confirmed log names.
+    pub fn machine(&self) -> Option<Machine> {
+        self.engine.voting.fold().machine().map(|(machine, _)| machine)
+    }
+
+    /// Returns the index at which the group's keyspace begins, empty, if it has one.
+    pub fn keyspace_origin(&self) -> Option<u64> {
+        self.engine.voting.fold().keyspace_origin()
+    }
+
+    /// Appends the note that names the group's state machine. Returns false unless this member leads at level 2.
+    pub fn name_machine(&mut self, machine: Machine, now: Now) -> bool {
+        let body = overlay::encode(&machine).expect("a variant fits a message").into();
+        self.level() >= Level::TWO && self.at(now).cx.timeline.history_mut().note(machine::NOTE, body, now.instant)
+    }
+
+    /// Appends a command for the keyspace. The application gets no event for it.
+    ///
+    /// # Errors
+    ///
+    /// The backlog of unconfirmed messages is full.
+    pub fn append_command(&mut self, command: &[u8], now: Now) -> Result<MessageId, BacklogFull> {
+        self.put([&machine::COMMAND, command].concat().into(), now)
+    }
+
     /// Begins a linearizable read, and returns the number of the [barrier](Self::barrier) that it must wait for.
     pub fn request_barrier(&mut self, now: Now) -> u64 {
         self.at(now).layers.barriers.request(now.instant)
@@ -315,6 +341,7 @@ impl Group {
     /// Forgets the entries up to the index of a stored snapshot. Returns true if the disk may delete them too, which
     /// needs [saved state](Self::handle_state) that covers them.
     pub fn expire(&mut self, index: u64, now: Now) -> bool {
+        self.engine.saved.handle_origin(self.keyspace_origin());
         if self.charter().is_none() || self.engine.saved.needs(index) {
             return false;
         }

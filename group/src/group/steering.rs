@@ -35,6 +35,21 @@ impl Group {
         self.step(now, |engine| engine.layers.begin_handover(Cause::StepDown(heir, false), now.instant));
     }
 
+    /// Lets a handover wait, for the [patience](Self::patience) at most, until the caller has logged what the successor
+    /// needs. Returns true if that is news.
+    pub fn delay_handover(&mut self, delays: bool, now: Now) -> bool {
+        let is_news = std::mem::replace(&mut self.engine.layers.delays_handover, delays) != delays;
+        if is_news {
+            self.step(now, |_| {});
+        }
+        is_news
+    }
+
+    /// Returns true if a handover has begun, and no longer waits for the leader's work to stop.
+    pub fn is_handing_over(&self) -> bool {
+        self.is_releasing() && !self.engine.layers.leasing.is_guarded() || self.is_leaving()
+    }
+
     /// Notes that another member has a state machine. Unless this one has one too, it takes no voter's seat from now on.
     /// Returns true if that is news.
     pub fn expect_state(&mut self, now: Now) -> bool {

@@ -2,12 +2,15 @@
 
 use std::io::{self, Read, Write};
 
-use history::{Applied, Entries, Entry, Index, Lineage, Log, Regime, RunningHash, Session, SessionRow};
+use history::{
+    Applied, Entries, Entry, Index, Lineage, Log, MessageId, Regime, RunningHash, Say, Session, SessionRow, Snapshot,
+};
 use overlay::PeerId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::machine::COMMAND;
 use crate::body::own_entry;
 use crate::event;
 
@@ -99,6 +102,12 @@ impl Position {
 }
 
 impl Progress {
+    /// Returns the progress at a snapshot of the log, for a state that no earlier entry has changed.
+    pub fn at(snapshot: Snapshot<PeerId>) -> Self {
+        let Snapshot { index, hash, lineage, applied, .. } = snapshot;
+        Self { position: Position { index, hash, regime: lineage.at(index) }, applied }
+    }
+
     /// Reads what [`write`](Self::write) wrote at a position, and not a byte more.
     ///
     /// # Errors
@@ -136,6 +145,23 @@ impl Progress {
     ///
     /// If the excerpt does not follow the position.
     pub fn advance(&mut self, excerpt: &Excerpt, mut apply: impl FnMut(&event::Entry)) {
+        self.advance_with(excerpt, |index, say| own_entry(index, say).iter().for_each(&mut apply));
+    }
+
+    /// Like [`advance`](Self::advance), but passes the index, id and bytes of each command for the keyspace.
+    ///
+    /// # Panics
+    ///
+    /// If the excerpt does not follow the position.
+    pub fn advance_keyspace(&mut self, excerpt: &Excerpt, mut apply: impl FnMut(u64, MessageId, &[u8])) {
+        self.advance_with(excerpt, |index, say| {
+            if let Some(command) = say.body.strip_prefix(&COMMAND) {
+                apply(index.number(), say.id, command);
+            }
+        });
+    }
+
+    fn advance_with(&mut self, excerpt: &Excerpt, mut apply: impl FnMut(Index, &Say)) {
         let Self { position, applied } = self;
         assert_eq!(excerpt.after, position.index, "replicated state must apply every entry once");
         let void = applied.fold_all(&excerpt.entries, excerpt.after);
@@ -144,7 +170,7 @@ impl Progress {
             if let Entry::Line(say) = &*entry
                 && !void.contains(&index.number())
             {
-                own_entry(index, say).iter().for_each(&mut apply);
+                apply(index, say);
             }
         }
         position.regime = excerpt.lineage.at(position.index);
@@ -163,7 +189,7 @@ fn take<T: DeserializeOwned, const BYTES: usize>(from: &mut dyn Read) -> io::Res
 
 #[cfg(test)]
 mod tests {
-    use history::{Author, MessageId, Say};
+    use history::Author;
 
     use super::*;
 

@@ -10,4 +10,4 @@ pub use self::offers::Request;
 pub(crate) use self::replica::Replica;
 pub use self::requests::QUORUM_TIMEOUT;
 pub(crate) use self::requests::Requests;
-pub use crate::task::{Outcome, Snapshot, Task};
+pub use crate::task::{Image, Outcome, Snapshot, Task};

@@ -27,6 +27,8 @@ const SAVING_PAUSE: u32 = 2;
 #[derive(Clone, Debug)]
 pub(crate) struct Replica {
     phase: Phase,
+    /// True for the keyspace, which is empty until the log names it.
+    is_keyspace: bool,
     /// The position of the live state.
     applied: Position,
     saved: Snapshot,
@@ -50,6 +52,8 @@ pub(crate) struct Replica {
 enum Phase {
     Idle,
     Applying,
+    /// The latest snapshot of the log at which the keyspace is still empty. The fields are for the next phase.
+    Seeking(Excerpt, u64),
     /// The stored entries that follow the state. Without them, a snapshot must reach the index.
     Reading(Excerpt, u64),
     /// Offers of a snapshot that fills this gap, until the deadline.
@@ -74,12 +78,33 @@ struct Tickets {
 }
 
 impl Replica {
-    pub(crate) fn new(saved: Snapshot, log_base: u64, seed: u64, group: &mut Group, now: Now) -> Self {
-        let is_complete = log_base <= saved.position.index();
+    pub(crate) fn new(
+        saved: Snapshot,
+        is_keyspace: bool,
+        log_base: u64,
+        seed: u64,
+        group: &mut Group,
+        now: Now,
+    ) -> Self {
+        let has_all_commands = is_keyspace && group.keyspace_origin().is_none_or(|origin| log_base < origin);
+        let is_complete = has_all_commands || log_base <= saved.position.index();
         group.handle_state(saved.position.index(), is_complete, now);
         let (applied, may_save_at, offers) = (saved.position, now.instant, Offers::new(seed));
         let (phase, (unsaved, wanted, retry_at, tickets, warning)) = (Phase::Idle, Default::default());
-        Self { phase, applied, saved, is_complete, unsaved, wanted, may_save_at, retry_at, tickets, offers, warning }
+        Self {
+            phase,
+            is_keyspace,
+            applied,
+            saved,
+            is_complete,
+            unsaved,
+            wanted,
+            may_save_at,
+            retry_at,
+            tickets,
+            offers,
+            warning,
+        }
     }
 
     /// Returns true if the input concerns nobody else.
@@ -102,6 +127,10 @@ impl Replica {
     pub(crate) fn handle_outcome(&mut self, outcome: Outcome, group: &mut Group, outbox: &mut Outbox, now: Now) {
         match (std::mem::replace(&mut self.phase, Phase::Idle), outcome) {
             (Phase::Applying, Outcome::Applied(position)) => self.applied = position,
+            (Phase::Seeking(gap, index), Outcome::Start(start)) => match start {
+                Some(start) => self.applied = start.position(),
+                None => self.begin(Phase::Reading(gap, index), Task::Read(self.applied.index()), outbox),
+            },
             (Phase::Reading(gap, index), Outcome::Read(entries)) => match gap.clone().fill(entries) {
                 Some(excerpt) => self.apply(excerpt, group, outbox, now),
                 None => {
@@ -110,7 +139,9 @@ impl Replica {
                     self.phase = Phase::Searching(gap, now.instant + OFFER_TIMEOUT);
                 }
             },
-            (Phase::Reading(..), Outcome::Failed(why)) => self.retry(format!("cannot read the log: {why}"), now),
+            (Phase::Seeking(..) | Phase::Reading(..), Outcome::Failed(why)) => {
+                self.retry(format!("cannot read the log: {why}"), now)
+            }
             // A takeover forks where the stored log ends, and would discard a state that is ahead of that.
             (Phase::Syncing(peer, offer), Outcome::Synced(confirmed)) => {
                 if offer.position.index() <= confirmed && !offer.position.has_diverged(group.history().log()) {
@@ -188,21 +219,26 @@ impl Replica {
                 self.offers.answer(self.saved, outbox);
                 return false;
             }
-            Phase::Applying | Phase::Reading(..) | Phase::Saving(_) => return false,
+            Phase::Applying | Phase::Seeking(..) | Phase::Reading(..) | Phase::Saving(_) => return false,
         }
         true
     }
 
     /// Takes what follows the state in the log. Returns false if there is nothing to do yet.
     fn follow_log(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
-        let log = group.history().log();
-        match self.applied.next(log) {
+        let (log, origin) = (group.history().log(), group.keyspace_origin());
+        let is_unused = self.is_keyspace && origin.is_none() && !self.applied.has_diverged(log);
+        match (!is_unused).then(|| self.applied.next(log)).flatten() {
             None if self.is_complete => return false,
             None => self.report(true, group, outbox, now),
             Some(Next::Entries(excerpt)) => self.apply(excerpt, group, outbox, now),
             Some(Next::Stored(_)) if self.tickets.written < self.tickets.installed => return false,
             Some(Next::Stored(gap)) => {
-                self.begin(Phase::Reading(gap, log.first_in_memory() - 1), Task::Read(self.applied.index()), outbox);
+                let (index, last) = (self.applied.index(), log.first_in_memory() - 1);
+                match origin.filter(|origin| index < *origin) {
+                    Some(origin) => self.begin(Phase::Seeking(gap, last), Task::FindStart(origin), outbox),
+                    None => self.begin(Phase::Reading(gap, last), Task::Read(index), outbox),
+                }
             }
             Some(_) => {
                 warn!("the state followed a history that has given way to another, and is built again");

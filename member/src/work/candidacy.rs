@@ -2,13 +2,17 @@
 
 use std::time::Duration;
 
-use group::{Name, Timestamp};
+use group::service::Machine;
+use group::{Group, Name, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::record::Record;
 
 /// The most characters of a reason or of a program's name.
 const MAX_TEXT_CHARS: usize = 200;
+
+/// The reason of a member that [may not lead](may_lead).
+pub(super) const LACKS_LOCKS: &str = "it runs without --locks";
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) enum Message {
@@ -59,7 +63,7 @@ pub(super) struct Candidacy {
     /// The file name of its job. The arguments may hold secrets.
     pub(super) program: Option<String>,
     pub(super) record: Record,
-    pub(super) has_state_machine: bool,
+    pub(super) machine: Option<Machine>,
     /// True while it leads and waits for its work to stop.
     pub(super) is_releasing: bool,
 }
@@ -93,6 +97,11 @@ impl Message {
     }
 }
 
+/// Returns false if the group has a keyspace, whose timers a member with this machine could not run.
+pub(super) fn may_lead(machine: Option<Machine>, group: &Group) -> bool {
+    group.keyspace_origin().is_none() || machine == Some(Machine::Keyspace)
+}
+
 pub(super) fn shorten(text: &mut String) {
     if let Some((end, _)) = text.char_indices().nth(MAX_TEXT_CHARS) {
         *text = text[..end].into();
@@ -116,7 +125,7 @@ mod tests {
             expects_work: true,
             program: Some("b".into()),
             record: Record::default(),
-            has_state_machine: false,
+            machine: None,
             is_releasing: true,
         };
         let fields = format!("{one}61{one}000000060000000002{one}0101{one}62{record}0001");

@@ -15,12 +15,12 @@ mod watch;
 use std::time::{Duration, Instant};
 
 use group::extension::Extension;
-use group::service::StepDownError;
+use group::service::{Machine, StepDownError};
 use group::{Group, Listed, Name, Now, text};
-use overlay::PeerId;
+use overlay::{Incarnation, PeerId};
 use tracing::{info, warn};
 
-use self::candidacy::{Candidacy, Message, Tier};
+use self::candidacy::{Candidacy, LACKS_LOCKS, Message, Tier, may_lead};
 use self::own::Own;
 pub use self::own::WorkSetup;
 use self::peers::{Heard, Peers, ago};
@@ -63,8 +63,8 @@ pub(crate) struct Work {
 }
 
 impl Work {
-    pub(crate) fn new(setup: WorkSetup, seed: u64, has_state_machine: bool, stopping: Duration, now: Instant) -> Self {
-        let own = Own::new(setup, seed, has_state_machine, stopping, now);
+    pub(crate) fn new(setup: WorkSetup, seed: u64, machine: Option<Machine>, stopping: Duration, now: Instant) -> Self {
+        let own = Own::new(setup, seed, machine, stopping, now);
         let (peers, announced, unaware, wished_heir, last_leader, retry_at, watch, wake_at) = Default::default();
         Self { own, peers, announced, unaware, wished_heir, last_leader, retry_at, watch, wake_at }
     }
@@ -151,6 +151,9 @@ impl Work {
         };
         let has_job = |peer| self.candidacy_of(peer, group).is_some_and(|it| it.program.is_some());
         match self.candidacy_of(id, group).map(|it| (it.tier, it.reason.clone())) {
+            Some(_) if !may_lead(self.machine_of(id, group), group) => {
+                return Err(StepDownError::Barred(heir, LACKS_LOCKS.into()));
+            }
             // A program may be about to ask for a guard, but a job would only stop and come back.
             Some((Tier::Idle | Tier::Checked, _)) if has_job(leader) => {
                 return Err(StepDownError::Barred(heir, "it has no job".into()));
@@ -169,6 +172,21 @@ impl Work {
     /// Returns true while the leader is known to wait for its work to stop.
     pub(crate) fn is_leader_releasing(&self, group: &Group) -> bool {
         group.is_releasing() || self.leaders_candidacy(group).is_some_and(|leader| leader.is_releasing)
+    }
+
+    pub(crate) fn machine_of(&self, peer: PeerId, group: &Group) -> Option<Machine> {
+        self.candidacy_of(peer, group)?.machine
+    }
+
+    /// Returns the state machines that the other members have announced.
+    pub(crate) fn machines(&self) -> impl Iterator<Item = Machine> {
+        self.peers.candidacies().filter_map(|candidacy| candidacy.machine)
+    }
+
+    /// Returns the members with a data directory whose candidacy is known.
+    pub(crate) fn with_disks(&self, group: &Group) -> impl Iterator<Item = PeerId> {
+        let with_disks = group.roster().filter(|member| member.incarnation != Incarnation::only(member.rank.peer));
+        with_disks.map(|member| member.rank.peer).filter(|peer| self.candidacy_of(*peer, group).is_some())
     }
 
     pub(crate) fn status(&self, group: &Group, now: Instant) -> WorkStatus {
@@ -190,13 +208,13 @@ impl Work {
             let _ = self.step_down(Some(heir.as_str()), group, outbox, now);
             return true;
         }
-        let is_stateless = !candidacy.has_state_machine && self.peers.candidacies().any(|it| it.has_state_machine);
+        let is_stateless = candidacy.machine.is_none() && self.machines().any(|machine| machine == Machine::Program);
         if is_stateless && group.expect_state(now) {
             return true;
         }
         let Some(rank) = group.rank() else { return false };
         self.follow_older_leader(group);
-        let (me, others) = (candidate(rank, candidacy, self.own.setback_at()), self.others(group, now.instant));
+        let (me, others) = (candidate(rank, candidacy, self.own.setback_at(), group), self.others(group, now.instant));
         let may_move = group.believes_to_lead() && !group.is_releasing() && self.retry_at <= Some(now.instant);
         match succession::lead(&me, &others) {
             Move::TakeTurn if may_move => {
@@ -204,7 +222,9 @@ impl Work {
                 return true;
             }
             Move::HandOver(_)
-                if matches!(me.tier, Tier::Idle | Tier::Checked) && self.own.is_new_leader(now.instant) => {}
+                if me.may_lead
+                    && matches!(me.tier, Tier::Idle | Tier::Checked)
+                    && self.own.is_new_leader(now.instant) => {}
             Move::HandOver(heir) if may_move => {
                 info!(reason = candidacy.reason, "another member can do the work, so this one hands over");
                 if matches!(me.tier, Tier::Idle | Tier::Checked) {
@@ -235,6 +255,9 @@ impl Work {
         };
         let has_job = self.announced.as_ref().is_some_and(|(own, _)| own.program.is_some());
         match self.peers.get(heir.rank.peer).map(|heard| &heard.candidacy) {
+            Some(Candidacy { name, .. }) if !heir.may_lead => {
+                Err(StepDownError::Barred(name.clone(), LACKS_LOCKS.into()))
+            }
             Some(Candidacy { name, tier: Tier::Barred | Tier::Resting | Tier::Due, reason, .. }) => {
                 Err(StepDownError::Barred(name.clone(), reason.clone().unwrap_or_default()))
             }
@@ -293,11 +316,11 @@ impl Work {
     fn others(&self, group: &Group, now: Instant) -> Vec<Candidate> {
         let other = |Listed { rank, .. }: Listed<'_>| {
             let mut other = match self.peers.get(rank.peer) {
-                Some(heard) => candidate(rank, &heard.candidacy, heard.setback_at),
+                Some(heard) => candidate(rank, &heard.candidacy, heard.setback_at, group),
                 None => {
                     let is_ready = group.is_older(rank.peer) && !self.peers.has_stepped_down(rank.peer);
                     let tier = if is_ready { Tier::Ready } else { Tier::Idle };
-                    Candidate { rank, tier, suspect_since: None, is_running: true }
+                    Candidate { rank, tier, may_lead: may_lead(None, group), suspect_since: None, is_running: true }
                 }
             };
             other.suspect_since = other.suspect_since.or(group.is_crash_looping(rank.peer, now).then_some(now));
@@ -318,7 +341,8 @@ impl Work {
     }
 }
 
-fn candidate(rank: election::Rank<PeerId>, candidacy: &Candidacy, setback_at: Instant) -> Candidate {
+fn candidate(rank: election::Rank<PeerId>, candidacy: &Candidacy, setback_at: Instant, group: &Group) -> Candidate {
     let (tier, is_running) = (candidacy.tier, candidacy.is_running());
-    Candidate { rank, tier, suspect_since: candidacy.record.is_suspect().then_some(setback_at), is_running }
+    let suspect_since = candidacy.record.is_suspect().then_some(setback_at);
+    Candidate { rank, tier, may_lead: may_lead(candidacy.machine, group), suspect_since, is_running }
 }

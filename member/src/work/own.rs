@@ -2,11 +2,12 @@
 
 use std::time::{Duration, Instant};
 
+use group::service::Machine;
 use group::{Group, Now, Timestamp};
 use history::Ballot;
 use overlay::PeerId;
 
-use super::candidacy::{Activity, Candidacy, Tier, shorten};
+use super::candidacy::{Activity, Candidacy, LACKS_LOCKS, Tier, may_lead, shorten};
 use super::record::{FORGET_AFTER, Failure, Record, STEADY};
 use crate::check::{Check, CheckKind, CheckRun};
 use crate::guards::Guards;
@@ -44,7 +45,7 @@ impl Default for WorkSetup {
 pub(super) struct Own {
     setup: WorkSetup,
     id: u64,
-    has_state_machine: bool,
+    machine: Option<Machine>,
     stopping: Duration,
     host_check: Option<Check>,
     /// Why no work may start, apart from the host check.
@@ -81,7 +82,7 @@ impl Own {
     pub(super) fn new(
         mut setup: WorkSetup,
         id: u64,
-        has_state_machine: bool,
+        machine: Option<Machine>,
         stopping: Duration,
         now: Instant,
     ) -> Self {
@@ -90,7 +91,7 @@ impl Own {
             host_check: setup.has_host_check.then(|| Check::new(CheckKind::Host, setup.check_interval, now)),
             setup,
             id,
-            has_state_machine,
+            machine,
             stopping,
             obstruction: None,
             record: Record::default(),
@@ -234,7 +235,7 @@ impl Own {
             expects_work: has_work || self.is_missed,
             program: self.setup.program.clone(),
             record: self.record.clone(),
-            has_state_machine: self.has_state_machine,
+            machine: self.machine,
             is_releasing: group.is_releasing(),
         }
     }
@@ -274,6 +275,8 @@ impl Own {
             (Tier::Barred, bar)
         } else if !has_work && self.host_check.is_none() {
             (Tier::Idle, failure().filter(|_| self.is_missed))
+        } else if !may_lead(self.machine, group) {
+            (Tier::Barred, Some(LACKS_LOCKS.into()))
         } else if self.is_leaving {
             (Tier::Unfit, Some("it is leaving".into()))
         } else if !group.is_fit() {

@@ -16,6 +16,8 @@ use super::candidacy::Tier;
 pub(super) struct Candidate {
     pub(super) rank: Rank<PeerId>,
     pub(super) tier: Tier,
+    /// False if it lacks the group's keyspace. Any other member is a better leader then, even one that cannot work.
+    pub(super) may_lead: bool,
     /// The time of its last setback, unless its work has succeeded since.
     pub(super) suspect_since: Option<Instant>,
     /// True if its work is known to run, or will never say.
@@ -34,7 +36,7 @@ pub(super) enum Move {
 impl Candidate {
     /// Orders heirs. Untried members come before suspects, or two broken ones could take turns for ever.
     fn preference(&self) -> impl Ord + use<> {
-        (self.tier, Reverse(self.suspect_since), self.rank)
+        (self.may_lead, self.tier, Reverse(self.suspect_since), self.rank)
     }
 }
 
@@ -45,6 +47,7 @@ pub(super) fn best_heir(others: &[Candidate]) -> Option<&Candidate> {
 /// Returns the move of a leader. It never hands over for rank alone: a member that outranks it asks.
 pub(super) fn lead(me: &Candidate, others: &[Candidate]) -> Move {
     let is_better = |heir: &&Candidate| match me.tier {
+        _ if !me.may_lead || !heir.may_lead => heir.may_lead,
         Tier::Due => (heir.tier, Reverse(heir.suspect_since)) > (me.tier, Reverse(me.suspect_since)),
         tier => heir.tier > tier.max(Tier::Idle),
     };
@@ -63,7 +66,7 @@ pub(super) fn willingness(
     others: &[Candidate],
 ) -> Willingness {
     let is_leader = |other: &&Candidate| Some(other.rank.peer) == leader;
-    if others.iter().any(|other| me.tier < other.tier && !is_leader(&other)) {
+    if others.iter().any(|other| (me.may_lead, me.tier) < (other.may_lead, other.tier) && !is_leader(&other)) {
         return Willingness::Passes;
     }
     // A suspect waits for the leader's work to prove itself, or a slow failure would never reach its verdict.
@@ -72,6 +75,7 @@ pub(super) fn willingness(
         leader.tier <= me.tier && !is_held_back && (me.suspect_since.is_none() || is_proved)
     };
     let preempts = match me.tier {
+        _ if !me.may_lead => false,
         Tier::Idle => others.iter().all(|other| other.tier == Tier::Idle),
         Tier::Checked | Tier::Ready => others.iter().find(is_leader).is_none_or(may_displace),
         Tier::Barred | Tier::Unfit | Tier::Resting | Tier::Due => false,
@@ -98,6 +102,7 @@ mod tests {
         let member = |(number, (tier, failed)): (u8, (Tier, Option<u64>))| Candidate {
             rank: Rank { priority: 0, seniority: number.into(), peer: id(number) },
             tier,
+            may_lead: true,
             suspect_since: failed.map(|at| start + Duration::from_secs(at)),
             is_running: false,
         };

@@ -52,6 +52,10 @@
 //! | single runner | one claim of a key wins in 30 days, unless it withdraws | [`claims`] |
 //! | honest verdicts | at level 2 nobody is told of a running key whose claim has not won | [`claims`] |
 //! | recorded runs | at rest a key is held only by a claim that won, with the real end of its run | [`claims`] |
+//! | exclusive lock | two holders of a name never run at once, and their tokens grow | [`locks`] |
+//! | lasting lock | a change of leader that takes less than half the TTL ends no lock | [`locks`] |
+//! | timely expiry | no session ends before its time, and an abandoned one does end | [`locks`] |
+//! | no late write | a write that was answered with an error never replaces a newer one | [`locks`] |
 //! | timely answers | every request is answered within 5 s | [`requests`] |
 //! | quiescence | at rest little is sent, and nobody is busy with its timers | [`rest`] |
 
@@ -79,6 +83,7 @@ pub mod histories;
 pub mod in_place;
 pub mod kept;
 pub mod leaders;
+pub mod locks;
 pub mod logs;
 pub mod mailbox;
 pub mod names;
@@ -132,6 +137,8 @@ pub struct Look<'a> {
 pub struct Invariants {
     /// Chat that was cut from a log.
     pub salvaged: salvaged::Salvaged,
+    /// Named locks, sessions and keys.
+    pub locks: locks::Locks,
     /// Epochs never go back.
     pub epochs: epochs::Epochs,
     /// One leader per epoch.

@@ -90,6 +90,7 @@ impl Invariants {
                 self.mailbox.note_delivered(kept.id)
             }
             member::Output::Claimed(request, verdict) => self.requests.note_answer(*request, verdict.is_ok()),
+            member::Output::Answered(request, answer) => self.requests.note_answer(*request, answer.is_ok()),
             member::Output::Submitted(request, id) => self.requests.note_answer(*request, id.is_some()),
             member::Output::ReadIndex(request, index) => {
                 index.map_or(Ok(()), |index| self.services.check_read(*request, log.regime(), index))?;

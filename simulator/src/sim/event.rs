@@ -73,6 +73,8 @@ pub(crate) enum Input {
     GuardDropped(Ballot<PeerId>),
     /// The job that began at this time fails, if it still runs.
     JobFails(Instant),
+    /// The job under a named lock has ended.
+    Unlock(u64),
     /// The pause after a failure is over.
     Rerun,
     /// A check has ended, and true if it has passed.

@@ -3,6 +3,7 @@
 mod basics;
 mod hostile;
 mod large;
+mod locks;
 mod mutations;
 mod random;
 mod schedules;

@@ -96,9 +96,9 @@ pub(crate) fn write(world: &mut World, host: HostId, entries: usize) {
     }
 }
 
-/// Inflicts a random fault, or restarts whoever is down, and then writes. A disk is wiped or damaged only while the
-/// others are whole, since more would need a takeover.
-fn suffer(world: &mut World, hosts: &[HostId], dice: &mut SmallRng) {
+/// Inflicts a random fault, or restarts whoever is down, and returns a random host. A disk is wiped or damaged only
+/// while the others are whole, since more would need a takeover.
+pub(crate) fn inflict(world: &mut World, hosts: &[HostId], dice: &mut SmallRng) -> HostId {
     let any = hosts[dice.random_range(0..hosts.len())];
     let victim = leader(world, hosts).filter(|_| dice.random_bool(0.5)).unwrap_or(any);
     let during = Duration::ZERO..STEP * dice.random_range(1..100);
@@ -126,6 +126,12 @@ fn suffer(world: &mut World, hosts: &[HostId], dice: &mut SmallRng) {
             world.serve(*host, Identity::Kept, dice.random_range(0..3));
         }),
     }
+    any
+}
+
+/// Inflicts a fault, and then writes, claims and reads.
+fn suffer(world: &mut World, hosts: &[HostId], dice: &mut SmallRng) {
+    let any = inflict(world, hosts, dice);
     write(world, any, dice.random_range(0..15));
     for host in hosts {
         match dice.random_range(0..4) {
@@ -223,8 +229,17 @@ fn services_go_on_after_a_takeover() {
 
 /// Plays a story to three voters, whose first runs the job. It must pass as it is, and break `rule` with the mutation.
 pub(crate) fn trips(rule: &str, mutation: Mutation, tale: impl Fn(&mut World, &[HostId])) {
+    trips_in(|| world(1, 3), rule, mutation, tale);
+}
+
+pub(crate) fn trips_in(
+    world: fn() -> (World, Vec<HostId>),
+    rule: &str,
+    mutation: Mutation,
+    tale: impl Fn(&mut World, &[HostId]),
+) {
     let play = |mutation: Option<Mutation>| {
-        let (mut world, mut hosts) = world(1, 3);
+        let (mut world, mut hosts) = world();
         recover(&mut world, &hosts);
         hosts.sort_by_key(|host| !world.application(*host).is_some_and(|(_, runs)| runs));
         mutation.into_iter().for_each(|mutation| world.mutate(mutation));

@@ -15,9 +15,21 @@ pub(crate) struct SavedState {
     /// True if others in the group have a state machine.
     is_expected: bool,
     is_restoring: bool,
+    has_keyspace: bool,
+    /// The index at which the group's keyspace begins, if it has one.
+    origin: Option<u64>,
 }
 
 impl SavedState {
+    pub(super) fn new(has_keyspace: bool) -> Self {
+        Self { has_keyspace, ..Self::default() }
+    }
+
+    pub(crate) fn handle_origin(&mut self, origin: Option<u64>) {
+        self.origin = origin;
+        self.is_expected |= origin.is_some();
+    }
+
     pub(crate) fn handle_saved(&mut self, index: u64, is_complete: bool) {
         (self.index, self.is_complete) = (Some(index), is_complete);
     }
@@ -37,9 +49,11 @@ impl SavedState {
         self.is_expected && self.index.is_none()
     }
 
-    /// Returns true if the application still needs the entry at this index.
+    /// Returns true if the application still needs the entry at this index. A member without the group's keyspace
+    /// keeps all its entries, because it cannot save their result.
     pub(crate) fn needs(&self, index: u64) -> bool {
-        self.index.is_some_and(|saved| saved < index)
+        let is_of_keyspace = self.origin.is_some_and(|origin| origin <= index);
+        self.index.map_or(is_of_keyspace, |saved| saved < index && (is_of_keyspace || !self.has_keyspace))
     }
 
     /// Tells the log whether the state can be rebuilt from the disk, or must be restored from a peer. A member that

@@ -51,6 +51,8 @@ pub(super) struct Layers {
     told: Willingness,
     /// True while this member may lead the log, but must not do a leader's work.
     pub(super) withholds_lease: bool,
+    /// True while a higher layer has something to log before this member hands over.
+    pub(super) delays_handover: bool,
     /// The time that an answer may take: the timeout, or more over slow links.
     pub(super) patience: Duration,
     /// The configured timeout, which is the patience over fast links.
@@ -75,6 +77,7 @@ impl Layers {
             willingness: Willingness::default(),
             told: Willingness::default(),
             withholds_lease: false,
+            delays_handover: false,
             patience: timeout,
             timeout,
         }
@@ -216,7 +219,7 @@ impl Layers {
         }
         let log = cx.timeline.history().log();
         let is_guarded = log.established().is_some() && self.leasing.is_guarded();
-        let is_noting = cx.timeline.has_quorum() && self.leasing.is_noting(log);
+        let is_noting = cx.timeline.has_quorum() && (self.delays_handover || self.leasing.is_noting(log));
         self.handover.poll((is_guarded, is_noting), self.patience, members, cx.now.instant)
     }
 

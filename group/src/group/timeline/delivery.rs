@@ -16,6 +16,7 @@ use crate::fold::is_step;
 use crate::group::outbox::Outbox;
 use crate::group::output::Output;
 use crate::news::News;
+use crate::service::machine;
 
 /// Entries that the group has decided.
 #[derive(Clone, Debug)]
@@ -161,7 +162,7 @@ impl Delivery {
         if let Entry::Line(say) = entry {
             // A returning member may have been welcomed into another history. Then the application knows the places of
             // that one.
-            let is_internal = is_step(&say.body);
+            let is_internal = is_step(&say.body) || say.body.starts_with(&machine::COMMAND);
             let has_events = !is_internal && extension::annotation(&say.body).is_none();
             if self.recent.was_shown(index) && has_events {
                 self.unconfirm(say.id, index, outbox);

@@ -100,6 +100,11 @@ impl<'a, 'b> Client<'a, 'b> {
         self.driver.step_member(|member, now| member.read(id, now));
     }
 
+    pub(super) fn ask_keyspace(&mut self, request: member::locks::Request) {
+        let Some(id) = self.begin_request() else { return };
+        self.driver.ask_keyspace(id, request);
+    }
+
     pub(super) fn claim(&mut self, key: RunKey) {
         let Some(id) = self.begin_request() else { return };
         self.driver.log(format_args!("{} makes claim {id} of {key:?}", self.driver.host()));

@@ -91,9 +91,10 @@ impl Contents {
         }
     }
 
-    /// Returns true if the saved state and the kept entries give the state after `entry`, which is at `index`.
-    pub(crate) fn gives_state_at(&self, index: u64, entry: &Entry<PeerId>) -> bool {
-        let (saved, base) = (self.saved.index(), self.log.base);
+    /// Returns true if the saved state and the kept entries give the state after `entry`, which is at `index`. The
+    /// state is empty before `origin`.
+    pub(crate) fn gives_state_at(&self, index: u64, entry: &Entry<PeerId>, origin: u64) -> bool {
+        let (saved, base) = (self.saved.index().max(self.log.base.min(origin - 1)), self.log.base);
         let kept = || self.log.entries.get(index.checked_sub(base + 1)?);
         index <= saved || base <= saved && kept().is_some_and(|kept| *kept == *entry)
     }
@@ -144,6 +145,11 @@ impl Contents {
 
     pub(crate) fn records(&self) -> Vec<Record> {
         self.records.clone()
+    }
+
+    pub(crate) fn snapshot_before(&self, index: u64) -> Option<Snapshot<PeerId>> {
+        let all = self.log.start.iter().chain(self.snapshots.values());
+        all.filter(|snapshot| snapshot.index < index).max_by_key(|snapshot| snapshot.index).map(|it| (**it).clone())
     }
 
     pub(crate) fn oldest_part(&self) -> Option<Part> {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::{Guests, Person};
-use group::service::RunState;
+use group::service::{Progress, RunState};
 use member::state::{Outcome, Task};
 use member::{ClaimError, Verdict};
 
@@ -80,6 +80,10 @@ impl Driver<'_> {
     pub(super) fn begin_task(&mut self, task: Task) {
         let (takes, input) = match task {
             Task::RefuseReads(_) => return,
+            Task::Stage(image) => {
+                return self.process.application.state =
+                    State { progress: image.progress, hash: 0, keyspace: image.keyspace };
+            }
             Task::Sync => return self.submit(disks::Job::Sync(self.group().confirmed())),
             Task::Install(_, offer) if offer.position.has_diverged(self.group().history().log()) => {
                 self.fail("state equivalence: it downloads the state of another history")
@@ -100,8 +104,9 @@ impl Driver<'_> {
     pub(super) fn finish_task(&mut self, task: Task) -> Outcome {
         match task {
             Task::Read(index) => Outcome::Read(self.disk().read_after(index)),
+            Task::FindStart(index) => Outcome::Start(self.disk().snapshot_before(index).map(Progress::at)),
             Task::Apply(excerpt) => {
-                let State { progress, hash } = &mut self.process.application.state;
+                let State { progress, hash, .. } = &mut self.process.application.state;
                 progress.advance(&excerpt, |entry| *hash = fold(*hash, entry.index.number(), entry.id));
                 Outcome::Applied(progress.position())
             }
@@ -149,6 +154,7 @@ impl Driver<'_> {
         if self.process.member_mut().handle_usage(used, expired.map(|part| (part.index, true)), now)
             && let Some(part) = expired
         {
+            let saved = saved.max(self.others.state_origin(self.process) - 1);
             let is_covered = self.invariants().services.note_trim(part.index, saved);
             self.check(is_covered);
             self.submit(disks::Job::Delete(part));
@@ -157,6 +163,7 @@ impl Driver<'_> {
 
     fn load(&mut self, state: State) -> Outcome {
         self.disk().saved = state.clone();
+        self.process.member_mut().handle_keyspace(state.image());
         self.process.application.state = state;
         Outcome::Loaded(self.process.application.state.snapshot())
     }

@@ -4,6 +4,7 @@
 
 mod application;
 mod job;
+mod locks;
 mod outputs;
 mod transport;
 
@@ -65,6 +66,7 @@ impl Driver<'_> {
                 self.step_member(|member, now| member.handle_guard_dropped(ballot, None, now))
             }
             Input::JobFails(began) => self.fail_job(began),
+            Input::Unlock(request) => self.unlock(request),
             Input::Rerun => self.follow_workload(),
             Input::Checked(run, has_passed) => {
                 let result = if has_passed { Ok(()) } else { Err("simulated".into()) };

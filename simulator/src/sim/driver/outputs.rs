@@ -22,6 +22,7 @@ impl Driver<'_> {
         let has_disk = self.disks.get(self.process.info.id).is_some();
         match output {
             Output::Group(output) => return self.carry_out_for_group(output),
+            Output::Send(to, member::TAG_RENEWAL, content) => return self.send_renewal(to[0], &content),
             Output::Send(to, tag, content) => return self.send_envelope(&to, tag, &content),
             Output::Duty(Duty::Store(charter)) => return self.submit(Job::Charter(charter)),
             Output::Duty(Duty::Refuse(peers)) => return self.process.peering.set_foreign(peers, self.scheduler.now()),
@@ -37,6 +38,8 @@ impl Driver<'_> {
                 self.record(Entry::Told(self.host(), Box::new(Output::State(task.clone()))));
                 return self.begin_task(task);
             }
+            Output::Lock(request, ref event) => self.handle_lock(request, event),
+            Output::Answered(request, ref answer) if !self.handle_response(request, answer) => return,
             Output::Guard(lease) => self.handle_guard(lease),
             Output::Claimed(claim, ref verdict) => self.handle_verdict(claim, verdict),
             _ => {}
@@ -76,7 +79,7 @@ impl Driver<'_> {
     /// Shows an output to the observer, and shuts down if the output says so.
     fn report_output(&mut self, output: Output) {
         // Any member may remove another, even a hostile one.
-        let is_expelled = matches!(output, Output::Group(group::Output::Expelled));
+        let is_expelled = matches!(output, Output::Group(group::Output::Expelled) | Output::OtherMachine(_));
         let leaves = matches!(
             output,
             Output::Group(group::Output::Depart | group::Output::Refused(_) | group::Output::NotJoined(_))

@@ -52,6 +52,7 @@ impl Driver<'_> {
             chat::TAG_CHAT | chat::TAG_LATER_FACTS => "Chat",
             member::TAG_WORK => "Candidacy",
             member::TAG_CLOCK => "Clock",
+            member::TAG_RENEWAL => "Session",
             _ => "Offer",
         };
         let bytes = [&group::extension::header(tag)[..], content].concat().into();

@@ -43,4 +43,10 @@ pub enum Mutation {
     SkippedGap,
     /// The log is cut whether or not the state is saved.
     UnsavedState,
+    /// A member sends all renewals of sessions to the first leader that it knew.
+    StickyRenewals,
+    /// A member acknowledges the renewal of a session by itself.
+    LocalRenewals,
+    /// A write whose outcome is unknown is submitted again.
+    RepeatedWrites,
 }

@@ -7,6 +7,7 @@ use std::fmt;
 use std::time::Instant;
 
 use member::Output;
+use member::state::Image;
 
 pub(super) use self::survey::Survey;
 pub(super) use self::trace::Entry;
@@ -86,6 +87,10 @@ impl Observer {
         if others.founders().is_some() && *wants_guard {
             Services::check_guard(job.map(|job| (job.ballot, job.until)), group.lease(now))?;
         }
+        let is_current = |image: &&Image| !image.progress.position().has_diverged(group.history().log());
+        if let Some(image) = process.member().keyspace().filter(is_current) {
+            self.invariants.locks.check_state(image, now)?;
+        }
         self.invariants.look(&Look { run, group, overlay: &process.overlay }, now)
     }
 
@@ -109,7 +114,8 @@ impl Observer {
         {
             services.note_confirmed(regime, index.number(), entry, config.voters.len());
         }
-        let holders = |(index, entry)| disks.all().filter(|disk| disk.gives_state_at(index, entry)).count();
+        let origin = others.state_origin(process);
+        let holders = |(index, entry)| disks.all().filter(|disk| disk.gives_state_at(index, entry, origin)).count();
         let holders = services.latest().map(holders);
         services.note_history(regime)?;
         services.check_floor(fixed, config.voters.len(), holders)

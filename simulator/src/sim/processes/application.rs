@@ -27,6 +27,15 @@ pub(crate) struct Job {
     pub(crate) began: Instant,
 }
 
+/// A job that runs under a named lock, or waits for one.
+#[derive(Debug)]
+pub(crate) struct LockedJob {
+    pub(crate) name: String,
+    pub(crate) takes: Duration,
+    /// Its token, and the time at which its supervisor kills it.
+    pub(crate) granted: Option<(Ballot<PeerId>, Instant)>,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Application {
     /// How much longer than usual a task of the state machine takes.
@@ -34,6 +43,9 @@ pub(crate) struct Application {
     /// What the group was last told about the founders' addresses.
     pub(crate) listed: Option<Vec<(Address, Option<PeerId>)>>,
     pub(crate) job: Option<Job>,
+    pub(crate) locked: BTreeMap<u64, LockedJob>,
+    /// The leader to which it first sent a renewal.
+    pub(crate) first_renewer: Option<PeerId>,
     /// False while its program is dead, or pauses after a failure.
     pub(crate) wants_guard: bool,
     pub(crate) state: State,

@@ -9,7 +9,7 @@ use group::{Memory, Name, Now, Settings};
 use member::{Limit, Member, Setup};
 use overlay::{Address, Incarnation, PeerId, PeerInfo, Peering};
 
-pub(super) use self::application::{Application, Job, KEEP_ENTRIES, STOPPING};
+pub(super) use self::application::{Application, Job, KEEP_ENTRIES, LockedJob, STOPPING};
 pub(super) use self::process::Process;
 use super::disks::{Contents, Disks};
 use super::ids::{HostId, Pid};
@@ -172,6 +172,15 @@ impl Processes {
         self.founders.as_deref()
     }
 
+    /// Returns the first index that can matter to the replicated state, as far as a process knows.
+    pub(super) fn state_origin(&self, process: &Process) -> u64 {
+        if self.workload(process.pid.host).has_keyspace {
+            process.group().keyspace_origin().unwrap_or(u64::MAX)
+        } else {
+            1
+        }
+    }
+
     fn new_member(
         &self,
         settings: Settings,
@@ -187,6 +196,7 @@ impl Processes {
         if let Some((founders, disk)) = self.founders.as_ref().zip(disk) {
             if workload.has_state_machine {
                 (setup.snapshot, setup.keep) = (Some(disk.saved.snapshot()), Some(Limit::Bytes(KEEP_ENTRIES)));
+                setup.keyspace = workload.has_keyspace.then(|| disk.saved.image());
             }
             setup.work = workload.setup();
             if !settings.seeds.is_empty() && !mutations.has(&Mutation::ForgottenCharter) {

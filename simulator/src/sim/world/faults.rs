@@ -81,6 +81,7 @@ impl World {
     /// Cuts the power of a majority of the fixed voters. Their disks must never come back.
     pub fn lose_majority(&mut self, lost: &[HostId]) {
         self.observer.invariants_mut().services.note_disaster();
+        self.observer.invariants_mut().locks.note_disaster();
         lost.iter().for_each(|host| self.power_off(*host));
     }
 

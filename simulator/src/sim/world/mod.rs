@@ -2,6 +2,7 @@
 
 mod faults;
 mod hooks;
+mod locks;
 mod views;
 mod work;
 mod workload;

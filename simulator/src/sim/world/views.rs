@@ -182,8 +182,9 @@ impl World {
 
     /// Returns the index that a process's state has reached, and whether it runs the job.
     pub fn application(&self, host: HostId) -> Option<(u64, bool)> {
-        let application = &self.processes.get(host)?.application;
-        Some((application.state.index(), application.job.is_some()))
+        let process = self.processes.get(host)?;
+        let progress = process.member().keyspace().map_or(&process.application.state.progress, |image| &image.progress);
+        Some((progress.position().index(), process.application.job.is_some()))
     }
 
     /// Returns the admitted gateway users of unpaused members, each with the host of its gateway.

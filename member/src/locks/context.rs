@@ -1,0 +1,96 @@
+//! What the parts of this layer work on during one poll.
+
+use std::time::{Duration, Instant};
+
+use group::{Group, Now};
+use history::MessageId;
+use keyspace::{Command, Keyspace};
+
+use crate::machine;
+use crate::output::{Outbox, Output};
+use crate::response::{LockError, Response};
+use crate::task::Image;
+use crate::work::Work;
+
+/// The longest time for a request. Patroni waits a third of its `retry_timeout`, which is 3.3 s by default.
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+
+pub(super) struct Context<'a> {
+    pub(super) keyspace: &'a Keyspace,
+    /// The index that the keyspace has reached, unless it has not begun or belongs to a history that has given way.
+    pub(super) applied: Option<u64>,
+    pub(super) group: &'a mut Group,
+    pub(super) outbox: &'a mut Outbox,
+    pub(super) now: Now,
+    work: &'a Work,
+    wake_at: Option<Instant>,
+    has_worked: bool,
+}
+
+/// A wait until the keyspace has all that was confirmed anywhere when the wait began.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Barrier {
+    Requested(u64),
+    At(u64),
+}
+
+impl<'a> Context<'a> {
+    pub(super) fn new(
+        image: &'a Image,
+        work: &'a Work,
+        group: &'a mut Group,
+        outbox: &'a mut Outbox,
+        now: Now,
+    ) -> Self {
+        let position = image.progress.position();
+        let has_begun = group.keyspace_origin().is_some_and(|origin| origin <= position.index());
+        let applied = (has_begun && !position.has_diverged(group.history().log())).then(|| position.index());
+        Self { keyspace: &image.keyspace, applied, group, outbox, now, work, wake_at: None, has_worked: false }
+    }
+
+    /// Returns true if a time has come. Otherwise the member is woken then.
+    pub(super) fn is_due(&mut self, at: Instant) -> bool {
+        if self.now.instant < at {
+            self.wake_at = Some(self.wake_at.map_or(at, |other| other.min(at)));
+        }
+        at <= self.now.instant
+    }
+
+    /// Appends a command if there is a quorum and room.
+    pub(super) fn submit(&mut self, command: impl FnOnce() -> Command) -> Option<MessageId> {
+        self.applied.filter(|_| self.group.has_quorum() && self.group.has_room())?;
+        let id = self.group.append_command(&command().encode(), self.now).ok()?;
+        self.note_work();
+        Some(id)
+    }
+
+    pub(super) fn answer(&mut self, request: u64, answer: Result<Response, LockError>) {
+        self.outbox.push_back(Output::Answered(request, answer));
+    }
+
+    /// Asks for another poll, after the group has had its turn.
+    pub(super) fn note_work(&mut self) {
+        self.has_worked = true;
+    }
+
+    pub(super) fn has_passed(&self, barrier: &mut Barrier) -> bool {
+        if let (Barrier::Requested(number), Some((passed, index))) = (*barrier, self.group.barrier())
+            && number <= passed
+        {
+            *barrier = Barrier::At(index);
+        }
+        matches!(*barrier, Barrier::At(index) if Some(index) <= self.applied)
+    }
+
+    pub(super) fn obstacle(&self) -> LockError {
+        machine::obstacle(self.work, self.group)
+    }
+
+    pub(super) fn next_wake(&self) -> Option<Instant> {
+        self.wake_at
+    }
+
+    pub(super) fn has_worked(&self) -> bool {
+        self.has_worked || !self.outbox.is_empty()
+    }
+}

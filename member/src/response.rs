@@ -1,0 +1,70 @@
+//! What the users of the keyspace and of named locks are told.
+
+use std::time::Instant;
+
+use group::{Ended, Name};
+use keyspace::{Fence, Found, Refusal, Session};
+use thiserror::Error;
+
+/// The answer to a [`Request`](crate::locks::Request).
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Response {
+    /// The write has taken effect (true), or its condition did not hold.
+    Written(bool),
+    /// The result of a read.
+    Found(Found),
+    /// A blocking read has seen no change.
+    Unchanged,
+    /// The session that was renewed, or `None` if it has ended.
+    Renewed(Option<Session>),
+}
+
+/// News of a named lock. The last is `Failed` or `Released`, unless the lock is abandoned.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum LockEvent {
+    /// The caller holds it with this token, until this time.
+    Granted(Fence, Instant),
+    /// It holds until a later time. If the caller may have seen it lapse meanwhile, leave it so.
+    Extended(Instant),
+    /// It has ended, so the work must stop.
+    Lost,
+    /// The caller does not get it.
+    Failed(LockError),
+    /// Its release is confirmed (true), or may come later.
+    Released(bool),
+}
+
+/// The reasons why a lock was not granted, or the keyspace did not answer.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
+pub enum LockError {
+    /// This member has no keyspace.
+    #[error("this member runs without --locks: restart it with that, like every member with a data directory")]
+    Disabled,
+    /// The group is at level 1.
+    #[error("--locks needs level 2: run `folkmoot upgrade`")]
+    NeedsUpgrade,
+    /// These voters keep the group from getting a keyspace.
+    #[error(
+        "locks begin once all voters are present with --locks: start or restart {} with it",
+        .0.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
+    )]
+    NotBegun(Vec<Name>),
+    /// The lock is held, or the request is beyond a limit.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
+    /// Nothing has changed, because no quorum answered in time.
+    #[error("no leader with a quorum answered in time: `folkmoot doctor` may say why")]
+    NoQuorum,
+    /// A write was sent, but not confirmed in time.
+    #[error("no quorum confirmed this in time, so it may or may not take effect")]
+    Unknown,
+    /// Too many requests are open.
+    #[error("this member has too many open requests: try again")]
+    Busy,
+    /// The member has left.
+    #[error(transparent)]
+    Ended(#[from] Ended),
+}

@@ -1,0 +1,44 @@
+//! The settings and the stored data with which a member starts.
+
+use chat::{FileLimits, Record};
+use group::Recovered;
+use group::service::{Machine, Service};
+
+use crate::chat_layer::Reading;
+use crate::retention::Limit;
+use crate::task::{Image, Snapshot};
+use crate::work::WorkSetup;
+
+/// What a member starts from, beside the group's [`Settings`](group::Settings).
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Setup {
+    /// The settings for fixed voters.
+    pub service: Service,
+    /// The rest of what the disk kept, if there is a disk.
+    pub recovered: Option<Recovered>,
+    /// The chat's stored records, in the order in which they were stored.
+    pub records: Vec<Record>,
+    /// The index after which the disk has all entries.
+    pub log_base: u64,
+    /// The snapshot that the state machine has loaded, or the default if it had none. `None` without a state machine.
+    pub snapshot: Option<Snapshot>,
+    /// The content of that snapshot, if the state machine is the keyspace.
+    pub keyspace: Option<Image>,
+    /// How much of the log to keep. `None` keeps it all.
+    pub keep: Option<Limit>,
+    /// The member's job and checks.
+    pub work: WorkSetup,
+    /// The limits on guests' files.
+    pub files: FileLimits,
+    /// How private messages reach the member's reader.
+    pub reading: Reading,
+    /// True if no person sits at the member.
+    pub is_headless: bool,
+}
+
+impl Setup {
+    pub(crate) fn machine(&self) -> Option<Machine> {
+        self.snapshot.map(|_| if self.keyspace.is_some() { Machine::Keyspace } else { Machine::Program })
+    }
+}

@@ -1,0 +1,93 @@
+//! Plays the jobs under named locks, and the clients of the keyspace.
+
+use std::time::Duration;
+
+use member::Output;
+use member::locks::{LockError, LockEvent, LockOptions, Request, Response};
+use overlay::PeerId;
+
+use super::Driver;
+use crate::sim::event::Input;
+use crate::sim::mutations::Mutation;
+use crate::sim::processes::{LockedJob, STOPPING};
+
+/// Marks the number of a request that a mutation repeats behind its caller's back.
+const REPEATED: u64 = 1 << 63;
+
+impl Driver<'_> {
+    pub(crate) fn lock(&mut self, name: &str, mut options: LockOptions, takes: Duration) {
+        let request = self.scheduler.random::<u32>().into();
+        options.stop_after = if self.mutations.has(&Mutation::NoStopping) { Duration::ZERO } else { STOPPING };
+        self.log(format_args!("{} asks for the lock {name} as {request}: {options:?}", self.host()));
+        self.process.application.locked.insert(request, LockedJob { name: name.into(), takes, granted: None });
+        self.step_member(|member, now| member.lock(request, name, options, now));
+    }
+
+    pub(super) fn handle_lock(&mut self, request: u64, event: &LockEvent) {
+        let (now, Some(job)) = (self.scheduler.now(), self.process.application.locked.get_mut(&request)) else {
+            return;
+        };
+        let locks = &mut self.observer.invariants_mut().locks;
+        let (verdict, ends_after) = match (event, job.granted) {
+            (&LockEvent::Granted(token, until), _) => {
+                job.granted = Some((token, until + STOPPING));
+                (locks.note_granted(&job.name, token, until + STOPPING, now), Some(job.takes))
+            }
+            (&LockEvent::Extended(until), Some((token, _))) => {
+                job.granted = Some((token, until + STOPPING));
+                (locks.note_end(&job.name, token, until + STOPPING, now), None)
+            }
+            (LockEvent::Lost, _) => {
+                (locks.note_lost(&job.name), Some(self.scheduler.between(Duration::ZERO..STOPPING)))
+            }
+            _ => (Ok(()), Some(Duration::ZERO)),
+        };
+        self.check(verdict);
+        if let Some(delay) = ends_after {
+            self.input_after(delay, Input::Unlock(request));
+        }
+    }
+
+    /// Ends a job or its wait. Now and then its caller dies instead, and the job runs until its supervisor kills it.
+    pub(crate) fn unlock(&mut self, request: u64) {
+        let (now, Some(job)) = (self.scheduler.now(), self.process.application.locked.remove(&request)) else { return };
+        let has_stopped = self.scheduler.chance(0.9);
+        if let Some((token, killed_at)) = job.granted.filter(|_| has_stopped) {
+            let verdict = self.invariants().locks.note_end(&job.name, token, killed_at.min(now), now);
+            self.check(verdict);
+        }
+        self.step_member(|member, now| member.unlock(request, has_stopped, now));
+    }
+
+    pub(crate) fn ask_keyspace(&mut self, number: u64, request: Request) {
+        let now = self.scheduler.now();
+        self.log(format_args!("{} asks as {number}: {request:?}", self.host()));
+        self.invariants().locks.note_request(number, request.clone(), now);
+        match (request, self.process.member().keyspace()) {
+            (Request::Renew(id), Some(image)) if self.mutations.has(&Mutation::LocalRenewals) => {
+                self.carry_out(Output::Answered(number, Ok(Response::Renewed(image.keyspace.session(id).cloned()))));
+            }
+            (request, _) => self.step_member(|member, now| member.ask_keyspace(number, request, now)),
+        }
+    }
+
+    /// Returns false if no client waits for this answer.
+    pub(super) fn handle_response(&mut self, number: u64, answer: &Result<Response, LockError>) -> bool {
+        let index = self.process.member().keyspace().map_or(0, |image| image.progress.position().index());
+        let now = self.scheduler.now();
+        let request =
+            self.invariants().locks.note_answer(number, answer, index, now).unwrap_or_else(|what| self.fail(&what));
+        if answer.is_err() && self.mutations.has(&Mutation::RepeatedWrites) {
+            self.invariants().locks.note_request(number | REPEATED, request.clone(), now);
+            self.call_member(|member, now| member.ask_keyspace(number | REPEATED, request, now));
+        }
+        number < REPEATED
+    }
+
+    pub(super) fn send_renewal(&mut self, mut to: PeerId, content: &[u8]) {
+        if self.mutations.has(&Mutation::StickyRenewals) && !self.group().believes_to_lead() {
+            to = *self.process.application.first_renewer.get_or_insert(to);
+        }
+        self.send_envelope(&[to], member::TAG_RENEWAL, content);
+    }
+}

@@ -1,0 +1,67 @@
+//! How a group gains locks, and what becomes of members without them.
+
+use group::service::Machine;
+use simulator::sim::Program;
+use simulator::sim::{HostId, Identity, World};
+
+use super::{hold, must, put, trio, with_locks};
+use crate::services::{SECOND, STEP, loud_world, recover};
+
+#[test]
+fn a_rolling_restart_begins_locks_whatever_was_deleted_before() {
+    let (mut world, hosts) = with_locks(loud_world(1, 3));
+    world.change_workload(hosts[0], |workload| workload.has_state_machine = false);
+    hosts.iter().for_each(|host| world.serve(*host, Identity::Kept, 0));
+    must(&mut world, "the job runs", |world| world.worker().is_some());
+    world.crash(hosts[0]);
+    for _ in 0..100 {
+        world.say(hosts[1], 10);
+        world.run(STEP);
+    }
+    assert!(world.invariants().services.trims > 0 && world.group(hosts[1]).unwrap().machine().is_none());
+    world.change_workload(hosts[0], |workload| workload.has_state_machine = true);
+    recover(&mut world, &hosts);
+    world.ask_keyspace(hosts[0], put("k", 1));
+    must(&mut world, "the key is written", |world| world.invariants().locks.writes == 1);
+    // Nobody has saved the keyspace yet.
+    hosts.iter().for_each(|host| world.power_off(*host));
+    recover(&mut world, &hosts);
+    assert!(hosts.iter().all(|host| world.keyspace(*host).unwrap().usage().keys == 1));
+    assert_eq!(world.invariants().services.transfers, 0);
+}
+
+#[test]
+fn a_member_without_locks_does_not_lead_even_if_only_it_has_work() {
+    for program in [Program::None, Program::Job] {
+        let (mut world, hosts) = trio(1);
+        hosts.iter().for_each(|host| world.change_workload(*host, |workload| workload.program = Program::None));
+        hold(&mut world, hosts[2], "a");
+        world.must_keep_locks();
+        world.change_workload(hosts[0], |workload| (workload.has_state_machine, workload.program) = (false, program));
+        restart(&mut world, hosts[0], Identity::Kept);
+        assert_eq!(world.leader(), Some(hosts[1]));
+        world.crash(hosts[1]);
+        world.run(SECOND * 10);
+        assert_eq!(world.leader(), Some(hosts[2]));
+    }
+}
+
+#[test]
+fn a_member_with_the_other_kind_of_machine_leaves() {
+    for (machine, (mut world, hosts)) in [(Machine::Keyspace, trio(1)), (Machine::Program, loud_world(1, 3))] {
+        recover(&mut world, &hosts);
+        world.change_workload(hosts[2], |workload| workload.has_keyspace ^= true);
+        for identity in [Identity::Kept, Identity::Lost] {
+            restart(&mut world, hosts[2], identity);
+            assert_eq!((world.running().len(), world.group(hosts[0]).unwrap().machine()), (2, Some(machine)));
+            assert!(world.group(hosts[2]).is_none());
+        }
+    }
+}
+
+fn restart(world: &mut World, host: HostId, identity: Identity) {
+    world.crash(host);
+    world.run(SECOND);
+    world.serve(host, identity, 9);
+    world.run(SECOND * 10);
+}
