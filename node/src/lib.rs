@@ -73,6 +73,7 @@ pub use crate::node::{
 };
 pub use crate::services::handlers::{Fence, Job, Request, Requests};
 pub use crate::services::leading::Leading;
+pub use crate::services::lock::{HeldLock, Lock};
 pub use crate::services::machine::{Replicated, StateMachine, SubmitError, Unavailable};
 pub use crate::settings::config::{Config, ConfigError};
 pub use crate::settings::error::{BuildError, StartError};
@@ -97,7 +98,9 @@ pub use chat::{
     Kept, KeptState, MessageKey, Person, Token, Topic, TopicError, mention,
 };
 pub use history::{Index, MessageId};
+pub use keyspace::{Refusal as LockRefusal, Usage as LockUsage};
 pub use member::ClaimError;
+pub use member::locks::{LockError, LockOptions, LockStatus};
 pub use member::work::{MemberWork, WorkState, WorkStatus};
 pub use overlay::{Address, PeerId};
 pub use secure::{Secret, SecretId, Secrets};
@@ -109,18 +112,21 @@ pub use transport::{Traffic, runtime};
 pub mod fuzz {
     pub use crate::admission::input::fuzz as input;
     #[cfg(feature = "cli")]
+    pub use crate::cli::fuzz_consul as consul;
+    #[cfg(feature = "cli")]
     pub use crate::cli::settings::env_file::fuzz as settings;
     #[cfg(feature = "cli")]
     pub use crate::cli::webhook::fuzz as webhook;
     pub use crate::gateway::fuzz::gateway;
 
-    /// Reads any bytes as a snapshot of state, as a candidacy for work, and as a tag.
+    /// Reads any bytes as a snapshot of state, as the keyspace or an entry for it, as a candidacy for work, and as a tag.
     ///
     /// # Panics
     ///
     /// An accepted tag could break the line that shows it.
     pub fn services(bytes: &[u8]) {
         store::state::fuzz(bytes);
+        keyspace::fuzz(bytes);
         member::work::fuzz(bytes);
         let mut tags = crate::Tags::default();
         let _ = String::from_utf8_lossy(bytes).parse().and_then(|tag| tags.insert(tag));

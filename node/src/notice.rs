@@ -28,6 +28,8 @@ pub(crate) enum Notice {
     UploadEnded(u64, bool),
     /// A guard of the lease with this ballot is dropped, perhaps because its work has failed.
     GuardDropped(Ballot<PeerId>, Option<Failure>),
+    /// The guard of a named lock is dropped, or the wait for it has ended. The caller waits for the confirmation.
+    Unlock { request: u64, has_stopped: bool, caller: Option<oneshot::Sender<bool>> },
     /// A caller no longer waits for a guard.
     WaitEnded,
     /// The holder of a claim knows that it has won.

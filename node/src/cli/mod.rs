@@ -33,6 +33,8 @@ use process::exit::Failure;
 use process::panics;
 use process::signals::Signals;
 use stdio::{stderr, stdout};
+#[cfg(any(test, fuzzing))]
+pub use web::consul::fuzz as fuzz_consul;
 
 use crate::{Shortage, platform};
 
@@ -55,7 +57,8 @@ fn run() -> Result<u8, Failure> {
     // A person's command keeps the person's umask, limits and signals, so it starts before this process changes its own.
     match options::parse(std::env::args_os(), std::env::vars_os())? {
         Parsed::Once(once) => shell::once::run(once),
-        Parsed::Job(options, job) => Supervised::prepare(job).and_then(|job| run_member(*options, Some(job))),
+        Parsed::Lock(locked) => shell::lock::run(locked),
+        Parsed::Job(options, job) => Supervised::prepare(job, false).and_then(|job| run_member(*options, Some(job))),
         Parsed::Run(options) => run_member(*options, None),
         Parsed::Told(text) => prepare().and_then(|()| stdout::print(&text).map(|()| 0).map_err(Failure::Output)),
         Parsed::Ask(asking) => prepare().and_then(|()| shell::ask(asking)),

@@ -8,6 +8,12 @@ pub(crate) fn for_page() -> usize {
     limit() / 2
 }
 
+/// Returns the most connections to the Consul API.
+#[cfg(feature = "cli")]
+pub(crate) fn for_consul() -> usize {
+    limit() / 8
+}
+
 /// Returns the most clients of the gateway that have not joined.
 pub(crate) fn for_strangers() -> usize {
     limit() / 4

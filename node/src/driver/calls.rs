@@ -104,6 +104,7 @@ impl Context<'_> {
             level: group.charter().map(|_| group.level()),
             voter_names: names(log.voters()),
             failed_voters: names(failed),
+            locks: self.member.lock_status(),
         }
     }
 

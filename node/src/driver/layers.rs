@@ -8,6 +8,7 @@ use member::Output;
 
 use crate::services::checks::Checks;
 use crate::services::leading::Guards;
+use crate::services::lock::Locks;
 use crate::services::machine;
 use crate::transfer::exchange::Exchange;
 use crate::transfer::files::Files;
@@ -24,6 +25,7 @@ pub(crate) struct Shared {
 pub(crate) struct Layers {
     pub(crate) shared: Shared,
     pub(crate) guards: Guards,
+    pub(crate) locks: Locks,
     pub(crate) checks: Checks,
     pub(crate) machine: Option<machine::Link>,
 }
@@ -42,6 +44,7 @@ impl Layers {
             Output::DeleteFile(file) => files.remove(file),
             Output::Guests(latest) => *guests.lock().unwrap_or_else(PoisonError::into_inner) = latest,
             Output::Guard(lease) => self.guards.issue(lease),
+            Output::Lock(request, event) => self.locks.handle_event(request, event),
             Output::State(task) => self.machine.as_ref()?.run(task),
             Output::Submitted(request, id) => self.machine.as_mut()?.finish_write(request, id),
             Output::ReadIndex(request, index) => self.machine.as_mut()?.finish_read(request, index),
@@ -55,7 +58,7 @@ impl Layers {
         self.shared.exchange.close();
         self.shared.files.close();
         self.guards.extend(None);
-        self.machine = None;
+        (self.locks, self.machine) = Default::default();
     }
 }
 

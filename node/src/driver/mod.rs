@@ -17,8 +17,7 @@ use std::time::{Duration, Instant};
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::join;
-use group::service::Duty;
-use group::service::Obstacle;
+use group::service::{Duty, Machine, Obstacle};
 use group::{ByeReason, Event, Now};
 use member::{Member, Output};
 use transport::runtime;
@@ -178,6 +177,10 @@ impl Driver {
                 member.chat_mut().end_upload(number, is_announced, now.instant);
             }
             Input::Notice(Notice::GuardDropped(ballot, failure)) => member.handle_guard_dropped(ballot, failure, now),
+            Input::Notice(Notice::Unlock { request, has_stopped, caller }) => {
+                outputs.layers.locks.handle_dropped(request, caller);
+                member.unlock(request, has_stopped, now);
+            }
             Input::Notice(Notice::WaitEnded) => {
                 if !outputs.layers.guards.is_awaited() {
                     member.cancel_guard();
@@ -302,6 +305,10 @@ impl Driver {
         let now = now();
         self.outputs.follow_partners(self.member.group());
         while let Some(output) = self.member.poll_output(now) {
+            // A start that has failed must not succeed in the same turn.
+            if self.exit.is_some() && matches!(output, Output::Group(group::Output::Admitted(_))) {
+                continue;
+            }
             if let Some(output) = self.outputs.carry_out(output) {
                 self.carry_out_own(output, now);
             }
@@ -335,6 +342,15 @@ impl Driver {
                     (obstacle, _) => obstacle.map_or(failure.into(), BuildError::Obstacle),
                 };
                 self.exit(ByeReason::Left, Some(failure));
+            }
+            Output::OtherMachine(theirs) => {
+                let failure = if theirs == Machine::Keyspace { BuildError::HasLocks } else { BuildError::HasProgram };
+                if self.outputs.replies.is_starting() {
+                    self.exit(ByeReason::Left, Some(failure));
+                } else {
+                    tracing::error!("this member leaves: {failure}");
+                    self.exit(ByeReason::Fault, None);
+                }
             }
             Output::Group(group::Output::Expelled) => self.exit(ByeReason::Removed, Some(StartError::Removed.into())),
             Output::Group(group::Output::Depart) => self.exit(ByeReason::Left, None),

@@ -15,7 +15,7 @@ use transport::Mesh;
 
 use super::outputs::Outputs;
 use crate::status::diagnosis::{Finding, Host, black_hole_to_group, diagnose};
-use crate::status::{capacity, voters, work};
+use crate::status::{capacity, locks, voters, work};
 
 /// The least time between two samples. They happen when the driver wakes anyway.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(900);
@@ -177,6 +177,9 @@ pub(super) fn findings(member: &Member, outputs: &Outputs, now: Now) -> Vec<Find
     let mut findings = diagnose(&group.roster().filter_map(host).collect(), missing);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade));
     findings.extend(voters::diagnose(group, now.instant));
+    // A member that is catching up may not have come to the beginning of the locks.
+    let status = member.lock_status().filter(|status| status.begun || group.readiness(now.instant).is_ok());
+    findings.extend(status.and_then(|status| locks::diagnose(status, group.level())));
     findings.extend(capacity::diagnose(group.name(), usage(member, outputs)));
     findings.sort_by_key(|finding| finding.kind.urgency());
     findings
@@ -187,5 +190,6 @@ pub(super) fn usage(member: &Member, outputs: &Outputs) -> Vec<(Capacity, f64)> 
     let (used, quota) = outputs.layers.shared.files.usage();
     // A member with a quota of nothing is meant to hold no files.
     let files = (Capacity::Files, used as f64 / quota.max(1) as f64);
-    [vec![files, (Capacity::Removals, member.group().register().usage())], member.chat().usage()].concat()
+    let of_locks = member.keyspace().into_iter().flat_map(|image| locks::usage(image.keyspace.usage())).collect();
+    [vec![files, (Capacity::Removals, member.group().register().usage())], member.chat().usage(), of_locks].concat()
 }

@@ -107,6 +107,7 @@ impl Outputs {
                 }
             }
             Output::Claimed(id, verdict) => self.answer(id, verdict),
+            Output::Answered(id, answer) => self.replies.handle_answer(id, answer),
             Output::RunEnded(id) => self.answer(id, ()),
             other => return Some(other),
         }

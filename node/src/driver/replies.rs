@@ -113,6 +113,10 @@ impl Replies {
         self.ends.push(caller);
     }
 
+    pub(super) fn is_starting(&self) -> bool {
+        self.started.is_some()
+    }
+
     /// Answers the caller of the start. Later calls change nothing.
     pub(super) fn handle_start(&mut self, outcome: Result<Vec<Member>, BuildError>) {
         if let Some(started) = self.started.take() {

@@ -15,7 +15,7 @@ use super::Node;
 use super::start::{StartMachine, start};
 use crate::events::Events;
 use crate::services::checks::Check;
-use crate::services::machine::{self, Replicated, StateMachine};
+use crate::services::machine::{self, Builtin, Replicated, StateMachine};
 use crate::settings::config::Config;
 use crate::settings::error::{BuildError, StartError};
 use crate::settings::extras::{Extras, Listener};
@@ -120,6 +120,14 @@ impl Builder {
         self
     }
 
+    /// Gives the group [named locks](Node::lock), as soon as all its voters have this. From then on every member with a data
+    /// directory needs it. It needs [`voters`](Self::voters), and excludes a [state machine](Self::start_with).
+    pub fn locks(mut self, has_locks: bool) -> Self {
+        self.extras.has_locks = has_locks;
+        self.extras.needs_voters = self.extras.needs_voters.or(has_locks.then_some("--locks"));
+        self
+    }
+
     /// Adds a tag, which the other members see in [`Node::tags`].
     pub fn tag(mut self, tag: Tag) -> Self {
         self.extras.tags.push(tag);
@@ -132,7 +140,8 @@ impl Builder {
     ///
     /// Those of [`Node::start`], or the settings here do not fit each other, the data directory or the group.
     pub async fn start(self) -> Result<(Node, Events), BuildError> {
-        self.launch(None).await
+        let keyspace = self.extras.has_locks.then(|| self.starter(Builtin::default()).0);
+        self.launch(keyspace).await
     }
 
     /// Starts the member with a state machine, which is given in its state before the first entry. Every member that may
@@ -145,21 +154,29 @@ impl Builder {
         mut self,
         machine: M,
     ) -> Result<(Node, Events, Replicated<M>), BuildError> {
+        if self.extras.has_locks {
+            return Err(BuildError::HasProgram);
+        }
         self.extras.needs_voters = Some("a state machine");
-        let (path, (started, replicated)) = (self.config.data_dir.clone().unwrap_or_default(), oneshot::channel());
+        let (start, replicated) = self.starter(machine);
+        let (node, events) = self.launch(Some(start)).await?;
+        Ok((node, events, replicated.await.map_err(|_| StartError::Interrupted)?))
+    }
+
+    fn starter<M: StateMachine>(&self, machine: M) -> (StartMachine, oneshot::Receiver<Replicated<M>>) {
+        let (path, (reply, replicated)) = (self.config.data_dir.clone().unwrap_or_default(), oneshot::channel());
         let start: StartMachine = Box::new(|driver, exchange| {
             let folder = path.join("state");
             let restore = move || {
-                let (replicated, link, snapshot) = machine::start(machine, &path, driver, exchange)?;
-                let _ = started.send(replicated);
-                Ok((link, snapshot))
+                let (replicated, started) = machine::start(machine, &path, driver, exchange)?;
+                let _ = reply.send(replicated);
+                Ok(started)
             };
             runtime::spawn_blocking(restore)
                 .map(move |done| done.flatten().map_err(|error| BuildError::State(folder, error)))
                 .boxed()
         });
-        let (node, events) = self.launch(Some(start)).await?;
-        Ok((node, events, replicated.await.map_err(|_| StartError::Interrupted)?))
+        (start, replicated)
     }
 
     async fn launch(self, machine: Option<StartMachine>) -> Result<(Node, Events), BuildError> {

@@ -9,6 +9,7 @@ mod hooks;
 mod inspect;
 mod lead;
 mod lobby;
+mod locks;
 mod progress;
 mod removal;
 mod speaker;

@@ -1,22 +1,17 @@
 //! The guard of the leader's lease.
 
-use std::convert::Infallible;
 use std::fmt::Display;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use async_channel::{Receiver, Sender};
 use futures::channel::oneshot;
 use group::Lease;
 use member::work::Failure;
-use transport::{clock, runtime};
 
 use crate::notice::{Notice, Notices};
 use crate::services::handlers::Fence;
-
-/// The longest time between two looks at the clock. Timers stand still while the machine sleeps, and the lease does not.
-const MAX_NAP: Duration = Duration::from_millis(250);
+use crate::services::term::{Grant, Term};
 
 /// The assurance that no other member leads: see [`Node::leading`](crate::Node::leading).
 ///
@@ -30,7 +25,7 @@ pub struct Leading(Arc<Guard>);
 #[derive(Debug)]
 struct Guard {
     fence: Fence,
-    term: Arc<Term>,
+    term: Term,
     failure: OnceLock<Failure>,
     notices: Notices,
 }
@@ -38,19 +33,10 @@ struct Guard {
 /// A caller's wait for a guard. The driver learns when it ends, since a member that waits counts as having work.
 pub(crate) struct Wait(pub(crate) Notices);
 
-/// What all guards of one lease share.
-#[derive(Debug)]
-struct Term {
-    /// The end of the lease on the clock that counts sleep. Once that has passed, it is never extended.
-    until: Mutex<Instant>,
-    /// A channel that closes when the driver ends the lease.
-    ended: Receiver<Infallible>,
-}
-
 /// The driver's end of the guards.
 #[derive(Debug)]
 pub(crate) struct Guards {
-    current: Option<(Arc<Term>, Sender<Infallible>)>,
+    current: Option<Grant>,
     waiting: Vec<oneshot::Sender<Leading>>,
     notices: Notices,
 }
@@ -63,17 +49,17 @@ impl Leading {
 
     /// Returns the time at which the lease ends unless it is renewed. It is past once the lease is lost.
     pub fn valid_until(&self) -> Instant {
-        crate::time::clock::alarm(*self.0.term.until())
+        self.term().valid_until()
     }
 
     /// Returns true if the lease holds at this moment. Once false, it stays so.
     pub fn is_valid(&self) -> bool {
-        !self.remaining().is_zero()
+        self.term().is_valid()
     }
 
     /// Resolves when the lease has ended: it was not renewed in time, or this member is about to hand over.
     pub async fn lost(&self) {
-        while self.nap().await {}
+        while self.term().nap().await {}
     }
 
     /// Drops the guard because the work has failed, for a reason that all members get to see. After three quick failures in
@@ -88,27 +74,8 @@ impl Leading {
         self.0.failure.get_or_init(|| failure);
     }
 
-    /// Returns the end of the lease as an [uptime](clock::uptime), for another process. It errs on the early side.
-    #[cfg(feature = "cli")]
-    pub(crate) fn deadline(&self) -> Duration {
-        clock::uptime() + self.remaining()
-    }
-
-    fn remaining(&self) -> Duration {
-        self.0.term.until().saturating_duration_since(clock::now())
-    }
-
-    /// Waits for a part of the remaining time, or until the lease is lost. Returns true if it still holds.
-    pub(crate) async fn nap(&self) -> bool {
-        runtime::timeout((self.remaining() / 4).clamp(Duration::from_millis(1), MAX_NAP), self.0.term.ended.recv())
-            .await;
-        self.is_valid()
-    }
-}
-
-impl Term {
-    fn until(&self) -> MutexGuard<'_, Instant> {
-        self.until.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn term(&self) -> &Term {
+        &self.0.term
     }
 }
 
@@ -149,24 +116,15 @@ impl Guards {
 
     /// Gives one guard to all callers that wait.
     pub(crate) fn issue(&mut self, lease: Lease) {
-        let (term, _) = self.current.get_or_insert_with(|| {
-            let (open, ended) = async_channel::bounded(1);
-            (Arc::new(Term { until: Mutex::new(lease.until), ended }), open)
-        });
+        let term = self.current.get_or_insert_with(|| Grant::new(lease.until)).term();
         let (fence, notices) = (Fence(lease.ballot), self.notices.clone());
-        let guard = Arc::new(Guard { fence, term: term.clone(), failure: OnceLock::new(), notices });
+        let guard = Arc::new(Guard { fence, term, failure: OnceLock::new(), notices });
         self.waiting.drain(..).for_each(|caller| _ = caller.send(Leading(guard.clone())));
     }
 
     /// Moves the end of the guards, or ends them now. Returns false if they had lapsed before they could be extended.
     pub(crate) fn extend(&mut self, to: Option<Instant>) -> bool {
-        let Some(term) = self.current.as_ref().map(|(term, _)| term.clone()) else { return true };
-        let (mut until, now) = (term.until(), clock::now());
-        let is_valid = now < *until;
-        if is_valid {
-            *until = to.unwrap_or(now);
-        }
         self.current.take_if(|_| to.is_none());
-        is_valid || to.is_none()
+        self.current.as_ref().zip(to).is_none_or(|(grant, to)| grant.extend(to))
     }
 }

@@ -3,4 +3,6 @@
 pub(crate) mod checks;
 pub(crate) mod handlers;
 pub(crate) mod leading;
+pub(crate) mod lock;
 pub(crate) mod machine;
+pub(crate) mod term;

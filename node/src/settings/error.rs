@@ -112,6 +112,12 @@ pub enum BuildError {
     /// An age for files that is too short.
     #[error("--file-expiry is at least 1s; leave it out to keep files for good")]
     FileExpiry,
+    /// Locks beside a program's own state machine.
+    #[error("this group runs a program's own state machine, and can have only one: leave out --locks and --consul")]
+    HasProgram,
+    /// A program's own state machine in a group with locks.
+    #[error("this group runs with --locks, and can have only one state machine: give the program a group of its own")]
+    HasLocks,
 }
 
 impl StartError {

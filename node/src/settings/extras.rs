@@ -31,6 +31,7 @@ pub(crate) struct Extras {
     pub(crate) reading: Reading,
     pub(crate) is_headless: bool,
     pub(crate) voters: Option<usize>,
+    pub(crate) has_locks: bool,
     pub(crate) stopping: Duration,
     pub(crate) keep: Option<Keep>,
     pub(crate) tags: Vec<Tag>,

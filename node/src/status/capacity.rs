@@ -41,6 +41,12 @@ pub(crate) fn describe(capacity: Capacity) -> (&'static str, &'static str, &'sta
             "removals of members",
             "change the group's secret, which keeps removed members out when the oldest removals are forgotten",
         ),
+        Capacity::Keys => ("keys", "keys", "delete keys that nobody needs, as with `consul kv delete -recurse PREFIX`"),
+        Capacity::Sessions => (
+            "sessions",
+            "sessions and named locks",
+            "stop the waiters that `folkmoot locks` lists, or destroy unused sessions from /v1/session/list",
+        ),
         _ => ("other", "something else", "see the limits in the manual"),
     }
 }

@@ -72,6 +72,8 @@ pub enum FindingKind {
     OutdatedVoters,
     /// A change of the number of voters has lost the spares that it needs.
     ResizeStalled,
+    /// A member with a data directory lacks `--locks`, or the group lacks the level for them.
+    LacksLocks,
 }
 
 impl FindingKind {
@@ -108,6 +110,7 @@ impl FindingKind {
                 "update --voters, and list all voters in --leader; that can wait for the next restart"
             }
             Self::ResizeStalled => "start them, or call the change off by `folkmoot voters` with the present number",
+            Self::LacksLocks => "start or restart them with --locks, one at a time",
             Self::NearLimit => "make room before it is full",
             Self::Certificate => "put a valid certificate and key at --web-cert and --web-key, which needs no restart",
             Self::NotifyFailed => "check the command, and read the chat for the calls that it missed",
@@ -124,6 +127,7 @@ impl Finding {
             | FindingKind::MixedCommands
             | FindingKind::OutdatedVoters
             | FindingKind::ResizeStalled
+            | FindingKind::LacksLocks
             | FindingKind::NearLimit => true,
             FindingKind::MtuBlackHole | FindingKind::TimeoutTooShort => self.members.contains(me),
             FindingKind::AddressLost | FindingKind::Undialable | FindingKind::Barred => {

@@ -2,6 +2,7 @@
 
 pub(crate) mod capacity;
 pub(crate) mod diagnosis;
+pub(crate) mod locks;
 pub(crate) mod reports;
 pub(crate) mod voters;
 pub(crate) mod work;

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use group::Name;
 use group::service::Level;
 use history::Index;
+use member::locks::LockStatus;
 use serde::Serialize;
 use store::Displaced;
 
@@ -62,6 +63,9 @@ pub struct Details {
     pub voter_names: Vec<Name>,
     /// The missing voters that are in reach, but whose disks take no writes.
     pub failed_voters: Vec<Name>,
+    /// The state of `--locks`, if the group or any member in reach has that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub locks: Option<LockStatus>,
 }
 
 /// The state of a data directory.

@@ -3,7 +3,7 @@
 use futures::FutureExt as _;
 use futures::channel::oneshot;
 use futures::future::BoxFuture;
-use group::service::Charter;
+use group::service::{Charter, Progress};
 use history::{DisplacedRead, Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Read, Say};
 use member::state::Outcome;
 use overlay::PeerId;
@@ -17,6 +17,8 @@ pub(crate) enum Job {
     ReadDisplaced(DisplacedRead),
     /// Read the entries after this index for the state machine.
     ReadForState(u64),
+    /// Read the log's latest snapshot before this index for the keyspace.
+    FindStart(u64),
     Measure(Keep),
     /// Take a part of the log out of the search index, before it is deleted.
     Unindex(Expired),
@@ -85,6 +87,10 @@ impl Job {
             }),
             Self::ReadForState(index) => then(entries_after(index), |entries| {
                 Done::State(entries.map_or_else(|error| Outcome::Failed(error.to_string()), Outcome::Read))
+            }),
+            Self::FindStart(index) => then(upkeep.snapshot_before(index), |snapshot| {
+                let start = snapshot.map(|snapshot| Outcome::Start(snapshot.map(Progress::at)));
+                Done::State(start.unwrap_or_else(|error| Outcome::Failed(error.to_string())))
             }),
             Self::Measure(keep) => then(upkeep.review(keep), |review| {
                 let (used, expired) = review.unwrap_or_default();

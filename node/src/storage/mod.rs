@@ -118,6 +118,7 @@ impl Storage {
             Output::Acknowledge(sender, id) => self.push(Job::Acknowledge(sender, id)),
             Output::MeasureLog => self.push(Job::Measure(self.keep?)),
             Output::State(Task::Read(index)) => self.push(Job::ReadForState(index)),
+            Output::State(Task::FindStart(index)) => self.push(Job::FindStart(index)),
             Output::State(Task::Sync) => {
                 self.flush_at = Some(Instant::now());
                 self.push(Job::Sync);

@@ -5,8 +5,9 @@ use thiserror::Error;
 use crate::text::{self, TextError};
 use crate::{
     AllowError, CalcError, ClaimError, Ended, FileError, FileId, Full, HistoryError, Hook, HookError, InviteOnceError,
-    KeepError, LeaderError, MsgError, Name, NameRefusal, PeerId, PostError, ProposeError, RemoveError, RemoveRefusal,
-    SayError, StepDownError, TakeoverError, TopicError, UpgradeError, UserRefusal, VoteError, VotersError,
+    KeepError, LeaderError, LockError, LockRefusal, MsgError, Name, NameRefusal, PeerId, PostError, ProposeError,
+    RemoveError, RemoveRefusal, SayError, StepDownError, TakeoverError, TopicError, UpgradeError, UserRefusal,
+    VoteError, VotersError,
 };
 
 /// The reasons why a command failed.
@@ -85,6 +86,10 @@ pub(crate) enum CommandError {
     Upgrade(#[from] UpgradeError),
     #[error(transparent)]
     Voters(#[from] VotersError),
+    #[error("the lock `{}` is held by {holder}", text::quote(name))]
+    Held { name: String, holder: String },
+    #[error(transparent)]
+    Lock(#[from] LockError),
     #[error("{0} connections hold a guard or a run already, or wait for one: try again when some have ended")]
     TooManyHolders(usize),
     #[error("nobody was removed: {0}")]
@@ -191,6 +196,8 @@ impl CommandError {
             Self::Claim(error) => claim_code(error),
             Self::Upgrade(error) => upgrade_code(error),
             Self::Voters(error) => voters_code(error),
+            Self::Held { .. } => "held",
+            Self::Lock(error) => lock_code(error),
             Self::Takeover(error) => takeover_code(error),
             Self::File(error) => file_code(error),
             Self::Hook(error) => hook_code(error),
@@ -274,5 +281,16 @@ fn voters_code(error: &VotersError) -> &'static str {
         VotersError::NoQuorum | VotersError::Unfinished => "no_quorum",
         VotersError::Ended(_) => "left",
         _ => "not_resizable",
+    }
+}
+
+fn lock_code(error: &LockError) -> &'static str {
+    match error {
+        LockError::Disabled | LockError::NeedsUpgrade | LockError::NotBegun(_) => "no_locks",
+        LockError::Refused(LockRefusal::SessionsFull) => "quota",
+        LockError::Refused(_) => "bad_command",
+        LockError::Busy => "busy",
+        LockError::Ended(_) => "left",
+        _ => "no_leader",
     }
 }

@@ -30,8 +30,8 @@ pub(crate) use self::table::{COMMANDS, DAY, Definition, Form, read};
 use crate::cli::display::links::links;
 use crate::cli::display::qr;
 use crate::{
-    Delivery, FileId, Index, MessageId, MessageKey, Name, NameRefusal, Node, PeerId, Proposal, ProposalState, Query,
-    RunKey, Status, Timestamp, Token, User, UserRefusal, VoteError,
+    Delivery, FileId, Index, LockOptions, MessageId, MessageKey, Name, NameRefusal, Node, PeerId, Proposal,
+    ProposalState, Query, RunKey, Status, Timestamp, Token, User, UserRefusal, VoteError,
 };
 
 /// A command with its arguments.
@@ -79,6 +79,7 @@ pub(crate) enum Command {
     },
     Upgrade,
     Voters(usize),
+    Locks,
     Held(Held),
     Streamed(Streamed),
     History(Query),
@@ -128,6 +129,7 @@ pub(crate) enum Command {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Held {
     Lead,
+    Lock(String, LockOptions),
     /// The end of the work under a guard, with the reason if it has failed.
     Release(Option<String>),
     Once(RunKey),
@@ -164,7 +166,7 @@ impl Command {
             Self::Msg { .. } | Self::Keep { .. } | Self::Retract { .. } | Self::Nick { .. } | Self::Vote { .. } => {
                 (Personal, true)
             }
-            Self::Topic(Some(_)) | Self::Hook(_) => (MembersOnly, true),
+            Self::Topic(Some(_)) | Self::Hook(_) | Self::Locks => (MembersOnly, true),
             Self::Leader
             | Self::Leaders
             | Self::Proposals
@@ -255,6 +257,7 @@ impl Command {
             Self::Leader => reports::leader(node).await?,
             Self::StepDown { heir } => Reply::SteppedDown { leader: node.step_down(heir.as_deref()).await? },
             Self::Voters(count) => node.set_voters(count).await.map(|()| Reply::Voters { voters: count })?,
+            Self::Locks => Reply::Locks { locks: node.locks().await? },
             Self::Upgrade => Reply::Upgraded { level: node.upgrade().await? },
             Self::Held(_) | Self::Streamed(_) => {
                 return Err(CommandError::Invalid("only the control socket takes this command".into()));

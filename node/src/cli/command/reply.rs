@@ -6,12 +6,12 @@ use serde::Serialize;
 use super::error::CommandError;
 use super::fields::{self, Tagged};
 use super::text::shown::Shown;
-use super::text::{files, format, history, notices, phrases, proposals};
+use super::text::{files, format, history, locks, notices, phrases, proposals};
 use crate::cli::display::qr;
 use crate::text::{self, escape};
 use crate::{
-    Address, Attachment, Details, Fence, FileSpace, Finding, Hook, Index, Kept, KeptState, Leader, Level, MessageId,
-    Name, Node, PeerId, Posts, Proposal, ProposalState, Status, Tags, Timestamp, Topic, WorkStatus,
+    Address, Attachment, Details, Fence, FileSpace, Finding, HeldLock, Hook, Index, Kept, KeptState, Leader, Level,
+    MessageId, Name, Node, PeerId, Posts, Proposal, ProposalState, Status, Tags, Timestamp, Topic, WorkStatus,
 };
 
 /// The outcome of a command.
@@ -91,6 +91,9 @@ pub(crate) enum Reply {
     },
     Voters {
         voters: usize,
+    },
+    Locks {
+        locks: Vec<HeldLock>,
     },
     Upgraded {
         level: Level,
@@ -241,6 +244,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Upgraded { level }) => {
             format!("the group is at level {level}, and there is no way back to version 0.1.1")
         }
+        Ok(Reply::Locks { locks }) => locks::list(locks),
         Ok(Reply::Leaders { leaders }) => format::leaders(leaders),
         Ok(Reply::History { posts: page, .. }) => return Some(history::last(history::rows(page), page.more)),
         Ok(Reply::Found(page)) => return Some(history::found(history::rows(page), page.more)),

@@ -2,13 +2,14 @@
 
 use std::fmt::Display;
 use std::str::FromStr;
+use std::time::Duration;
 
 use group::service::VoterCount;
 
 use super::arguments::{Arguments, Target};
 use super::paging::{MAX_LINES, USUAL_LINES};
 use super::{Command, Held, HookCommand, Streamed};
-use crate::{Query, Timestamp};
+use crate::{LockOptions, Query, Timestamp};
 
 /// The definition of a command.
 pub(crate) struct Definition {
@@ -102,6 +103,8 @@ pub(crate) static COMMANDS: &[Definition] = &[
         count.to_string().parse::<VoterCount>().map(|count| Command::Voters(count.get())).map_err(|why| why.to_string())
     })
     .in_shell(&["count"], "Change the number of voters to 1, 3, 5 or 7"),
+    define("locks", "", "the named locks, with their holders and waiters", |_| Ok(Command::Locks))
+        .in_shell(&[], "List the named locks, with their holders and waiters"),
     define("history", "[N]", "the last N lines (20) with their places and times; · marks one without a place", history)
         .in_shell(&["last"], "Show the last N lines [default: 20]"),
     define("search", "WORDS", "the last 20 lines with all the words, \"phrases\", prefix* and from:NAME", search)
@@ -167,6 +170,13 @@ pub(crate) static COMMANDS: &[Definition] = &[
         .in_shell(&[], "Show what happens, until the member leaves"),
     define("lead", "", "waits for the lease, and guards it while the connection lasts", |_| {
         Ok(Command::Held(Held::Lead))
+    }),
+    define("lock", "NAME", "waits for a named lock, and holds it while the connection lasts", |given| {
+        let mut options = LockOptions::default();
+        options.ttl = given.number("ttl_ms")?.map_or(options.ttl, Duration::from_millis);
+        options.stop_after = given.number("stop_after_ms")?.map_or(options.stop_after, Duration::from_millis);
+        options.waits = !given.switch("no_wait")?;
+        Ok(Command::Held(Held::Lock(given.text("name")?, options)))
     }),
     define("release", "", "drops this connection's guard, and says whether the work has failed", |given| {
         Ok(Command::Held(Held::Release(given.option("failed")?)))

@@ -40,9 +40,9 @@ static OWN: [Form; 5] = [
 ];
 
 /// The commands of programs for which a person types something else, or nothing.
-const REPLACED: [&str; 14] = [
+const REPLACED: [&str; 16] = [
     "say", "invite", "takeover", "events", "leave", "upgrade", "voters", "lead", "release", "once", "finish", "upload",
-    "download", "backup",
+    "download", "backup", "lock", "locks",
 ];
 
 /// The commands that were names before they were commands. After an `@`, a known person of that name wins.

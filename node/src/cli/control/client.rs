@@ -34,7 +34,7 @@ pub(super) struct Client<'a> {
     events: Option<(Updates, Form)>,
     holdings: Holdings,
     holders: &'a Holders,
-    /// True if the end of the input cancels the last command, because that may take long: `lead`, or a transfer.
+    /// True if the end of the input cancels the last command, because that may take long: `lead`, `lock` or a transfer.
     is_cancellable: bool,
     /// The last command, if it is a transfer.
     transfer: Option<Transfer>,
@@ -180,7 +180,8 @@ impl<'a> Client<'a> {
 
     /// Begins a command.
     async fn begin(&mut self, request: Request) {
-        self.is_cancellable = matches!(request.command, Ok(Command::Held(Held::Lead) | Command::Streamed(_)));
+        self.is_cancellable =
+            matches!(request.command, Ok(Command::Held(Held::Lead | Held::Lock(..)) | Command::Streamed(_)));
         self.transfer = None;
         if let Ok(Command::Streamed(command)) = request.command {
             let (transfer, answer) = streams::begin(command, request.wishes, self.node);

@@ -1,4 +1,5 @@
-//! What a client of the control socket holds until its connection ends: a guard of the lease, or the turn of a key.
+//! What a client of the control socket holds until its connection ends: a guard of the lease or of a named lock, and
+//! the turn of a key.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -6,13 +7,14 @@ use std::time::Duration;
 
 use futures::future::pending;
 use member::work::Failure;
-use serde_json::json;
+use serde_json::{Value, json};
 use transport::runtime::{UnixStream, sleep};
 
 use crate::cli::command::json::{Object, Wishes, answer, error, line};
 use crate::cli::command::{CommandError, Held};
 use crate::platform::socket::has_peer_exited;
-use crate::{Claim, Leading, Node, Run, RunKey, RunState, Turn};
+use crate::services::term::Term;
+use crate::{Claim, Fence, Leading, Lock, LockError, LockOptions, LockRefusal, Node, Run, RunKey, RunState, Turn};
 
 /// The most clients that hold something or wait for it. They stay for long, so they have room of their own.
 const MAX_HOLDERS: usize = 256;
@@ -32,7 +34,9 @@ pub(super) struct Holdings(Rc<RefCell<Inner>>);
 struct Inner {
     /// A lost guard is kept, because the client may still be stopping its work.
     guard: Option<Leading>,
-    has_told_loss: bool,
+    lock: Option<Lock>,
+    /// Either of them, until the client has been told of its loss.
+    reported: Option<(Fence, Term)>,
     turn: Option<Turn>,
     counted: Option<Holders>,
 }
@@ -47,16 +51,22 @@ impl Holdings {
     /// Carries out a command, and returns the line with its answer.
     pub(super) async fn answer(self, command: Held, wishes: Wishes, node: &Node, holders: &Holders) -> String {
         let confirmed = |confirmed| answer("reply", &wishes, json!({ "confirmed": confirmed }));
+        let occupied = || Err(CommandError::Invalid("this connection has a guard already: open another".into()));
         let answered = match command {
-            Held::Lead | Held::Once(_) if !self.count_among(holders) => Err(CommandError::TooManyHolders(MAX_HOLDERS)),
+            Held::Lead | Held::Lock(..) if self.0.borrow().lock.is_some() => occupied(),
+            Held::Lock(..) if self.0.borrow().guard.is_some() => occupied(),
+            Held::Lead | Held::Lock(..) | Held::Once(_) if !self.count_among(holders) => {
+                Err(CommandError::TooManyHolders(MAX_HOLDERS))
+            }
             Held::Lead => self.lead(&wishes, node).await,
-            Held::Release(failure) => self.release(failure).map(|()| answer("reply", &wishes, json!({}))),
+            Held::Lock(name, options) => self.lock(name, options, &wishes, node).await,
+            Held::Release(failure) => self.release(failure).await.map(|fields| answer("reply", &wishes, fields)),
             Held::Once(key) => self.claim(key, &wishes, node).await,
             Held::Finish(code) => self.finish(code).await.map(confirmed),
             Held::FinishEarlier(key, claim, code) => Ok(confirmed(node.finish_run(key, claim, code).await)),
         };
         let mut inner = self.0.borrow_mut();
-        if inner.guard.is_none() && inner.turn.is_none() {
+        if inner.guard.is_none() && inner.lock.is_none() && inner.turn.is_none() {
             inner.counted = None;
         }
         answered.unwrap_or_else(|failed| error(&wishes, failed.code(), &failed))
@@ -64,10 +74,10 @@ impl Holdings {
 
     /// Waits until there is news of the guard: a later deadline, or its end.
     pub(super) async fn news(&self) -> String {
-        let guard = self.0.borrow().guard.clone().filter(|_| !self.0.borrow().has_told_loss);
-        let Some(guard) = guard else { return pending().await };
-        self.0.borrow_mut().has_told_loss = !guard.nap().await;
-        line("guard", fields(&guard, !self.0.borrow().has_told_loss))
+        let Some((fence, term)) = self.0.borrow().reported.clone() else { return pending().await };
+        let is_held = term.nap().await;
+        self.0.borrow_mut().reported.take_if(|_| !is_held);
+        line("guard", fields(fence, &term, is_held))
     }
 
     /// Notes that the client has got all its answers. A turn of which it never hears is withdrawn.
@@ -95,22 +105,52 @@ impl Holdings {
         counted.is_some()
     }
 
-    fn release(&self, failure: Option<String>) -> Result<(), CommandError> {
-        let guard = self.0.borrow_mut().guard.take();
+    async fn release(&self, failure: Option<String>) -> Result<Value, CommandError> {
+        let (guard, lock) = {
+            let mut inner = self.0.borrow_mut();
+            inner.reported = None;
+            (inner.guard.take(), inner.lock.take())
+        };
+        if let Some(lock) = lock {
+            return Ok(json!({ "confirmed": lock.release().await }));
+        }
         let guard = guard.ok_or_else(|| CommandError::Invalid("this connection has no guard".into()))?;
         if let Some(reason) = failure {
             guard.fail(reason);
         }
-        Ok(())
+        Ok(json!({}))
     }
 
     async fn lead(&self, wishes: &Wishes, node: &Node) -> Result<String, CommandError> {
-        self.0.borrow_mut().guard = None;
+        let _ = self.release(None).await;
         let guard = node.leading().await?;
-        let line = answer("reply", wishes, fields(&guard, true));
-        let mut inner = self.0.borrow_mut();
-        (inner.guard, inner.has_told_loss) = (Some(guard), false);
+        let line = self.report(guard.fence(), guard.term(), wishes);
+        self.0.borrow_mut().guard = Some(guard);
         Ok(line)
+    }
+
+    async fn lock(
+        &self,
+        name: String,
+        options: LockOptions,
+        wishes: &Wishes,
+        node: &Node,
+    ) -> Result<String, CommandError> {
+        let mut lock = match node.lock_with(&name, options).await {
+            Err(LockError::Refused(LockRefusal::Held(holder))) => return Err(CommandError::Held { name, holder }),
+            lock => lock?,
+        };
+        // The client's work may outlast its connection, until the deadline that it was given.
+        lock.ticket.has_stopped = false;
+        let line = self.report(lock.fence, &lock.term, wishes);
+        self.0.borrow_mut().lock = Some(lock);
+        Ok(line)
+    }
+
+    /// Returns the answer that grants a guard. Its [`news`](Self::news) follow.
+    fn report(&self, fence: Fence, term: &Term, wishes: &Wishes) -> String {
+        self.0.borrow_mut().reported = Some((fence, term.clone()));
+        answer("reply", wishes, fields(fence, term, true))
     }
 
     async fn claim(&self, key: RunKey, wishes: &Wishes, node: &Node) -> Result<String, CommandError> {
@@ -148,10 +188,6 @@ impl Holdings {
     }
 }
 
-fn fields(guard: &Leading, is_held: bool) -> Object<3> {
-    Object([
-        ("held", json!(is_held)),
-        ("fence", json!(guard.fence())),
-        ("until", json!(guard.deadline().as_secs_f64())),
-    ])
+fn fields(fence: Fence, term: &Term, is_held: bool) -> Object<3> {
+    Object([("held", json!(is_held)), ("fence", json!(fence)), ("until", json!(term.deadline().as_secs_f64()))])
 }

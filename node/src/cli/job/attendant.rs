@@ -1,4 +1,4 @@
-//! The member's side of one run of a job: it passes deadlines to the supervisor, and watches that the job really ends.
+//! The holder's side of one run of a job: it passes deadlines to the supervisor, and watches that the job really ends.
 
 use std::io;
 use std::pin::pin;
@@ -10,12 +10,10 @@ use tracing::{error, info};
 use transport::clock::uptime;
 use transport::runtime::{sleep, timeout};
 
-use crate::cli::logs::diagnostics;
 use crate::cli::process::exit::Failure;
 use crate::cli::process::signals::Signals;
+use crate::platform;
 use crate::platform::orders::{Cause, Line, Order, Report};
-use crate::text::escape;
-use crate::{Leading, Node, platform};
 
 /// The time in which a killed job must be gone. Freeing much memory on a busy host takes seconds.
 const DYING: Duration = Duration::from_secs(15);
@@ -40,9 +38,33 @@ enum Stage {
     Unstoppable,
 }
 
-pub(super) struct Attendant<'a> {
-    node: &'a Node,
-    guard: &'a Leading,
+/// What entitles a job to run: the lease, or a named lock.
+pub(crate) trait Tenure {
+    /// Returns its fencing token.
+    fn token(&self) -> String;
+
+    /// Returns its end as an uptime.
+    fn deadline(&self) -> Duration;
+
+    /// Waits until that may have changed. Returns false if it has ended.
+    async fn nap(&mut self) -> bool;
+
+    /// Tells the operator why the job is being stopped.
+    async fn explain_loss(&self) {}
+
+    /// Notes that the job cannot be stopped, or has ended after all.
+    async fn set_stuck(&self, _is_stuck: bool) {}
+}
+
+enum Happening {
+    Report(Option<Report>),
+    Signal,
+    Renewed(bool),
+    Overdue,
+}
+
+pub(super) struct Attendant<'a, T> {
+    tenure: &'a mut T,
     stop_after: Duration,
     head: Option<u32>,
     /// The last deadline that the supervisor was given.
@@ -51,17 +73,9 @@ pub(super) struct Attendant<'a> {
     is_signalled: bool,
 }
 
-impl<'a> Attendant<'a> {
-    pub(super) fn new(node: &'a Node, guard: &'a Leading, stop_after: Duration) -> Self {
-        Self {
-            node,
-            guard,
-            stop_after,
-            head: None,
-            until: guard.deadline(),
-            stage: Stage::Running,
-            is_signalled: false,
-        }
+impl<'a, T: Tenure> Attendant<'a, T> {
+    pub(super) fn new(tenure: &'a mut T, stop_after: Duration) -> Self {
+        Self { until: tenure.deadline(), tenure, stop_after, head: None, stage: Stage::Running, is_signalled: false }
     }
 
     /// Keeps the supervisor informed until nothing of the command is left.
@@ -71,38 +85,47 @@ impl<'a> Attendant<'a> {
     /// The supervisor is gone, or this process should end and the command cannot be stopped.
     pub(super) async fn attend(mut self, line: &mut Line<Report>, signals: &mut Signals) -> Result<End, Failure> {
         while !(self.is_signalled && self.stage == Stage::Unstoppable) {
-            let guard = self.guard;
-            let mut renewed = pin!(OptionFuture::from((self.stage == Stage::Running).then(|| guard.nap().fuse())));
-            let due = if let Stage::Terminating(at) | Stage::Killing(at) = self.stage { Some(at) } else { None };
-            let mut overdue = pin!(OptionFuture::from(due.map(|at| sleep(at.saturating_sub(uptime())).fuse())));
-            select_biased! {
-                report = line.heard.next() => {
-                    let Some(report) = report else { return Err(self.stop_orphans().await) };
+            match self.next(line, signals).await {
+                Happening::Report(None) => return Err(self.stop_orphans().await),
+                Happening::Report(Some(report)) => {
                     if let Some(end) = self.handle_report(report).await {
                         return Ok(end);
                     }
                 }
-                () = signals.next() => {
+                Happening::Signal => {
                     self.is_signalled = true;
                     self.stop(line).await;
                 }
-                is_valid = renewed => if is_valid == Some(true) {
-                    self.until = guard.deadline();
+                Happening::Renewed(true) => {
+                    self.until = self.tenure.deadline();
                     timeout(SEND_TIMEOUT, line.send(&Order::Extend(self.until))).await;
-                } else {
+                }
+                Happening::Renewed(false) => {
                     self.stop(line).await;
-                    self.tell_why().await;
-                },
-                _ = overdue => self.escalate().await,
+                    self.tenure.explain_loss().await;
+                }
+                Happening::Overdue => self.escalate().await,
             }
         }
         Err(Failure::Unstoppable)
     }
 
+    async fn next(&mut self, line: &mut Line<Report>, signals: &mut Signals) -> Happening {
+        let mut renewed = pin!(OptionFuture::from((self.stage == Stage::Running).then(|| self.tenure.nap().fuse())));
+        let due = if let Stage::Terminating(at) | Stage::Killing(at) = self.stage { Some(at) } else { None };
+        let mut overdue = pin!(OptionFuture::from(due.map(|at| sleep(at.saturating_sub(uptime())).fuse())));
+        select_biased! {
+            report = line.heard.next() => Happening::Report(report),
+            () = signals.next() => Happening::Signal,
+            is_valid = renewed => Happening::Renewed(is_valid == Some(true)),
+            _ = overdue => Happening::Overdue,
+        }
+    }
+
     async fn handle_report(&mut self, report: Report) -> Option<End> {
         match report {
             Report::Started(id) => {
-                info!(id, fence = %self.guard.fence(), "the command runs");
+                info!(id, fence = self.tenure.token(), "the command runs");
                 self.head = Some(id);
             }
             Report::Stopping(kill_at) if self.stage == Stage::Running => self.stage = Stage::Terminating(kill_at),
@@ -113,8 +136,7 @@ impl<'a> Attendant<'a> {
             Report::Failed(number) => return Some(End::Unstartable(io::Error::from_raw_os_error(number))),
             Report::Ended { code, cause } => {
                 if self.stage == Stage::Unstoppable {
-                    diagnostics::tell("the command has ended at last, so this member may work again");
-                    let _ = self.node.set_obstruction(None).await;
+                    self.tenure.set_stuck(false).await;
                 }
                 return Some(if self.is_signalled { End::Signalled(code) } else { End::Ended(code, cause) });
             }
@@ -142,15 +164,7 @@ impl<'a> Attendant<'a> {
         self.stage = Stage::Unstoppable;
         let head = self.head.map(|head| format!(", in or below process group {head}")).unwrap_or_default();
         error!("cannot stop the command: {why}. A successor starts anyway, so end its processes now{head}");
-        let reason = "it cannot stop its last job, which may still be running beside the next";
-        let _ = self.node.set_obstruction(Some(reason.into())).await;
-    }
-
-    async fn tell_why(&self) {
-        let members = self.node.work().await.map(|work| work.members).unwrap_or_default();
-        let own = members.into_iter().find(|member| member.is_faulty && member.name == *self.node.name());
-        let why = own.map_or("the lease has ended".into(), |own| own.to_string());
-        diagnostics::tell(&format!("{}, so the command is stopped", escape(&why)));
+        self.tenure.set_stuck(true).await;
     }
 
     async fn stop_orphans(&self) -> Failure {

@@ -1,4 +1,4 @@
-//! `folkmoot run --on-leader`: a command that runs while this member holds the lease.
+//! A command that runs while this member holds the lease (`folkmoot run --on-leader`), or once under a named lock.
 //!
 //! The member passes the deadlines of its lease to a supervisor process, and keeps its guard until that reports
 //! that nothing of the command is left. The guard also tells the group how the run has ended.
@@ -14,8 +14,10 @@ use futures::{FutureExt as _, StreamExt as _, select_biased};
 use tracing::warn;
 use transport::runtime::sleep;
 
+pub(crate) use self::attendant::Tenure;
 use self::attendant::{Attendant, End};
 use self::ending::Ending;
+use crate::cli::logs::diagnostics;
 use crate::cli::options::{CommandLine, Job};
 use crate::cli::process::exit::Failure;
 use crate::cli::process::signals::Signals;
@@ -40,11 +42,31 @@ impl Supervised {
     /// # Errors
     ///
     /// The command cannot be run, which had better show now than at a failover.
-    pub(crate) fn prepare(job: Job) -> Result<Self, Failure> {
+    pub(crate) fn prepare(job: Job, passes_stdin: bool) -> Result<Self, Failure> {
         let program = &job.command.program;
         platform::job::find(program).map_err(|source| Failure::Command { program: program.clone(), source })?;
-        let stream = platform::job::start_supervisor();
+        let stream = platform::job::start_supervisor(passes_stdin);
         Ok(Self { job, stream: stream.map_err(|source| Failure::System { what: "start a supervisor", source })? })
+    }
+
+    /// Runs the job once. Returns its exit code, or `None` if it was stopped because its tenure ended.
+    ///
+    /// # Errors
+    ///
+    /// The command cannot be started or stopped, or the supervisor is gone.
+    pub(crate) async fn run_once(self, tenure: &mut impl Tenure, signals: &mut Signals) -> Result<Option<u8>, Failure> {
+        let (job, mut line) = (self.job, Line::<Report>::new(self.stream));
+        line.send(&start(&job, tenure, Vec::new())).await;
+        match Attendant::new(tenure, job.stop_after).attend(&mut line, signals).await? {
+            End::Signalled(code) => Ok(Some(code)),
+            End::Ended(_, Cause::Stopped) => Ok(None),
+            End::Ended(code, cause) => {
+                let Ending { advice, exit, .. } = Ending::of(code, cause, Duration::ZERO, job.restart);
+                advice.into_iter().for_each(diagnostics::tell);
+                Ok(exit)
+            }
+            End::Unstartable(source) => Err(Failure::Command { program: job.command.program, source }),
+        }
     }
 
     /// Runs the job whenever the member leads. Returns the exit code when the member should leave, or `None` if it has left.
@@ -72,9 +94,9 @@ impl Supervised {
                 let _ = node.forfeit(guard).await;
                 continue;
             }
-            let began = Instant::now();
-            line.send(&start(&job, &guard, &node, socket)).await;
-            match Attendant::new(&node, &guard, job.stop_after).attend(&mut line, signals).await? {
+            let (began, mut lease) = (Instant::now(), Lease(&node, &guard));
+            line.send(&start(&job, &lease, variables(&node, socket))).await;
+            match Attendant::new(&mut lease, job.stop_after).attend(&mut line, signals).await? {
                 End::Signalled(code) => return Ok(Some(code)),
                 End::Ended(_, Cause::Stopped) => {
                     stopped_under = Some(guard.fence());
@@ -118,15 +140,49 @@ fn conclude(guard: Leading, Ending { failure, advice, exit }: Ending) -> Option<
     exit
 }
 
-fn start(job: &Job, guard: &Leading, node: &Node, socket: Option<&Path>) -> Order {
-    let control = socket.and_then(|path| std::path::absolute(path).ok()).map_or("none".into(), OsString::from);
-    let variables = [
-        ("FOLKMOOT_NAME", node.name().as_str().into()),
-        ("FOLKMOOT_GROUP", node.group().into()),
-        ("FOLKMOOT_CONTROL", control),
-    ];
+fn start(job: &Job, tenure: &impl Tenure, variables: Vec<(String, OsString)>) -> Order {
     let CommandLine { program, arguments } = job.command.clone();
-    let (variables, token) =
-        (variables.map(|(name, value)| (name.to_owned(), value)).into(), guard.fence().to_string());
-    Order::Start { program, arguments, variables, token, until: guard.deadline(), stop_after: job.stop_after }
+    let (token, until) = (tenure.token(), tenure.deadline());
+    Order::Start { program, arguments, variables, token, until, stop_after: job.stop_after }
+}
+
+fn variables(node: &Node, socket: Option<&Path>) -> Vec<(String, OsString)> {
+    let control = socket.and_then(|path| std::path::absolute(path).ok()).map_or("none".into(), OsString::from);
+    vec![
+        ("FOLKMOOT_NAME".into(), node.name().as_str().into()),
+        ("FOLKMOOT_GROUP".into(), node.group().into()),
+        ("FOLKMOOT_CONTROL".into(), control),
+    ]
+}
+
+/// The lease of this process's member.
+struct Lease<'a>(&'a Node, &'a Leading);
+
+impl Tenure for Lease<'_> {
+    fn token(&self) -> String {
+        self.1.fence().to_string()
+    }
+
+    fn deadline(&self) -> Duration {
+        self.1.term().deadline()
+    }
+
+    async fn nap(&mut self) -> bool {
+        self.1.term().nap().await
+    }
+
+    async fn explain_loss(&self) {
+        let members = self.0.work().await.map(|work| work.members).unwrap_or_default();
+        let own = members.into_iter().find(|member| member.is_faulty && member.name == *self.0.name());
+        let why = own.map_or("the lease has ended".into(), |own| own.to_string());
+        diagnostics::tell(&format!("{}, so the command is stopped", escape(&why)));
+    }
+
+    async fn set_stuck(&self, is_stuck: bool) {
+        if !is_stuck {
+            diagnostics::tell("the command has ended at last, so this member may work again");
+        }
+        let reason = "it cannot stop its last job, which may still be running beside the next";
+        let _ = self.0.set_obstruction(is_stuck.then(|| reason.into())).await;
+    }
 }

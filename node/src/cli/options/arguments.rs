@@ -6,6 +6,7 @@ use structopt::StructOpt;
 use structopt::clap::AppSettings;
 
 use super::admission::AdmissionOptions;
+use super::consul::ConsulOptions;
 use super::gateway::GatewayOptions;
 use super::help::{HELP_WIDTH, SETTINGS};
 use super::network::NetworkOptions;
@@ -35,6 +36,7 @@ OTHER COMMANDS:
     folkmoot invite --once                      invite one person
     folkmoot join --name carol --data-dir PATH  join by pasting an invitation
     folkmoot run --help                         run a command on one machine
+    folkmoot lock NAME -- CMD                   run a command under a lock
     folkmoot completions bash                   print a completion script
 
 On the console, your text goes to everyone; @help lists the commands, @exit
@@ -115,6 +117,9 @@ pub(super) struct Arguments {
     #[structopt(flatten)]
     page: PageOptions,
 
+    #[structopt(flatten)]
+    consul: ConsulOptions,
+
     /// A shell command that gets each live message which calls this member, as JSON on stdin [default: none]
     #[structopt(long, value_name = "CMD", parse(try_from_str = command))]
     notify: Option<String>,
@@ -156,14 +161,16 @@ impl Arguments {
         // The settings are checked before the member's own name is known.
         let mut config = Config { data_dir: self.data_dir, ..Config::new("somebody".parse().expect("a valid name")) };
         let discovery = self.network.apply(&mut config)?;
-        let page = self.page.settings(config.advertise.as_ref(), config.data_dir.as_deref())?;
+        let tls = self.page.tls(self.consul.needs_certificate())?;
+        let page = self.page.settings(tls.clone(), config.advertise.as_ref(), config.data_dir.as_deref())?;
         let builder = Node::builder(config)
             .file_quota(self.file_quota)
             .guest_quota(self.guest_quota)
             .file_expiry(self.file_expiry.flatten());
         let checks = self.service.checks();
-        let (builder, control) = (self.service.apply(builder), self.control.unwrap_or_default());
+        let (mut builder, control) = (self.service.apply(builder), self.control.unwrap_or_default());
         let mut wanted = Wanted {
+            consul: self.consul.apply(tls, &mut builder)?,
             builder,
             admission: Admission::Open,
             allow_file: None,

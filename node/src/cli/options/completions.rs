@@ -5,6 +5,7 @@ use structopt::clap::{App, AppSettings, Shell};
 
 use super::arguments::Arguments;
 use super::help::HELP_WIDTH;
+use super::lock::LockArguments;
 use super::run::JobArguments;
 use super::{CheckOptions, InitOptions, InviteOptions, SecretCommand, asking};
 
@@ -25,6 +26,7 @@ impl Completions {
             .arg_from_usage("--once [KEY] 'Run it once for this key'");
         let join = named("join", Arguments::clap()).about("Join by pasting an invitation");
         let others = [
+            named("lock", LockArguments::clap()).about("Run a command under a named lock"),
             named("secret", SecretCommand::clap()),
             named("invite", InviteOptions::clap()),
             named("completions", Self::clap()),

@@ -4,10 +4,12 @@ mod admission;
 mod arguments;
 mod asking;
 mod completions;
+mod consul;
 mod environment;
 mod gateway;
 mod help;
 mod invite;
+mod lock;
 mod network;
 mod page;
 mod run;
@@ -31,6 +33,8 @@ pub(crate) use self::asking::{Asking, Export, Format, Own, Question};
 use self::completions::Completions;
 use self::help::{HELP_WIDTH, SETTINGS, grouped, one_line, without_title};
 pub(crate) use self::invite::InviteOptions;
+use self::lock::LockArguments;
+pub(crate) use self::lock::Locked;
 pub(crate) use self::run::{CommandLine, Job, Once, Restart};
 use self::run::{JobArguments, OnceArguments};
 pub(crate) use self::secret::SecretCommand;
@@ -55,6 +59,8 @@ pub(crate) enum Parsed {
     Job(Box<Options>, Job),
     /// A command to run unless another member does.
     Once(Once),
+    /// A command to run under a named lock.
+    Lock(Locked),
     /// A command for a running member.
     Ask(Asking),
     /// A question about a secret file, or a change of it.
@@ -170,7 +176,7 @@ pub(crate) fn parse(
 ) -> Result<Parsed, Failure> {
     let mut arguments: Vec<_> = arguments.into_iter().collect();
     put_command_first(&mut arguments);
-    let runs = arguments.get(1).is_some_and(|word| word == "run");
+    let runs = arguments.get(1).is_some_and(|word| word == "run" || word == "lock");
     let command = runs.then(|| run::take_command(&mut arguments)).flatten();
     if arguments.iter().any(|argument| tells_a_secret(&argument.to_string_lossy())) {
         let what = "an argument is a secret or an invitation, and all users of this machine can see arguments";
@@ -198,6 +204,7 @@ pub(crate) fn parse(
         "init" => parse_command(arguments, [], &help, Parsed::Init),
         "check" => parse_command(arguments, [], &help, Parsed::Check),
         "run" => parse_run(arguments, command, environment.into_iter().collect(), &help),
+        "lock" => parse_lock(arguments, command, environment, &help),
         "join" => parse_member(&program, arguments, environment, Some(InvitationAt::Stdin)),
         option if option.is_empty() || option.starts_with('-') && asking::find_command(&arguments).is_none() => {
             parse_member(&program, arguments, environment, None)
@@ -207,7 +214,7 @@ pub(crate) fn parse(
 }
 
 /// The commands that have a parser of their own.
-const SEPARATE: [&str; 7] = ["secret", "invite", "join", "run", "completions", "init", "check"];
+const SEPARATE: [&str; 8] = ["secret", "invite", "join", "run", "lock", "completions", "init", "check"];
 
 fn is_command(word: &str) -> bool {
     let asking = Asking::clap();
@@ -291,7 +298,7 @@ fn parse_run(
     if is_once == has("--on-leader") {
         return Err(refuse("choose either --on-leader or --once KEY"));
     }
-    let command = command.ok_or_else(|| refuse("the command is missing: put it at the end, behind --"))?;
+    let command = command.ok_or_else(|| refuse(NO_COMMAND))?;
     let invalid = |error| Failure::Arguments(one_line(&error, help));
     if is_once {
         return Ok(Parsed::Once(parse_both::<OnceArguments>(arguments, environment).map_err(invalid)?.with(command)));
@@ -310,6 +317,22 @@ fn parse_run(
     Ok(Parsed::Job(options, Job { command, restart: restart.unwrap_or_default(), stop_after }))
 }
 
+/// Parses `folkmoot lock`, whose `command` stood behind `--`.
+fn parse_lock(
+    arguments: Vec<OsString>,
+    command: Option<CommandLine>,
+    environment: impl IntoIterator<Item = (OsString, OsString)>,
+    help: &str,
+) -> Result<Parsed, Failure> {
+    let refuse = |why: &str| Failure::Arguments(format!("{why}; see {help}"));
+    match (parse_both::<LockArguments>(arguments, environment), command) {
+        (Err(error), _) if error.kind == ErrorKind::HelpDisplayed => Ok(Parsed::Told(without_title(&error.message))),
+        (_, None) => Err(refuse(NO_COMMAND)),
+        (Err(error), _) => Err(Failure::Arguments(one_line(&error, help))),
+        (Ok(arguments), Some(command)) => arguments.with(command).map(Parsed::Lock).map_err(|why| refuse(&why)),
+    }
+}
+
 /// Validates the options of a member, and adds a warning for each variable that the command `C` does not know.
 fn checked<C: StructOpt>(mut options: Options, environment: &[(OsString, OsString)]) -> Result<Box<Options>, Failure> {
     options.warnings.extend(environment.iter().filter_map(environment::warning::<C>));
@@ -324,6 +347,8 @@ fn parse_both<C: StructOpt>(
 ) -> Result<C, Error> {
     C::from_iter_safe(environment::complete::<C>(arguments, environment)?)
 }
+
+const NO_COMMAND: &str = "the command is missing: put it at the end, behind --";
 
 const JOIN_ABOUT: &str = "\
 Reads an invitation from stdin, where you can paste it, and joins its group. With

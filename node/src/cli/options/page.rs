@@ -39,6 +39,17 @@ pub(super) struct PageOptions {
 }
 
 impl PageOptions {
+    /// Returns the files for HTTPS. `is_shared` is true if the Consul API uses them, with or without a page.
+    pub(super) fn tls(&self, is_shared: bool) -> Result<Option<TlsFiles>, Failure> {
+        let why = match (self.web_cert.clone(), self.web_key.clone()) {
+            (None, None) => return Ok(None),
+            _ if self.web.is_none() && !is_shared => "--web-cert and --web-key are for the page: add --web PORT",
+            (Some(certificate), Some(key)) => return Ok(Some(TlsFiles { certificate, key })),
+            _ => "HTTPS needs both --web-cert and --web-key, which may be the same file",
+        };
+        Err(Failure::Arguments(why.into()))
+    }
+
     /// Returns the settings of the page, if there is one.
     ///
     /// # Errors
@@ -46,21 +57,10 @@ impl PageOptions {
     /// Others could read the traffic of the page, and the owner has not accepted that.
     pub(super) fn settings(
         &self,
+        tls: Option<TlsFiles>,
         advertise: Option<&Address>,
         data_dir: Option<&Path>,
     ) -> Result<Option<PageSettings>, Failure> {
-        let tls = match (self.web_cert.clone(), self.web_key.clone()) {
-            (None, None) => None,
-            _ if self.web.is_none() => {
-                return Err(Failure::Arguments("--web-cert and --web-key are for the page: add --web PORT".into()));
-            }
-            (Some(certificate), Some(key)) => Some(TlsFiles { certificate, key }),
-            _ => {
-                return Err(Failure::Arguments(
-                    "HTTPS needs both --web-cert and --web-key, which may be the same file".into(),
-                ));
-            }
-        };
         if self.web.is_none() && self.web_url.is_some() {
             return Err(Failure::Arguments("--web-url names a page that is not served: add --web PORT".into()));
         }

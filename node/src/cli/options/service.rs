@@ -16,6 +16,10 @@ pub(super) struct ServiceOptions {
     #[structopt(long, value_name = "N", parse(try_from_str = voters))]
     voters: Option<usize>,
 
+    /// Give the group named locks. Every member with a --data-dir needs it, and --voters
+    #[structopt(long)]
+    locks: bool,
+
     /// Delete the oldest history beyond a size or an age, such as 100MiB or 30d. It needs --voters [default: keep
     /// everything]
     #[structopt(long, value_name = "SIZE|AGE", parse(try_from_str = keep))]
@@ -51,7 +55,8 @@ impl ServiceOptions {
     }
 
     pub(super) fn apply(self, builder: Builder) -> Builder {
-        let mut builder = self.tags.into_iter().fold(builder.voters(self.voters).keep(self.keep), Builder::tag);
+        let mut builder =
+            self.tags.into_iter().fold(builder.voters(self.voters).keep(self.keep).locks(self.locks), Builder::tag);
         (builder.extras.stopping, builder.extras.check_interval) =
             (self.stop_after.unwrap_or_default(), self.check_interval);
         let needing_voters = [

@@ -127,12 +127,18 @@ pub(crate) enum Failure {
     /// A supervisor that ended before its member.
     #[error("the supervisor of the command has ended, so the command was stopped: start this again")]
     Supervisor,
+    /// A named lock that ended while its command ran.
+    #[error("the lock `{0}` was lost, so the command was stopped: its member has ended, or could not renew it in time")]
+    LockLost(String),
     /// A job whose processes survive SIGKILL.
     #[error("cannot stop the command, which may still be running: end it by hand")]
     Unstoppable,
     /// An address on which the program cannot serve a page.
     #[error("the page {error}: {remedy}", error = .0, remedy = .0.remedy("--web", "--web-bind"))]
     Page(ListenError),
+    /// An address on which the program cannot serve the Consul API.
+    #[error("the Consul API {error}: {remedy}", error = .0, remedy = .0.remedy("--consul", "--consul-bind"))]
+    Consul(ListenError),
     /// A local network on which the program cannot search for members.
     #[error("cannot search for members: {0}: choose another --discover or --bind, or use --leader HOST:PORT")]
     Discovery(String),
@@ -215,7 +221,7 @@ impl Failure {
             Self::Name { .. } | Self::Start(StartError::NameRefused { .. }) => 3,
             Self::Start(StartError::NotJoined { .. }) | Self::OtherInviter { .. } => 4,
             Self::Ticket(_) | Self::NotReached { .. } => 4,
-            Self::PortTaken { .. } | Self::Page(_) | Self::Discovery(_) | Self::Control { .. } => 5,
+            Self::PortTaken { .. } | Self::Page(_) | Self::Consul(_) | Self::Discovery(_) | Self::Control { .. } => 5,
             Self::Start(StartError::Listen(_) | StartError::Gateway(_)) => 5,
             Self::Start(StartError::NotAllowed(_)) => 4,
             Self::Start(StartError::DataDir(_)) => 6,
@@ -223,6 +229,7 @@ impl Failure {
             Self::Service(BuildError::Obstacle(_)) => 4,
             Self::Service(BuildError::OtherVoters(..) | BuildError::Unfixed(_) | BuildError::State(..)) => 6,
             Self::Service(_) => 2,
+            Self::LockLost(_) => 76,
             Self::Command { source, .. } if source.kind() == io::ErrorKind::NotFound => 127,
             Self::Command { .. } => 126,
             Self::Ask(error) => error.exit_code(),
@@ -311,6 +318,7 @@ impl AskError {
     pub(crate) fn exit_code(&self) -> u8 {
         match self {
             Self::Refused { code, .. } if ["no_leader", "waiting"].contains(&&**code) => 3,
+            Self::Refused { code, .. } if code == "held" => 75,
             Self::Refused { .. } | Self::Undelivered(_) => 1,
             Self::Several(_) => 2,
             Self::Unserved { .. } | Self::OfOtherUser { .. } | Self::Nobody | Self::NoDirectory | Self::Silent(_) => 4,

@@ -11,7 +11,7 @@ use crate::cli::admission::joining::Guest;
 use crate::cli::discovery;
 use crate::cli::settings::place::Place;
 use crate::cli::settings::public_url::PublicUrl;
-use crate::{AllowFile, Builder, SecretFile};
+use crate::{AllowFile, Builder, GatewayToken, SecretFile};
 
 /// The port of a member without `--port`.
 pub(crate) const USUAL_PORT: u16 = 8000;
@@ -27,6 +27,7 @@ pub(crate) struct Wanted {
     pub(crate) control: Place,
     /// The settings of its page, if it has one.
     pub(crate) page: Option<PageSettings>,
+    pub(crate) consul: Option<ConsulSettings>,
     pub(crate) checks: CheckCommands,
     /// The shell command that gets the messages which call the member.
     pub(crate) notify: Option<String>,
@@ -65,6 +66,16 @@ pub(crate) struct PageSettings {
     pub(crate) data_dir: Option<PathBuf>,
     /// The files for HTTPS.
     pub(crate) tls: Option<TlsFiles>,
+}
+
+/// The settings of the API for Consul's clients.
+#[derive(Clone, Debug)]
+pub(crate) struct ConsulSettings {
+    pub(crate) address: SocketAddr,
+    /// The host that others dial, if the owner named one.
+    pub(crate) advertised: Option<String>,
+    pub(crate) tls: Option<TlsFiles>,
+    pub(crate) token: Option<GatewayToken>,
 }
 
 /// The PEM files of the page's certificate chain and of its key, which may be the same file.

@@ -30,6 +30,10 @@ impl Connection {
         self.stream.set_write_timeout(Some(ANSWER_TIMEOUT))
     }
 
+    pub(super) fn into_stream(self) -> UnixStream {
+        self.stream
+    }
+
     /// Limits the following reads, unless the connection is watched.
     pub(super) fn set_read_timeout(&self, limit: Option<Duration>) -> io::Result<()> {
         if self.is_watched { Ok(()) } else { self.stream.set_read_timeout(limit) }

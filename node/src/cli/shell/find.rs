@@ -120,6 +120,11 @@ impl Member {
         Ok(self)
     }
 
+    /// Returns the bare connection. No answer may be outstanding.
+    pub(super) fn into_stream(self) -> socket::UnixStream {
+        self.0.into_inner().into_stream()
+    }
+
     /// Asks for the names of the member and of its group.
     fn who(&mut self) -> Result<Who, AskError> {
         self.0.get_ref().set_read_timeout(Some(NAME_TIMEOUT))?;

@@ -9,6 +9,7 @@ mod fetch;
 mod find;
 pub(crate) mod init;
 pub(crate) mod invite;
+pub(crate) mod lock;
 pub(crate) mod once;
 mod pages;
 mod progress;

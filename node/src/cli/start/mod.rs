@@ -22,6 +22,7 @@ use crate::cli::session::Member;
 use crate::cli::settings::place::{self, Place};
 use crate::cli::settings::{Admission, USUAL_PORT, Wanted};
 use crate::cli::web::Page;
+use crate::cli::web::consul::Consul;
 use crate::platform::process::{hangups, is_managed, report_ready};
 use crate::settings::extras::Listener;
 use crate::text::escape;
@@ -32,7 +33,7 @@ const RELOADING: &str = "reading the secret, the allow list and the certificate 
 
 /// Starts a member with the secrets that it was given, and with its control socket and its page.
 pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
-    let Wanted { mut builder, admission, allow_file, control: place, page, checks, notify, discovery } = wanted;
+    let Wanted { mut builder, admission, allow_file, control: place, page, consul, checks, notify, discovery } = wanted;
     let runs_job = builder.extras.program.is_some();
     builder.extras.checks = checks::of(checks, &builder.config, &place)?;
     let (subscriber, calls) = async_channel::bounded(1);
@@ -43,6 +44,7 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     }
     let socket = control::open(&place)?;
     let page = page.map(Page::listen).transpose()?;
+    let consul = consul.map(Consul::listen).transpose()?;
     // A one-time invitation is used up here, after all that may fail before.
     if let Admission::Invitation(guest) = &admission {
         guest.enter(config).await?;
@@ -60,6 +62,9 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
         join(on_page, control::explain_wait(socket.as_ref(), &place, &config, why)).await;
     });
     let (node, events) = report_start(started.await, &config).await?;
+    if let Some(consul) = consul {
+        consul.serve(&node);
+    }
     let callee = node.callee().await.map_err(|_| Failure::Fault)?;
     if let Some(command) = notify {
         notify::start(command, calls.try_recv().map_err(|_| Failure::Fault)?, &node, callee.clone())?;

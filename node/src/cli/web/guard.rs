@@ -120,8 +120,12 @@ pub(super) fn declares_json(headers: &HeaderMap<HeaderValue>) -> bool {
 
 /// Returns the token of a request.
 pub(super) fn token(headers: &HeaderMap<HeaderValue>) -> Option<Token> {
+    bearer(headers)?.parse().ok()
+}
+
+pub(super) fn bearer(headers: &HeaderMap<HeaderValue>) -> Option<&str> {
     let (scheme, token) = only(headers, AUTHORIZATION)?.split_once(' ')?;
-    token.trim().parse().ok().filter(|_| scheme.eq_ignore_ascii_case("bearer"))
+    scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
 }
 
 /// Returns the value of a header that stands once.

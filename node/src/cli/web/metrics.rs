@@ -17,7 +17,8 @@ use prometheus_client::registry::{Registry, Unit};
 use super::process;
 use crate::status::capacity;
 use crate::{
-    Capacity, Event, Link, Member, MessageId, Name, Node, PeerId, Status, Syncs, Traffic, WorkState, WorkStatus,
+    Capacity, Event, Link, LockStatus, Member, MessageId, Name, Node, PeerId, Status, Syncs, Traffic, WorkState,
+    WorkStatus,
 };
 
 /// The most of this member's lines whose confirmation is timed at once. One more takes the place of the oldest: that may
@@ -72,6 +73,7 @@ pub(super) struct Scrape<'a> {
     pub(super) members: &'a [Member],
     pub(super) work: &'a WorkStatus,
     pub(super) usage: &'a [(Capacity, f64)],
+    pub(super) locks: Option<LockStatus>,
     pub(super) is_ready: bool,
     pub(super) streams: usize,
     /// True if the caller may know names. Otherwise ids take their place.
@@ -213,6 +215,7 @@ impl Scrape<'_> {
         several(registry, "link_rtt_seconds", "The last round trip over a link", trips);
         self.fill_links(registry);
         self.fill_work(registry);
+        self.fill_locks(registry);
         if let Some(syncs) = &status.syncs {
             let help = "Time until the data directory has a write on disk";
             registry.register_with_unit("disk_sync_duration", help, Unit::Seconds, DiskTimes(syncs.clone()));
@@ -233,6 +236,19 @@ impl Scrape<'_> {
             Some((vec![("peer", self.label(&link.name, link.id))], *bytes as f64))
         });
         several(registry, "queue_bytes", "Bytes that wait for a member", queued);
+    }
+
+    fn fill_locks(&self, registry: &mut Registry) {
+        let Some(locks) = &self.locks else { return };
+        let mut one = |name, help, value: usize| number(registry, name, help, value as f64);
+        one("locks_begun", "1 once the group has locks", locks.begun.into());
+        one("locks_lacking_members", "Members that need --locks", locks.lacking.len());
+        let Some(usage) = locks.usage else { return };
+        one("locks_held", "Named locks that are not free", usage.held);
+        one("locks_waiting", "Callers that wait for a named lock", usage.waiting);
+        one("sessions", "Sessions of Consul's clients and of named locks", usage.sessions);
+        one("keys", "Keys of Consul's clients", usage.keys);
+        one("keys_bytes", "The size of those keys with their values", usage.bytes);
     }
 
     fn fill_work(&self, registry: &mut Registry) {

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use futures::future::try_join4;
+use futures::future::try_join5;
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
 use hyper::header::{HeaderMap, IF_NONE_MATCH};
@@ -215,15 +215,17 @@ impl Server {
 
     async fn measure(&self, names: impl Fn() -> bool) -> Response<Content> {
         let Some(status) = self.status().await else { return answer::refusal(GONE) };
-        let asked = try_join4(self.node.present(), self.node.work(), self.node.unready(), self.node.usage()).await;
-        let Ok((members, work, unready, usage)) = asked else { return answer::refusal(GONE) };
+        let node = &self.node;
+        let asked = try_join5(node.present(), node.work(), node.unready(), node.usage(), node.details()).await;
+        let Ok((members, work, unready, usage, details)) = asked else { return answer::refusal(GONE) };
         let (streams, names) = (self.streams.sum(), names());
         let scrape = Scrape {
-            node: &self.node,
+            node,
             status: &status,
             members: &members,
             work: &work,
             usage: &usage,
+            locks: details.locks,
             is_ready: unready.is_none(),
             streams,
             names,

@@ -1,7 +1,6 @@
 //! The thread of the page: its socket, its connections, and the events of its member.
 
-use std::cell::{Cell, RefCell};
-use std::convert::Infallible;
+use std::cell::RefCell;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
@@ -10,14 +9,9 @@ use async_channel::{Receiver, Sender};
 use futures::StreamExt as _;
 use futures::executor::LocalSpawner;
 use futures::task::LocalSpawnExt as _;
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
 use transport::{PlainListener, PlainStream, next_connection, runtime};
 
-use super::address;
-use super::callers::Caller;
 use super::commands::Commands;
-use super::connection::{Clock, Connection};
 use super::doors::Doors;
 use super::guard::Guard;
 use super::journal::Journal;
@@ -27,19 +21,11 @@ use super::news::News;
 use super::seats::Seats;
 use super::server::{Ends, Server};
 use super::tally::Tally;
-use super::tls::{self, Tls};
+use super::tls::Tls;
+use super::{address, http};
 use crate::cli::display::links::links;
 use crate::clients::descriptors;
 use crate::{Ended, Event, Node, Person, Token, Update, Updates};
-
-/// The longest time for the head of a connection's first request, the silence before it included.
-const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The same for later requests. Load balancers reuse a connection for up to 600 s, and expect to be the one that closes it.
-const KEEP_ALIVE: Duration = Duration::from_secs(620);
-
-/// The longest head of a request, in bytes. As much of an answer waits in the program, and the rest in the journal.
-const MAX_HEAD_BYTES: usize = 16 * 1024;
 
 /// The most events of one turn. The journal holds more, however long they are.
 const EVENTS_AT_ONCE: usize = 16;
@@ -52,9 +38,6 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The time that browsers have for the last events, once the member has left.
 const PARTING: Duration = Duration::from_millis(100);
-
-/// The time that a client has to read the end of its last answer.
-const LINGER: Duration = Duration::from_secs(1);
 
 /// Serves the page until the member leaves.
 pub(super) async fn run(
@@ -174,39 +157,8 @@ async fn attend(
     doors: Rc<RefCell<Doors<PlainStream>>>,
 ) {
     let recognize = |caller| doors.borrow_mut().recognize(ends.number, caller, stream.clone());
-    match runtime::timeout(HEAD_TIMEOUT, Box::pin(tls::accept(tls.as_ref(), stream.clone()))).await {
-        Some(Ok(ready)) => converse(Connection::new(ready), ends, &server, recognize).await,
-        failed => {
-            tracing::debug!(from = %ends.remote, error = ?failed.and_then(Result::err), "a browser's handshake failed")
-        }
-    }
-    // If a connection closes with unread bytes, its client loses the last answer.
-    let mut rest = vec![0; MAX_HEAD_BYTES];
-    let discard = async { while stream.read(&mut rest).await.is_ok_and(|read| read > 0) {} };
-    let _ = runtime::timeout(LINGER, discard).await;
+    http::serve(&stream, ends.remote, tls.as_ref(), |request| server.answer(request, ends, &recognize)).await;
     doors.borrow_mut().close(ends.number);
-}
-
-/// Answers the requests of a connection. Calls `recognize` for each that has a token.
-async fn converse(connection: Connection, ends: Ends, server: &Server, recognize: impl Fn(Caller)) {
-    let is_used = Cell::new(false);
-    let answer = service_fn(|request| {
-        is_used.set(true);
-        let answer = server.answer(request, ends, &recognize);
-        async { Ok::<_, Infallible>(answer.await) }
-    });
-    let mut connection = http1::Builder::new()
-        .timer(Clock)
-        .header_read_timeout(KEEP_ALIVE)
-        .max_buf_size(MAX_HEAD_BYTES)
-        .serve_connection(connection, answer);
-    let mut outcome = runtime::timeout(HEAD_TIMEOUT, &mut connection).await;
-    if outcome.is_none() && is_used.get() {
-        outcome = Some((&mut connection).await);
-    }
-    if let Some(Err(error)) = outcome {
-        tracing::debug!(from = %ends.remote, %error, "a browser's connection ended");
-    }
 }
 
 /// Takes users out of the chat whose browsers do not come back.

@@ -14,7 +14,6 @@ use async_channel::{Receiver, Sender};
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, Either, OptionFuture, select};
 use group::{Memory, Settings};
-use member::state::Snapshot;
 use member::{Member, Reading, Setup};
 use overlay::{Address, Farewell};
 use store::{OpenError, Shortage, Unusable};
@@ -47,10 +46,7 @@ const CALL_QUEUE: usize = 1280;
 
 /// Restores a state machine once the data directory is locked, and starts it.
 pub(super) type StartMachine = Box<
-    dyn FnOnce(
-            Sender<machine::Input>,
-            Arc<Exchange>,
-        ) -> BoxFuture<'static, Result<(machine::Link, Snapshot), BuildError>>
+    dyn FnOnce(Sender<machine::Input>, Arc<Exchange>) -> BoxFuture<'static, Result<machine::Started, BuildError>>
         + Send,
 >;
 
@@ -105,9 +101,11 @@ async fn start_holding(
     let shared = Shared { files: Files::start(me.id, blobs, exchange.clone()), exchange, guests: Arc::default() };
     let ((users, user_inputs), (requests, machine_inputs)) = (users(me.id), async_channel::bounded(CALL_QUEUE));
     let (guards, checks) = (Guards::new(users.notices.clone()), extras.checks.clone());
-    let mut layers = Layers { shared: shared.clone(), guards, checks, machine: None };
+    let mut layers = Layers { shared: shared.clone(), guards, locks: Default::default(), checks, machine: None };
     let machine = OptionFuture::from(machine.map(|start| start(requests, shared.exchange.clone()))).await;
-    (layers.machine, setup.snapshot) = machine.transpose()?.unzip();
+    if let Some(machine::Started { link, snapshot, keyspace }) = machine.transpose()? {
+        (layers.machine, setup.snapshot, setup.keyspace) = (Some(link), Some(snapshot), keyspace);
+    }
 
     let (gateway, (reader, events)) = (listener.as_ref().map(PlainListener::local), Reader::new());
     let (gateway_reader, gateway_end) = start_gateway(listener, config, &users).map_err(StartError::Gateway)?;

@@ -17,7 +17,7 @@ pub(crate) fn find(_: &OsStr) -> io::Result<()> {
     Err(refusal())
 }
 
-pub(crate) fn start_supervisor() -> io::Result<UnixStream> {
+pub(crate) fn start_supervisor(_: bool) -> io::Result<UnixStream> {
     Err(refusal())
 }
 

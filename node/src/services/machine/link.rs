@@ -6,7 +6,7 @@ use bytes::Bytes;
 use group::Now;
 use history::MessageId;
 use member::Member;
-use member::state::{Outcome, Task};
+use member::state::{Image, Outcome, Task};
 
 /// An input for the member.
 pub(crate) enum Input {
@@ -14,6 +14,8 @@ pub(crate) enum Input {
     Write(u16, Bytes, Box<dyn Writer>),
     Read(Reader),
     Outcome(Outcome),
+    /// The keyspace that has just been loaded.
+    Keyspace(Box<Image>),
 }
 
 /// The caller of a write that has not been sent yet.
@@ -51,6 +53,7 @@ impl Link {
                 member.read(self.last_request, now);
             }
             Input::Outcome(outcome) => member.handle_outcome(outcome, now),
+            Input::Keyspace(image) => member.handle_keyspace(*image),
         }
     }
 

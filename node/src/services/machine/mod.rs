@@ -1,5 +1,6 @@
 //! Replicated state: a program's state machine, which every member feeds the same entries in the same order.
 
+mod builtin;
 mod link;
 mod snapshots;
 mod waiting;
@@ -16,11 +17,12 @@ use history::MessageId;
 use member::state::QUORUM_TIMEOUT;
 use thiserror::Error;
 
+pub(crate) use self::builtin::Builtin;
 use self::link::Writer;
 pub(crate) use self::link::{Input, Link};
 use self::waiting::Query;
-pub(crate) use self::worker::start;
 use self::worker::{Expected, Work};
+pub(crate) use self::worker::{Started, start};
 
 /// State that follows from the confirmed entries alone: see [`Builder::start_with`](crate::Builder::start_with).
 ///

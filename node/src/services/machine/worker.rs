@@ -11,11 +11,12 @@ use async_channel::Sender;
 use chat::TAG_STATE_REQUEST;
 use group::service::Progress;
 use history::MessageId;
-use member::state::{Outcome, Snapshot, Task};
+use member::state::{Image, Outcome, Snapshot, Task};
 use store::state::{StateFile, States};
 use tracing::error;
 use transport::runtime::{self, block_on};
 
+use super::builtin;
 use super::link::{Input, Link};
 use super::snapshots::{self, Served};
 use super::waiting::{Query, Reply, Waiting};
@@ -38,6 +39,13 @@ pub(super) enum Work<M: StateMachine> {
     Downloaded(io::Result<StateFile>),
 }
 
+/// What the driver and the member get from a state machine that has started.
+pub(crate) struct Started {
+    pub(crate) link: Link,
+    pub(crate) snapshot: Snapshot,
+    pub(crate) keyspace: Option<Image>,
+}
+
 struct Worker<M: StateMachine> {
     machine: M,
     progress: Progress,
@@ -52,18 +60,19 @@ struct Worker<M: StateMachine> {
 }
 
 /// Loads the latest snapshot of a locked data directory, which waits for the disk, and starts the thread. Returns the
-/// application's end of it, the driver's, and the snapshot.
+/// application's end of it, and the driver's.
 pub(crate) fn start<M: StateMachine>(
     mut machine: M,
     data_dir: &Path,
     driver: Sender<Input>,
     exchange: Arc<Exchange>,
-) -> io::Result<(Replicated<M>, Link, Snapshot)> {
+) -> io::Result<(Replicated<M>, Started)> {
     let (states, mut initial, mut served) = (States::of(data_dir), Vec::new(), Served::default());
     machine.save(&mut initial)?;
     let mut latest = states.recover()?;
-    let progress = latest.as_mut().map(|state| load(&mut machine, state)).transpose()?.unwrap_or_default();
+    let mut progress = latest.as_mut().map(|state| load(&mut machine, state)).transpose()?.unwrap_or_default();
     let snapshot = latest.map(|state| served.replace(state)).unwrap_or_default();
+    let keyspace = builtin::swap(&mut machine, &mut progress, Image::default());
 
     let ((inbox, work), (expected, callers)) = (mpsc::channel(), mpsc::channel());
     runtime::spawn(forward_requests(exchange.clone(), inbox.clone()));
@@ -73,7 +82,7 @@ pub(crate) fn start<M: StateMachine>(
     let waiting = Waiting::new();
     let worker = Worker { machine, progress, initial, states, served, waiting, refuses_reads: false, exchange, inbox };
     thread::Builder::new().name("state".into()).spawn(move || worker.run(&work, &callers, &driver))?;
-    Ok((replicated, link, snapshot))
+    Ok((replicated, Started { link, snapshot, keyspace }))
 }
 
 async fn forward_requests<M: StateMachine>(exchange: Arc<Exchange>, inbox: mpsc::Sender<Work<M>>) {
@@ -102,6 +111,11 @@ impl<M: StateMachine> Worker<M> {
                 Ok(work) => self.handle(work, now),
                 Err(RecvTimeoutError::Timeout) => Ok(None),
             };
+            if let Ok(Some(Outcome::Loaded(_))) = outcome
+                && let Some(image) = builtin::swap(&mut self.machine, &mut self.progress, Image::default())
+            {
+                let _ = block_on(driver.send(Input::Keyspace(image.into())));
+            }
             match outcome {
                 Ok(Some(outcome)) => drop(block_on(driver.send(Input::Outcome(outcome)))),
                 Ok(None) => {}
@@ -147,6 +161,7 @@ impl<M: StateMachine> Worker<M> {
             }
             Work::Downloaded(Err(error)) => return Ok(Some(failed(error))),
             Work::Task(Some(Task::RefuseReads(refuses))) => self.refuses_reads = refuses,
+            Work::Task(Some(Task::Stage(image))) => _ = builtin::swap(machine, progress, *image),
             Work::Task(_) => {}
             Work::Read(0, query) if self.refuses_reads => query.fail(Unavailable::Behind),
             Work::Read(index, query) => waiting.read(index, query, (machine, progress.position().index()), now),

@@ -12,8 +12,8 @@ use crate::cli::command::typed;
 use crate::cli::display::announcement;
 use crate::text::escape;
 use crate::{
-    Address, Config, Details, Displaced, Event, Leader, Member, MemberWork, Members, Name, PeerId, Report, Row, Status,
-    Timestamp, WorkState, WorkStatus,
+    Address, Config, Details, Displaced, Event, Leader, LockUsage, Member, MemberWork, Members, Name, PeerId, Report,
+    Row, Status, Timestamp, WorkState, WorkStatus,
 };
 
 /// The length of a short id, in characters.
@@ -204,6 +204,17 @@ fn detail_rows(details: &Details) -> Vec<[String; 2]> {
         by_version.iter().map(|(version, names)| ["version".into(), format!("{version}: {}", names.join(", "))]);
     let mut rows: Vec<_> = versions.collect();
     rows.extend(details.level.map(|level| ["level".into(), level.to_string()]));
+    if let Some(locks) = &details.locks {
+        if let Some(LockUsage { keys, bytes, sessions, held, waiting, .. }) = locks.usage.filter(|_| locks.begun) {
+            rows.push(["locks".into(), format!("{held} held, {waiting} waiting")]);
+            rows.push(["sessions".into(), sessions.to_string()]);
+            rows.push(["keys".into(), format!("{keys} ({})", chat::file::size(bytes as u64))]);
+        }
+        rows.extend((!locks.begun).then(|| ["locks".into(), "not begun: `doctor` says why".into()]));
+        rows.extend(
+            (!locks.lacking.is_empty()).then(|| ["locks".into(), format!("lacking at {}", list(&locks.lacking))]),
+        );
+    }
     if let Some(disk) = &details.disk {
         rows.extend((!disk.fit).then(|| ["disk".into(), "writes fail or hang".into()]));
         let merged = (disk.displaced != Displaced::default()).then_some(Report::Merged(disk.displaced));

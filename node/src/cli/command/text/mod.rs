@@ -4,6 +4,7 @@ pub(crate) mod files;
 pub(crate) mod format;
 pub(crate) mod history;
 pub(crate) mod layout;
+pub(crate) mod locks;
 pub(crate) mod notices;
 pub(crate) mod paint;
 pub(crate) mod phrases;

@@ -52,7 +52,9 @@ fn check_file(option: &str, path: &str) -> Result<(), String> {
         "SECRET_FILE" => SecretFile::open(path).map(drop).map_err(|error| described(&error)),
         "ALLOW_FILE" => AllowFile::open(path).map(drop).map_err(|error| described(&error)),
         "INVITE_FILE" => PrivateFile::open(path.as_ref()).map(drop).map_err(|error| described(&error)),
-        "GATEWAY_TOKEN_FILE" => GatewayToken::read(path).map(drop).map_err(|error| described(&error)),
+        "GATEWAY_TOKEN_FILE" | "CONSUL_TOKEN_FILE" => {
+            GatewayToken::read(path).map(drop).map_err(|error| described(&error))
+        }
         _ => Ok(()),
     }
 }
@@ -60,7 +62,8 @@ fn check_file(option: &str, path: &str) -> Result<(), String> {
 /// Returns a warning about a value that means something else to the service than to a person's shell.
 fn doubt(option: &str, value: &str) -> Option<String> {
     let is_path = ["_FILE", "_DIR", "_CERT", "_KEY"].iter().any(|end| option.ends_with(end));
-    let is_privileged = ["PORT", "WEB", "GATEWAY"].contains(&option) && matches!(value.parse(), Ok(1..1024u16));
+    let is_privileged =
+        ["PORT", "WEB", "GATEWAY", "CONSUL"].contains(&option) && matches!(value.parse(), Ok(1..1024u16));
     let hidden = HIDDEN.iter().find(|directory| is_path && Path::new(value).starts_with(directory));
     let why = match hidden {
         _ if option == "JOB" => return doubt_job(value),
@@ -93,14 +96,18 @@ fn doubt_job(command: &str) -> Option<String> {
     platform::job::find(program.as_ref()).err().map(|error| format!("the job's program {program} cannot run: {error}"))
 }
 
-fn check_fit(Wanted { builder, page, .. }: &Wanted, has_job: bool, check_tls: CheckTls) -> Result<(), String> {
+fn check_fit(Wanted { builder, page, consul, .. }: &Wanted, has_job: bool, check_tls: CheckTls) -> Result<(), String> {
     page.iter().filter_map(|page| page.tls.as_ref()).try_for_each(check_tls)?;
+    consul.iter().filter_map(|consul| consul.tls.as_ref()).try_for_each(check_tls)?;
     let (config, extras, mut seen) = (&builder.config, &builder.extras, BTreeSet::new());
     let ports = [Some(config.port), config.gateway, page.as_ref().map(|page| page.address.port())];
     if let Some(shared) = ports.into_iter().flatten().find(|port| *port != 0 && !seen.insert(*port)) {
         return Err(format!(
             "FOLKMOOT_PORT, FOLKMOOT_WEB and FOLKMOOT_GATEWAY need a port each, but two have {shared}"
         ));
+    }
+    if let Some(shared) = consul.as_ref().map(|consul| consul.address.port()).filter(|port| seen.contains(port)) {
+        return Err(format!("FOLKMOOT_CONSUL needs a port of its own, but {shared} is given twice"));
     }
     let is_remote = |leader: &Address| {
         let host = leader.host_and_port().0;

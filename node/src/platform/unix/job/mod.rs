@@ -2,6 +2,7 @@
 
 mod check;
 mod family;
+mod input;
 mod program;
 mod sentinel;
 mod supervisor;
@@ -9,7 +10,7 @@ mod supervisor;
 use std::env;
 use std::ffi::{CStr, OsStr, OsString};
 use std::io::{self, IsTerminal as _};
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsFd as _, OwnedFd};
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
@@ -28,10 +29,12 @@ pub(crate) use self::program::find;
 /// The name by which the program knows that it is the supervisor. `pkill folkmoot` does not match it.
 const SUPERVISOR: &CStr = c"job-supervisor";
 
-/// Starts this program again as a supervisor, and returns the connection to it.
-pub(crate) fn start_supervisor() -> io::Result<UnixStream> {
+/// Starts this program again as a supervisor, and returns the connection to it. The job reads this process's stdin if it
+/// `passes_stdin`, and otherwise nothing.
+pub(crate) fn start_supervisor(passes_stdin: bool) -> io::Result<UnixStream> {
     Family::adopt_orphans();
     let (ours, theirs) = UnixStream::pair()?;
+    input::send(&ours, passes_stdin.then_some(io::stdin().as_fd()))?;
     let mut command = Command::new(env::current_exe()?);
     command.arg0(OsStr::from_bytes(SUPERVISOR.to_bytes())).stdin(OwnedFd::from(theirs)).process_group(0);
     // The service manager listens to the member alone.

@@ -14,8 +14,8 @@ use transport::clock::uptime;
 use transport::runtime::{block_on, sleep};
 
 use super::family::Family;
-use super::program;
 use super::sentinel::Sentinel;
+use super::{input, program};
 use crate::platform::orders::{Cause, Line, Order, Report};
 
 /// The longest time between two looks at the clock, whose timers stand still while the machine sleeps.
@@ -34,6 +34,7 @@ pub(super) fn run() -> io::Result<()> {
     let mut sentinel = Sentinel::start()?;
     Family::adopt_orphans();
     let stream = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
+    let input = input::receive(&stream)?;
     block_on(async {
         // The member decides what these mean. Unlike ignored signals, caught ones do not pass to the command.
         use async_signal::Signal::{Child, Hup, Int, Quit, Term};
@@ -45,7 +46,9 @@ pub(super) fn run() -> io::Result<()> {
                 command
                     .envs(variables.iter().cloned())
                     .env("FOLKMOOT_FENCE", &token)
-                    .stdin(Stdio::null())
+                    .stdin(
+                        input.as_ref().and_then(|input| input.try_clone().ok()).map_or_else(Stdio::null, Stdio::from),
+                    )
                     .process_group(0);
             };
             let report = match (uptime() < until).then(|| program::spawn(&program, &arguments, prepare)) {

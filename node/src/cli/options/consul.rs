@@ -1,0 +1,70 @@
+//! The options of the API for Consul's clients.
+
+use std::net::{IpAddr, Ipv4Addr};
+use std::path::PathBuf;
+
+use structopt::StructOpt;
+
+use super::values::{ip, path, port};
+use crate::cli::process::exit::Failure;
+use crate::cli::settings::{ConsulSettings, TlsFiles};
+use crate::{Builder, GatewayToken};
+
+// A doc comment here would replace the description of the whole program.
+#[derive(StructOpt)]
+pub(super) struct ConsulOptions {
+    /// The port for the keys and sessions of Consul's HTTP API, traditionally 8500. It implies --locks [default: off]
+    #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
+    consul: Option<u16>,
+
+    /// The address for that API, whatever --bind says. Anything but loopback needs --consul-token-file, and --web-cert or
+    /// --insecure-consul [default: 127.0.0.1]
+    #[structopt(long, value_name = "IP", parse(try_from_str = ip))]
+    consul_bind: Option<IpAddr>,
+
+    /// The file with a token of 16 characters or more, which each of its requests must have [default: none]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
+    consul_token_file: Option<PathBuf>,
+
+    /// Serve it to other machines without HTTPS, so that the token and the values are not encrypted
+    #[structopt(long)]
+    insecure_consul: bool,
+}
+
+impl ConsulOptions {
+    pub(super) fn needs_certificate(&self) -> bool {
+        self.is_remote() && !self.insecure_consul
+    }
+
+    /// Returns the settings of the API if there is one, and then gives the member locks.
+    pub(super) fn apply(self, tls: Option<TlsFiles>, builder: &mut Builder) -> Result<Option<ConsulSettings>, Failure> {
+        let refuse = |why: &str| Err(Failure::Arguments(why.into()));
+        let port = match self.consul {
+            None if self.consul_bind.is_some() || self.consul_token_file.is_some() => {
+                return refuse("--consul-bind and --consul-token-file are for the Consul API: add --consul PORT");
+            }
+            None => return Ok(None),
+            _ if self.is_remote() && self.consul_token_file.is_none() => {
+                return refuse("with that --consul-bind, other machines could change any key: add --consul-token-file");
+            }
+            _ if self.needs_certificate() && tls.is_none() => {
+                return refuse(
+                    "with that --consul-bind, the token would cross the network unencrypted: give --web-cert and \
+                     --web-key, or add --insecure-consul if that is meant",
+                );
+            }
+            Some(port) => port,
+        };
+        (builder.extras.has_locks, builder.extras.needs_voters) = (true, Some("--consul"));
+        Ok(Some(ConsulSettings {
+            address: (self.consul_bind.unwrap_or(Ipv4Addr::LOCALHOST.into()), port).into(),
+            advertised: builder.config.advertise.as_ref().map(|address| address.host_and_port().0.to_lowercase()),
+            tls: tls.filter(|_| self.needs_certificate()),
+            token: self.consul_token_file.map(GatewayToken::read).transpose()?,
+        }))
+    }
+
+    fn is_remote(&self) -> bool {
+        self.consul_bind.is_some_and(|ip| !ip.is_loopback())
+    }
+}

@@ -1,0 +1,93 @@
+//! The keys and sessions of Consul's HTTP API, on a thread of their own. `docs/guide/consul.md` lists the endpoints.
+
+mod answer;
+mod request;
+mod server;
+
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::sync::{Arc, OnceLock};
+use std::thread;
+
+use futures::executor::{LocalPool, LocalSpawner};
+use futures::task::LocalSpawnExt as _;
+use transport::{PlainListener, PlainStream, Strangers, next_connection, runtime};
+
+#[cfg(any(test, fuzzing))]
+pub use self::request::fuzz;
+use self::server::Server;
+use super::guard::Guard;
+use super::http;
+use super::tally::Tally;
+use super::tls::Tls;
+use crate::Node;
+use crate::cli::logs::diagnostics;
+use crate::cli::process::exit::Failure;
+use crate::cli::settings::ConsulSettings;
+use crate::clients::descriptors;
+
+/// The most connections at once. A further one replaces an idle one, of the host that has most.
+const MAX_CONNECTIONS: usize = 1_000;
+
+/// The API of a member that may not have started yet. Until then it answers that there is no leader.
+pub(crate) struct Consul(Arc<OnceLock<Node>>);
+
+impl Consul {
+    /// Takes the port, and serves it until the process ends.
+    ///
+    /// # Errors
+    ///
+    /// The certificate is not usable, or the system refuses the address or a thread.
+    pub(crate) fn listen(ConsulSettings { address, advertised, tls, token }: ConsulSettings) -> Result<Self, Failure> {
+        let tls = tls.map(Tls::open).transpose().map_err(Failure::Arguments)?;
+        let listener = PlainListener::bind(address).map_err(Failure::Consul)?;
+        if address.port() == 0 {
+            diagnostics::tell(&format!("the Consul API listens on {}", listener.local()));
+        }
+        let (node, guard) = (Arc::default(), Guard::new(advertised.into_iter().collect(), None, tls.clone()));
+        let consul = Self(Arc::clone(&node));
+        let serve = move || {
+            let mut pool = LocalPool::new();
+            let spawner = pool.spawner();
+            pool.run_until(accept(listener, tls, Server::new(node, guard, token).into(), spawner));
+        };
+        thread::Builder::new().name("consul".into()).spawn(serve).map(|_| consul).map_err(Failure::no_thread)
+    }
+
+    pub(crate) fn serve(self, node: &Node) {
+        self.0.get_or_init(|| node.clone());
+    }
+}
+
+async fn accept(listener: PlainListener, tls: Option<Tls>, server: Rc<Server>, spawner: LocalSpawner) {
+    let (open, limit) = (Tally::default(), descriptors::for_consul().min(MAX_CONNECTIONS));
+    let idle = Rc::new(RefCell::new(Strangers::<PlainStream>::new(usize::MAX)));
+    for number in 0.. {
+        let (stream, remote) = next_connection("a client of the Consul API", || listener.accept()).await;
+        let Ok(local) = stream.local() else { continue };
+        if open.sum() >= limit {
+            let Some(evicted) = idle.borrow_mut().evict() else { continue };
+            evicted.abort();
+        }
+        let (share, idle, tls, server) = (open.add(1), idle.clone(), tls.clone(), server.clone());
+        let _ = spawner.spawn_local(async move {
+            let rest = || idle.borrow_mut().arrive(number, remote.ip().into(), stream.clone());
+            let answer = async |request| {
+                let call = server.admit(request, local.ip()).await?;
+                idle.borrow_mut().remove(number);
+                let answer = server.answer(call).await;
+                rest();
+                answer
+            };
+            rest();
+            http::serve(&stream, remote, tls.as_ref(), |request| async {
+                answer(request).await.unwrap_or_else(answer::refusal)
+            })
+            .await;
+            idle.borrow_mut().remove(number);
+            drop(share);
+        });
+        // An evicted connection frees its descriptor only when its task has run.
+        runtime::yield_now().await;
+    }
+}

@@ -1,0 +1,123 @@
+//! The checks of a request, and its way to the member and back.
+
+use std::net::IpAddr;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+use http_body_util::{BodyExt as _, LengthLimitError, Limited};
+use hyper::StatusCode;
+use hyper::body::{Body as _, Incoming};
+use hyper::http::request::Parts;
+use keyspace::{Found, MAX_VALUE_BYTES, MIN_TTL, Operation, Query, SessionId};
+use member::locks::{Request, Response};
+use serde_json::json;
+use transport::runtime;
+use uuid::Uuid;
+
+use super::super::guard::{self, Guard};
+use super::super::tally::Tally;
+use super::answer::{self, Answer};
+use super::request::{Call, Refusal, parse};
+use crate::{GatewayToken, LockError, Node};
+
+/// The most reads that block at once.
+const MAX_BLOCKED: usize = 256;
+
+/// The longest time from the head of a request to the end of its body.
+const BODY_TIMEOUT: Duration = Duration::from_secs(10);
+
+pub(super) struct Server {
+    node: Arc<OnceLock<Node>>,
+    guard: Guard,
+    token: Option<GatewayToken>,
+    blocked: Tally,
+    unread: Tally,
+}
+
+impl Server {
+    pub(super) fn new(node: Arc<OnceLock<Node>>, guard: Guard, token: Option<GatewayToken>) -> Self {
+        Self { node, guard, token, blocked: Tally::default(), unread: Tally::default() }
+    }
+
+    /// Checks and reads a request to the address `local`.
+    pub(super) async fn admit(&self, request: hyper::Request<Incoming>, local: IpAddr) -> Result<Call, Refusal> {
+        let (head, body) = request.into_parts();
+        self.check(&head, local)?;
+        let body = if body.size_hint().lower() > MAX_VALUE_BYTES as u64 {
+            None
+        } else {
+            match runtime::timeout(BODY_TIMEOUT, Limited::new(body, MAX_VALUE_BYTES).collect()).await {
+                Some(Ok(whole)) => Some(whole.to_bytes()),
+                Some(Err(error)) if error.is::<LengthLimitError>() => None,
+                Some(Err(_)) => return Err(Refusal(StatusCode::BAD_REQUEST, "the body is incomplete".into())),
+                None => return Err(Refusal(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time".into())),
+            }
+        };
+        parse(&head.method, head.uri.path(), head.uri.query().unwrap_or_default(), body)
+    }
+
+    pub(super) async fn answer(&self, call: Call) -> Result<Answer, Refusal> {
+        let starting = || Refusal(StatusCode::INTERNAL_SERVER_ERROR, "this member has not joined its group yet".into());
+        let node = self.node.get().ok_or_else(starting)?;
+        let value = match call {
+            Call::Read(query, form, blocking) => {
+                return answer::found(self.read(node, query, blocking).await?, form, &self.unread);
+            }
+            Call::Write(operation) => {
+                json!(node.ask_keyspace(Request::Write(operation)).await? == Response::Written(true))
+            }
+            Call::Create(mut spec) => {
+                let id = Uuid::new_v4();
+                spec.terms.member = node.name().to_string();
+                node.ask_keyspace(Request::Write(Operation::Create(SessionId(id), spec))).await?;
+                json!({ "ID": id })
+            }
+            Call::Renew(id) => match node.ask_keyspace(Request::Renew(id)).await? {
+                Response::Renewed(Some(session)) => json!([answer::session(&session)]),
+                _ => return Err(Refusal(StatusCode::NOT_FOUND, "the session has ended, or never existed".into())),
+            },
+            Call::Agent => json!({ "Config": { "NodeName": node.name(), "SessionTTLMin": MIN_TTL.as_nanos() } }),
+            Call::Leader => {
+                // Scripts take this for a sign of health, so it needs a read that succeeds.
+                self.read(node, Query::Key(String::new()), None).await?;
+                let leader = node.present().await.map_err(LockError::from)?.into_iter().find(|member| member.leader);
+                json!(leader.ok_or(LockError::NoQuorum)?.address)
+            }
+        };
+        Ok(answer::json(&value))
+    }
+
+    fn check(&self, head: &Parts, local: IpAddr) -> Result<(), Refusal> {
+        let other_host =
+            "this member has another name: use its address, or the name in its --advertise or its certificate";
+        self.guard.check_host(head, local).map_err(|refusal| Refusal(refusal.0, other_host.into()))?;
+        self.guard.check_origin(head).map_err(|refusal| Refusal(refusal.0, refusal.1.into()))?;
+        let given = head.headers.get("x-consul-token").map(|token| token.as_bytes());
+        let given = given.or_else(|| guard::bearer(&head.headers).map(str::as_bytes));
+        if self.token.as_ref().is_some_and(|token| !token.is(given.unwrap_or_default())) {
+            let why =
+                "Permission denied: give the token of --consul-token-file in X-Consul-Token, or as a bearer token";
+            return Err(Refusal(StatusCode::FORBIDDEN, why.into()));
+        }
+        Ok(())
+    }
+
+    /// A blocking read is a row of short ones, each of which proves that there still is a quorum.
+    async fn read(&self, node: &Node, query: Query, blocking: Option<(u64, Duration)>) -> Result<Found, Refusal> {
+        if blocking.is_some() && self.blocked.sum() >= MAX_BLOCKED {
+            let why = format!("{MAX_BLOCKED} reads are blocked at this member already: watch a prefix, or ask another");
+            return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, why));
+        }
+        let _share = self.blocked.add(blocking.is_some().into());
+        let (began, (known, wait)) = (Instant::now(), blocking.unwrap_or_default());
+        loop {
+            let request = match wait.saturating_sub(began.elapsed()) {
+                Duration::ZERO => Request::Read(query.clone()),
+                left => Request::Watch(query.clone(), known, left),
+            };
+            if let Response::Found(found) = node.ask_keyspace(request).await? {
+                return Ok(found);
+            }
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! The guard of a named lock.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
+
+use futures::channel::oneshot;
+use member::locks::{LockError, LockEvent};
+use serde::Serialize;
+
+use crate::notice::{Notice, Notices};
+use crate::services::handlers::Fence;
+use crate::services::term::{Grant, Term};
+
+/// The assurance that nobody else holds a named lock: see [`Node::lock`](crate::Node::lock).
+///
+/// Stop the work when [`lost`](Self::lost) resolves, within the lock's stopping time. Dropping the guard releases the lock.
+#[derive(Debug)]
+#[must_use = "the lock is released as soon as the guard is dropped"]
+pub struct Lock {
+    pub(crate) fence: Fence,
+    pub(crate) term: Term,
+    pub(crate) ticket: Ticket,
+}
+
+/// A named lock that is not free: see [`Node::locks`](crate::Node::locks).
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
+pub struct HeldLock {
+    /// Its name.
+    pub name: String,
+    /// The member through which it is held.
+    pub holder: String,
+    /// The holder's fencing token.
+    pub fence: Fence,
+    /// True if the holder has not renewed it in time, and its stopping time is running.
+    pub expired: bool,
+    /// The members through which others wait for it, the next first.
+    pub waiting: Vec<String>,
+}
+
+/// A request for a lock. The driver learns of its drop, whether it has been granted or not.
+#[derive(Debug)]
+pub(crate) struct Ticket {
+    pub(crate) request: u64,
+    /// False if the work may outlast this, so that the lock must expire instead.
+    pub(crate) has_stopped: bool,
+    caller: Option<oneshot::Sender<bool>>,
+    notices: Notices,
+}
+
+type Waiter = oneshot::Sender<Result<(Fence, Term), LockError>>;
+
+/// The driver's end of the locks, by request.
+#[derive(Debug, Default)]
+pub(crate) struct Locks {
+    waiting: BTreeMap<u64, Waiter>,
+    held: BTreeMap<u64, Grant>,
+    releasing: BTreeMap<u64, oneshot::Sender<bool>>,
+}
+
+impl Lock {
+    /// Returns the fencing token. That of every later holder of this name is greater, whatever the clocks do. It is not
+    /// comparable with a token of the leader's lease.
+    pub fn fence(&self) -> Fence {
+        self.fence
+    }
+
+    /// Returns the time at which the lock ends unless it is renewed. It is past once the lock is lost.
+    pub fn valid_until(&self) -> Instant {
+        self.term.valid_until()
+    }
+
+    /// Returns true if the lock holds at this moment. Once false, it stays so.
+    pub fn is_valid(&self) -> bool {
+        self.term.is_valid()
+    }
+
+    /// Resolves when the lock has ended: it was not renewed in time, or this member has left.
+    pub async fn lost(&self) {
+        while self.term.nap().await {}
+    }
+
+    /// Releases the lock, and returns true once the group has confirmed that. After 3 s without a quorum it returns false,
+    /// and the lock is released or expires later.
+    pub async fn release(mut self) -> bool {
+        let (caller, confirmed) = oneshot::channel();
+        (self.ticket.has_stopped, self.ticket.caller) = (true, Some(caller));
+        drop(self);
+        confirmed.await == Ok(true)
+    }
+}
+
+impl From<keyspace::Lock> for HeldLock {
+    fn from(keyspace::Lock { terms, token, has_expired, waiting, .. }: keyspace::Lock) -> Self {
+        Self { name: terms.name, holder: terms.member, fence: Fence(token), expired: has_expired, waiting }
+    }
+}
+
+impl Ticket {
+    pub(crate) fn new(notices: Notices) -> Self {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        Self { request: NEXT.fetch_add(1, Ordering::Relaxed), has_stopped: true, caller: None, notices }
+    }
+}
+
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        let Self { request, has_stopped, .. } = *self;
+        self.notices.send(Notice::Unlock { request, has_stopped, caller: self.caller.take() });
+    }
+}
+
+impl Locks {
+    pub(crate) fn await_grant(&mut self, request: u64, caller: Waiter) {
+        self.waiting.insert(request, caller);
+    }
+
+    pub(crate) fn handle_dropped(&mut self, request: u64, caller: Option<oneshot::Sender<bool>>) {
+        self.waiting.remove(&request);
+        self.held.remove(&request);
+        self.releasing.extend(caller.map(|caller| (request, caller)));
+    }
+
+    pub(crate) fn handle_event(&mut self, request: u64, event: LockEvent) {
+        match event {
+            LockEvent::Granted(token, until) => {
+                if let Some(caller) = self.waiting.remove(&request) {
+                    let _ =
+                        caller.send(Ok((Fence(token), self.held.entry(request).or_insert(Grant::new(until)).term())));
+                }
+            }
+            LockEvent::Extended(until) => _ = self.held.get(&request).map(|grant| grant.extend(until)),
+            LockEvent::Failed(error) => _ = self.waiting.remove(&request).map(|caller| caller.send(Err(error))),
+            LockEvent::Released(is_confirmed) => _ = self.releasing.remove(&request).map(|it| it.send(is_confirmed)),
+            _ => _ = self.held.remove(&request),
+        }
+    }
+}
