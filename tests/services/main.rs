@@ -9,6 +9,7 @@ mod jobs;
 mod library;
 mod linearizable;
 mod load;
+mod locks;
 mod one_at_a_time;
 mod power;
 mod state;

@@ -22,11 +22,11 @@ const THINKING: Duration = Duration::from_millis(10);
 /// The number of requests after which the clients go on to the next key, which keeps the checker's search short.
 const PER_KEY: u64 = 200;
 
-/// Opens a connection to a host's member.
-type Connect<'a> = dyn Fn(&str) -> io::Result<TcpStream> + Sync + 'a;
+/// Sends a request to a host's member, and returns its answer.
+type Ask<'a> = dyn Fn(&str, &str) -> io::Result<String> + Sync + 'a;
 
 pub(crate) struct Clients<'a> {
-    connect: Box<Connect<'a>>,
+    ask: Box<Ask<'a>>,
     /// The pause between a client's requests.
     pub(crate) thinking: Duration,
     began: Instant,
@@ -44,8 +44,16 @@ pub(crate) fn ask(mut stream: TcpStream, line: &str, timeout: Duration) -> io::R
 
 impl<'a> Clients<'a> {
     pub(crate) fn new(connect: impl Fn(&str) -> io::Result<TcpStream> + Sync + 'a) -> Self {
+        Self::asking(move |host, line| {
+            let Ok(stream) = connect(host) else { return Ok("error: not applied".into()) };
+            ask(stream, line, CLIENT_TIMEOUT)
+        })
+    }
+
+    /// Returns clients of another store, for which `ask` translates the requests and answers.
+    pub(crate) fn asking(ask: impl Fn(&str, &str) -> io::Result<String> + Sync + 'a) -> Self {
         let (requests, history, is_over) = Default::default();
-        Self { connect: Box::new(connect), thinking: THINKING, began: Instant::now(), requests, history, is_over }
+        Self { ask: Box::new(ask), thinking: THINKING, began: Instant::now(), requests, history, is_over }
     }
 
     /// Runs a client at each host while `story` is told. They read with the request `read`.
@@ -79,8 +87,7 @@ impl<'a> Clients<'a> {
 
     /// Sends one request to a host's member, without recording it.
     pub(super) fn ask(&self, host: &str, line: &str) -> io::Result<String> {
-        let Ok(stream) = (self.connect)(host) else { return Ok("error: not applied".into()) };
-        ask(stream, line, CLIENT_TIMEOUT)
+        (self.ask)(host, line)
     }
 
     /// Sends a request, and records it unless it is known to have had no effect.

@@ -24,7 +24,7 @@ struct Store<'a> {
 }
 
 /// Connects to a host's member, from that host.
-fn connect(site: &Site, host: &str) -> io::Result<TcpStream> {
+pub(crate) fn connect(site: &Site, host: &str) -> io::Result<TcpStream> {
     let connect = || {
         move_into_link_name_space(File::open(site.network.file(host))?.as_fd(), Some(LinkNameSpaceType::Network))?;
         TcpStream::connect("127.0.0.1:7000")

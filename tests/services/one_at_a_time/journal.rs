@@ -19,7 +19,7 @@ case $0 in
   forks) setsid sh -c 'trap "" TERM; exec sleep 600' & ;;
   ignores) trap '' TERM ;;
 esac
-exec sleep 600"#;
+exec sleep "${1:-600}""#;
 
 /// A job check, which fails while the job's process stands still.
 pub(super) const JOB_CHECK: &str =

@@ -22,7 +22,7 @@ use crate::cli::process::signals::Signals;
 use crate::cli::stdio::stderr;
 use crate::platform::orders::Line;
 
-/// The time after which a person at a terminal is told of the wait.
+/// The time after which a person at a terminal is told of the wait, and the longest wait for the release of a lost lock.
 const QUIET_WAIT: Duration = Duration::from_secs(1);
 
 /// A lock that the member holds for this process.
@@ -48,7 +48,9 @@ pub(crate) fn run(Locked { name, options, target, job }: Locked) -> Result<u8, F
         let mut signals =
             Signals::listen(true).map_err(|source| Failure::System { what: "listen for signals", source })?;
         let ended = job.run_once(&mut held, &mut signals).await;
-        if !matches!(ended, Err(Failure::Unstoppable)) && !held.release().await && matches!(ended, Ok(Some(_))) {
+        let patience = if matches!(ended, Ok(None)) { QUIET_WAIT } else { ANSWER_TIMEOUT };
+        if !matches!(ended, Err(Failure::Unstoppable)) && !held.release(patience).await && matches!(ended, Ok(Some(_)))
+        {
             stderr::write(
                 "the command has ended, but the release of its lock is not confirmed; the lock expires by itself",
             );
@@ -95,10 +97,10 @@ impl Held {
     }
 
     /// Returns true once the group has confirmed the release.
-    async fn release(self) -> bool {
+    async fn release(self, patience: Duration) -> bool {
         self.member.send(&json!({ "do": "release" })).await;
         let mut replies = self.member.heard.filter(|line| std::future::ready(line["event"] != "guard"));
-        timeout(ANSWER_TIMEOUT, replies.next()).await.flatten().is_some_and(|reply| reply["confirmed"] == true)
+        timeout(patience, replies.next()).await.flatten().is_some_and(|reply| reply["confirmed"] == true)
     }
 }
 

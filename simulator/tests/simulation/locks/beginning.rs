@@ -1,8 +1,7 @@
 //! How a group gains locks, and what becomes of members without them.
 
 use group::service::Machine;
-use simulator::sim::Program;
-use simulator::sim::{HostId, Identity, World};
+use simulator::sim::{HostId, Identity, Program, World};
 
 use super::{hold, must, put, trio, with_locks};
 use crate::services::{SECOND, STEP, loud_world, recover};

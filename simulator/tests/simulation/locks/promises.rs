@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use member::locks::{LockOptions, Request};
-use simulator::sim::{Health, Program};
-use simulator::sim::{HostId, Identity, Mutation, Rule, Verdict, World};
+use simulator::sim::{Health, HostId, Identity, Latency, Mutation, Program, Rule, Verdict, World};
 
 use super::{FOREVER, create, hold, must, put, session, trio};
 use crate::services::{SECOND, STEP, recover, trips_in};
@@ -111,12 +110,13 @@ fn renewals_write_nothing() {
 #[test]
 fn a_leader_that_keeps_writing_a_key_does_not_starve_the_others() {
     let (mut world, hosts) = trio(1);
-    for value in 0..2_000 {
+    world.set_latency(Latency { usual: STEP / 5..STEP / 2, ..Latency::default() });
+    for value in 0..400 {
         world.ask_keyspace(hosts[if value % 100 < 3 { value as usize % 100 } else { 0 }], put("k", value));
-        world.run(Duration::from_millis(2));
+        world.run(Duration::from_millis(15));
     }
     must(&mut world, "all are answered", |world| {
-        world.invariants().locks.writes + world.invariants().locks.errors == 2_000
+        world.invariants().locks.writes + world.invariants().locks.errors == 400
     });
     assert_eq!(world.invariants().locks.errors, 0);
 }

@@ -1,0 +1,75 @@
+//! `folkmoot lock` and `folkmoot locks`.
+
+use std::fs;
+
+use mesh_tests::places::eventually;
+use mesh_tests::{Outcome, PATIENCE};
+use rustix::process::Signal;
+use serde_json::json;
+
+use super::{locked, solo};
+use crate::trio::{Trio, fails, spawn};
+
+#[test]
+fn commands_take_turns_through_a_killed_leader() {
+    let trio = Trio::new();
+    let [alice, _bob, _carol] = trio.found(&["--locks"]);
+    let first = spawn("first", &mut locked(&trio, 1, &["--ttl", "1m"], "echo $FOLKMOOT_FENCE; read code; exit $code"));
+    let token = first.line("its token", |line| line.len() == 96);
+    fails(&spawn("impatient", &mut locked(&trio, 2, &["--no-wait"], "true")), 75, "the lock `a` is held by bob");
+    let waiting =
+        |names: &[&str]| eventually("they wait", || trio.json(1, "locks")["locks"][0]["waiting"] == json!(names));
+    let quitter = spawn("quitter", &mut locked(&trio, 1, &["--ttl", "1m"], "true"));
+    waiting(&["bob"]);
+    let second = spawn("second", &mut locked(&trio, 2, &["--ttl", "1m"], "echo $FOLKMOOT_FENCE"));
+    waiting(&["bob", "carol"]);
+    assert!(quitter.signal(Signal::TERM) && alice.signal(Signal::KILL));
+    waiting(&["carol"]);
+    assert_eq!(trio.ask(2, &["locks"]).stdout, ["lock  holder  waiting", "a     bob     carol"]);
+    assert!(second.stdout().is_empty());
+    first.write(b"3\n");
+    assert_eq!((first.exit_code(), second.exit_code()), (3, 0));
+    assert!(token < second.stdout()[0]);
+    assert_eq!(trio.ask(1, &["locks"]).stdout, ["no lock is held"]);
+}
+
+#[test]
+fn the_next_holder_waits_until_the_command_of_a_killed_one_has_stopped() {
+    let trio = Trio::new();
+    let _alice = solo(&trio, &[]);
+    let slow_to_stop = "trap 'sleep 1; touch stopped; exit' TERM; echo running; sleep 600 & wait";
+    let first = spawn("first", &mut locked(&trio, 0, &["--ttl", "3", "--stop-after", "3"], slow_to_stop));
+    first.line("its start", |line| line == "running");
+    assert!(first.signal(Signal::KILL));
+    assert_eq!(spawn("second", &mut locked(&trio, 0, &[], "test -e stopped")).exit_code_within(2 * PATIENCE), 0);
+}
+
+#[test]
+fn a_command_that_loses_its_lock_is_stopped_and_does_not_count_as_a_success() {
+    for signal in [Signal::KILL, Signal::TERM, Signal::STOP] {
+        let trio = Trio::new();
+        let (alice, _) = solo(&trio, &[]);
+        let script = "trap 'touch stopped; exit 0' TERM; echo running; sleep 600 & wait";
+        let holder = spawn("holder", &mut locked(&trio, 0, &["--ttl", "3"], script));
+        holder.line("its start", |line| line == "running");
+        assert!(alice.signal(signal));
+        fails(&holder, 76, "the lock `a` was lost");
+        assert!(fs::exists(trio.path("stopped")).unwrap(), "{signal:?}");
+    }
+}
+
+#[test]
+fn bad_arguments_are_refused_before_any_member_is_asked() {
+    let trio = Trio::new();
+    for (words, program, code, why) in [
+        (&["lock"][..], "true", 2, "name of the lock is missing"),
+        (&["lock", "a\r"], "true", 2, "control characters"),
+        (&["lock", "a", "--ttl", "0.5"], "true", 2, "from 1s to 24h"),
+        (&["lock", "a", "--stop-after", "61"], "true", 2, "0 to 60"),
+        (&["lock", "a"], "./missing", 127, "cannot run"),
+        (&["lock", "a"], "true", 4, "no member listens"),
+    ] {
+        let outcome = Outcome::of("lock", trio.shell(0, words).args(["--", program]));
+        assert!(outcome.code == code && outcome.stderr.concat().contains(why), "{words:?}: {:?}", outcome.stderr);
+    }
+}

@@ -1,0 +1,56 @@
+//! How a group gains locks and keeps its keys under `--keep`.
+
+use std::fs;
+
+use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::{Process, ports};
+use rustix::process::Signal;
+use serde_json::json;
+
+use super::http::Api;
+use super::locked;
+use crate::faults::RECOVERY;
+use crate::trio::{Trio, event, fails, spawn};
+
+#[test]
+fn a_group_that_has_deleted_history_gains_locks_and_a_blank_member_gets_the_keys() {
+    let (trio, apis) = (Trio::new(), [(); 3].map(|()| Api(ports::free())));
+    let mut members = trio.found(&["--keep", "1s"]);
+    let restart = |members: &mut [Process], at: usize, is_wiped| {
+        members[at].signal(Signal::TERM);
+        assert_eq!(members[at].exit_code(), 0);
+        if is_wiped {
+            fs::remove_dir_all(trio.path("carol")).unwrap();
+        }
+        members[at] = trio.start(at, &["--voters", "3", "--keep", "1s", "--consul", &apis[at].0.to_string()]);
+        event(&members[at], "ready");
+    };
+    until_deleted(&trio);
+    restart(&mut members, 2, false);
+    fails(&spawn("early", &mut locked(&trio, 2, &[], "true")), 1, "restart alice, bob");
+    fails(&spawn("plain", &mut locked(&trio, 0, &[], "true")), 1, "without --locks");
+    eventually("doctor names them", || {
+        let findings = trio.json(0, "doctor")["findings"].as_array().cloned().unwrap();
+        findings.iter().any(|it| it["kind"] == "lacks_locks" && it["members"] == json!(["alice", "bob"]))
+    });
+    [1, 0].into_iter().for_each(|at| restart(&mut members, at, false));
+    eventually("a key is written", || apis[0].call("PUT kv/k", "kept").body == "true");
+    until_deleted(&trio);
+    restart(&mut members, 2, true);
+    restart(&mut members, 1, false);
+    for api in apis {
+        eventually_within(RECOVERY, "the key is there", || api.call("GET kv/k?raw", "").body == "kept");
+    }
+    assert_eq!(spawn("late", &mut locked(&trio, 2, &[], "exit 9")).exit_code(), 9);
+}
+
+/// Chats until every member has deleted all that is confirmed now.
+fn until_deleted(trio: &Trio) {
+    let confirmed = trio.status(0)["confirmed"].as_u64().unwrap();
+    eventually_within(RECOVERY, "the history is deleted", || {
+        trio.ask(0, &["say", "tick"]);
+        let first =
+            |at| trio.connect(at).ask(&json!({ "do": "history", "from": 1, "limit": 1 })).unwrap()["first"].as_u64();
+        (0..3).all(|at| first(at) > Some(confirmed))
+    });
+}

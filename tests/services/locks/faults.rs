@@ -1,0 +1,126 @@
+//! Keys with compare-and-set, and ten locks with jobs, under random faults.
+
+use std::process::Command;
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::time::Duration;
+use std::{fs, io, thread};
+
+use mesh_tests::places::eventually_within;
+use mesh_tests::{Process, Seed, program};
+use rand::rngs::SmallRng;
+use rand::seq::IndexedRandom as _;
+use rand::{RngExt as _, SeedableRng as _};
+use serde_json::json;
+
+use super::http::{HOST, receive, send};
+use crate::faults::{self, Fleet, RECOVERY, Service, Site, Start};
+use crate::linearizable::clients::Clients;
+use crate::linearizable::connect;
+use crate::one_at_a_time::journal::{self, JOB};
+use crate::trio::{query, spawn};
+
+const LOCKS: usize = 10;
+
+/// The pause before contenders that have ended are replaced.
+const RESPAWN: Duration = Duration::from_millis(200);
+
+struct Members<'a>(&'a Site);
+
+#[test]
+fn keys_are_linearizable_and_locked_jobs_never_overlap() {
+    let (Some(site), seed) = (&Site::of(3), Seed::from_env("SERVICE_SEED")) else { return };
+    println!("SERVICE_SEED={}", seed.number());
+    let (members, mut dice) = (Members(site), seed.generator());
+    let [for_fleet, for_clients] = [(); 2].map(|()| SmallRng::from_rng(&mut dice));
+    let (mut fleet, mut clients) =
+        (Fleet::start(site, &members, for_fleet), Clients::asking(|host, line| translate(site, host, line)));
+    clients.thinking *= 3;
+    let homes: Vec<_> = (0..LOCKS).map(|lock| site.path(&format!("lock{lock}"))).collect();
+    homes.iter().for_each(|home| fs::create_dir(home).unwrap());
+    thread::scope(|scope| {
+        let (_contending, end) = mpsc::channel();
+        scope.spawn(move || contend(site, dice, &end));
+        clients.run(site.hosts, "get", for_clients, || {
+            (0..faults::count(4)).for_each(|_| fleet.suffer());
+            let before: Vec<_> = homes.iter().map(|home| journal::latest(home)).collect();
+            eventually_within(RECOVERY, "each lock has another job", || {
+                homes.iter().zip(&before).all(|(home, before)| journal::latest(home) != *before)
+            });
+        });
+    });
+    homes.iter().for_each(|home| journal::check(home, &[]));
+    println!(
+        "jobs: {}",
+        homes.iter().map(|home| fs::read_to_string(home.join("journal")).unwrap().lines().count()).sum::<usize>()
+    );
+    for key in clients.keys() {
+        site.hosts.iter().for_each(|host| drop(clients.record(host, &format!("get {key}"))));
+    }
+    assert_eq!(clients.objection(), None);
+}
+
+/// Keeps two contenders for each lock at random hosts, until the sender of `end` is gone. Some jobs outlast an expiry.
+fn contend(site: &Site, mut dice: SmallRng, end: &Receiver<()>) {
+    let mut contenders: [Option<Process>; 2 * LOCKS] = Default::default();
+    while end.recv_timeout(RESPAWN) == Err(RecvTimeoutError::Timeout) {
+        for (nth, slot) in
+            contenders.iter_mut().enumerate().filter(|(_, it)| !it.as_ref().is_some_and(Process::is_running))
+        {
+            let (name, host) = (format!("lock{}", nth % LOCKS), site.hosts.choose(&mut dice).unwrap());
+            let mut command = program::clean(program::node());
+            command.current_dir(site.path(&name)).env("FOLKMOOT_NAME", host);
+            command.args(["lock", &name, "--ttl", ["1", "3"][nth % 2], "--control", &format!("../{host}.sock")]);
+            command.args(["--", "sh", "-c", JOB, "obeys", &dice.random_range(0..8).to_string()]);
+            *slot = Some(spawn(&name, &mut command));
+        }
+    }
+}
+
+/// Carries out a request of `examples/kv` through the Consul API.
+fn translate(site: &Site, host: &str, line: &str) -> io::Result<String> {
+    let call = |request: &str, body: &str| receive(send(connect(site, host)?, request, HOST, body)?);
+    let words: Vec<_> = line.split(' ').collect();
+    let put =
+        |query: &str| call(&format!("PUT kv/{}{query}", words[1]), words[words.len() - 1]).map(|answer| answer.body);
+    loop {
+        let written = if words[0] == "set" {
+            put("")?
+        } else {
+            let (index, value) = match call(&format!("GET kv/{}?raw", words[1]), "") {
+                Ok(answer) if answer.status == 200 => (answer.index, answer.body),
+                Ok(answer) if answer.status == 404 => (0, "-".into()),
+                _ => return Ok("error: not applied".into()),
+            };
+            match words.get(2) {
+                None => return Ok(format!("value {value}")),
+                Some(old) if *old != value => return Ok(format!("mismatch {value}")),
+                Some(_) => put(&format!("?cas={index}"))?,
+            }
+        };
+        if written != "false" {
+            return Ok(if written == "true" { "ok" } else { "error" }.into());
+        }
+    }
+}
+
+impl Service for Members<'_> {
+    fn complete(&self, command: &mut Command, &Start { host, priority, timeout_ms }: &Start, _: &mut SmallRng) {
+        let options = format!(
+            "--headless --voters 3 --name {host} --data-dir {host} --control {host}.sock --secret-file secret --bind {} \
+             --port 8000 --priority {priority} --timeout {timeout_ms} --consul 7000 --keep 5s",
+            self.0.network.address(host)
+        );
+        command.arg(program::node()).args(options.split(' '));
+        command.args(self.0.hosts.iter().map(|host| format!("--leader={}", self.0.address(host))));
+    }
+
+    fn leader(&self, spared: Option<&str>) -> Option<&'static str> {
+        let leads = |host: &&str| query(&self.0.path(&format!("{host}.sock")), "leader")["lease"] == true;
+        self.0.hosts.iter().copied().filter(|host| spared != Some(host)).find(leads)
+    }
+
+    fn misses_nobody(&self, host: &str) -> bool {
+        translate(self.0, host, "set probe 1").is_ok_and(|answer| answer == "ok")
+            && query(&self.0.path(&format!("{host}.sock")), "status")["missing"] == json!([])
+    }
+}

@@ -1,0 +1,57 @@
+//! A client of the Consul API.
+
+use std::io::{self, Read as _, Write as _};
+use std::net::TcpStream;
+
+use mesh_tests::PATIENCE;
+use serde_json::Value;
+
+/// The API on a port of loopback.
+#[derive(Clone, Copy)]
+pub(super) struct Api(pub(super) u16);
+
+#[derive(Debug)]
+pub(super) struct Answer {
+    pub(super) status: u16,
+    /// The header `X-Consul-Index`, or 0.
+    pub(super) index: u64,
+    pub(super) body: String,
+}
+
+pub(super) const HOST: &str = "Host: localhost";
+
+/// Sends a request such as `GET kv/a`.
+pub(super) fn send(mut stream: TcpStream, request: &str, headers: &str, body: &str) -> io::Result<TcpStream> {
+    let head = format!("{} HTTP/1.0\r\n{headers}\r\nContent-Length: {}", request.replacen(' ', " /v1/", 1), body.len());
+    stream.set_read_timeout(Some(PATIENCE))?;
+    stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes()).map(|()| stream)
+}
+
+pub(super) fn receive(mut stream: TcpStream) -> io::Result<Answer> {
+    let mut text = String::new();
+    stream.read_to_string(&mut text)?;
+    let (head, body) = text.split_once("\r\n\r\n").ok_or(io::ErrorKind::UnexpectedEof)?;
+    let index = head.lines().find_map(|line| line.strip_prefix("x-consul-index: ")?.parse().ok());
+    Ok(Answer { status: head[9..12].parse().unwrap(), index: index.unwrap_or(0), body: body.into() })
+}
+
+impl Api {
+    pub(super) fn begin(self, request: &str, headers: &str, body: &str) -> TcpStream {
+        send(TcpStream::connect(("127.0.0.1", self.0)).unwrap(), request, headers, body).unwrap()
+    }
+
+    pub(super) fn call(self, request: &str, body: &str) -> Answer {
+        receive(self.begin(request, HOST, body)).unwrap()
+    }
+
+    /// Returns the answer to a request that must succeed.
+    pub(super) fn json(self, request: &str, body: &str) -> Value {
+        let answer = self.call(request, body);
+        assert_eq!(answer.status, 200, "{request}: {answer:?}");
+        serde_json::from_str(&answer.body).unwrap()
+    }
+
+    pub(super) fn session(self, fields: &str) -> String {
+        self.json("PUT session/create", fields)["ID"].as_str().unwrap().into()
+    }
+}
