@@ -3,11 +3,12 @@
 //! That can happen once a voter has forgotten the ballot under which it accepted, as version 0.1.0 does when it jumps
 //! to a snapshot.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use history::{
-    Applied, Ballot, Config, Durable, Entries, Entry, Fork, Index, Lesson, Log, LogConfig, LogMessage, Regime,
+    Applied, Ballot, Config, Durable, Entries, Entry, Fork, Index, Lesson, Log, LogConfig, LogMessage, Promise, Regime,
     RunningHash, Say, Snapshot,
 };
 
@@ -250,4 +251,42 @@ fn the_voters_of_a_stale_log_need_not_promise() {
     let three = Durable { decided: chosen.len() as u64, entries: chosen.clone().into(), ..Durable::default() };
     let four = Durable { decided: 2, entries: stale.into(), ..behind(STALE, 1) };
     assert_decided(&led_by_3(vec![three, four, jumped_to(&chosen)], early_lessons), &chosen);
+}
+
+/// Lets 3 prepare, loses its request for the rest of 4's promise, and answers that with what `answer` makes of the
+/// first piece. Asserts that 3 begins again under a greater ballot.
+fn assert_prepares_again(answer: impl Fn(Promise<u8>) -> LogMessage<u8>) {
+    let long = |number| Arc::new(Entry::Line(Say { body: vec![b'x'; 60_000].into(), ..line(CHOSEN, number) }));
+    let entries = log_of(CHOSEN, 1).into_iter().chain((0..DECIDED).map(long)).collect();
+    let (now, disks) = (start(), [(3, behind(CHOSEN, 1)), (4, Durable { entries, ..behind(CHOSEN, 1) })]);
+    let mut logs = disks.map(|(id, disk)| Log::restore(id, LogConfig::default(), disk, now));
+    for log in &mut logs {
+        log.handle_members(&[3, 4, 5], now);
+        [3, 4].into_iter().for_each(|peer| log.handle_reachable(peer, now));
+        log.handle_leader(Some(3), now);
+    }
+    let promised = Cell::new(None);
+    let is_lost = |sent: &LogMessage<u8>| {
+        if let LogMessage::Promise(piece) = sent {
+            promised.set(Some(piece.clone()));
+        }
+        matches!(sent, LogMessage::More { .. })
+    };
+    converse_but(is_lost, &mut logs, now);
+    let first = promised.take().expect("4 promises");
+    logs[0].handle_message(4, answer(first.clone()), now);
+    let now = now + LogConfig::default().heartbeat;
+    logs[0].handle_timeout(now);
+    converse_but(is_lost, &mut logs, now);
+    assert!(promised.take().is_some_and(|second| first.ballot < second.ballot));
+}
+
+#[test]
+fn a_promise_whose_rest_was_trimmed_is_asked_for_again() {
+    assert_prepares_again(|_| LogMessage::Stale { chain: REGIME, decided: 1 });
+}
+
+#[test]
+fn a_promise_whose_voter_forgets_its_ballot_midway_is_asked_for_again() {
+    assert_prepares_again(|first| LogMessage::Promise(Promise { accepted: None, ..first }));
 }

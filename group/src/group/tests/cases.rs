@@ -388,3 +388,35 @@ fn a_kept_line_that_waits_for_another_is_shown_once_when_its_peer_founds_a_group
     assert!(net.minds[&id].group.is_member());
     assert_eq!(net.heard(id), ["Hi"]);
 }
+
+#[test]
+fn a_gap_in_the_state_ends_with_the_history_that_had_it() {
+    let mut net = Net::new();
+    let others = net.founder_and(&["bob", "carol"]);
+    let founder = net.start("dave", 0, &[]);
+    let forgetful = Settings {
+        disk: None,
+        me: net.minds[&founder].group.me().clone(),
+        name: "dave".parse().unwrap(),
+        seeds: Vec::new(),
+        join_timeout: Duration::from_secs(10),
+        heartbeat: Duration::from_millis(250),
+        timeout: Duration::from_secs(1),
+        seed: 7,
+        memory: Memory { entries: 0, snapshot: 1 },
+    };
+    net.minds.get_mut(&founder).unwrap().group = Group::new(forgetful, net.now);
+    net.run(1000);
+    let late = net.start("emil", 0, &[founder]);
+    net.run(1000);
+    let mind = net.minds.get_mut(&late).unwrap();
+    mind.group.handle_state(0, true, net.now);
+    assert!(mind.group.engine.saved.is_restoring(), "it has installed a snapshot");
+
+    mind.dials.extend(&others);
+    net.kill(founder, Unreachable::Ended);
+    net.run(15_000);
+    let group = &net.minds[&late].group;
+    assert_eq!(group.history().log().first_in_memory(), 1, "it has all of the other history");
+    assert!(!group.engine.saved.is_restoring());
+}

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::*;
 use crate::Regime;
 use crate::log::effects::Effects;
-use crate::log::{Config, Durable, Entry, Piece};
+use crate::log::{Config, Durable, Entry, Fork, Piece};
 
 /// Each letter is an entry, and `C` a configuration of three voters.
 fn entries(letters: &str) -> Entries<u8> {
@@ -81,4 +81,42 @@ fn a_takeover_needs_no_quorum_and_drops_a_conflicting_log() {
     let leader = replica(2, "Cxyz", "Cab");
     let promises = Promises { me: 0, by_peer: &promises(&[&leader]), is_takeover: true };
     assert_eq!(choose_log(promises, &leader), Some(Choice::Truncate));
+}
+
+/// Returns a replica that has accepted the first entry, and then installed a snapshot of a prefix.
+fn installed(prefix: &str) -> Replica<u8> {
+    let mut own = replica(1, "C", "C");
+    own.install(replica(1, prefix, prefix).prefix().snapshot().unwrap(), None, &mut Effects::new());
+    own
+}
+
+#[test]
+fn no_log_of_a_failed_takeover_is_chosen() {
+    let hash = replica(1, "C", "C").prefix().hash();
+    let fork = Some(Fork { regime: Regime::founded(0).taken_over(1), index: 1, hash });
+    let taken_over = |round, tail| {
+        let mut own = replica(round, "C", "C");
+        let takeover = Entry::Config(Config { voters: vec![0, 1], tie_breaker: 1, fork });
+        own.append(Entries::from_iter([Piece::from(takeover)]), &mut Effects::new());
+        own.append(entries(tail), &mut Effects::new());
+        own
+    };
+    let mut leader = taken_over(1, "");
+    leader.learn(entries("a"), None, &mut Effects::new());
+    for round in [1, 2] {
+        assert_eq!(choose(&promises(&[&leader, &taken_over(round, "xy")]), &leader), None, "round {round}");
+    }
+}
+
+#[test]
+fn decisions_in_another_history_do_not_make_a_promised_log_stale() {
+    let leader = installed("Cab");
+    let mut promises = promises(&[&leader, &replica(2, "Cabc", "Cx")]);
+    promises.get_mut(&1).unwrap().chain = Some(Regime::founded(0).taken_over(1));
+    assert_eq!(choose(&promises, &leader), None);
+}
+
+#[test]
+fn a_log_that_begins_before_the_snapshot_is_not_adopted_unchecked() {
+    assert!(!installed("Cab").adopt(ballot(9).unwrap(), 1, entries("xyz"), &mut Effects::new()));
 }
