@@ -48,6 +48,16 @@ async def lead_for_ever(node):
         await asyncio.Future()
 
 
+async def take_lock(node, name="backup", **options):
+    async with node.lock(name, **options) as fence:
+        return fence
+
+
+async def until_waiting(node, names):
+    while (await node.locks())[0]["waiting"] != names:
+        await asyncio.sleep(0.02)
+
+
 class ClientTest(unittest.IsolatedAsyncioTestCase):
     async def asyncSetUp(self):
         self.home = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -319,3 +329,47 @@ asyncio.run(main())"""
         self.assertEqual(said, "7 from the parent at alice")
         program.kill()
         await asyncio.to_thread(program.wait)
+
+    async def test_a_lock_passes_to_the_waiter_that_was_not_cancelled(self):
+        alice, bob, carol = await self.found(locks=True)
+        async with bob.lock("backup") as first:
+            held = {"name": "backup", "holder": "bob", "fence": first, "expired": False, "waiting": []}
+            self.assertEqual(await alice.locks(), [held])
+            cancelled = asyncio.create_task(take_lock(alice, ttl=3600))
+            await until_waiting(bob, ["alice"])
+            second = asyncio.create_task(take_lock(carol))
+            await until_waiting(bob, ["alice", "carol"])
+            cancelled.cancel()
+            await until_waiting(bob, ["carol"])
+        self.assertGreater(await second, first)
+
+    async def test_a_lock_is_released_however_its_body_ends(self):
+        alice = await self.start("alice", voters=1, data_dir=self.home / "alice", locks=True)
+        for ending in (KeyError, asyncio.CancelledError):
+            with self.assertRaises(ending):
+                async with alice.lock("backup", ttl=3600):
+                    raise ending
+            await take_lock(alice, wait=False)
+
+    async def test_a_body_is_cancelled_before_the_lock_of_a_stopped_member_passes_on(self):
+        _, bob, carol = await self.found(locks=True)
+        with self.assertRaisesRegex(folkmoot.LeaseLost, "backup"):
+            async with bob.lock("backup", ttl=1, stop_after=1):
+                self.send("bob", signal.SIGSTOP)
+                self.addCleanup(self.send, "bob", signal.SIGCONT)
+                await asyncio.shield(successor := asyncio.create_task(take_lock(carol)))
+        self.assertFalse(successor.done())
+        await successor
+
+    async def test_a_refused_lock_says_why(self):
+        alice = await self.start("alice", voters=1, data_dir=self.home / "alice", locks=True)
+        await self.enterAsyncContext(alice.lock("backup"))
+        for node, options, code in (
+            (alice, {}, "held"),
+            (alice, {"ttl": 0.5}, "bad_command"),
+            (alice, {"stop_after": 61}, "bad_command"),
+            (await self.start("bob"), {}, "no_locks"),
+        ):
+            with self.assertRaises(folkmoot.CommandError) as caught:
+                await take_lock(node, wait=False, **options)
+            self.assertEqual(caught.exception.code, code)

@@ -26,4 +26,4 @@ class Ended(FolkmootError):
 
 
 class LeaseLost(FolkmootError):
-    """The lease ended while the body of `Node.leading` ran, which was cancelled."""
+    """The lease or lock ended while the body of `Node.leading` or `Node.lock` ran, which was cancelled."""

@@ -1,9 +1,10 @@
-"""The guard of the leader's lease, which a connection holds until it releases it or closes."""
+"""The guard of the leader's lease or of a named lock, each on a connection of its own."""
 
 import asyncio
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
+from typing import TypeAlias
 
 from ._errors import Ended, FolkmootError, LeaseLost
 from ._lines import Connection, Event, connect, read
@@ -20,9 +21,12 @@ LAST_LOOK_SECONDS = 0.01
 # The longest wait for the answer to a release. A member that hangs reads it later, or never.
 RELEASE_SECONDS = 1
 
+# Asks for a guard, and returns it unless it has lapsed before this process could use it.
+Acquire: TypeAlias = Callable[[Connection], Awaitable[Event | None]]
+
 
 class Leases:
-    """The leases that one node holds."""
+    """The leases and locks that one node holds."""
 
     def __init__(self, control: str) -> None:
         self._control = control
@@ -31,10 +35,10 @@ class Leases:
         self._bodies: set[asyncio.Event] = set()
 
     @asynccontextmanager
-    async def hold(self) -> AsyncIterator[str]:
-        """Waits for the lease, yields its fencing token, and cancels the body when it ends."""
+    async def hold(self, what: str, acquire: Acquire) -> AsyncIterator[str]:
+        """Waits for a guard of `what`, yields its fencing token, and cancels the body when it ends."""
         async with connect(self._control) as connection:
-            guard = await self._wait(connection)
+            guard = await self._wait(connection, acquire)
             self._bodies.add(ended := asyncio.Event())
             ending: BaseException | None = None
             lease = asyncio.timeout(None)
@@ -51,7 +55,7 @@ class Leases:
             except TimeoutError:
                 if not lease.expired():
                     raise
-                raise LeaseLost("this member no longer holds the lease") from None
+                raise LeaseLost(f"this member no longer holds {what}") from None
             finally:
                 try:
                     await release(connection, watcher, ending)
@@ -67,14 +71,12 @@ class Leases:
         for ended in list(self._bodies):
             await ended.wait()
 
-    async def _wait(self, connection: Connection) -> Event:
-        """Returns a valid guard. The member counts the wait as work, until the connection closes."""
+    async def _wait(self, connection: Connection, acquire: Acquire) -> Event:
+        """Returns a valid guard. For the member, the wait lasts until the connection closes."""
         self._waits.add(connection)
         try:
             while not self._is_closed:
-                guard = await connection.ask("lead")
-                # This process may have been stopped for so long that the answer is stale.
-                if guard["until"] > time.clock_gettime(CLOCK) and not self._is_closed:
+                if (guard := await acquire(connection)) and not self._is_closed:
                     return guard
         except Ended:
             if not self._is_closed:
@@ -102,6 +104,27 @@ class Leases:
             until = guard["until"]
         lease.reschedule(0)
         return is_silent
+
+
+async def acquire_lease(connection: Connection) -> Event | None:
+    guard = await connection.ask("lead")
+    return guard if is_current(guard) else None
+
+
+async def acquire_lock(connection: Connection, /, **fields: object) -> Event | None:
+    guard: Event | None = await connection.ask("lock", **fields)
+    # Later deadlines follow a stale one, whereas asking again would cost the place in the queue.
+    while guard and guard["held"]:
+        if is_current(guard):
+            return guard
+        guard = await read(connection.reader)
+    await connection.ask("release")
+    return None
+
+
+def is_current(guard: Event) -> bool:
+    """Returns False if this process was stopped for so long that the deadline has passed."""
+    return bool(guard["until"] > time.clock_gettime(CLOCK))
 
 
 async def release(connection: Connection, watcher: asyncio.Task[bool], ending: BaseException | None) -> None:

@@ -5,8 +5,9 @@ import os
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from functools import partial
 
-from ._lease import Leases
+from ._lease import Leases, acquire_lease, acquire_lock
 from ._lines import Connection, Event, connect, read
 
 # The most events that wait for `Node.events`. Beyond that the oldest are dropped, and an error event says so.
@@ -75,7 +76,24 @@ class Node:
         An `Exception` that leaves the body counts as a failure of the work, and the group learns the name of its type.
         After three quick failures in a row the member rests, and another gets the work.
         """
-        return self._leases.hold()
+        return self._leases.hold("the lease", acquire_lease)
+
+    def lock(
+        self, name: str, *, ttl: float = 5, stop_after: float = 2, wait: bool = True
+    ) -> AbstractAsyncContextManager[str]:
+        """Waits for a named lock, yields its fencing token, and releases it however the body ends. It is not reentrant.
+
+        If the member ends, or cannot renew the lock for `ttl` seconds, the body is cancelled at its next `await` and
+        `LeaseLost` is raised. The next holder waits for the body to end, up to `stop_after` seconds.
+
+        With `wait=False`, a lock that is held raises a `CommandError` with the code `held`.
+        """
+        times = {"ttl_ms": round(ttl * 1000), "stop_after_ms": round(stop_after * 1000)}
+        return self._leases.hold(f"the lock {name!r}", partial(acquire_lock, name=name, no_wait=not wait, **times))
+
+    async def locks(self) -> list[Event]:
+        """Returns the named locks that are held, each with `name`, `holder`, `fence`, `expired` and `waiting`."""
+        return list((await self.ask("locks"))["locks"])
 
     async def _read(self, reader: asyncio.StreamReader) -> None:
         while event := await read(reader):
