@@ -127,3 +127,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}"
           description: Run folkmoot doctor at that member. It says how to make room.
+
+      # The wait leaves time for a rolling restart.
+      - alert: FolkmootMembersLackLocks
+        expr: max by (group) (folkmoot_locks_lacking_members) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Some members of {{ $labels.group }} lack --locks
+          description: Run folkmoot doctor, which names them, and restart them with --locks, one at a time.

@@ -160,3 +160,21 @@ tests:
               description: Run folkmoot doctor at that member. It says how to make room.
       - eval_time: 9m
         alertname: FolkmootIsNearALimit
+
+  # A rolling restart misses one member for a while.
+  - interval: 30s
+    input_series:
+      - series: folkmoot_locks_lacking_members{group="crew", instance="alice"}
+        values: 2 1x34 0x5
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: FolkmootMembersLackLocks
+      - eval_time: 16m
+        alertname: FolkmootMembersLackLocks
+        exp_alerts:
+          - exp_labels: { severity: warning, group: crew }
+            exp_annotations:
+              summary: Some members of crew lack --locks
+              description: Run folkmoot doctor, which names them, and restart them with --locks, one at a time.
+      - eval_time: 19m
+        alertname: FolkmootMembersLackLocks
