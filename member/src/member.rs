@@ -430,6 +430,7 @@ impl Member {
             chat.handle_output(output, group, outbox, now);
             return true;
         }
+        work.is_loading = locks.as_mut().is_some_and(|locks| locks.is_loading(group, now.instant));
         let has_worked = !outbox.is_empty()
             || chat.poll(group, outbox, now)
             || work.poll(guards, group, outbox, now)

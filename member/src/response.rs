@@ -41,7 +41,7 @@ pub enum LockEvent {
 #[non_exhaustive]
 pub enum LockError {
     /// This member has no keyspace.
-    #[error("this member runs without --locks: restart it with that, like every member with a data directory")]
+    #[error("this member runs without --locks: restart it with that and a --data-dir, or ask another")]
     Disabled,
     /// The group is at level 1.
     #[error("--locks needs level 2: run `folkmoot upgrade`")]

@@ -79,6 +79,8 @@ pub(crate) struct Locks {
     renewals: Renewals,
     pub(crate) holds: Holds,
     timers: Timers,
+    /// True if the keyspace has been up to date since the member last fell behind or lost its quorum.
+    has_caught_up: bool,
     wake_at: Option<Instant>,
 }
 
@@ -92,8 +94,17 @@ impl LockStatus {
 
 impl Locks {
     pub(crate) fn new(image: Image, seed: u64, now: Instant) -> Self {
-        let (writes, reads, timers, wake_at) = Default::default();
-        Self { image, writes, reads, renewals: Renewals::new(seed, now), holds: Holds::new(seed), timers, wake_at }
+        let (writes, reads, timers, has_caught_up, wake_at) = Default::default();
+        Self {
+            image,
+            writes,
+            reads,
+            renewals: Renewals::new(seed, now),
+            holds: Holds::new(seed),
+            timers,
+            has_caught_up,
+            wake_at,
+        }
     }
 
     pub(crate) fn ask(&mut self, number: u64, request: Request, group: &mut Group, now: Now) -> Result<(), LockError> {
@@ -170,7 +181,7 @@ impl Locks {
     }
 
     fn serve(&mut self, work: &Work, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
-        let Self { image, writes, reads, renewals, holds, timers, wake_at } = self;
+        let Self { image, writes, reads, renewals, holds, timers, wake_at, .. } = self;
         let mut cx = Context::new(image, work, group, outbox, now);
         while let Some((from, message)) = renewals.next_received() {
             match message {
@@ -189,6 +200,15 @@ impl Locks {
         reads.poll(&mut cx);
         *wake_at = cx.next_wake();
         cx.has_worked()
+    }
+
+    /// Returns true until the member has caught up with its group, and its keyspace with the log.
+    pub(crate) fn is_loading(&mut self, group: &Group, now: Instant) -> bool {
+        let has_applied =
+            group.keyspace_origin().is_none() || group.confirmed() <= self.image.progress.position().index();
+        self.has_caught_up &= group.has_quorum() && !group.is_behind(now);
+        self.has_caught_up = self.has_caught_up || has_applied && group.readiness(now).is_ok();
+        !self.has_caught_up
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {

@@ -21,6 +21,9 @@ const OFFER_TIMEOUT: Duration = Duration::from_secs(3);
 /// The least bytes of entries between two snapshots that nobody asked for. They only shorten a restart.
 const SNAPSHOT_BYTES: u64 = 128 << 20;
 
+/// The same for the keyspace, whose clients wait only 3 s for a member that has restarted.
+const KEYSPACE_SNAPSHOT_BYTES: u64 = 8 << 20;
+
 /// After a save, the machine gets this many times as long for applying, unless a peer needs a snapshot.
 const SAVING_PAUSE: u32 = 2;
 
@@ -253,7 +256,8 @@ impl Replica {
     /// Returns true if a snapshot of the live state would cover an index that somebody wants and the last one lacks.
     fn is_save_due(&self, now: Instant) -> bool {
         let would_cover = |index| self.saved.position.index() < index && index <= self.applied.index();
-        let is_old = self.unsaved >= SNAPSHOT_BYTES.max(2 * self.saved.size);
+        let least = if self.is_keyspace { KEYSPACE_SNAPSHOT_BYTES } else { SNAPSHOT_BYTES };
+        let is_old = self.unsaved >= least.max(2 * self.saved.size);
         self.offers.wanted().any(would_cover) || self.may_save_at <= now && (is_old || would_cover(self.wanted))
     }
 

@@ -15,7 +15,7 @@ mod watch;
 use std::time::{Duration, Instant};
 
 use group::extension::Extension;
-use group::service::{Machine, StepDownError};
+use group::service::{Machine, StepDownError, Willingness};
 use group::{Group, Listed, Name, Now, text};
 use overlay::{Incarnation, PeerId};
 use tracing::{info, warn};
@@ -58,6 +58,8 @@ pub(crate) struct Work {
     last_leader: Option<PeerId>,
     /// The time before which a handover that has failed is not tried again.
     retry_at: Option<Instant>,
+    /// True while this member's keyspace is behind. As the leader it could renew no lock, so it displaces none.
+    pub(crate) is_loading: bool,
     watch: Watch,
     wake_at: Option<Instant>,
 }
@@ -66,7 +68,7 @@ impl Work {
     pub(crate) fn new(setup: WorkSetup, seed: u64, machine: Option<Machine>, stopping: Duration, now: Instant) -> Self {
         let own = Own::new(setup, seed, machine, stopping, now);
         let (peers, announced, unaware, wished_heir, last_leader, retry_at, watch, wake_at) = Default::default();
-        Self { own, peers, announced, unaware, wished_heir, last_leader, retry_at, watch, wake_at }
+        Self { own, peers, announced, unaware, wished_heir, last_leader, retry_at, is_loading: false, watch, wake_at }
     }
 
     /// Returns true if the input concerns nobody else.
@@ -238,6 +240,7 @@ impl Work {
         }
         let is_held_back = now.instant < candidacy.record.waits(self.own.setback_at()).hold;
         let willingness = succession::willingness(&me, is_held_back, group.leader().map(|it| it.id), &others);
+        let willingness = if self.is_loading { willingness.min(Willingness::FillsVacancy) } else { willingness };
         let may_work = match me.tier {
             Tier::Barred | Tier::Resting | Tier::Due => false,
             // A slow disk is no reason to stop work that nobody else can do.

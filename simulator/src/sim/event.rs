@@ -86,7 +86,7 @@ pub(crate) enum Input {
     /// The outcome of a task that the disk has done.
     Outcome(Outcome),
     /// The download of a peer's snapshot ends. There is no state if the peer no longer had it.
-    Downloaded(PeerId, Option<State>),
+    Downloaded(PeerId, Option<Box<State>>),
     /// The disk measures the log.
     Measured,
     /// The disk has deleted the oldest part of the log.

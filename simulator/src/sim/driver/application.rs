@@ -93,7 +93,7 @@ impl Driver<'_> {
                     self.fail("safe saving: it downloads a state that is ahead of the stored log");
                 }
                 let state = self.disks.contents(peer).map(|disk| disk.saved.clone());
-                (DOWNLOAD_TIME, Input::Downloaded(peer, state.filter(|state| state.snapshot() == offer)))
+                (DOWNLOAD_TIME, Input::Downloaded(peer, state.filter(|state| state.snapshot() == offer).map(Box::new)))
             }
             task => (TASK_TIME, Input::Task(task)),
         };

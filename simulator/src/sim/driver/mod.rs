@@ -81,7 +81,7 @@ impl Driver<'_> {
                 self.handle_outcome(outcome);
             }
             Input::Downloaded(peer, state) => {
-                let outcome = self.finish_download(peer, state);
+                let outcome = self.finish_download(peer, state.map(|state| *state));
                 self.handle_outcome(outcome);
             }
             Input::Outcome(outcome) => self.handle_outcome(outcome),

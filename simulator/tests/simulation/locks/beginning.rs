@@ -46,6 +46,25 @@ fn a_member_without_locks_does_not_lead_even_if_only_it_has_work() {
 }
 
 #[test]
+fn a_returning_favourite_takes_the_lead_only_once_it_has_the_keyspace() {
+    for (identity, writes) in [(Identity::Lost, 60), (Identity::Kept, 60), (Identity::Kept, 12)] {
+        let (mut world, hosts) = trio(1);
+        hosts.iter().for_each(|host| world.change_workload(*host, |workload| workload.program = Program::None));
+        hold(&mut world, hosts[2], "a");
+        world.must_keep_locks();
+        world.crash(hosts[0]);
+        for value in 0..writes {
+            world.ask_keyspace(hosts[1], put("k", value));
+            world.run(STEP);
+        }
+        world.serve(hosts[0], identity, 9);
+        world.delay_tasks(hosts[0], SECOND * 6);
+        must(&mut world, "it leads", |world| world.leader() == Some(hosts[0]));
+        world.run(SECOND * 20);
+    }
+}
+
+#[test]
 fn a_member_with_the_other_kind_of_machine_leaves() {
     for (machine, (mut world, hosts)) in [(Machine::Keyspace, trio(1)), (Machine::Program, loud_world(1, 3))] {
         recover(&mut world, &hosts);
