@@ -20,7 +20,7 @@ pub(crate) fn diagnose(LockStatus { begun, lacking, .. }: LockStatus, level: Lev
             (format!("locks do not work yet, because these voters are absent or lack --locks: {names}"), kind.remedy())
         }
         (true, false) => {
-            (format!("these members lack --locks, so they neither lead nor replace a voter: {names}"), kind.remedy())
+            (format!("these members lack --locks, so they serve no locks and replace no voter: {names}"), kind.remedy())
         }
     };
     Some(Finding { kind, members: lacking, problem, remedy })

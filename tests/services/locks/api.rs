@@ -108,7 +108,7 @@ fn the_most_blocked_reads_keep_no_write_out() {
 #[test]
 fn only_a_program_with_the_token_gets_in() {
     let (trio, token) = (Trio::new(), "a-token-that-nobody-guesses");
-    write_private(&trio.path("token"), &format!("{token}\n"));
+    write_private(&trio.path("token"), format!("{token}\n"));
     for (options, why) in [(&[][..], "--consul-token-file"), (&["--consul-token-file", "token"], "--insecure-consul")] {
         let refused = Outcome::of("alice", trio.solo(&["--consul", "0", "--consul-bind", "0.0.0.0"]).args(options));
         assert!(refused.code == 2 && refused.stderr.concat().contains(why), "{:?}", refused.stderr);

@@ -1,8 +1,9 @@
 //! `folkmoot lock` and `folkmoot locks`.
 
 use std::fs;
+use std::os::unix::process::ExitStatusExt as _;
 
-use mesh_tests::places::eventually;
+use mesh_tests::places::{eventually, eventually_within};
 use mesh_tests::{Outcome, PATIENCE};
 use rustix::process::Signal;
 use serde_json::json;
@@ -56,6 +57,43 @@ fn a_command_that_loses_its_lock_is_stopped_and_does_not_count_as_a_success() {
         fails(&holder, 76, "the lock `a` was lost");
         assert!(fs::exists(trio.path("stopped")).unwrap(), "{signal:?}");
     }
+}
+
+#[test]
+fn a_suspended_waiter_is_passed_over_and_runs_later() {
+    let trio = Trio::new();
+    let _alice = solo(&trio, &[]);
+    let holder = spawn("holder", &mut locked(&trio, 0, &[], "echo running; read line"));
+    holder.line("its start", |line| line == "running");
+    let suspended = spawn("suspended", &mut locked(&trio, 0, &["--ttl", "2", "--stop-after", "0"], "exit 7"));
+    eventually("it waits", || trio.status(0)["locks"]["waiting"] == 1);
+    assert!(suspended.stop());
+    holder.close_stdin();
+    assert_eq!(spawn("next", &mut locked(&trio, 0, &[], "exit 8")).exit_code_within(2 * PATIENCE), 8);
+    assert!(suspended.signal(Signal::CONT));
+    assert_eq!(suspended.exit_code(), 7);
+}
+
+#[test]
+fn a_waiter_outlasts_the_restart_of_its_member_and_an_interrupt_ends_it_as_a_shell_expects() {
+    let trio = Trio::new();
+    let (alice, _) = solo(&trio, &[]);
+    let mut holder = trio.connect(0);
+    assert_eq!(
+        holder.ask(&json!({ "do": "lock", "name": "a", "ttl_ms": 3_000, "stop_after_ms": 0 })).unwrap()["held"],
+        true
+    );
+    let waiter = spawn("waiter", &mut locked(&trio, 0, &[], "echo running; sleep 600"));
+    eventually("it waits", || trio.status(0)["locks"]["waiting"] == 1);
+    assert!(alice.signal(Signal::TERM) && alice.exit_code() == 0);
+    let _alice = solo(&trio, &[]);
+    eventually_within(2 * PATIENCE, "it runs", || waiter.stdout() == ["running"]);
+    assert!(waiter.signal(Signal::INT));
+    eventually("it ends", || !waiter.is_running());
+    assert_eq!(
+        (waiter.ended().unwrap().signal(), &trio.status(0)["locks"]["held"]),
+        (Some(Signal::INT.as_raw()), &json!(0))
+    );
 }
 
 #[test]

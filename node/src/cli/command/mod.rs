@@ -129,7 +129,9 @@ pub(crate) enum Command {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Held {
     Lead,
-    Lock(String, LockOptions),
+    /// A named lock, with true if the client promises a heartbeat while it holds that.
+    Lock(String, LockOptions, bool),
+    Alive,
     /// The end of the work under a guard, with the reason if it has failed.
     Release(Option<String>),
     Once(RunKey),

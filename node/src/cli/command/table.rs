@@ -176,8 +176,9 @@ pub(crate) static COMMANDS: &[Definition] = &[
         options.ttl = given.number("ttl_ms")?.map_or(options.ttl, Duration::from_millis);
         options.stop_after = given.number("stop_after_ms")?.map_or(options.stop_after, Duration::from_millis);
         options.waits = !given.switch("no_wait")?;
-        Ok(Command::Held(Held::Lock(given.text("name")?, options)))
+        Ok(Command::Held(Held::Lock(given.text("name")?, options, given.switch("heartbeat")?)))
     }),
+    define("alive", "", "the heartbeat of a connection that holds a named lock", |_| Ok(Command::Held(Held::Alive))),
     define("release", "", "drops this connection's guard, and says whether the work has failed", |given| {
         Ok(Command::Held(Held::Release(given.option("failed")?)))
     }),

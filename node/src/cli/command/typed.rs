@@ -40,9 +40,9 @@ static OWN: [Form; 5] = [
 ];
 
 /// The commands of programs for which a person types something else, or nothing.
-const REPLACED: [&str; 16] = [
+const REPLACED: [&str; 17] = [
     "say", "invite", "takeover", "events", "leave", "upgrade", "voters", "lead", "release", "once", "finish", "upload",
-    "download", "backup", "lock", "locks",
+    "download", "backup", "lock", "alive", "locks",
 ];
 
 /// The commands that were names before they were commands. After an `@`, a known person of that name wins.

@@ -3,7 +3,7 @@
 
 use std::cell::RefCell;
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::future::pending;
 use member::work::Failure;
@@ -37,6 +37,8 @@ struct Inner {
     lock: Option<Lock>,
     /// Either of them, until the client has been told of its loss.
     reported: Option<(Fence, Term)>,
+    /// The last heartbeat of the lock's holder, and the silence after which the lock is left to expire.
+    heartbeat: Option<(Instant, Duration)>,
     turn: Option<Turn>,
     counted: Option<Holders>,
 }
@@ -59,7 +61,14 @@ impl Holdings {
                 Err(CommandError::TooManyHolders(MAX_HOLDERS))
             }
             Held::Lead => self.lead(&wishes, node).await,
-            Held::Lock(name, options) => self.lock(name, options, &wishes, node).await,
+            Held::Lock(name, options, has_heartbeat) => self.lock(name, options, &wishes, node).await.inspect(|_| {
+                self.0.borrow_mut().heartbeat =
+                    has_heartbeat.then(|| (Instant::now(), options.ttl + options.stop_after));
+            }),
+            Held::Alive => {
+                self.0.borrow_mut().heartbeat.iter_mut().for_each(|(at, _)| *at = Instant::now());
+                Ok(answer("reply", &wishes, json!({})))
+            }
             Held::Release(failure) => self.release(failure).await.map(|fields| answer("reply", &wishes, fields)),
             Held::Once(key) => self.claim(key, &wishes, node).await,
             Held::Finish(code) => self.finish(code).await.map(confirmed),
@@ -75,7 +84,9 @@ impl Holdings {
     /// Waits until there is news of the guard: a later deadline, or its end.
     pub(super) async fn news(&self) -> String {
         let Some((fence, term)) = self.0.borrow().reported.clone() else { return pending().await };
-        let is_held = term.nap().await;
+        let is_silent = self.0.borrow().heartbeat.is_some_and(|(at, limit)| at.elapsed() > limit);
+        let is_abandoned = self.0.borrow_mut().lock.take_if(|_| is_silent).is_some();
+        let is_held = !is_abandoned && term.nap().await;
         self.0.borrow_mut().reported.take_if(|_| !is_held);
         line("guard", fields(fence, &term, is_held))
     }

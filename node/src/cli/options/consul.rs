@@ -17,8 +17,8 @@ pub(super) struct ConsulOptions {
     #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
     consul: Option<u16>,
 
-    /// The address for that API, whatever --bind says. Anything but loopback needs --consul-token-file, and --web-cert or
-    /// --insecure-consul [default: 127.0.0.1]
+    /// The address for that API, whatever --bind says. Anything but loopback needs a token, and HTTPS unless that is
+    /// waived [default: 127.0.0.1]
     #[structopt(long, value_name = "IP", parse(try_from_str = ip))]
     consul_bind: Option<IpAddr>,
 
@@ -40,8 +40,8 @@ impl ConsulOptions {
     pub(super) fn apply(self, tls: Option<TlsFiles>, builder: &mut Builder) -> Result<Option<ConsulSettings>, Failure> {
         let refuse = |why: &str| Err(Failure::Arguments(why.into()));
         let port = match self.consul {
-            None if self.consul_bind.is_some() || self.consul_token_file.is_some() => {
-                return refuse("--consul-bind and --consul-token-file are for the Consul API: add --consul PORT");
+            None if self.consul_bind.is_some() || self.consul_token_file.is_some() || self.insecure_consul => {
+                return refuse("--consul-bind, --consul-token-file and --insecure-consul need --consul PORT");
             }
             None => return Ok(None),
             _ if self.is_remote() && self.consul_token_file.is_none() => {

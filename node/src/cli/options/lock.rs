@@ -13,7 +13,7 @@ use crate::cli::settings::place::{Place, Target};
 const EXIT_CODES: &str = "\
 EXIT CODES:
     That of CMD, or 128 + n if signal n ended it
-    1-4  as for `folkmoot status`; CMD has not run
+    1-4  as for `folkmoot status`
     75   with --no-wait, somebody holds the lock
     76   the lock was lost, and CMD was stopped
     126  CMD cannot be run

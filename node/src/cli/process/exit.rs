@@ -128,7 +128,9 @@ pub(crate) enum Failure {
     #[error("the supervisor of the command has ended, so the command was stopped: start this again")]
     Supervisor,
     /// A named lock that ended while its command ran.
-    #[error("the lock `{0}` was lost, so the command was stopped: its member has ended, or could not renew it in time")]
+    #[error(
+        "the lock `{0}` was lost, so the command was stopped: its member has ended or lost the quorum, or this process was suspended"
+    )]
     LockLost(String),
     /// A job whose processes survive SIGKILL.
     #[error("cannot stop the command, which may still be running: end it by hand")]

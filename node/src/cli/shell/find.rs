@@ -3,7 +3,8 @@
 use std::fs;
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
@@ -15,6 +16,12 @@ use crate::platform::socket;
 
 /// The longest wait for the name of a member. One that takes longer is stopped.
 const NAME_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The longest wait for a member that has gone. A restart by an upgrade takes less.
+const RESTART_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The pause before each attempt to reach it.
+const RETRY: Duration = Duration::from_millis(250);
 
 /// A connection to a running member.
 #[derive(Debug)]
@@ -46,6 +53,18 @@ pub(super) fn find(target: &Target) -> Result<Member, AskError> {
             find_service(target)
         }
         found => found,
+    }
+}
+
+/// Repeats an attempt for as long as a member that has gone may take to come back.
+pub(super) fn through_restart<T>(attempt: impl Fn() -> Result<T, AskError>) -> Result<T, AskError> {
+    let deadline = Instant::now() + RESTART_TIMEOUT;
+    loop {
+        thread::sleep(RETRY);
+        match attempt() {
+            Err(_) if Instant::now() < deadline => {}
+            outcome => return outcome,
+        }
     }
 }
 

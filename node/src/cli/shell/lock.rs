@@ -1,26 +1,29 @@
 //! `folkmoot lock`: a command that runs under a named lock.
 //!
-//! The member renews the lock while this connection lasts, and sends each new deadline. If the connection ends without a
-//! release, the lock expires, which gives the supervisor its time to stop the command.
+//! The member renews the lock and sends each new deadline, and this process answers with heartbeats. If it ends or falls
+//! silent without a release, the lock expires, which gives the supervisor its time to stop the command.
 
+use std::future::ready;
 use std::io::{self, IsTerminal as _};
 use std::time::Duration;
 
-use futures::StreamExt as _;
+use futures::{FutureExt as _, StreamExt as _};
 use serde_json::{Value, json};
 use transport::clock::uptime;
 use transport::runtime::{block_on, timeout};
 
 use super::connection::ANSWER_TIMEOUT;
-use super::find::{Answer, find};
+use super::find::{Answer, find, through_restart};
 use crate::LockOptions;
 use crate::cli::job::{Supervised, Tenure};
 use crate::cli::logs::diagnostics;
 use crate::cli::options::Locked;
 use crate::cli::process::exit::{AskError, Failure};
 use crate::cli::process::signals::Signals;
+use crate::cli::settings::place::Target;
 use crate::cli::stdio::stderr;
 use crate::platform::orders::Line;
+use crate::platform::process::defer_interrupt;
 
 /// The time after which a person at a terminal is told of the wait, and the longest wait for the release of a lost lock.
 const QUIET_WAIT: Duration = Duration::from_secs(1);
@@ -40,37 +43,51 @@ struct Held {
 pub(crate) fn run(Locked { name, options, target, job }: Locked) -> Result<u8, Failure> {
     // The command has a process group of its own, from which it could not read a terminal.
     let job = Supervised::prepare(job, !io::stdin().is_terminal())?;
-    let member = find(&target)?.for_transfer()?.into_stream();
     diagnostics::start(0, false);
-    block_on(async {
-        // Until then a signal simply ends this process, and with it the wait.
-        let mut held = Held::acquire(Line::new(member), &name, options).await?;
-        let mut signals =
-            Signals::listen(true).map_err(|source| Failure::System { what: "listen for signals", source })?;
-        let ended = job.run_once(&mut held, &mut signals).await;
-        let patience = if matches!(ended, Ok(None)) { QUIET_WAIT } else { ANSWER_TIMEOUT };
-        if !matches!(ended, Err(Failure::Unstoppable)) && !held.release(patience).await && matches!(ended, Ok(Some(_)))
-        {
-            stderr::write(
-                "the command has ended, but the release of its lock is not confirmed; the lock expires by itself",
-            );
+    // During the wait, a signal simply ends this process.
+    let mut held = acquire(&target, &name, options)?;
+    let listening = defer_interrupt().and_then(|interrupt| Ok((interrupt, Signals::listen(true)?)));
+    let (interrupt, mut signals) =
+        listening.map_err(|source| Failure::System { what: "listen for signals", source })?;
+    let ended = block_on(job.run_once(&mut held, &mut signals));
+    match ended {
+        Err(Failure::Unstoppable) => {}
+        Ok(Some(_)) => {
+            if !block_on(held.release(ANSWER_TIMEOUT)) {
+                stderr::write("the command has ended, but the release of its lock is not confirmed; it will expire");
+            }
+            stderr::finish();
+            interrupt();
         }
-        ended?.ok_or(Failure::LockLost(name))
-    })
+        _ => _ = block_on(held.release(QUIET_WAIT)),
+    }
+    ended?.ok_or(Failure::LockLost(name))
+}
+
+/// Asks for the lock, and again after a restart of the member or a suspension of this process.
+fn acquire(target: &Target, name: &str, options: LockOptions) -> Result<Held, AskError> {
+    let connect = || find(target)?.for_transfer();
+    let mut member = connect()?;
+    loop {
+        if let Some(held) = block_on(Held::ask(Line::new(member.into_stream()), name, options))? {
+            return Ok(held);
+        }
+        member = through_restart(connect)?;
+    }
 }
 
 impl Held {
-    async fn acquire(mut member: Line<Value>, name: &str, options: LockOptions) -> Result<Self, Failure> {
+    /// Returns `None` if the member ends first, or the lock has passed on before this process could use it.
+    async fn ask(mut member: Line<Value>, name: &str, options: LockOptions) -> Result<Option<Self>, AskError> {
         let [ttl, stop_after] = [options.ttl, options.stop_after].map(|time| time.as_micros().div_ceil(1_000) as u64);
         let no_wait = !options.waits;
-        member
-            .send(
-                &json!({ "do": "lock", "name": name, "ttl_ms": ttl, "stop_after_ms": stop_after, "no_wait": no_wait }),
-            )
-            .await;
+        let command = json!({
+            "do": "lock", "name": name, "ttl_ms": ttl, "stop_after_ms": stop_after, "no_wait": no_wait, "heartbeat": true,
+        });
+        member.send(&command).await;
         let fields = match timeout(if no_wait { 2 * ANSWER_TIMEOUT } else { QUIET_WAIT }, member.heard.next()).await {
             Some(answer) => answer,
-            None if no_wait => return Err(AskError::Silent(io::ErrorKind::TimedOut.into()).into()),
+            None if no_wait => return Err(AskError::Silent(io::ErrorKind::TimedOut.into())),
             None => {
                 if io::stderr().is_terminal() {
                     stderr::write("waiting for the lock: `folkmoot locks` shows who holds it");
@@ -78,30 +95,31 @@ impl Held {
                 member.heard.next().await
             }
         };
-        let fields = fields.filter(|fields| fields["code"] != "left");
-        let gone =
-            || AskError::Unanswered("the member ended before it had the lock, so the command has not run".into());
-        let reply = Answer { line: String::new(), fields: fields.ok_or_else(gone)? }.reply()?;
-        let mut held =
-            Self { member, token: reply["fence"].as_str().unwrap_or_default().into(), until: Duration::ZERO };
-        held.handle_news(&reply);
-        // After a suspension, later deadlines are waiting on the connection.
-        while held.until <= uptime() && held.nap().await {}
-        Ok(held)
-    }
-
-    /// Takes a deadline. Returns false if the lock is lost.
-    fn handle_news(&mut self, news: &Value) -> bool {
-        let until = news["until"].as_f64().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
-        until.filter(|_| news["held"] == true).map(|until| self.until = until).is_some()
+        let Some(fields) = fields.filter(|fields| fields["code"] != "left") else { return Ok(None) };
+        let mut latest = Answer { line: String::new(), fields }.reply()?;
+        // After a suspension, later news is waiting on the connection.
+        while let Some(Some(news)) = member.heard.next().now_or_never() {
+            latest = news;
+        }
+        let token = latest["fence"].as_str().unwrap_or_default().into();
+        Ok(deadline(&latest).filter(|until| uptime() < *until).map(|until| Self { member, token, until }))
     }
 
     /// Returns true once the group has confirmed the release.
-    async fn release(self, patience: Duration) -> bool {
-        self.member.send(&json!({ "do": "release" })).await;
-        let mut replies = self.member.heard.filter(|line| std::future::ready(line["event"] != "guard"));
-        timeout(patience, replies.next()).await.flatten().is_some_and(|reply| reply["confirmed"] == true)
+    async fn release(mut self, patience: Duration) -> bool {
+        self.member.send(&json!({ "do": "release", "ref": "release" })).await;
+        self.next("ref", "release", patience).await.is_some_and(|reply| reply["confirmed"] == true)
     }
+
+    /// Waits for the next line that has this value in a field.
+    async fn next(&mut self, field: &str, value: &str, patience: Duration) -> Option<Value> {
+        timeout(patience, self.member.heard.by_ref().filter(|line| ready(line[field] == value)).next()).await?
+    }
+}
+
+/// Returns the deadline in a line of the member, unless the lock is lost.
+fn deadline(line: &Value) -> Option<Duration> {
+    Duration::try_from_secs_f64(line["until"].as_f64().filter(|_| line["held"] == true)?).ok()
 }
 
 impl Tenure for Held {
@@ -114,7 +132,8 @@ impl Tenure for Held {
     }
 
     async fn nap(&mut self) -> bool {
-        let news = timeout(self.until.saturating_sub(uptime()), self.member.heard.next()).await;
-        news.flatten().is_some_and(|news| self.handle_news(&news))
+        self.member.send(&json!({ "do": "alive" })).await;
+        let news = self.next("event", "guard", self.until.saturating_sub(uptime())).await;
+        news.as_ref().and_then(deadline).map(|until| self.until = until).is_some()
     }
 }

@@ -1,23 +1,14 @@
 //! `folkmoot run --once`: a command that one member of the group runs for each key.
 
-use std::thread;
-use std::time::{Duration, Instant};
-
 use serde_json::{Value, json};
 
-use super::find::find;
+use super::find::{find, through_restart};
 use crate::cli::options::Once;
 use crate::cli::process::exit::Failure;
 use crate::cli::settings::place::Target;
 use crate::cli::stdio::stderr;
 use crate::platform::job;
 use crate::text::escape;
-
-/// The longest wait for a member that has gone while the command ran. A restart by an upgrade takes less.
-const RESTART_TIMEOUT: Duration = Duration::from_secs(15);
-
-/// The pause between two attempts to reach it.
-const RETRY: Duration = Duration::from_millis(250);
 
 /// Claims the key, and runs the command if the claim is the first. Returns the command's exit code, or else 0.
 ///
@@ -48,14 +39,8 @@ pub(crate) fn run(Once { key, target, command }: Once) -> Result<u8, Failure> {
 
 /// Reports the end of a run to the member that has replaced the one which claimed it. Returns true if that is confirmed.
 fn report_again(finish: &Value, target: &Target) -> bool {
-    let deadline = Instant::now() + RESTART_TIMEOUT;
-    loop {
-        match find(target).and_then(|mut member| member.ask_patiently(finish, target)?.reply()) {
-            Ok(reply) => return reply["confirmed"] == true,
-            Err(_) if deadline <= Instant::now() => return false,
-            Err(_) => thread::sleep(RETRY),
-        }
-    }
+    through_restart(|| find(target)?.ask_patiently(finish, target)?.reply())
+        .is_ok_and(|reply| reply["confirmed"] == true)
 }
 
 /// Says who has a key, and what has become of the run.

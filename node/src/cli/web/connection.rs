@@ -17,8 +17,8 @@ const READ: usize = 16 * 1024;
 /// The longest time for which a client may take nothing of what waits for it.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long the answer may take to begin once the client has closed its sending side.
-const HALF_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long the page's answer may take to begin once the client has closed its sending side.
+pub(super) const HALF_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A connection that ends when its client stops reading.
 pub(super) struct Connection {
@@ -29,11 +29,12 @@ pub(super) struct Connection {
     is_unanswered: bool,
     /// The deadline of an answer to a client that has closed its sending side.
     half_closed: Option<Pin<Box<dyn Sleep>>>,
+    half_close_timeout: Duration,
 }
 
 impl Connection {
-    pub(super) fn new(stream: Box<dyn Duplex>) -> Self {
-        Self { stream, stalled: None, is_unanswered: false, half_closed: None }
+    pub(super) fn new(stream: Box<dyn Duplex>, half_close_timeout: Duration) -> Self {
+        Self { stream, stalled: None, is_unanswered: false, half_closed: None, half_close_timeout }
     }
 
     /// Passes on the outcome of sending, or fails once that has waited for too long.
@@ -57,7 +58,8 @@ impl Read for Connection {
         };
         // At the end of input hyper drops the request. Its `half_close` option would leave abandoned streams open.
         if read == 0 && self.is_unanswered {
-            ready!(self.half_closed.get_or_insert_with(|| Clock.sleep(HALF_CLOSE_TIMEOUT)).as_mut().poll(cx));
+            let timeout = self.half_close_timeout;
+            ready!(self.half_closed.get_or_insert_with(|| Clock.sleep(timeout)).as_mut().poll(cx));
         }
         self.is_unanswered = read > 0;
         into.put_slice(&buffer[..read]);

@@ -34,6 +34,7 @@ pub(super) async fn serve<F, B>(
     stream: &PlainStream,
     from: SocketAddr,
     tls: Option<&Tls>,
+    half_close_timeout: Duration,
     answer: impl Fn(Request<Incoming>) -> F,
 ) where
     F: Future<Output = Response<B>>,
@@ -50,7 +51,7 @@ pub(super) async fn serve<F, B>(
                 .timer(Clock)
                 .header_read_timeout(KEEP_ALIVE)
                 .max_buf_size(MAX_HEAD_BYTES)
-                .serve_connection(Connection::new(ready), service);
+                .serve_connection(Connection::new(ready, half_close_timeout), service);
             let mut outcome = runtime::timeout(HEAD_TIMEOUT, &mut connection).await;
             if outcome.is_none() && is_used.get() {
                 outcome = Some((&mut connection).await);

@@ -12,6 +12,7 @@ use futures::task::LocalSpawnExt as _;
 use transport::{PlainListener, PlainStream, next_connection, runtime};
 
 use super::commands::Commands;
+use super::connection::HALF_CLOSE_TIMEOUT;
 use super::doors::Doors;
 use super::guard::Guard;
 use super::journal::Journal;
@@ -157,7 +158,10 @@ async fn attend(
     doors: Rc<RefCell<Doors<PlainStream>>>,
 ) {
     let recognize = |caller| doors.borrow_mut().recognize(ends.number, caller, stream.clone());
-    http::serve(&stream, ends.remote, tls.as_ref(), |request| server.answer(request, ends, &recognize)).await;
+    http::serve(&stream, ends.remote, tls.as_ref(), HALF_CLOSE_TIMEOUT, |request| {
+        server.answer(request, ends, &recognize)
+    })
+    .await;
     doors.borrow_mut().close(ends.number);
 }
 

@@ -40,7 +40,7 @@ pub(super) async fn serve(listener: &PlainListener, tls: Option<&Tls>, guard: &G
                 std::future::ready(Ok::<_, Infallible>(answer::json(status, facts.to_string(), None)))
             });
             let connection = async {
-                let stream = Connection::new(tls::accept(tls, stream).await.ok()?);
+                let stream = Connection::new(tls::accept(tls, stream).await.ok()?, WAITING_TIMEOUT);
                 http1::Builder::new().keep_alive(false).serve_connection(stream, answer).await.ok()
             };
             runtime::timeout(WAITING_TIMEOUT, connection).await;

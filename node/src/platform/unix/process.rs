@@ -6,8 +6,8 @@ use std::time::Duration;
 use std::{io, thread};
 
 use async_signal::Signal;
-use futures::StreamExt as _;
 use futures::stream::{BoxStream, Fuse, Stream, select};
+use futures::{FutureExt as _, StreamExt as _};
 use nix::sys::signal::{SIGINT, SIGXFSZ, SigSet};
 use nix::unistd::{User, setgid, setuid};
 use rustix::process::{Resource, Rlimit, setrlimit, umask};
@@ -79,6 +79,18 @@ pub(crate) fn requests_to_end(heeds_hangup: bool) -> io::Result<impl Stream<Item
     let caught = async_signal::Signals::new([Signal::Int, Signal::Term, Signal::Quit].into_iter().chain(hangup))?;
     let each = caught.filter_map(|signal| async move { signal.ok().map(|_| ()) });
     Ok(select(each, blocked_interrupts()?))
+}
+
+/// Watches for SIGINT. If one has come when the returned function is called, this process dies of it, which is how a shell
+/// knows to end a loop or a script.
+pub(crate) fn defer_interrupt() -> io::Result<impl FnOnce()> {
+    let mut interrupts = async_signal::Signals::new([Signal::Int])?;
+    Ok(move || {
+        if interrupts.next().now_or_never().is_some() {
+            // Only unsafe code could remove the handler, but exec does that too.
+            let _ = Command::new("/bin/sh").args(["-c", "kill -INT $$; exit 130"]).exec();
+        }
+    })
 }
 
 /// Returns a stream of SIGINT if it is blocked and so reaches no handler. Otherwise the stream is empty.

@@ -57,3 +57,7 @@ pub(crate) fn requests_to_end(_heeds_hangup: bool) -> io::Result<impl Stream<Ite
 pub(crate) fn hangups() -> io::Result<Fuse<BoxStream<'static, ()>>> {
     Ok(stream::pending().boxed().fuse())
 }
+
+pub(crate) fn defer_interrupt() -> io::Result<impl FnOnce()> {
+    Ok(|| {})
+}

@@ -8,6 +8,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use std::thread;
+use std::time::Duration;
 
 use futures::executor::{LocalPool, LocalSpawner};
 use futures::task::LocalSpawnExt as _;
@@ -28,6 +29,10 @@ use crate::clients::descriptors;
 
 /// The most connections at once. A further one replaces an idle one, of the host that has most.
 const MAX_CONNECTIONS: usize = 1_000;
+
+/// How long an answer may take once its client has stopped sending. Usually that client is gone, and its blocking read
+/// should make room.
+const HALF_CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The API of a member that may not have started yet. Until then it answers that there is no leader.
 pub(crate) struct Consul(Arc<OnceLock<Node>>);
@@ -80,7 +85,7 @@ async fn accept(listener: PlainListener, tls: Option<Tls>, server: Rc<Server>, s
                 answer
             };
             rest();
-            http::serve(&stream, remote, tls.as_ref(), |request| async {
+            http::serve(&stream, remote, tls.as_ref(), HALF_CLOSE_TIMEOUT, |request| async {
                 answer(request).await.unwrap_or_else(answer::refusal)
             })
             .await;
