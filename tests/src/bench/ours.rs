@@ -21,9 +21,6 @@ const SAID_TOGETHER: usize = 128;
 /// members that look often slow each other down.
 const LOOK: Duration = Duration::from_micros(100);
 
-/// Many members that start at once on a small machine need longer than the default.
-const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
-
 /// Runs a member until stdin ends.
 ///
 /// # Errors
@@ -53,7 +50,6 @@ fn config(place: Place) -> Result<Config, String> {
     let mut config = Config::new(name);
     config.port = place.port();
     config.group = format!("bench-{}", place.base_port);
-    config.join_timeout = JOIN_TIMEOUT;
     config.data_dir.clone_from(&place.data_dir);
     if place.id > 0 {
         let first: Address = format!("127.0.0.1:{}", place.base_port).parse().map_err(|error| format!("{error}"))?;

@@ -37,6 +37,8 @@ pub(super) struct Joining {
     /// The deadline for becoming a member; a founder is one at once.
     deadline: Instant,
     began: Instant,
+    /// The most members that it has seen on a roster, plus those that it reached then.
+    progress: usize,
     /// True while it may not join, and so does not give up either.
     is_waiting: bool,
     /// True if it was a member before. Then it goes on alone rather than not at all.
@@ -68,6 +70,7 @@ impl Joining {
             heartbeat: settings.heartbeat,
             deadline: now + settings.join_timeout,
             began: now,
+            progress: 0,
             is_waiting: false,
             returns: settings.disk.as_ref().is_some_and(|disk| !disk.log.is_empty()),
             attempts: settings.seeds.iter().map(|address| (address.clone(), None)).collect(),
@@ -205,6 +208,11 @@ impl Joining {
         let pause = now.saturating_duration_since(self.ask_at + self.heartbeat);
         (self.deadline, self.began) = (self.deadline + pause, self.began + pause);
         self.ask_at += pause;
+        // Nor does the time in which the group is busy with others. That ends, because the group's size is limited.
+        let progress = self.roster.as_ref().map_or(0, |roster| roster.members().count() + self.members.len());
+        if self.progress < progress {
+            (self.progress, self.deadline, self.began) = (progress, now + (self.deadline - self.began), now);
+        }
         if self.goes_on_alone(now) {
             info!("nobody answers: this member goes on alone");
             for (address, error) in &self.attempts {
@@ -266,5 +274,46 @@ impl Joining {
             return self.ask_at;
         }
         self.founds_at().into_iter().fold(self.deadline.min(self.ask_at), Instant::min)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use overlay::{Incarnation, PeerInfo};
+    use uuid::Uuid;
+
+    use super::*;
+    use crate::timestamp::Timestamp;
+
+    #[test]
+    fn the_time_to_join_counts_from_the_last_sign_of_progress() {
+        let (start, second, peer) = (testkit::start(), Duration::from_secs(1), |n| PeerId::new(Uuid::from_u128(n)));
+        let address: Address = "localhost:1".parse().unwrap();
+        let settings = Settings {
+            seeds: vec![address.clone()],
+            me: PeerInfo {
+                id: peer(99),
+                incarnation: Incarnation::only(peer(99)),
+                name: "a".into(),
+                address,
+                priority: 0,
+            },
+            name: "a".parse().unwrap(),
+            join_timeout: second * 10,
+            heartbeat: second,
+            timeout: second,
+            seed: 0,
+            memory: Default::default(),
+            disk: None,
+        };
+        let mut joining = Joining::new(&settings, start);
+        let epoch = election::Epoch { counter: 1, leader: peer(0) };
+        joining.handle_roster(Roster::new(epoch, Timestamp::from_millis(0), Default::default()), start);
+        let gives_up = |at: &u32| {
+            // It reaches a further member each second, up to the thirtieth.
+            joining.handle_peer(peer((*at).min(30).into()), 0, true, start + second * *at);
+            matches!(joining.next_step(start + second * *at), Some(Step::GiveUp))
+        };
+        assert_eq!((1..100).find(gives_up), Some(40));
     }
 }
