@@ -36,7 +36,7 @@ impl<T> Results<T> {
 
     /// Returns the row of ours beside the floor and all other programs.
     pub(crate) fn row(&self, name: &str, unit: &'static str, goal: Goal, number: impl Fn(&T) -> f64) -> Row {
-        let others = self.0.iter().filter(|(side, _)| side.is_other());
+        let others = self.0.iter().filter(|(side, _)| matches!(side, Side::Other(_) | Side::Build(_)));
         let against = others.map(|(side, result)| {
             let numbers = result.as_ref().map(|results| results.iter().map(&number).collect());
             (side.name(), numbers.map_err(|missing| missing.0.clone()))

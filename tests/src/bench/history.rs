@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 
-use super::compare::{Fleets, Results};
+use super::compare::{Fleets, Results, in_turn};
 use super::contract::{Go, Kind};
 use super::fleet::{Fleet, Missing, TRIAL};
 use super::footprint;
@@ -79,15 +79,18 @@ pub(crate) fn rows(options: &Options) -> Vec<Row> {
         Fleet::start_in(side, Some(&scratch.folder(&side.name()))).and_then(knows_entries)
     });
     let mut in_memory = Fleets::start_with(sides, |side| Fleet::start(side).and_then(knows_entries));
-    let to_kill: Vec<_> = (0..options.runs).filter_map(|_| Fleet::start(&Side::Ours).ok()).collect();
+    let builds: Vec<_> = options.sides([Side::Ours]).into_iter().filter(Side::has_leader).collect();
+    let mut to_kill: Vec<Vec<_>> =
+        builds.iter().map(|side| (0..options.runs).map(|_| Fleet::start(side)).collect()).collect();
     thread::sleep(SETTLED);
-    let killed = Row::new("leader killed, the longest wait for a confirmation", "ms", Goal::None);
-    let killed = killed.with(to_kill.into_iter().filter_map(|fleet| longest_wait(fleet).ok()).collect(), Vec::new());
+    let waits = in_turn(&builds, options.runs, |side, _| longest_wait(to_kill[side].remove(0)?));
+    let killed = waits.row("leader killed, the longest wait for a confirmation", "ms", Goal::None, |wait| *wait);
     let mut rows = confirmed_on_disk(options, &mut on_disk);
     drop(on_disk);
     rows.extend(confirmed_in_memory(options, &mut in_memory));
     drop(in_memory);
-    rows.extend(catch_up().ok());
+    let (name, goal) = (format!("a newcomer catches up with {CATCH_UP} entries"), Goal::AtLeast(100_000.0, Of::Unit));
+    rows.push(in_turn(&builds, options.runs, |_, side| catch_up(side)).row(&name, "a second", goal, |rate| *rate));
     rows.push(killed);
     rows
 }
@@ -146,14 +149,12 @@ fn confirmed_in_memory(options: &Options, fleets: &mut Fleets) -> [Row; 3] {
 }
 
 /// A newcomer is sent all entries that are in memory.
-fn catch_up() -> Result<Row, Missing> {
-    let mut fleet = Fleet::start(&Side::Ours)?;
+fn catch_up(side: &Side) -> Result<f64, Missing> {
+    let mut fleet = Fleet::start(side)?;
     append(&mut fleet, CATCH_UP - 1_000, 1_000)?;
     let (began, id) = fleet.join()?;
     let done = applied(&mut fleet, id, CATCH_UP - 1_000)?;
-    let rate = f64::from(CATCH_UP) / (done.saturating_sub(began) as f64 / 1e9);
-    let name = format!("a newcomer catches up with {CATCH_UP} entries");
-    Ok(Row::new(name, "a second", Goal::AtLeast(100_000.0, Of::Unit)).with(vec![rate], Vec::new()))
+    Ok(f64::from(CATCH_UP) / (done.saturating_sub(began) as f64 / 1e9))
 }
 
 /// The longest that an entry waits to be confirmed when the leader is killed, while another member appends one after

@@ -16,12 +16,16 @@ docs/internals/performance.md explains the rows.
   --largest N        the largest group of growth, up to 100 members (50)
   --against PROGRAM  measures members of another program too, in turn with ours. tests/src/bench/contract.rs says what
                      such a program reads and prints. May be repeated
+  --build PROGRAM    measures another build in turn with this one, on every row. PROGRAM is its bench_member
   --clear            also measures ours without encryption, built for that
   --json             prints an object of JSON for each row
   --quick            two runs of shorter phases: to see that it works, not to compare
   --scenarios        instead times the tests that have a speed goal, one by one, and fails if one misses it
   --networks [PART]  instead measures outages, thin links and a lossy WAN in namespaces (outages, thin, wan); as root
   --access [PART]    instead measures how costs grow with the store, and a guest's flood (cost, flood); has a --help
+  --services         instead measures jobs and replicated state beside etcd
+  --consul           instead measures keys, sessions and locks beside Consul
+  --chat, --merge    instead measure files and a large history, or the merge of two
   --help             this text
 ";
 
@@ -85,7 +89,7 @@ impl Default for Options {
             json: false,
             flood_seconds: 0.5,
             paced_seconds: 1.0,
-            idle_seconds: 5.0,
+            idle_seconds: 2.0,
         }
     }
 }
@@ -114,6 +118,7 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = String>) -> Result<Wante
             "--only" => options.only = Some(rows(&value()?)?),
             "--largest" => options.largest = number("--largest", &value()?, 5..=100)?,
             "--against" => options.others.push(other(&value()?, &options.others)?),
+            "--build" => options.others.insert(0, Side::Build(program(&value()?)?)),
             // `scripts/bench` builds the program, and names it here.
             "--clear" => options.clear = Some(Side::Clear(program(&value()?)?)),
             "--json" => options.json = true,
@@ -122,7 +127,7 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = String>) -> Result<Wante
                     runs: 2,
                     flood_seconds: 0.3,
                     paced_seconds: 0.3,
-                    idle_seconds: 2.0,
+                    idle_seconds: 1.0,
                     largest: 10,
                     ..options
                 };

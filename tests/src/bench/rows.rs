@@ -117,7 +117,7 @@ pub(crate) fn footprint(options: &Options) -> Vec<Row> {
     let mut fleets = Fleets::start(options.sides([Side::Ours, Side::Floor]));
     let at_rest = private_memory(&mut fleets, None);
     let span = Duration::from_secs_f64(options.idle_seconds);
-    let idle = fleets.in_turn(1, |fleet| Ok::<Idle, Missing>(footprint::idle(&fleet.pids(), span)));
+    let idle = fleets.in_turn(options.runs, |fleet| Ok::<Idle, Missing>(footprint::idle(&fleet.pids(), span)));
     let casts = private_memory(&mut fleets, Some((Kind::CastFlood, 1024)));
     let lines = private_memory(&mut fleets, Some((Kind::SayFlood, LINE)));
     let small = Goal::AtMost(1.5, Of::Unit);

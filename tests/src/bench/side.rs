@@ -13,6 +13,8 @@ pub(crate) enum Side {
     Ours,
     /// The mesh under test, built without encryption.
     Clear(PathBuf),
+    /// The `bench_member` of another build.
+    Build(PathBuf),
     /// Plain blocking TCP.
     Floor,
     /// The floor with AES-256-GCM: "raw, encrypted".
@@ -27,6 +29,7 @@ impl Side {
         match self {
             Self::Ours => "ours".into(),
             Self::Clear(_) => "ours in the clear".into(),
+            Self::Build(_) => "other build".into(),
             Self::Floor => "floor".into(),
             Self::SealedFloor => "encrypted floor".into(),
             Self::Other(program) => program.file_name().unwrap_or_default().to_string_lossy().into_owned(),
@@ -40,7 +43,7 @@ impl Side {
 
     /// Returns true if its members report a leader for certain.
     pub(crate) fn has_leader(&self) -> bool {
-        matches!(self, Self::Ours | Self::Clear(_))
+        matches!(self, Self::Ours | Self::Clear(_) | Self::Build(_))
     }
 
     /// Returns the kind that stands for `kind`: others have one way to send, and so nothing that is said.
@@ -71,7 +74,7 @@ impl Side {
                 command.arg("--sealed");
                 command
             }
-            Self::Clear(program) | Self::Other(program) => Command::new(program),
+            Self::Clear(program) | Self::Build(program) | Self::Other(program) => Command::new(program),
         }
     }
 }
