@@ -1,0 +1,299 @@
+#!/usr/bin/env python3
+"""Measures keys, sessions and locks on loopback, with three members, beside three servers of Consul.
+
+    scripts/bench --consul
+    scripts/bench_consul.py PROGRAM
+
+The sides take turns in each round. The benchmark starts Consul itself, and needs `consul` (conda-forge) and `h2load`
+(Debian: nghttp2-client). TMPDIR should be on a disk. Linux only.
+"""
+
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from contextlib import ExitStack, closing, suppress
+from functools import partial
+from pathlib import Path
+from statistics import median
+
+from bench_services import IN_FLIGHT, NAMES, ROUNDS, Site, free_address, new_site, until
+
+LOAD_SECONDS = 2
+KEYS, VALUE = 100, "v" * 100
+SAMPLES = 20
+SESSIONS, SESSION_TTL = 1_000, 10
+SESSION = json.dumps({"TTL": f"{SESSION_TTL}s", "Checks": []})
+# At one every half TTL, these take longer than a session lasts without them.
+RENEWALS = 5
+# Neither side shows that a waiter has blocked, so a request and a command get this many seconds to do so.
+REQUEST_BLOCKS, COMMAND_BLOCKS = 0.02, 0.7
+# A client that uses more of its one core may be what limits a rate.
+MAX_CLIENT_LOAD = 0.8
+
+JOB = f"echo $EPOCHREALTIME >>journal; sleep {COMMAND_BLOCKS}; echo $EPOCHREALTIME >>journal"
+
+
+class Client:
+    """A connection for short answers. The parser of `http.client` would be a large part of the times measured."""
+
+    def __init__(self, address: str) -> None:
+        self.address, self.index = address, 0
+        self.socket = socket.create_connection(("127.0.0.1", port(address)), timeout=30)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.answers = self.socket.makefile("rb")
+
+    def close(self) -> None:
+        self.answers.close()
+        self.socket.close()
+
+    def send(self, method: str, path: str, body: str = "") -> None:
+        head = f"{method} /v1/{path} HTTP/1.1\r\nHost: {self.address}\r\nContent-Length: {len(body)}"
+        self.socket.sendall(f"{head}\r\n\r\n{body}".encode())
+
+    def receive(self, expected: str | None = None) -> str:
+        """Returns the body of the next answer, which must be a success, and notes its index."""
+        status = self.answers.readline()
+        headers = dict(line.lower().split(b":", 1) for line in iter(lambda: self.answers.readline().strip(), b""))
+        body = self.answers.read(int(headers.get(b"content-length", 0))).decode().strip()
+        if b" 200 " not in status or expected not in (None, body):
+            raise OSError(f"{self.address} answered {status.decode().strip()}: {body}")
+        self.index = int(headers.get(b"x-consul-index", 0))
+        return body
+
+    def call(self, method: str, path: str, body: str = "", expected: str | None = None) -> str:
+        self.send(method, path, body)
+        return self.receive(expected)
+
+    def put(self, key: str, value: str = "") -> None:
+        self.call("PUT", f"kv/{key}", value, "true")
+
+    def session(self) -> str:
+        return str(json.loads(self.call("PUT", "session/create", SESSION))["ID"])
+
+    def watch(self, key: str) -> None:
+        """Begins a blocking read, whose answer is the key's next value."""
+        self.call("GET", f"kv/{key}?consistent")
+        self.send("GET", f"kv/{key}?consistent&raw&index={self.index}")
+        time.sleep(REQUEST_BLOCKS)
+
+
+class Side:
+    """Three servers, and the words that run a command under a lock through one of them."""
+
+    def __init__(self, site: Site, lock: Callable[[str], list[str]]) -> None:
+        self.site, self.lock, self.client_load = site, lock, 0.0
+        for name in NAMES:
+            until(partial(self.serves, name))
+
+    def connect(self, name: str) -> closing[Client]:
+        return closing(Client(self.site.clients[name]))
+
+    def serves(self, name: str) -> bool:
+        with suppress(OSError), self.connect(name) as client:
+            client.call("PUT", f"session/destroy/{client.session()}")
+            return True
+        return False
+
+    def roles(self) -> list[str]:
+        """Returns the name of the leader, and then those of the others."""
+        with self.connect(NAMES[0]) as client:
+            address = json.loads(client.call("GET", "status/leader"))
+        [leader] = (name for name in NAMES if self.site.peers[name] == address)
+        return [leader, *(name for name in NAMES if name != leader)]
+
+    def written(self) -> int:
+        """Returns the bytes that the servers have sent to the disk, which the kernel counts in whole pages."""
+        accounts = (Path(f"/proc/{self.site.processes[name].pid}/io").read_text() for name in NAMES)
+        return sum(int(re.findall(r"\nwrite_bytes: (\d+)", account)[0]) for account in accounts)
+
+
+def port(address: str) -> int:
+    return int(address.split(":")[1])
+
+
+def start_folkmoot(site: Site, program: str) -> Side:
+    for name in NAMES:
+        options = [f"--name={name}", f"--data-dir={name}", f"--control={site.home / name}.socket"]
+        options += [f"--port={port(site.peers[name])}", f"--consul={port(site.clients[name])}"]
+        options += [f"--leader={address}" for address in site.peers.values()]
+        site.start(name, [program, "--headless", "--voters=3", *options])
+    return Side(site, lambda name: [program, "lock", "job", f"--control={site.home / name}.socket", "--"])
+
+
+def start_consul(site: Site) -> Side:
+    gossip = {name: free_address() for name in NAMES}
+    for name in NAMES:
+        ports = {"server": port(site.peers[name]), "http": port(site.clients[name]), "serf_lan": port(gossip[name])}
+        settings = {
+            "server": True,
+            "bootstrap_expect": len(NAMES),
+            "node_name": name,
+            "data_dir": name,
+            "bind_addr": "127.0.0.1",
+            "ports": ports | {"dns": -1, "serf_wan": -1},
+            "retry_join": list(gossip.values()),
+            "retry_interval": "1s",
+            "performance": {"raft_multiplier": 1},
+            "disable_update_check": True,
+            # Otherwise, coordinates and diagnostics would count as writes of the idle sessions.
+            "disable_coordinates": True,
+            "log_level": "err",
+        }
+        (site.home / f"{name}.json").write_text(json.dumps(settings))
+        site.start(name, ["consul", "agent", f"-config-file={name}.json"])
+    return Side(site, lambda name: ["consul", "lock", f"-http-addr={site.clients[name]}", "-shell=false", "job"])
+
+
+def rate(side: Side, query: str, *options: str) -> float:
+    """Returns the requests a second that the leader answers, and notes how busy the client was."""
+    leader = side.site.clients[side.roles()[0]]
+    urls = [f"http://{leader}/v1/kv/load/{key}{query}" for key in range(KEYS)]
+    command = ["h2load", "--h1", f"-c{IN_FLIGHT}", f"-D{LOAD_SECONDS}", *options, *urls]
+    before, report, after = os.times(), subprocess.check_output(command, text=True), os.times()
+    if " 0 failed, 0 errored" not in report or " 0 succeeded" in report:
+        sys.exit(f"requests failed:\n{report}")
+    busy = after.children_user + after.children_system - before.children_user - before.children_system
+    side.client_load = max(side.client_load, busy / LOAD_SECONDS)
+    return float(re.findall(r"([\d.]+) req/s", report)[0])
+
+
+def writes(side: Side) -> float:
+    (side.site.home / "value").write_text(VALUE)
+    return rate(side, "", "-H:method: PUT", f"-d{side.site.home}/value")
+
+
+def reads(side: Side) -> float:
+    with side.connect(side.roles()[0]) as client:
+        for key in range(KEYS):
+            client.put(f"load/{key}", VALUE)
+    return rate(side, "?consistent")
+
+
+def wake_up(side: Side) -> float:
+    """Returns the median time in ms from sending a write to one follower until a watch on the other has it."""
+    _, one, two = side.roles()
+    times = []
+    with side.connect(one) as writer, side.connect(two) as watcher:
+        writer.put("watched")
+        for value in map(str, range(SAMPLES)):
+            watcher.watch("watched")
+            began = time.perf_counter()
+            writer.send("PUT", "kv/watched", value)
+            watcher.receive(value)
+            times.append(time.perf_counter() - began)
+            writer.receive("true")
+    return median(times) * 1000
+
+
+def handover(side: Side) -> float:
+    """Returns the median time in ms from sending a release to one follower until a waiter on the other has the lock."""
+    _, one, two = side.roles()
+    times = []
+    with side.connect(one) as holder, side.connect(two) as waiter:
+        sessions = {client: client.session() for client in (holder, waiter)}
+        holder.put(f"lock?acquire={sessions[holder]}", "held")
+        for _ in range(SAMPLES):
+            waiter.watch("lock")
+            began = time.perf_counter()
+            holder.send("PUT", f"kv/lock?release={sessions[holder]}", "free")
+            waiter.receive("free")
+            waiter.put(f"lock?acquire={sessions[waiter]}", "held")
+            times.append(time.perf_counter() - began)
+            holder.receive("true")
+            holder, waiter = waiter, holder
+        holder.put(f"lock?release={sessions[holder]}")
+        for client, session in sessions.items():
+            client.call("PUT", f"session/destroy/{session}")
+    return median(times) * 1000
+
+
+def command_handover(side: Side) -> float:
+    """Returns the time in ms from the end of a command under a lock to the start of one on the other follower."""
+    site, followers = side.site, side.roles()[1:]
+    (site.home / "journal").unlink(missing_ok=True)
+    for name in followers:
+        site.start(f"lock-{name}", [*side.lock(name), "bash", "-c", JOB], LC_ALL="C")
+        until(lambda: site.lines("journal"))
+    for name in followers:
+        site.processes[f"lock-{name}"].wait(60)
+    first, ended, second, _ = map(float, site.lines("journal"))
+    if ended - first < COMMAND_BLOCKS:
+        sys.exit("two commands held the lock at once")
+    return (second - ended) * 1000
+
+
+def idle_bytes(side: Side) -> int:
+    """Returns the bytes that the servers write while sessions are only renewed, through a follower."""
+    follower = side.roles()[1]
+    with ExitStack() as stack:
+        clients = [stack.enter_context(side.connect(follower)) for _ in range(IN_FLIGHT)]
+
+        def ask(paths: list[str], body: str = "") -> list[str]:
+            asked, answers = time.monotonic(), list[str]()
+            for first in range(0, len(paths), IN_FLIGHT):
+                batch = list(zip(clients, paths[first:], strict=False))
+                for client, path in batch:
+                    client.send("PUT", f"session/{path}", body)
+                answers += [client.receive() for client, _ in batch]
+                if time.monotonic() - asked > 2 * SESSION_TTL:
+                    sys.exit("the servers are too slow to keep the sessions alive: use an idle machine")
+            return answers
+
+        sessions = [json.loads(answer)["ID"] for answer in ask(["create"] * SESSIONS, SESSION)]
+        began, written = time.monotonic(), []
+        # Counting begins after a first period, in which the servers finish storing the sessions.
+        for period in range(1, RENEWALS + 2):
+            ask([f"renew/{session}" for session in sessions])
+            time.sleep(max(0, began + period * SESSION_TTL / 2 - time.monotonic()))
+            written.append(side.written())
+        ask([f"destroy/{session}" for session in sessions])
+    if not written[0]:
+        sys.exit(f"the kernel counts no writes to {side.site.home}: set TMPDIR to a folder on a disk")
+    return written[-1] - written[0]
+
+
+def compare(ours: Side, theirs: Side) -> None:
+    print(f"Medians of {ROUNDS} rounds, with the range of their ratios. Above 1, Folkmoot is ahead.")
+    print(f"{'':48}{'Folkmoot':>10}{'Consul':>10}  ratio")
+    # This precedes the load, whose compaction it would count.
+    our_bytes, their_bytes = idle_bytes(ours), idle_bytes(theirs)
+    label = f"bytes that {SESSIONS:,} idle sessions write in {RENEWALS * SESSION_TTL // 2} s"
+    print(f"{label:48}{our_bytes:10,}{their_bytes:10,}", flush=True)
+    for label, measure in (
+        ("a watch's wake-up, ms", wake_up),
+        ("a lock's handover by HTTP, ms", handover),
+        ("a handover between `lock` commands, ms", command_handover),
+        (f"consistent reads/s, {IN_FLIGHT} connections", reads),
+        (f"writes/s, {IN_FLIGHT} connections", writes),
+    ):
+        power, form = (1, "10,.0f") if measure in (reads, writes) else (-1, "10.2f")
+        rounds = [(measure(ours), measure(theirs)) for _ in range(ROUNDS)]
+        ratios = [(our / their) ** power for our, their in rounds]
+        our, their = (median(side) for side in zip(*rounds, strict=True))
+        ratio = f"{(our / their) ** power:.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+        print(f"{label:48}{our:{form}}{their:{form}}  {ratio}", flush=True)
+    print(f"{'the most that h2load used of one core':48}{ours.client_load:10.0%}{theirs.client_load:10.0%}")
+    if max(ours.client_load, theirs.client_load) > MAX_CLIENT_LOAD:
+        sys.exit("the client may have limited a rate: take it as a lower bound")
+
+
+def main() -> None:
+    if len(sys.argv) != 2 or sys.argv[1].startswith("-"):
+        sys.exit(__doc__)
+    for tool in ("consul", "h2load"):
+        if not shutil.which(tool):
+            sys.exit(f"{tool} is missing: --help says where to get it")
+    os.environ["CHECKPOINT_DISABLE"] = "1"
+    print(subprocess.check_output(["consul", "version"], text=True).splitlines()[0])
+    with new_site() as ours, new_site() as theirs:
+        compare(start_folkmoot(ours, str(Path(sys.argv[1]).resolve())), start_consul(theirs))
+
+
+if __name__ == "__main__":
+    main()
