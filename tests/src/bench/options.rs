@@ -16,6 +16,7 @@ docs/internals/performance.md explains the rows.
   --largest N        the largest group of growth, up to 100 members (50)
   --against PROGRAM  measures members of another program too, in turn with ours. tests/src/bench/contract.rs says what
                      such a program reads and prints. May be repeated
+  --omnipaxos        builds scripts/omnipaxos, and measures that too
   --build PROGRAM    measures another build in turn with this one, on every row. PROGRAM is its bench_member
   --clear            also measures ours without encryption, built for that
   --json             prints an object of JSON for each row
