@@ -16,7 +16,7 @@ pub const MAX_APPLIED_SESSIONS: usize = 65_536;
 
 /// The exactly-once table: for each session, the number to apply next.
 ///
-/// Above [`MAX_APPLIED_SESSIONS`] the table forgets the session whose last line has the lowest place. The floor rises
+/// Above [`MAX_APPLIED_SESSIONS`] the table forgets the session whose last line has the lowest index. The floor rises
 /// to the Lamport time of that line. A line of an unknown session at or below the floor is expired. The group may have
 /// applied it before, so it never applies it again. The floor is a Lamport time and not the time in the session's id,
 /// because a clock may be wrong by decades.
@@ -25,7 +25,7 @@ pub struct Applied {
     limit: usize,
     floor: u64,
     sessions: BTreeMap<Session, Row>,
-    /// The sessions by the place of their last line, kept while the table is full. The table forgets the first one
+    /// The sessions by the index of their last line, kept while the table is full. The table forgets the first one
     /// next.
     by_last: BTreeSet<(u64, Session)>,
 }
@@ -91,7 +91,7 @@ pub struct SessionRow {
     pub session: Session,
     /// The next number to apply.
     pub next: u64,
-    /// The place of the session's last line.
+    /// The index of the session's last line.
     pub last: u64,
     /// The Lamport time of the session's last line.
     pub lamport: u64,
@@ -126,9 +126,9 @@ impl Applied {
         verdict
     }
 
-    /// Folds the entries after the place `after` into the table. Returns the places of the lines that it does not apply.
+    /// Folds the entries after the index `after` into the table. Returns the indexes of the lines that it does not apply.
     pub fn fold_all<P: Peer>(&mut self, entries: &Entries<P>, after: u64) -> BTreeSet<u64> {
-        entries.indexed(after).flat_map(|(place, piece)| place..place + self.fold(piece, place)).collect()
+        entries.indexed(after).flat_map(|(index, piece)| index..index + self.fold(piece, index)).collect()
     }
 
     /// Folds the entries from `index` on into the table. Returns the number of the first ones that the table does not

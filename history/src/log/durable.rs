@@ -24,16 +24,16 @@ pub enum Op<P> {
     Accepted(Option<Ballot<P>>),
     /// The greatest ballot under which the member may have acknowledged entries of a history that it left.
     Left(Ballot<P>),
-    /// The removal of all entries after this place.
+    /// The removal of all entries after this index.
     Truncate(u64),
     /// New entries at the end of the log.
     Append {
-        /// The place of the last entry before them.
+        /// The index of the last entry before them.
         after: u64,
         /// The new entries.
         entries: Entries<P>,
     },
-    /// The place after which the accepted entries move aside. Decided entries that the member learnt take their place
+    /// The index after which the accepted entries move aside. Decided entries that the member learnt take their place
     /// in the log.
     SetAside(u64),
     /// The removal of the entries that were set aside.
@@ -41,7 +41,7 @@ pub enum Op<P> {
     /// The number of decided entries. No output waits for this write. If a crash loses it, the restart is slower. If
     /// the lost part contains a configuration, the restarted member also needs the voters before it.
     Decided(u64),
-    /// A summary of the log at some place, for a quick start. The store keeps all entries.
+    /// A summary of the log at some index, for a quick start. The store keeps all entries.
     Snapshot(Box<Snapshot<P>>),
     /// The snapshot after which the log begins anew. The store drops all entries.
     Restart(Box<Snapshot<P>>),
@@ -60,7 +60,7 @@ pub struct Durable<P> {
     pub left: Option<Ballot<P>>,
     /// See [`Op::Decided`].
     pub decided: u64,
-    /// The latest snapshot, if its place is the start of `entries` or within them.
+    /// The latest snapshot, if its index is the start of `entries` or within them.
     pub snapshot: Option<Box<Snapshot<P>>>,
     /// The number of entries before the first of `entries`.
     pub base: u64,
@@ -120,7 +120,7 @@ impl<P: Clone> Durable<P> {
             Op::Truncate(0) => true,
             Op::Truncate(len) => self.base <= *len,
             Op::Append { after, .. } => *after == self.len(),
-            Op::SetAside(place) => (self.base..=self.len()).contains(place),
+            Op::SetAside(index) => (self.base..=self.len()).contains(index),
             Op::Snapshot(snapshot) => (self.base..=self.len()).contains(&snapshot.index),
             _ => true,
         }

@@ -41,7 +41,7 @@ pub(crate) enum AfterSync<P> {
     Accepted(P, Ballot<P>, u64),
     /// A leader's promise to itself.
     OwnPromise(Ballot<P>),
-    /// The news that the snapshot of this place is durable.
+    /// The news that the snapshot of this index is durable.
     Snapshot(u64),
 }
 

@@ -1,6 +1,6 @@
 //! Entries next to each other. Lines in a row share one [`Batch`], in memory as on the wire.
 //!
-//! This is compression alone. Each line still has a place of its own, and entries can be cut anywhere.
+//! This is compression alone. Each line still has an index of its own, and entries can be cut anywhere.
 
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
@@ -123,7 +123,7 @@ impl<P> Entries<P> {
         self.pieces().flat_map(Piece::entries)
     }
 
-    /// Returns the entry `at` places after the first.
+    /// Returns the entry at the offset `at`.
     pub fn get(&self, at: u64) -> Option<Arc<Entry<P>>> {
         self.range(at..at.saturating_add(1)).next()?.entries().next()
     }
@@ -138,7 +138,7 @@ impl<P> Entries<P> {
         self.pieces().filter_map(Piece::lines)
     }
 
-    /// Returns the pieces, each with the place of its first entry. `after` is the place before all of them.
+    /// Returns the pieces, each with the index of its first entry. `after` is the index before all of them.
     pub(crate) fn indexed(&self, after: u64) -> impl DoubleEndedIterator<Item = (u64, &Piece<P>)> {
         self.pieces.iter().map(move |(end, piece)| (after + 1 + end - self.gone - piece.count(), piece))
     }
@@ -223,9 +223,9 @@ impl<P> Entries<P> {
         self.range(range).fold(before, |hash, piece| piece.hash_after(hash))
     }
 
-    /// Returns the configurations among the entries, each with its place. `after` is the place before the first entry.
+    /// Returns the configurations among the entries, each with its index. `after` is the index before the first entry.
     pub(crate) fn configs(&self, after: u64) -> impl DoubleEndedIterator<Item = (u64, &Config<P>)> {
-        self.indexed(after).filter_map(|(place, piece)| Some((place, piece.config()?)))
+        self.indexed(after).filter_map(|(index, piece)| Some((index, piece.config()?)))
     }
 }
 
@@ -239,9 +239,9 @@ impl<P: Peer> Entries<P> {
         mine.iter().zip(piece.entries()).take_while(|(mine, theirs)| mine == theirs).count() as u64
     }
 
-    /// Returns true if an honest log could have these entries after the place `after`.
+    /// Returns true if an honest log could have these entries after the index `after`.
     pub(crate) fn is_sound(&self, after: u64) -> bool {
-        self.indexed(after).all(|(place, piece)| piece.is_sound(place))
+        self.indexed(after).all(|(index, piece)| piece.is_sound(index))
     }
 }
 

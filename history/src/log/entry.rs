@@ -47,23 +47,23 @@ pub struct Config<P> {
     pub voters: Vec<P>,
     /// The voter whose half outvotes the other half. It had the highest rank when the leader made this configuration.
     pub tie_breaker: P,
-    /// For a takeover, the place where it left the history before.
+    /// For a takeover, the index where it left the history before.
     pub fork: Option<Fork<P>>,
 }
 
-/// The place where a takeover left the history before it. The voters of its configuration decide that entry themselves,
+/// The index where a takeover left the history before it. The voters of its configuration decide that entry themselves,
 /// along with everything before it. They may, because a person declared the earlier voters dead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Fork<P> {
     /// The regime that the takeover begins.
     pub regime: Regime<P>,
-    /// The last place in common with the regime before.
+    /// The last index in common with the regime before.
     pub index: u64,
-    /// The running hash at that place.
+    /// The running hash at that index.
     pub hash: RunningHash,
 }
 
-/// A digest of the log up to some place: H(i) = SHA-256(H(i-1), entry i), and H(0) is all zeros.
+/// A digest of the log up to some index: H(i) = SHA-256(H(i-1), entry i), and H(0) is all zeros.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RunningHash([u8; 32]);
 
@@ -109,21 +109,21 @@ impl<P> Entry<P> {
 }
 
 impl<P: Peer> Entry<P> {
-    /// Returns the regime that begins with this entry at `place`, if any. The first configuration of a log founds a
+    /// Returns the regime that begins with this entry at `index`, if any. The first configuration of a log founds a
     /// regime, and a fork begins that of a takeover.
-    pub(crate) fn begins(&self, place: u64) -> Option<Regime<P>> {
+    pub(crate) fn begins(&self, index: u64) -> Option<Regime<P>> {
         let config = self.config()?;
         match config.fork {
             Some(fork) => Some(fork.regime),
-            None => (place == 1).then(|| Regime::founded(config.tie_breaker)),
+            None => (index == 1).then(|| Regime::founded(config.tie_breaker)),
         }
     }
 
-    /// Returns true if an honest log could have this entry at `place`.
-    pub(crate) fn is_sound(&self, place: u64) -> bool {
+    /// Returns true if an honest log could have this entry at `index`.
+    pub(crate) fn is_sound(&self, index: u64) -> bool {
         match self.config() {
-            Some(config) => config.is_sound() && (place > 1 || config.fork.is_none()),
-            None => place > 1,
+            Some(config) => config.is_sound() && (index > 1 || config.fork.is_none()),
+            None => index > 1,
         }
     }
 

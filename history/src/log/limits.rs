@@ -28,7 +28,7 @@ pub const MAX_STATE_BYTES: usize = 512 * 1024;
 /// The weight of an entry besides its content.
 pub(crate) const ENTRY_OVERHEAD: usize = 64;
 
-/// A bound on places, rounds and regime numbers: no group lives to reach it, and it is far below `u64::MAX`.
+/// A bound on indexes, rounds and regime numbers: no group lives to reach it, and it is far below `u64::MAX`.
 pub(crate) const MAX_NUMBER: u64 = 1 << 56;
 
 /// The most undecided configurations that a member reports in its standing.

@@ -9,9 +9,9 @@ use crate::Regime;
 /// drops the oldest regime but the first. Two logs then seem to part earlier than they do.
 const MAX_REGIMES: usize = 64;
 
-/// The regimes of a log, each with the place where it began: a foundation, then one takeover after the other.
+/// The regimes of a log, each with the index where it began: a foundation, then one takeover after the other.
 ///
-/// Two logs agree at every place where both are of one regime. So two lineages show where two logs part: one log begins
+/// Two logs agree at every index where both are of one regime. So two lineages show where two logs part: one log begins
 /// a regime there and the other does not.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Lineage<P>(Vec<(u64, Regime<P>)>);
@@ -23,7 +23,7 @@ impl<P> Default for Lineage<P> {
 }
 
 impl<P: Peer> Lineage<P> {
-    /// Returns a lineage that knows only the regime at this place.
+    /// Returns a lineage that knows only the regime at this index.
     pub fn known_from(place: u64, regime: Regime<P>) -> Self {
         Self(vec![(place, regime)])
     }
@@ -33,17 +33,17 @@ impl<P: Peer> Lineage<P> {
         self.0.last().map(|(_, regime)| *regime)
     }
 
-    /// Returns the regime at a place, if it is known.
+    /// Returns the regime at an index, if it is known.
     pub fn at(&self, place: u64) -> Option<Regime<P>> {
         self.0.iter().rev().find(|(from, _)| *from <= place).map(|(_, regime)| *regime)
     }
 
-    /// Returns true if logs of both lineages are the same up to this place, as far as they reach.
+    /// Returns true if logs of both lineages are the same up to this index, as far as they reach.
     pub fn agrees(&self, other: &Self, place: u64) -> bool {
         self.at(place) == other.at(place)
     }
 
-    /// Returns the place up to which logs of both lineages are the same, as far as they reach. Returns `u64::MAX` for
+    /// Returns the index up to which logs of both lineages are the same, as far as they reach. Returns `u64::MAX` for
     /// two logs of one regime: the longer one continues the other.
     pub fn shared(&self, other: &Self) -> u64 {
         if self.regime() == other.regime() {
@@ -54,11 +54,11 @@ impl<P: Peer> Lineage<P> {
         if same == 0 { 0 } else { next.map(|(from, _)| from.saturating_sub(1)).min().unwrap_or(u64::MAX) }
     }
 
-    /// Returns the lineage of a log that continues with these regimes, each at its place.
+    /// Returns the lineage of a log that continues with these regimes, each at its index.
     #[must_use]
     pub fn then(&self, later: &[(u64, Regime<P>)]) -> Self {
         let mut lineage = self.clone();
-        later.iter().for_each(|(place, regime)| lineage.push(*place, *regime));
+        later.iter().for_each(|(index, regime)| lineage.push(*index, *regime));
         lineage
     }
 
@@ -67,23 +67,23 @@ impl<P: Peer> Lineage<P> {
         matches!((self.0.first(), other.0.first()), (Some(mine), Some(theirs)) if mine == theirs)
     }
 
-    /// Adds a regime that begins at this place.
-    pub(crate) fn push(&mut self, place: u64, regime: Regime<P>) {
+    /// Adds a regime that begins at this index.
+    pub(crate) fn push(&mut self, index: u64, regime: Regime<P>) {
         if self.0.len() == MAX_REGIMES {
             self.0.remove(1);
         }
-        self.0.push((place, regime));
+        self.0.push((index, regime));
     }
 
-    /// Removes the regimes that begin after the first `len` places.
+    /// Removes the regimes that begin after the first `len` indexes.
     pub(crate) fn cut(&mut self, len: u64) {
         self.0.retain(|(from, _)| *from <= len);
     }
 
     /// Returns true if an honest log could have this lineage.
     pub(crate) fn is_sound(&self) -> bool {
-        let is_place = |(place, _): &(u64, Regime<P>)| (1..super::limits::MAX_NUMBER).contains(place);
-        self.0.len() <= MAX_REGIMES && self.0.is_sorted_by(|a, b| a.0 < b.0) && self.0.iter().all(is_place)
+        let is_index = |(index, _): &(u64, Regime<P>)| (1..super::limits::MAX_NUMBER).contains(index);
+        self.0.len() <= MAX_REGIMES && self.0.is_sorted_by(|a, b| a.0 < b.0) && self.0.iter().all(is_index)
     }
 }
 
@@ -93,7 +93,7 @@ mod tests {
 
     fn of(regimes: &[(u64, u64, u8)]) -> Lineage<u8> {
         let regime = |number, by| Regime { number, by: std::cmp::Reverse(by) };
-        Lineage(regimes.iter().map(|(place, number, by)| (*place, regime(*number, *by))).collect())
+        Lineage(regimes.iter().map(|(index, number, by)| (*index, regime(*number, *by))).collect())
     }
 
     #[test]

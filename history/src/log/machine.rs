@@ -86,7 +86,7 @@ impl<P: Peer> Log<P> {
     }
 
     /// Notes whether the application still lacks the state that replaces entries missing from this peer's disk.
-    /// Meanwhile the peer acknowledges nothing and takes no other voter's place, so a majority always has the state.
+    /// Meanwhile the peer acknowledges nothing and takes no other voter's seat, so a majority always has the state.
     pub fn handle_restoring(&mut self, is_restoring: bool, now: Instant) {
         let is_state_durable = self.config.has_store && !is_restoring;
         if self.peers.is_state_durable != is_state_durable {
@@ -237,9 +237,9 @@ impl<P: Peer> Log<P> {
         self.proposer().propose(Entry::Note { tag, body }.into())
     }
 
-    /// Completes a snapshot with the application's state at a place, as [`LogEvent::SnapshotDue`] asked. Returns true
+    /// Completes a snapshot with the application's state at an index, as [`LogEvent::SnapshotDue`] asked. Returns true
     /// if the log takes it. Returns false if the state is longer than [`MAX_STATE_BYTES`](crate::MAX_STATE_BYTES), or
-    /// if the log no longer waits for that place.
+    /// if the log no longer waits for that index.
     pub fn keep_state(&mut self, index: Index, state: Bytes) -> bool {
         self.replica.keep_state(index, state, &mut self.effects)
     }

@@ -11,7 +11,7 @@ use super::lineage::Lineage;
 use crate::log::dedup::SessionRow;
 use crate::{Ballot, Regime};
 
-/// A message from one log to another. Lengths and places count entries from the start of the log.
+/// A message from one log to another. Lengths and indexes count entries from the start of the log.
 ///
 /// A regime in a message names the history of the sender's log; a ballot does not.
 ///
@@ -44,7 +44,7 @@ pub enum LogMessage<P> {
     More {
         /// The promised ballot.
         ballot: Ballot<P>,
-        /// The place after which the next piece begins.
+        /// The index after which the next piece begins.
         from: u64,
     },
     /// A piece of the log of an established leader. The receiver adopts all pieces at once when it has the last.
@@ -98,9 +98,9 @@ pub enum LogMessage<P> {
     Fetch {
         /// The history of those entries.
         regime: Regime<P>,
-        /// The place after which the wanted entries begin.
+        /// The index after which the wanted entries begin.
         from: u64,
-        /// The running hash of the sender's log at that place.
+        /// The running hash of the sender's log at that index.
         hash: RunningHash,
     },
     /// A piece of the decided entries.
@@ -130,7 +130,7 @@ pub struct Prepare<P> {
     pub chain: Option<Regime<P>>,
     /// The history of the sender's accepted log.
     pub regime: Option<Regime<P>>,
-    /// The place of the last configuration that the sender knows to be decided.
+    /// The index of the last configuration that the sender knows to be decided.
     pub config_index: u64,
     /// The number of entries that the sender knows to be decided.
     pub decided: u64,
@@ -159,7 +159,7 @@ pub struct Promise<P> {
     pub decided: u64,
     /// The length of the sender's accepted log.
     pub len: u64,
-    /// The place after which `entries` begin.
+    /// The index after which `entries` begin.
     pub from: u64,
     /// A piece of the sender's log. It is empty if the log is withheld, or no greater than the leader's.
     pub entries: Entries<P>,
@@ -174,11 +174,11 @@ pub struct SyncPiece<P> {
     pub regime: Option<Regime<P>>,
     /// The ballot that vouches for `start`: any log accepted under it agrees with the leader's up to there.
     pub prior: Option<Ballot<P>>,
-    /// The place after which the receiver replaces its log.
+    /// The index after which the receiver replaces its log.
     pub start: u64,
-    /// The running hash at `start`, if that place is decided at the leader.
+    /// The running hash at `start`, if that index is decided at the leader.
     pub hash: Option<RunningHash>,
-    /// The place after which `entries` begin.
+    /// The index after which `entries` begin.
     pub from: u64,
     /// The entries of this piece.
     pub entries: Entries<P>,
@@ -209,7 +209,7 @@ pub struct Beat<P> {
 pub struct Lesson<P> {
     /// The history of the sender's decided entries.
     pub regime: Regime<P>,
-    /// The place after which `entries` begin.
+    /// The index after which `entries` begin.
     pub from: u64,
     /// The running hash at `from`, if the sender still has it.
     pub hash: Option<RunningHash>,
@@ -234,27 +234,27 @@ pub struct Standing<P> {
     pub accepted: Option<Ballot<P>>,
     /// The greatest ballot under which the member may have acknowledged entries that it gave up since.
     pub left: Option<Ballot<P>>,
-    /// The configurations that the member accepted and does not know to be decided, each with its place. Their voters
+    /// The configurations that the member accepted and does not know to be decided, each with its index. Their voters
     /// must agree too.
     pub proposed: Vec<(u64, Config<P>)>,
     /// The greatest ballot that the member has seen.
     pub seen: Option<Ballot<P>>,
 }
 
-/// A summary of the log up to some place.
+/// A summary of the log up to some index.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Snapshot<P> {
-    /// The place of the last entry that the snapshot covers.
+    /// The index of the last entry that the snapshot covers.
     pub index: u64,
-    /// The running hash at that place.
+    /// The running hash at that index.
     pub hash: RunningHash,
-    /// The histories that led to that place.
+    /// The histories that led to that index.
     pub lineage: Lineage<P>,
-    /// The configuration in force at that place.
+    /// The configuration in force at that index.
     pub config: Config<P>,
-    /// The place of the configuration.
+    /// The index of the configuration.
     pub config_index: u64,
-    /// The exactly-once table at that place.
+    /// The exactly-once table at that index.
     pub applied: crate::Applied,
     /// The application's state, folded from the same entries. Opaque here, at most
     /// [`MAX_STATE_BYTES`](crate::MAX_STATE_BYTES) long.
@@ -266,15 +266,15 @@ pub struct Snapshot<P> {
 pub struct SnapshotPiece<P> {
     /// The history of the sender's log, which may have begun after the snapshot.
     pub regime: Regime<P>,
-    /// The place of the last entry that the snapshot covers.
+    /// The index of the last entry that the snapshot covers.
     pub index: u64,
-    /// The running hash at that place.
+    /// The running hash at that index.
     pub hash: RunningHash,
-    /// The histories that led to that place.
+    /// The histories that led to that index.
     pub lineage: Lineage<P>,
-    /// The configuration in force at that place.
+    /// The configuration in force at that index.
     pub config: Config<P>,
-    /// The place of the configuration.
+    /// The index of the configuration.
     pub config_index: u64,
     /// The floor of the exactly-once table.
     pub floor: u64,

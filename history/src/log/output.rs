@@ -21,19 +21,19 @@ pub struct LogTransmit<P> {
 /// An event for the application.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum LogEvent<P> {
-    /// The next decided entries. Each place comes once and in order, except after [`Undecided`](Self::Undecided). After
-    /// a restart the places come again from the start.
+    /// The next decided entries. Each index comes once and in order, except after [`Undecided`](Self::Undecided). After
+    /// a restart the indexes come again from the start.
     Decided {
-        /// The place of the first entry.
+        /// The index of the first entry.
         index: Index,
         /// The entries.
         piece: Piece<P>,
         /// True if the entries count. False for lines that were applied before, or whose session has expired.
         applies: bool,
     },
-    /// An entry that lost its place, because this member gave up its history for another. The last entry comes first.
+    /// An entry that lost its index, because this member gave up its history for another. The last entry comes first.
     Undecided {
-        /// The place that the entry had.
+        /// The index that the entry had.
         index: Index,
         /// The entry.
         entry: Arc<Entry<P>>,
@@ -41,18 +41,18 @@ pub enum LogEvent<P> {
     /// Lines that this member accepted and that its log lost to another leader's log or another history. The
     /// application should offer them again: this member may be the last to have them.
     Dropped(Vec<Batch>),
-    /// A jump of the log to a snapshot. The log does not deliver the entries up to this place.
+    /// A jump of the log to a snapshot. The log does not deliver the entries up to this index.
     Skipped {
-        /// The place of the snapshot.
+        /// The index of the snapshot.
         index: Index,
         /// The application's state there: see [`SnapshotDue`](Self::SnapshotDue).
         state: Bytes,
     },
-    /// A request for the application's state at this place. The log has delivered all entries up to there. The
+    /// A request for the application's state at this index. The log has delivered all entries up to there. The
     /// application answers with [`Log::keep_state`](crate::Log::keep_state). Only with
     /// [`LogConfig::has_state`](crate::LogConfig::has_state).
     SnapshotDue {
-        /// The place of the snapshot.
+        /// The index of the snapshot.
         index: Index,
     },
     /// A change of the quorum, or of the missing voters while there is none.
@@ -89,12 +89,12 @@ pub enum Alarm<P> {
     Diverged {
         /// The peer.
         peer: P,
-        /// A place at or after the first difference.
+        /// An index at or after the first difference.
         index: u64,
     },
     /// The log has a line that its author said otherwise, or not at all.
     Altered {
-        /// The place of the line.
+        /// The index of the line.
         index: u64,
     },
 }
@@ -104,7 +104,7 @@ pub enum Alarm<P> {
 pub struct Read<P> {
     /// The peer that wants the entries.
     pub to: P,
-    /// The place after which the entries begin.
+    /// The index after which the entries begin.
     pub from: u64,
     /// The history of the entries. The log discards the result if it has given up that history since.
     pub regime: Regime<P>,

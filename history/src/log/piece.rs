@@ -12,7 +12,7 @@ use crate::{Batch, Index};
 /// A few entries in a row: lines of one [`Batch`], or a single entry of another kind.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Piece<P> {
-    /// Lines. Each is an entry with a place of its own.
+    /// Lines. Each is an entry with an index of its own.
     Lines(Batch),
     /// An entry that is no line.
     Other(Arc<Entry<P>>),
@@ -49,7 +49,7 @@ impl<P> Piece<P> {
         if let Self::Lines(lines) = self { Some(lines) } else { None }
     }
 
-    /// Returns the single entries, each with its place. The first one stands at `first`.
+    /// Returns the single entries, each with its index. The first one stands at `first`.
     pub fn places(&self, first: Index) -> impl Iterator<Item = (Index, Arc<Entry<P>>)> {
         (first.number()..).filter_map(Index::new).zip(self.entries())
     }
@@ -62,7 +62,7 @@ impl<P> Piece<P> {
         }
     }
 
-    /// Returns some of the entries, counted from 0, or `None` if there are none at these places.
+    /// Returns some of the entries, counted from 0, or `None` if there are none in this range.
     pub fn slice(&self, range: Range<u64>) -> Option<Self> {
         match self {
             Self::Lines(lines) => lines.slice(range).map(Self::Lines),
@@ -103,16 +103,16 @@ impl<P: Peer> Piece<P> {
         }
     }
 
-    /// Returns true if a regime begins with the entry at `place`: see [`Entry::begins`].
-    pub(crate) fn begins(&self, place: u64) -> bool {
-        matches!(self, Self::Other(entry) if entry.begins(place).is_some())
+    /// Returns true if a regime begins with the entry at `index`: see [`Entry::begins`].
+    pub(crate) fn begins(&self, index: u64) -> bool {
+        matches!(self, Self::Other(entry) if entry.begins(index).is_some())
     }
 
-    /// Returns true if an honest log could have the entries from `place` on.
-    pub(crate) fn is_sound(&self, place: u64) -> bool {
+    /// Returns true if an honest log could have the entries from `index` on.
+    pub(crate) fn is_sound(&self, index: u64) -> bool {
         match self {
-            Self::Lines(_) => place > 1,
-            Self::Other(entry) => entry.is_sound(place),
+            Self::Lines(_) => index > 1,
+            Self::Other(entry) => entry.is_sound(index),
         }
     }
 }

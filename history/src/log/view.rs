@@ -106,7 +106,7 @@ impl<P: Peer> Log<P> {
         config.voters.iter().copied().filter(|voter| is_present(*voter) && !survives(*voter)).collect()
     }
 
-    /// Returns the first decided place in memory, or one beyond the last if there is none.
+    /// Returns the first decided index in memory, or one beyond the last if there is none.
     pub fn first_in_memory(&self) -> u64 {
         self.replica.prefix().base() + 1
     }
@@ -183,7 +183,7 @@ impl<P: Peer> Log<P> {
         self.replica.prefix().hash()
     }
 
-    /// Returns the running hash at a place, if it is still in memory.
+    /// Returns the running hash at an index, if it is still in memory.
     pub fn hash_at(&self, len: u64) -> Option<RunningHash> {
         self.replica.prefix().hash_at(len)
     }
@@ -219,9 +219,9 @@ impl<P: Peer> Log<P> {
         lines.lines().next().is_some_and(|say| table.verdict(&say) == Verdict::Early)
     }
 
-    /// Returns the decided lines in memory, in order. Each batch comes with the place of its first line.
+    /// Returns the decided lines in memory, in order. Each batch comes with the index of its first line.
     pub fn lines(&self) -> impl DoubleEndedIterator<Item = (Index, &Batch)> {
-        self.replica.prefix().indexed().filter_map(|(place, piece)| Some((Index::new(place)?, piece.lines()?)))
+        self.replica.prefix().indexed().filter_map(|(index, piece)| Some((Index::new(index)?, piece.lines()?)))
     }
 
     /// Returns the lines that this peer accepted and does not know to be decided, in order.
@@ -229,7 +229,7 @@ impl<P: Peer> Log<P> {
         self.replica.acceptor().tail().batches()
     }
 
-    /// Returns the accepted entry at a place, decided or not, if it is in memory.
+    /// Returns the accepted entry at an index, decided or not, if it is in memory.
     pub fn accepted_entry(&self, index: Index) -> Option<Arc<Entry<P>>> {
         let at = index.number();
         if at <= self.replica.acceptor().tail_start() {
@@ -238,7 +238,7 @@ impl<P: Peer> Log<P> {
         self.replica.acceptor().tail().get(at - self.replica.acceptor().tail_start() - 1)
     }
 
-    /// Returns the configuration in force, and its place.
+    /// Returns the configuration in force, and its index.
     pub fn config(&self) -> Option<(u64, &Config<P>)> {
         self.replica.prefix().config_at(self.replica.decided())
     }
@@ -253,7 +253,7 @@ impl<P: Peer> Log<P> {
         self.replica.acceptor().tail().weight()
     }
 
-    /// Returns the number of times that this log jumped to a snapshot or began anew, without an event for every place
+    /// Returns the number of times that this log jumped to a snapshot or began anew, without an event for every index
     /// between.
     pub fn leaps(&self) -> u64 {
         self.replica.installs()
