@@ -20,9 +20,14 @@ use crate::tcp::next_connection;
 /// peer that has proved the secret over a slow link gets more.
 const STRANGER_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The most connections that are accepted between two turns of the other tasks. It is well below the number of strangers
+/// that may wait.
+const MAX_BURST: u128 = 16;
+
 /// Accepts connections until the mesh begins to close.
 pub(crate) async fn accept(shared: Arc<Shared>, listener: TcpListener) {
     let next = || Box::pin(next_connection("a connection", || listener.accept()));
+    let mut burst = 1;
     // The end comes first: connections may arrive without a pause.
     while let Either::Right(((stream, from), _)) = select(shared.closing(), next()).await {
         debug!(%from, "connection");
@@ -33,8 +38,14 @@ pub(crate) async fn accept(shared: Arc<Shared>, listener: TcpListener) {
             welcome(&shared, stream, from, token).await;
             shared.settled(token);
         });
-        // While strangers come in a flood, everybody else has their turn too.
-        runtime::yield_now().await;
+        // While strangers come in a flood, everybody else has their turn too. On a busy machine those turns are long,
+        // and one connection for each would let newcomers time out in the queue. So take one for each millisecond.
+        burst -= 1;
+        if burst == 0 {
+            let began = Instant::now();
+            runtime::yield_now().await;
+            burst = began.elapsed().as_millis().clamp(1, MAX_BURST);
+        }
     }
 }
 
