@@ -109,6 +109,7 @@ impl Group {
         require(self.leader().is_some(), Unready::NoLeader)?;
         require(self.has_quorum(), Unready::NoQuorum)?;
         if self.charter().is_some() {
+            require(!self.is_leaving() && !layers.handover.is_leaving(), Unready::Leaving)?;
             require(!log.disk_state().has_failed, Unready::Disk)?;
             require(is_current, Unready::Behind)?;
             require(!saved.is_restoring(), Unready::Restoring)?;

@@ -25,4 +25,7 @@ pub enum Unready {
     /// A voter is missing, and this member has not taken its seat yet.
     #[error("this member is about to replace a missing voter")]
     Unseated,
+    /// It is leaving, although it may still wait for its work to stop or for its seat to pass on.
+    #[error("this member is leaving")]
+    Leaving,
 }

@@ -51,6 +51,17 @@ fn missing_voters_lose_their_seats_first() {
     assert_eq!((settle(&mut world, &hosts), voters(&world, hosts[0]).len()), (3, 3));
 }
 
+#[test]
+fn a_member_is_not_ready_while_it_leaves() {
+    let (mut world, hosts) = with_spares(loud_world(1, 1), 3);
+    assert!(world.is_ready(hosts[0]));
+    world.leave(hosts[0]);
+    while world.group(hosts[0]).is_some() {
+        assert!(!world.is_ready(hosts[0]));
+        world.run(STEP / 10);
+    }
+}
+
 /// Asks for random numbers, each followed by faults within the milliseconds that a change takes. The last change must
 /// complete, and its voters must go on alone although everybody loses power at that moment.
 fn play(seed: u64) {

@@ -61,6 +61,10 @@ impl Handover {
         self.pending.is_some()
     }
 
+    pub(crate) fn is_leaving(&self) -> bool {
+        matches!(self.pending, Some((Cause::Leave, _)))
+    }
+
     /// Returns true if a person has chosen this member, which leads or is about to.
     pub(crate) fn is_appointed(&self) -> bool {
         self.appointed.is_some()
