@@ -62,6 +62,8 @@ pub(super) async fn serve<F, B>(
         }
         failed => debug!(%from, error = ?failed.and_then(Result::err), "a TLS handshake failed"),
     }
+    // Some clients read to the end of the stream, and must not wait out the lingering.
+    stream.end();
     // If a connection closes with unread bytes, its client loses the last answer.
     let mut rest = vec![0; MAX_HEAD_BYTES];
     let discard = async { while stream.read(&mut rest).await.is_ok_and(|read| read > 0) {} };
