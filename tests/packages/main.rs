@@ -83,11 +83,12 @@ fn the_wheel_is_a_whole_installation() {
     );
     survives_its_leader(&home.path().join("clean/bin/folkmoot"));
     shell(
-        &format!("clean/bin/pip install --quiet --no-index --target elsewhere {}/*.whl", dist().display()),
+        &format!("clean/bin/pip install --quiet --no-index --target clean/a/b {}/*.whl", dist().display()),
         home.path(),
     );
-    let found = shell("cd elsewhere; python3 -c 'import folkmoot; print(folkmoot.program())'", home.path());
-    assert!(found.ends_with("elsewhere/bin/folkmoot\n"));
+    // pip records the program as ../../bin/folkmoot, which here belongs to the first installation.
+    let found = shell("cd clean/a/b; python3 -c 'import folkmoot; print(folkmoot.program())'", home.path());
+    assert!(found.ends_with("clean/a/b/bin/folkmoot\n"), "{found}");
     let tests = program::root().join("clients/python/tests");
     shell(&format!("clean/bin/python -B -m unittest discover --start-directory {}", tests.display()), home.path());
 }

@@ -31,12 +31,14 @@ log = logging.getLogger("folkmoot")
 
 def program() -> str:
     """Returns the path of the program: the one that came with this package, or else the one on PATH."""
+    # `pip install --target` puts it beside the package, but records a path outside of the target.
+    if found := shutil.which("folkmoot", path=Path(__file__).parents[1] / "bin"):
+        return found
     with suppress(metadata.PackageNotFoundError):
         for file in metadata.files("folkmoot") or ():
             if file.name == "folkmoot" and os.path.isfile(path := str(file.locate())):
                 return os.path.normpath(path)
-    # `pip install --target` puts it beside the package, and records another place.
-    if found := shutil.which("folkmoot", path=Path(__file__).parents[1] / "bin") or shutil.which("folkmoot"):
+    if found := shutil.which("folkmoot"):
         return found
     raise StartError("the program folkmoot is neither in this package nor on PATH: install the wheel that carries it")
 
