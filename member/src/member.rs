@@ -149,8 +149,10 @@ impl Member {
     ///
     /// Returns true if the driver must delete that part, and then call [`handle_deleted`](Self::handle_deleted).
     pub fn handle_usage(&mut self, used: u64, expired: Option<(u64, bool)>, now: Now) -> bool {
-        let Self { group, replica, retention: Some(retention), .. } = self else { return false };
-        retention.handle_usage(used, expired, group, replica.as_mut(), now)
+        let Self { group, replica, locks, retention: Some(retention), .. } = self else { return false };
+        // A saved keyspace holds nothing of the application's entries, so it cannot replace them.
+        let is_covered = locks.is_none() || expired.is_none_or(|(_, has_entries)| !has_entries);
+        retention.handle_usage(used, expired, group, replica.as_mut().filter(|_| is_covered), now)
     }
 
     /// Notes that the expired part of the log is deleted, or that this has failed.

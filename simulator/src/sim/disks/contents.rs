@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use chat::Record;
 use election::Epoch;
+use group::body::Body;
 use group::service::{Charter, Level};
 use group::{Group, Name, Recovered, Register, Restored};
 use history::{
@@ -154,6 +155,13 @@ impl Contents {
 
     pub(crate) fn oldest_part(&self) -> Option<Part> {
         self.snapshots.range(self.log.base + 1..).next().map(|(index, _)| Part { index: *index, cuts: self.cuts })
+    }
+
+    /// Returns true if that part has entries of the application.
+    pub(crate) fn has_entries(&self, part: Part) -> bool {
+        (self.log.base..part.index).zip(self.log.entries.iter()).any(
+            |(_, entry)| matches!(&*entry, Entry::Line(say) if matches!(Body::read(say), Some((_, Body::Entry { .. })))),
+        )
     }
 
     pub(crate) fn recovered(&self) -> Recovered {

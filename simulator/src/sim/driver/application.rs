@@ -151,7 +151,8 @@ impl Driver<'_> {
         let (now, disk) = (self.now(), self.disk());
         let (used, oldest, saved) = (disk.log.entries.len(), disk.oldest_part(), disk.saved.index());
         let expired = oldest.filter(|_| used > KEEP_ENTRIES);
-        if self.process.member_mut().handle_usage(used, expired.map(|part| (part.index, true)), now)
+        let report = expired.map(|part| (part.index, disk.has_entries(part)));
+        if self.process.member_mut().handle_usage(used, report, now)
             && let Some(part) = expired
         {
             let saved = saved.max(self.others.state_origin(self.process) - 1);

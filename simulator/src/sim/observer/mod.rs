@@ -97,7 +97,9 @@ impl Observer {
     /// Checks a process's replicated state, unless its history has given way and the state is about to be reset.
     pub(super) fn check_state(&self, process: &Process) -> Verdict {
         let (state, log) = (&process.application.state, process.group().history().log());
-        if state.progress.position().has_diverged(log) || log.decided() < state.index() {
+        // A keyspace folds no entries of the application. The invariants of locks compare it instead.
+        let is_keyspace = process.member().keyspace().is_some();
+        if is_keyspace || state.progress.position().has_diverged(log) || log.decided() < state.index() {
             return Ok(());
         }
         self.invariants.services.check_state(log.lineage(), state.index(), state.hash)

@@ -76,17 +76,42 @@ fn an_abandoned_session_ends_on_time_while_the_lead_keeps_moving() {
         }
         let epoch = world.epoch(hosts[0]);
         for _ in 0..14 {
-            world.run(SECOND);
+            // A session's time runs only while there is a leader to renew it with.
+            for _ in 0..SECOND.as_millis() / STEP.as_millis() {
+                must(&mut world, "somebody leads", |world| world.leader().is_some());
+                world.run(STEP);
+            }
             hosts.iter().for_each(|host| world.serve(*host, Identity::Kept, 0));
             if let Some(leader) = world.leader().filter(|_| program == Program::None) {
                 world.step_down(leader);
             }
         }
         world.run(STEP * 10);
+        must(&mut world, "somebody leads", |world| world.leader().is_some());
         let leader = world.leader().unwrap();
         assert!(epoch + 2 <= world.epoch(leader), "{program:?}");
         assert_eq!(world.keyspace(leader).unwrap().usage().sessions, 0, "{program:?}");
     }
+}
+
+#[test]
+fn the_keyspace_does_not_stand_in_for_a_programs_own_entries() {
+    let trims = |appends: bool| {
+        let (mut world, hosts) = trio(1);
+        if appends {
+            world.append(hosts[0]);
+        }
+        let [early, late] = [0..100, 100..200].map(|values| {
+            for value in values {
+                world.ask_keyspace(hosts[0], put("k", value));
+                world.run(STEP);
+            }
+            world.invariants().services.trims
+        });
+        late - early
+    };
+    assert!(trims(false) > 0);
+    assert_eq!(trims(true), 0);
 }
 
 #[test]
