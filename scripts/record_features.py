@@ -20,18 +20,16 @@ import socket
 import sqlite3
 import subprocess
 import sys
-import tempfile
 import time
-import urllib.request
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
-from record_store import TEXTS, ask
+from launcher import Member, Process, Site, Visitor, until
+from record_store import TEXTS
 
 Json = Any
-Member = subprocess.Popen[str]
 
 # Stores remember addresses. No test listens on these ports, so a recorded member disturbs none when it dials them.
 PORTS = {"alice": 9401, "bob": 9402, "carol": 9403}
@@ -48,25 +46,23 @@ TRANSIENT = ["lock", "search.db*", "*-shm", "*-wal"]
 class Group:
     """Members whose data directories lie in the current directory."""
 
-    def __init__(self, programs: Path, *options: str) -> None:
+    def __init__(self, site: Site, programs: Path, *options: str) -> None:
         self.node = str(programs / "node")
-        self.options = options
+        self.site, self.options = site, options
 
     @contextmanager
     def member(self, name: str, *options: str, in_future: bool = False) -> Iterator[Member]:
         """Runs a member, which leaves at the end of the block."""
-        command = [self.node, "--json", "--name", name, "--port", str(PORTS[name]), "--control", f"{name}.sock"]
-        command = [*(FUTURE if in_future else []), *command, *options]
-        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8") as member:
-            yield member
-            member.communicate()
-        if member.returncode:
-            sys.exit(f"{name} exited with {member.returncode}")
+        command = [self.node, "--name", name, "--port", str(PORTS[name]), "--control", f"{name}.sock"]
+        member = Member(self.site, [*(FUTURE if in_future else []), *command, *options])
+        yield member
+        if code := member.finish():
+            sys.exit(f"{name} exited with {code}")
 
     @contextmanager
     def alice(self, *, in_future: bool = False) -> Iterator[Member]:
         with self.member("alice", "--data-dir=alice", "--web=0", *self.options, in_future=in_future) as alice:
-            until("alice holds the lease", lambda: ask(alice, do="leader")["lease"])
+            until(lambda: alice.ask("leader")["lease"])
             yield alice
 
     def shell(self, command: str, *arguments: str) -> None:
@@ -78,21 +74,21 @@ class Group:
 
 def record_chat(group: Group) -> Json:
     with group.alice() as alice:
-        expected = {"id": ask(alice, do="status")["id"], **write_history(alice), **admit_guests(alice)}
+        expected = {"id": alice.ask("status")["id"], **write_history(alice), **admit_guests(alice)}
         if group.options:
             group.run_once("nightly", 3)
         seed = f"--leader=127.0.0.1:{PORTS['alice']}"
         # Bob is known by his identity, and carol only by her name.
         for name, *options in [("bob", seed, "--data-dir=bob", "--file-quota=0"), ("carol", seed)]:
             with group.member(name, *options) as member:
-                ask(member, do="propose", text=f"proposal of {name}")
-        until("alice votes alone", lambda: ask(alice, do="status")["voters"] == 1)
+                member.ask("propose", text=f"proposal of {name}")
+        until(lambda: alice.ask("status")["voters"] == 1)
     with group.alice(in_future=True) as alice:
         for name in ["bob", "carol"]:
-            ask(alice, do="msg", to=name, text=f"welcome back, {name}", keep=True)
-        expected["waiting"] = ask(alice, do="waiting")["messages"]
-        expected["history"] = ask(alice, do="history", last=100)["entries"]
-        expected["proposals"] = ask(alice, do="proposals")["proposals"]
+            alice.ask("msg", to=name, text=f"welcome back, {name}", keep=True)
+        expected["waiting"] = alice.ask("waiting")["messages"]
+        expected["history"] = alice.ask("history", last=100)["entries"]
+        expected["proposals"] = alice.ask("proposals")["proposals"]
         if not group.options:
             Path("backup").mkdir()
             group.shell("backup", "backup/history.db")
@@ -101,60 +97,51 @@ def record_chat(group: Group) -> Json:
 
 def write_history(alice: Member) -> Json:
     """Sends messages, a reply, and two files. One message and one file are retracted."""
-    first, *_ = [ask(alice, do="say", text=text)["message"] for text in TEXTS]
-    ask(alice, do="say", text="a reply", reply_to=first, key="0123456789abcdef" * 2)
-    password = ask(alice, do="say", text="hunter2")["message"]
+    first, *_ = [alice.ask("say", text=text)["message"] for text in TEXTS]
+    alice.ask("say", text="a reply", reply_to=first, key="0123456789abcdef" * 2)
+    password = alice.ask("say", text="hunter2")["message"]
     sent = {}
     for name, content in [("report.txt", REPORT), ("mistake.txt", "not for this group")]:
         Path(name).write_text(content)
-        sent[name] = ask(alice, do="send", path=name)
+        sent[name] = alice.ask("send", path=name)
     for message in [password, sent["mistake.txt"]["message"]]:
-        ask(alice, do="retract", message=message)
+        alice.ask("retract", message=message)
     return {"file": sent["report.txt"]["file"]["id"], "retracted_file": sent["mistake.txt"]["file"]["id"]}
 
 
 def admit_guests(alice: Member) -> Json:
     """Lets three guests join. One loses her URL, one is removed, and dora stays."""
-    address, old_url = ask(alice, do="web")["link"].split("#")
-
-    def act(token: str, **command: object) -> Json:
-        headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
-        request = urllib.request.Request(f"{address}do", json.dumps(command).encode(), headers)
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as answer:
-            return json.load(answer)
-
-    fay = act(old_url, do="join", name="fay")["token"]
-    url = ask(alice, do="web", new=True)["link"].split("#")[1]
-    dora, eve = (act(url, do="join", name=name)["token"] for name in ["dora", "eve"])
-    act(dora, do="say", text="hello from a guest")
-    ask(alice, do="remove", name="eve")
-    return {"tokens": {"url": url, "dora": dora}, "revoked_tokens": {"url": old_url, "eve": eve, "fay": fay}}
+    old_door = Visitor(alice.ask("web")["link"])
+    fay = old_door.join("fay")
+    door = Visitor(alice.ask("web", new=True)["link"])
+    dora, eve = door.join("dora"), door.join("eve")
+    dora.act("say", text="hello from a guest")
+    alice.ask("remove", name="eve")
+    revoked = {"url": old_door.token, "eve": eve.token, "fay": fay.token}
+    return {"tokens": {"url": door.token, "dora": dora.token}, "revoked_tokens": revoked}
 
 
-def record_state(programs: Path) -> Json:
-    group = Group(programs, "--voters=1")
+def record_state(site: Site, programs: Path) -> Json:
+    group = Group(site, programs, "--voters=1")
     with group.alice():
         group.run_once("nightly", 3)
     address = f"127.0.0.1:{PORTS['alice']}"
     command = [str(programs / "kv"), "alice", "alice", address, "127.0.0.1:0", address]
     values = {"first": "only-in-the-snapshot", "last": "only-in-the-log"}
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=os.environ | {"KV_KEEP_MIB": "1"}) as kv:
-        try:
-            assert kv.stdout
-            port = int(kv.stdout.readline().rpartition(":")[2])
-            write(port, "first", values["first"])
-            while logged(values["first"]):
-                write(port, "filler", "x" * 8000)
-                # Retention looks at the log four times a second. Outpacing it would only make the file larger.
-                time.sleep(0.03)
-            write(port, "last", values["last"])
-        finally:
-            kv.kill()
+    kv = Process(site, command, KV_KEEP_MIB="1")
+    [(_, port)] = until(lambda: kv.find(r"^serving.*:(\d+)"))
+    write(port, "first", values["first"])
+    while logged(values["first"]):
+        write(port, "filler", "x" * 8000)
+        # Retention looks at the log four times a second. Outpacing it would only make the file larger.
+        time.sleep(0.03)
+    write(port, "last", values["last"])
+    kv.kill()
     return {"values": values}
 
 
-def write(port: int, key: str, value: str) -> None:
-    with socket.create_connection(("127.0.0.1", port)) as client:
+def write(port: str, key: str, value: str) -> None:
+    with socket.create_connection(("127.0.0.1", int(port))) as client:
         client.sendall(f"set {key} {value}\n".encode())
         if (answer := client.makefile().readline()) != "ok\n":
             sys.exit(f"kv answered {answer!r}")
@@ -163,14 +150,6 @@ def write(port: int, key: str, value: str) -> None:
 def logged(text: str) -> bool:
     with closing(sqlite3.connect("file:alice/history.db?mode=ro", uri=True)) as database:
         return bool(database.execute("SELECT 1 FROM entries WHERE instr(entry, ?)", [text.encode()]).fetchone())
-
-
-def until(what: str, is_so: Callable[[], object]) -> None:
-    deadline = time.monotonic() + 30
-    while not is_so():
-        if time.monotonic() > deadline:
-            sys.exit(f"not so within 30 s: {what}")
-        time.sleep(0.05)
 
 
 def keep(expected: Json, folder: Path) -> None:
@@ -190,15 +169,15 @@ def keep(expected: Json, folder: Path) -> None:
 
 def main(programs: Path, folder: Path) -> None:
     folder.mkdir(parents=True)
-    recordings: dict[str, Callable[[], Json]] = {
-        "chat": lambda: record_chat(Group(programs)),
-        "voters": lambda: record_chat(Group(programs, "--voters=1")),
-        "state": lambda: record_state(programs),
+    recordings: dict[str, Callable[[Site], Json]] = {
+        "chat": lambda site: record_chat(Group(site, programs)),
+        "voters": lambda site: record_chat(Group(site, programs, "--voters=1")),
+        "state": lambda site: record_state(site, programs),
     }
     for name, record in recordings.items():
-        with tempfile.TemporaryDirectory() as scratch:
-            os.chdir(scratch)
-            keep(record(), folder / name)
+        with Site() as site:
+            os.chdir(site.home)
+            keep(record(site), folder / name)
             os.chdir(folder)
 
 
