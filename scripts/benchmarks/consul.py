@@ -1,17 +1,14 @@
-#!/usr/bin/env python3
-"""Measures keys, sessions and locks on loopback, with three members, beside three servers of Consul.
+"""scripts/bench --consul
 
-    scripts/bench --consul
-    scripts/bench_consul.py PROGRAM
+Measures keys, sessions and locks on loopback, with three members, beside three servers of Consul.
 
 The sides take turns in each round. The benchmark starts Consul itself, and needs `consul` (conda-forge) and `h2load`
-(Debian: nghttp2-client). TMPDIR should be on a disk. Linux only.
+(Debian: nghttp2-client). TMPDIR should be on a disk.
 """
 
 import json
 import os
 import re
-import shutil
 import socket
 import subprocess
 import sys
@@ -19,10 +16,12 @@ import time
 from collections.abc import Callable
 from contextlib import ExitStack, closing, suppress
 from functools import partial
-from pathlib import Path
 from statistics import median
 
-from bench_services import IN_FLIGHT, NAMES, ROUNDS, Site, free_address, new_site, until
+from launcher import until
+
+from .options import NODE, parse, require
+from .trio import IN_FLIGHT, NAMES, ROUNDS, Trio, free_address, port
 
 LOAD_SECONDS = 2
 KEYS, VALUE = 100, "v" * 100
@@ -86,7 +85,7 @@ class Client:
 class Side:
     """Three servers, and the words that run a command under a lock through one of them."""
 
-    def __init__(self, site: Site, lock: Callable[[str], list[str]]) -> None:
+    def __init__(self, site: Trio, lock: Callable[[str], list[str]]) -> None:
         self.site, self.lock, self.client_load = site, lock, 0.0
         for name in NAMES:
             until(partial(self.serves, name))
@@ -107,26 +106,15 @@ class Side:
         [leader] = (name for name in NAMES if self.site.peers[name] == address)
         return [leader, *(name for name in NAMES if name != leader)]
 
-    def written(self) -> int:
-        """Returns the bytes that the servers have sent to the disk, which the kernel counts in whole pages."""
-        accounts = (Path(f"/proc/{self.site.processes[name].pid}/io").read_text() for name in NAMES)
-        return sum(int(re.findall(r"\nwrite_bytes: (\d+)", account)[0]) for account in accounts)
 
-
-def port(address: str) -> int:
-    return int(address.split(":")[1])
-
-
-def start_folkmoot(site: Site, program: str) -> Side:
+def start_folkmoot(site: Trio) -> Side:
     for name in NAMES:
-        options = [f"--name={name}", f"--data-dir={name}", f"--control={site.home / name}.socket"]
-        options += [f"--port={port(site.peers[name])}", f"--consul={port(site.clients[name])}"]
-        options += [f"--leader={address}" for address in site.peers.values()]
-        site.start(name, [program, "--headless", "--voters=3", *options])
-    return Side(site, lambda name: [program, "lock", "job", f"--control={site.home / name}.socket", "--"])
+        options = [f"--control={site.home / name}.socket", f"--consul={port(site.clients[name])}"]
+        site.start(name, [NODE, "--headless", *site.voter(name), *options])
+    return Side(site, lambda name: [NODE, "lock", "job", f"--control={site.home / name}.socket", "--"])
 
 
-def start_consul(site: Site) -> Side:
+def start_consul(site: Trio) -> Side:
     gossip = {name: free_address() for name in NAMES}
     for name in NAMES:
         ports = {"server": port(site.peers[name]), "http": port(site.clients[name]), "serf_lan": port(gossip[name])}
@@ -218,11 +206,11 @@ def command_handover(side: Side) -> float:
     site, followers = side.site, side.roles()[1:]
     (site.home / "journal").unlink(missing_ok=True)
     for name in followers:
-        site.start(f"lock-{name}", [*side.lock(name), "bash", "-c", JOB], LC_ALL="C")
-        until(lambda: site.lines("journal"))
+        site.start(f"lock-{name}", [*side.lock(name), "bash", "-c", JOB])
+        until(site.journal)
     for name in followers:
-        site.processes[f"lock-{name}"].wait(60)
-    first, ended, second, _ = map(float, site.lines("journal"))
+        site.processes[f"lock-{name}"].finish()
+    first, ended, second, _ = map(float, site.journal())
     if ended - first < COMMAND_BLOCKS:
         sys.exit("two commands held the lock at once")
     return (second - ended) * 1000
@@ -251,7 +239,7 @@ def idle_bytes(side: Side) -> int:
         for period in range(1, RENEWALS + 2):
             ask([f"renew/{session}" for session in sessions])
             time.sleep(max(0, began + period * SESSION_TTL / 2 - time.monotonic()))
-            written.append(side.written())
+            written.append(sum(side.site.processes[name].written() for name in NAMES))
         ask([f"destroy/{session}" for session in sessions])
     if not written[0]:
         sys.exit(f"the kernel counts no writes to {side.site.home}: set TMPDIR to a folder on a disk")
@@ -283,17 +271,10 @@ def compare(ours: Side, theirs: Side) -> None:
         sys.exit("the client may have limited a rate: take it as a lower bound")
 
 
-def main() -> None:
-    if len(sys.argv) != 2 or sys.argv[1].startswith("-"):
-        sys.exit(__doc__)
-    for tool in ("consul", "h2load"):
-        if not shutil.which(tool):
-            sys.exit(f"{tool} is missing: --help says where to get it")
+if __name__ == "__main__":
+    parse(__doc__)
+    require("consul", "h2load")
     os.environ["CHECKPOINT_DISABLE"] = "1"
     print(subprocess.check_output(["consul", "version"], text=True).splitlines()[0])
-    with new_site() as ours, new_site() as theirs:
-        compare(start_folkmoot(ours, str(Path(sys.argv[1]).resolve())), start_consul(theirs))
-
-
-if __name__ == "__main__":
-    main()
+    with Trio() as ours, Trio() as theirs:
+        compare(start_folkmoot(ours), start_consul(theirs))

@@ -1,8 +1,6 @@
-#!/usr/bin/env python3
-"""Measures whether costs grow with what is stored, and whether one guest can hinder the others.
+"""scripts/bench --access [cost] [flood] [--scale FACTOR] [--seconds N]
 
-    scripts/bench --access [cost] [flood] [--scale FACTOR] [--seconds N]
-    scripts/bench_access.py PROGRAM ...
+Measures whether costs grow with what is stored, and whether one guest can hinder the others.
 
 cost   compares a member with 50,000 messages, 1,000 files and 500 former guests, each times FACTOR (1), with one that
        has ten times as much. Fails if an operation takes more than twice as long there.
@@ -21,13 +19,13 @@ import uuid
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, contextmanager
-from http.client import HTTPConnection, HTTPException
+from contextlib import contextmanager
 from statistics import median
-from typing import Any
-from urllib.parse import urlsplit
 
-from bench_merge import TIMEOUT_SECONDS, Member, is_settled, until
+from launcher import Member, Refused, Site, Visitor, until
+
+from .chatter import LONG_PATIENCE, Chatter
+from .options import parse
 
 MESSAGES, FILES, GUESTS = 50_000, 1_000, 500
 COST_ROUNDS = 101
@@ -38,46 +36,6 @@ FLOOD_CONNECTIONS = 2
 # The others stay within their own shares: fewer than 100 waiting messages, and 1,000 files and retractions.
 QUIET_ROUNDS, FLOOD_ROUNDS, ROUNDS_PER_WAITING = 40, 320, 4
 LEAST_PAUSE = 0.25
-
-Reply = dict[str, Any]
-
-
-class Refused(Exception):
-    """A request has failed."""
-
-
-class Visitor:
-    """Somebody with a link to a page."""
-
-    def __init__(self, link: str) -> None:
-        self.page, self.token = link.split("#")
-
-    def request(self, method: str, path: str, body: bytes) -> Reply:
-        """Returns the reply to a request, which has a connection of its own."""
-        headers = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}
-        try:
-            with closing(HTTPConnection(urlsplit(self.page).netloc, timeout=60)) as connection:
-                connection.request(method, path, body, headers)
-                answer = connection.getresponse()
-                content = answer.read()
-        except (OSError, HTTPException) as error:
-            raise Refused(type(error).__name__) from error
-        reply: Reply = json.loads(content) if answer.status == 200 else {"code": f"HTTP {answer.status}"}
-        if reply.get("event") != "reply":
-            raise Refused(reply["code"])
-        return reply
-
-    def act(self, do: str, **fields: object) -> Reply:
-        """Gives a command."""
-        return self.request("POST", "/do", json.dumps({"do": do, **fields}).encode())
-
-    def upload(self, size: int = 1000) -> Reply:
-        """Sends a file that nobody has yet."""
-        return self.request("PUT", "/files?name=notes", os.urandom(size))
-
-    def join(self, name: str) -> "Visitor":
-        """Joins by the link for guests."""
-        return Visitor(f"{self.page}#{self.act('join', name=name)['token']}")
 
 
 def links(member: Member) -> tuple[Visitor, Visitor]:
@@ -114,14 +72,12 @@ class Times:
 class Store:
     """A lone member that has stored a multiple of the usual amounts."""
 
-    def __init__(self, stack: ExitStack, scale: float) -> None:
-        self.member, self.times, began = Member(stack, "alice"), Times(), time.monotonic()
+    def __init__(self, site: Site, scale: float) -> None:
+        self.member, self.times, began = Chatter(site, "alice"), Times(), time.monotonic()
         self.owner, self.door = links(self.member)
         messages, files, guests = (round(scale * usual) for usual in (MESSAGES, FILES, GUESTS))
         self.oldest = self.owner.act("say", text="the oldest")["message"]
-        for number in range(messages):
-            self.member.say(f"line {number} ".ljust(100, "x"))
-        until(lambda: is_settled([self.member], messages))
+        self.member.fill(messages)
         # A page takes four uploads at once.
         with ThreadPoolExecutor(3) as pool:
             list(pool.map(lambda _: self.owner.upload(), range(files)))
@@ -153,14 +109,14 @@ class Store:
         until(lambda: self.owner.act("status")["unconfirmed"] == 0)
         since = self.owner.act("history", message=said[0])["entries"][0]["sent_at"]
         with self.times.of("export --since"):
-            exported = subprocess.check_output([*self.member.program, "export", "--since", since])
+            exported = subprocess.check_output([*self.member.program, "export", "--json", "--since", since])
         if [json.loads(line)["id"] for line in exported.splitlines()] != said:
             sys.exit(f"the export should have {said}, but is {exported!r}")
 
 
-def cost(stack: ExitStack, options: argparse.Namespace) -> bool:
+def cost(site: Site, options: argparse.Namespace) -> bool:
     """Measures both sizes in turn, so that the machine's load affects them alike."""
-    usual, large = stores = [Store(stack, options.scale * factor) for factor in (1, 10)]
+    usual, large = stores = [Store(site.enter_context(Site()), options.scale * factor) for factor in (1, 10)]
     for number in range(COST_ROUNDS):
         for store in stores if number % 2 else reversed(stores):
             store.measure(number)
@@ -217,41 +173,31 @@ def flooding(guest: Visitor) -> Iterator[Times]:
         list(ends)
 
 
-def show_space(title: str, members: list[Member]) -> None:
+def show_space(title: str, members: list[Chatter]) -> None:
     """Prints the space that each member's files take."""
-    print(f"{title}:", ", ".join(f"{member.name} {member.ask('files')['used'] >> 10} KiB" for member in members))
+    print(f"{title}:", ", ".join(f"{member.name} {member.shell('files')['used'] >> 10} KiB" for member in members))
 
 
-def flood_files(members: list[Member]) -> int:
+def flood_files(members: list[Chatter]) -> int:
     """Returns the number of copies of the flood's files."""
-    return sum(file["size"] == FLOOD_FILE_BYTES for member in members for file in member.ask("files")["files"])
+    return sum(file["size"] == FLOOD_FILE_BYTES for member in members for file in member.shell("files")["files"])
 
 
-def deliveries(absent: Member, owner: Visitor) -> Counter[str]:
+def deliveries(site: Site, absent: Chatter, owner: Visitor) -> Counter[str]:
     """Brings a member back, and counts its waiting messages by author. They arrive in order."""
     owner.act("msg", to=absent.name, text="the last", keep=True)
-    with subprocess.Popen(absent.process.args, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
-        watchdog, authors = threading.Timer(TIMEOUT_SECONDS, process.kill), Counter[str]()
-        watchdog.start()
-        try:
-            for event in map(json.loads, process.stdout or ()):
-                if event["event"] == "private":
-                    if event["text"] == "the last":
-                        return authors
-                    authors[event["from"]] += 1
-        finally:
-            watchdog.cancel()
-            process.kill()
-    sys.exit("the waiting messages did not arrive")
+    back, private = Member(site, absent.command), '^(.*"event":"private".*)'
+    until(lambda: back.find('("text":"the last")'), LONG_PATIENCE)
+    return Counter(json.loads(line)["from"] for _, line in back.find(private)[:-1])
 
 
-def flood(stack: ExitStack, options: argparse.Namespace) -> bool:
+def flood(site: Site, options: argparse.Namespace) -> bool:
     """Everybody uses the same member, where they compete the most."""
-    members = [Member(stack, "alice")]
-    members += [Member(stack, name, members[0]) for name in ("bob", "carol")]
-    absent, (owner, door) = Member(stack, "absent", members[0]), links(members[0])
-    absent.process.terminate()
-    until(lambda: absent.process.poll() is not None and owner.act("status")["voters"] == len(members))
+    members = [Chatter(site, "alice")]
+    members += [Chatter(site, name, members[0]) for name in ("bob", "carol")]
+    absent, (owner, door) = Chatter(site, "absent", members[0]), links(members[0])
+    absent.child.terminate()
+    until(lambda: absent.child.poll() is not None and owner.act("status")["voters"] == len(members))
     people, flooder = {"member": owner, "guest": door.join("guest")}, door.join("flooder")
     before = carry_on(people, QUIET_ROUNDS, QUIET_ROUNDS * LEAST_PAUSE)
     before.show("before the flood")
@@ -264,27 +210,21 @@ def flood(stack: ExitStack, options: argparse.Namespace) -> bool:
     print(f"the flooder has {flood_files(members)} copies of files and {waiting} waiting messages")
     began = time.monotonic()
     owner.act("remove", name="flooder")
-    until(lambda: flood_files(members) == 0)
+    until(lambda: flood_files(members) == 0, LONG_PATIENCE, pause=0.1)
     show_space(f"files {time.monotonic() - began:.1f} s after it, none of them the flooder's", members)
-    authors = deliveries(absent, owner)
+    authors = deliveries(site, absent, owner)
     print(f"waiting messages delivered after it: {authors['flooder']} of the flooder's; in all {dict(authors)}")
     return not (before.failures or during.failures or authors["flooder"])
 
 
 if __name__ == "__main__":
     parts = {"cost": cost, "flood": flood}
-    parser = argparse.ArgumentParser(usage=__doc__)
-    parser.add_argument("parts", nargs="*")
-    parser.add_argument("--scale", type=float, default=1)
-    parser.add_argument("--seconds", type=float, default=600)
-    given = parser.parse_intermixed_args(sys.argv[2:])
-    if len(sys.argv) < 2 or sys.argv[1].startswith("-") or not set(given.parts) <= set(parts):
-        sys.exit(__doc__)
+    given = parse(__doc__, parts, scale=1.0, seconds=600.0)
     # Every member inherits these options.
     os.environ.update(FOLKMOOT_WEB="0", FOLKMOOT_GUEST_QUOTA=GUEST_QUOTA)
     missed = []
-    for part in given.parts or parts:
-        with ExitStack() as running:
+    for part in given.parts:
+        with Site() as running:
             if not parts[part](running, given):
                 missed.append(part)
     sys.exit(f"the goal is missed: {', '.join(missed)}" if missed else 0)

@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
-"""Measures a file's transfer beside plain TLS, and reading a long history.
+"""scripts/bench --chat [MESSAGES]
 
-    scripts/bench_chat.py PROGRAM [MESSAGES]
+Measures a file's transfer beside plain TLS, and reading a long history.
 
-The file has 100 MiB, and the history has MESSAGES (1,000,000) of 100 bytes. It needs openssl. Linux only.
+The file has 100 MiB, and the history has MESSAGES (1,000,000) of 100 bytes. It needs openssl.
 """
 
 import filecmp
@@ -12,16 +11,17 @@ import socket
 import ssl
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Callable
-from contextlib import ExitStack
 from functools import partial
 from multiprocessing import Process
 from pathlib import Path
 from statistics import median
 
-from bench_merge import Member, is_settled, until
+from launcher import Site, until
+
+from .chatter import Chatter
+from .options import message_count, require
 
 MIB = 1 << 20
 RUNS = 5
@@ -53,7 +53,7 @@ def receive(address: tuple[str, int], folder: Path) -> None:
             file.write(chunk)
 
 
-def while_chatting(members: list[Member], command: list[str]) -> None:
+def while_chatting(members: list[Chatter], command: list[str]) -> None:
     """Runs a command while every member sends a hundred messages a second."""
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
         while process.poll() is None:
@@ -64,32 +64,32 @@ def while_chatting(members: list[Member], command: list[str]) -> None:
         sys.exit(f"{command} failed")
 
 
-def transfer(stack: ExitStack) -> None:
+def transfer(site: Site) -> None:
     """Sends a file among three members, kills its sender, and has a latecomer fetch it."""
-    folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+    folder = site.home
     (folder / "file").write_bytes(os.urandom(100 * MIB))
     certify = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=localhost -keyout key -out cert"
     subprocess.run(certify.split(), cwd=folder, check=True, capture_output=True)
-    listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+    listener = site.enter_context(socket.create_server(("127.0.0.1", 0)))
     server = Process(target=serve, args=(listener, folder), daemon=True)
     server.start()
-    stack.callback(server.kill)
+    site.callback(server.kill)
 
-    sender = Member(stack, "alice")
-    members = [Member(stack, name, sender) for name in ("bob", "carol")]
-    until(lambda: sender.ask("status")["voters"] == 3)
+    sender = Chatter(site, "alice")
+    members = [Chatter(site, name, sender) for name in ("bob", "carol")]
+    until(lambda: sender.shell("status")["voters"] == 3)
     before = {member: member.peak_mib() for member in [sender, *members]}
-    sent = timed(partial(while_chatting, [sender, *members], [*sender.program, "send", str(folder / "file")]))
+    sent = timed(partial(while_chatting, [sender, *members], [*sender.program, "send", "--json", str(folder / "file")]))
     grown = [sender.peak_mib() - before[sender]]
-    file = next(entry["file"]["id"] for entry in sender.ask("history", "1000")["entries"] if "file" in entry)
+    file = next(entry["file"]["id"] for entry in sender.shell("history", "1000")["entries"] if "file" in entry)
     delay = max(member.delay for member in [sender, *members])
-    sender.process.kill()
-    members.append(Member(stack, "dave", *members))
-    until(lambda: members[-1].ask("status")["voters"] == 3)
+    sender.kill()
+    members.append(Chatter(site, "dave", *members))
+    until(lambda: members[-1].shell("status")["voters"] == 3)
     before[members[-1]] = members[-1].peak_mib()
     for member in members:
         member.delay = 0
-    fetch = [*members[-1].program, "fetch", file, "--output", str(folder / "copy")]
+    fetch = [*members[-1].program, "fetch", "--json", file, "--output", str(folder / "copy")]
     works: list[Callable[[], object]] = [
         partial(receive, listener.getsockname(), folder),
         partial(subprocess.check_output, fetch),
@@ -110,17 +110,14 @@ def transfer(stack: ExitStack) -> None:
     print(f"the slowest message during a fetch took {1000 * max(member.delay for member in members):.0f} ms")
 
 
-def record(stack: ExitStack, count: int) -> None:
+def record(site: Site, count: int) -> None:
     """Fills a lone member, then searches and exports its history."""
-    member = Member(stack, "alice")
-    for number in range(count):
-        member.say(f"line {number} ".ljust(100, "x"))
-    until(lambda: is_settled([member], count))
+    member = Chatter(site, "alice")
+    member.fill(count)
     for word in ["line", "line 17 x", "nowhere"]:
-        print(f"search for {word!r}: {1000 * timed(partial(member.ask, 'search', word)):.0f} ms")
+        print(f"search for {word!r}: {1000 * timed(partial(member.shell, 'search', word)):.0f} ms")
     began, before = time.monotonic(), member.peak_mib()
-    export = [word for word in member.program if word != "--json"] + ["export", "--format", "jsonl"]
-    with subprocess.Popen(export, stdout=subprocess.PIPE) as process:
+    with subprocess.Popen([*member.program, "export", "--format", "jsonl"], stdout=subprocess.PIPE) as process:
         lines = sum(1 for _ in process.stdout or ())
     print(f"exported {lines} lines in {time.monotonic() - began:.1f} s, {member.peak_mib() - before} MiB more memory")
     if lines != count:
@@ -128,9 +125,9 @@ def record(stack: ExitStack, count: int) -> None:
 
 
 if __name__ == "__main__":
-    if len(sys.argv) not in (2, 3):
-        sys.exit(__doc__)
-    with ExitStack() as running:
+    messages = message_count(__doc__, 1_000_000)
+    require("openssl")
+    with Site() as running:
         transfer(running)
-    with ExitStack() as running:
-        record(running, int(sys.argv[2]) if len(sys.argv) == 3 else 1_000_000)
+    with Site() as running:
+        record(running, messages)

@@ -1,1 +1,0 @@
-"""Benchmarks on emulated networks: see `scripts/bench --networks`."""
