@@ -26,7 +26,7 @@ const MAX_BURST: u128 = 16;
 
 /// Accepts connections until the mesh begins to close.
 pub(crate) async fn accept(shared: Arc<Shared>, listener: TcpListener) {
-    let next = || Box::pin(next_connection("a connection", || listener.accept()));
+    let next = || Box::pin(next_connection("a connection", || runtime::accept(&listener)));
     let mut burst = 1;
     // The end comes first: connections may arrive without a pause.
     while let Either::Right(((stream, from), _)) = select(shared.closing(), next()).await {
@@ -115,8 +115,8 @@ async fn redeem<'a>(shared: &Shared, handshaken: Handshaken, other: impl FnOnce(
 }
 
 /// Lets a stranger prove the group's secret, and then who it is.
-async fn greet(shared: &Shared, mut stream: TcpStream, token: u64) -> Result<Handshaken, (DialError, Option<String>)> {
-    let first = handshake::first_flight(&mut stream, &shared.local, &shared.door).await;
+async fn greet(shared: &Shared, stream: TcpStream, token: u64) -> Result<Handshaken, (DialError, Option<String>)> {
+    let first = handshake::first_flight(&stream, &shared.local, &shared.door).await;
     let first = first.map_err(|error| (error, None))?;
     handshake::turn(&shared.door).await;
     shared.greeted(token);

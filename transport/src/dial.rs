@@ -65,7 +65,7 @@ async fn connect(shared: &Arc<Shared>, connection: &Connection) -> Result<PeerId
     let Connection { to, expected, deadline, .. } = *connection;
     let began = Instant::now();
     let limit = deadline.saturating_duration_since(began);
-    let stream = runtime::timeout(limit, TcpStream::connect(to)).await.unwrap_or(Err(io::ErrorKind::TimedOut.into()));
+    let stream = runtime::timeout(limit, runtime::connect(to)).await.unwrap_or(Err(io::ErrorKind::TimedOut.into()));
     let stream = stream.map_err(|error| (connect_error(error), None))?;
     let patience = Patience::for_round_trip(began.elapsed(), shared.timeout);
     let limit = (limit * PATIENCE).clamp(patience, shared.timeout * MAX_PATIENCE);

@@ -34,7 +34,7 @@ pub(crate) struct Handshaken {
 ///
 /// The other end is no peer of this version, or has not proved the group's secret.
 pub(crate) async fn first_flight(
-    stream: &mut TcpStream,
+    stream: &TcpStream,
     local: &LocalPeer,
     door: &Mutex<Door>,
 ) -> Result<FirstFlight, DialError> {
@@ -126,7 +126,7 @@ pub(crate) async fn consent(
 pub(crate) async fn refuse(mut wire: Wire, local: &LocalPeer, reason: Refusal, later: Option<&Certificate>) {
     let later = later.filter(|_| reason == Refusal::Outdated);
     if wire.send(&Control::Refused(local.refused(reason, later))).await.is_ok() {
-        close_politely(&mut wire.stream).await;
+        close_politely(&wire.stream).await;
     }
 }
 
@@ -185,7 +185,7 @@ pub(crate) async fn redeem(
 pub(crate) async fn hand_out(mut wire: Wire, local: &LocalPeer, secret: &Secret) {
     let handed = HandedSecret { certificate: local.proof(), secret: secret.to_text().to_string() };
     if wire.send(&Control::Secret(handed)).await.is_ok() {
-        close_politely(&mut wire.stream).await;
+        close_politely(&wire.stream).await;
     }
 }
 
@@ -199,7 +199,7 @@ async fn dial(
     let to = stream.peer_addr();
     match dial_with(local.versions.own(), stream, local, secrets, expected).await {
         Err(DialError::Version(LEVEL_2_VERSION)) => {
-            let stream = TcpStream::connect(to.map_err(broken)?).await.map_err(broken)?;
+            let stream = runtime::connect(to.map_err(broken)?).await.map_err(broken)?;
             runtime::prepare(&stream);
             dial_with(LEVEL_2_VERSION, stream, local, secrets, expected).await
         }
@@ -209,15 +209,15 @@ async fn dial(
 
 async fn dial_with(
     version: u16,
-    mut stream: TcpStream,
+    stream: TcpStream,
     local: &LocalPeer,
     secrets: &Secrets,
     expected: Option<PeerId>,
 ) -> Result<Wire, DialError> {
     let preamble = Preamble { version, cipher: Cipher::fastest() };
     let (dialler, first) = Dialler::start(preamble, &local.group, secrets.first(), &local.run_key);
-    stream.write_all(&first).await.map_err(broken)?;
-    let start: [u8; PREAMBLE_BYTES] = read(&mut stream).await.map_err(|error| match error {
+    (&stream).write_all(&first).await.map_err(broken)?;
+    let start: [u8; PREAMBLE_BYTES] = read(&stream).await.map_err(|error| match error {
         // Versions without encryption hang up on the preamble.
         DialError::NoPeer(what) => DialError::NoPeer(format!("{what}; it may run an earlier version")),
         other => other,
@@ -231,26 +231,26 @@ async fn dial_with(
     let mut answer = [0; ANSWER_BYTES];
     let (known, rest) = answer.split_at_mut(PREAMBLE_BYTES);
     known.copy_from_slice(&start);
-    stream.read_exact(rest).await.map_err(broken)?;
+    (&stream).read_exact(rest).await.map_err(broken)?;
     let introduction = overlay::encode(&local.hello(expected, secrets)).expect("a hello is a few plain fields");
     let (channel, last) = dialler.finish(&answer, &introduction).map_err(foreign)?;
-    stream.write_all(&last).await.map_err(broken)?;
+    (&stream).write_all(&last).await.map_err(broken)?;
     Ok(Wire { stream, channel: Box::new(channel) })
 }
 
 /// Makes the flights of the acceptor behind the first one, and returns the dialler's introduction.
-async fn accept(mut stream: TcpStream, first: FirstFlight, local: &LocalPeer) -> Result<(Wire, Vec<u8>), DialError> {
+async fn accept(stream: TcpStream, first: FirstFlight, local: &LocalPeer) -> Result<(Wire, Vec<u8>), DialError> {
     let (acceptor, answer) = first.answer(&local.run_key).map_err(foreign)?;
-    stream.write_all(&answer).await.map_err(broken)?;
-    let length = last_flight_length(read(&mut stream).await?).map_err(foreign)?;
+    (&stream).write_all(&answer).await.map_err(broken)?;
+    let length = last_flight_length(read(&stream).await?).map_err(foreign)?;
     let mut last = vec![0; length];
-    stream.read_exact(&mut last).await.map_err(broken)?;
+    (&stream).read_exact(&mut last).await.map_err(broken)?;
     let (channel, introduction) = acceptor.finish(&last).map_err(foreign)?;
     Ok((Wire { stream, channel: Box::new(channel) }, introduction))
 }
 
 /// Says a few bytes to a stranger, and closes the connection.
-async fn turn_away(stream: &mut TcpStream, refusal: &[u8]) {
+async fn turn_away(mut stream: &TcpStream, refusal: &[u8]) {
     if stream.write_all(refusal).await.is_ok() {
         close_politely(stream).await;
     }

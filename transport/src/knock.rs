@@ -8,7 +8,7 @@ use secure::Secret;
 use crate::config::Config;
 use crate::handshake;
 use crate::local::LocalPeer;
-use crate::runtime::{self, TcpStream};
+use crate::runtime;
 
 /// Says hello at an address, leaves again, and returns the peer that listens there. `config` holds the caller's
 /// identity, the group with its secrets, and the timeout.
@@ -21,8 +21,7 @@ pub async fn knock(address: SocketAddr, config: Config) -> Result<PeerInfo, Dial
     // A hello needs an address, but nobody dials this one.
     let local = LocalPeer::new(&config, Address::from(address));
     let greeting = async {
-        let stream =
-            TcpStream::connect(address).await.map_err(|error| (DialError::Connect(error.to_string()), None))?;
+        let stream = runtime::connect(address).await.map_err(|error| (DialError::Connect(error.to_string()), None))?;
         runtime::prepare(&stream);
         handshake::introduce(stream, &local, &config.secrets, None).await
     };
@@ -41,8 +40,7 @@ pub async fn knock(address: SocketAddr, config: Config) -> Result<PeerInfo, Dial
 pub async fn redeem(address: SocketAddr, config: Config) -> Result<(PeerId, Secret), DialFailure> {
     let local = LocalPeer::new(&config, Address::from(address));
     let exchange = async {
-        let stream =
-            TcpStream::connect(address).await.map_err(|error| (DialError::Connect(error.to_string()), None))?;
+        let stream = runtime::connect(address).await.map_err(|error| (DialError::Connect(error.to_string()), None))?;
         runtime::prepare(&stream);
         handshake::redeem(stream, &local, &config.secrets).await
     };

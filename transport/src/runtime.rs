@@ -1,27 +1,42 @@
 //! Tasks, sleep and sockets: the only file that depends on async-std.
 //!
-//! All other files use the traits of `futures`, so another runtime is a change to this file only.
+//! async-std resolves names, listens, dials and serves Unix sockets. Tasks, timers and established TCP connections share
+//! the one thread of an event loop, because a hand-over between threads costs more than a small message does.
+//!
+//! All other files use the traits of `futures`, so another runtime is a change to this module only.
 
-use std::future::Future;
+mod event_loop;
+mod readiness;
+mod stream;
+#[cfg(test)]
+mod tests;
+mod timer;
+
+use std::future::{Future, pending};
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Once;
+use std::pin::pin;
+use std::sync::{LazyLock, Once};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use async_global_executor::GlobalExecutorConfig;
+pub(crate) use async_std::net::TcpListener;
 use async_std::net::ToSocketAddrs;
-pub(crate) use async_std::net::{TcpListener, TcpStream};
 // Windows has no such sockets. These stand-ins are never created, and let the code that would use them compile.
 #[cfg(windows)]
 pub use async_std::net::{TcpListener as UnixListener, TcpStream as UnixStream};
 #[cfg(unix)]
 pub use async_std::os::unix::net::{UnixListener, UnixStream};
 use futures::channel::oneshot;
+use futures::future::{Either, select};
 use overlay::Address;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use tracing::debug;
 
+use self::event_loop::EventLoop;
+pub(crate) use self::stream::TcpStream;
+use self::timer::Timer;
 use crate::platform;
 
 /// The most unsent bytes of a connection that the kernel holds. By default it takes megabytes, which an urgent frame
@@ -34,8 +49,7 @@ const THIN_UNSENT_BYTES: u32 = 4 * 1024;
 /// The most connections that the kernel holds before the mesh accepts them: a group that joins at once.
 const BACKLOG: i32 = 1024;
 
-/// Starts the runtime with one thread, unless the program has started it already. A mesh waits far more than it works,
-/// so more threads only hand its tasks to each other. `ASYNC_STD_THREAD_COUNT` overrides the number.
+/// Starts async-std with one thread, unless the program has started it already. `ASYNC_STD_THREAD_COUNT` overrides the number.
 fn start() {
     static STARTED: Once = Once::new();
     STARTED.call_once(|| {
@@ -44,10 +58,19 @@ fn start() {
     });
 }
 
-/// Runs a future in the background until it ends.
-pub fn spawn(future: impl Future<Output = ()> + Send + 'static) {
+/// The event loop of this process, which starts when it is first needed.
+static EVENT_LOOP: LazyLock<EventLoop> = LazyLock::new(|| {
     start();
-    drop(async_std::task::spawn(future));
+    let (event_loop, poller) = EventLoop::new().expect("cannot open the event loop's descriptors");
+    // As a task of async-std, so that an application's handlers can use `task::current` and task-local values.
+    let run = || async_std::task::block_on(async { EVENT_LOOP.run(poller) });
+    thread::Builder::new().name("event-loop".into()).spawn::<_, ()>(run).expect("cannot start the event loop's thread");
+    event_loop
+});
+
+/// Runs a future in the background until it ends. It shares its thread with the mesh, so it must not block.
+pub fn spawn(future: impl Future<Output = ()> + Send + 'static) {
+    EVENT_LOOP.spawn(future);
 }
 
 /// Runs a future on this thread until it ends.
@@ -55,7 +78,7 @@ pub fn spawn(future: impl Future<Output = ()> + Send + 'static) {
 /// This thread only waits, while the runtime's own thread serves sockets and timers. (async-std's `block_on` takes part
 /// in that work, and then the two threads keep waking each other.)
 pub fn block_on<T>(future: impl Future<Output = T>) -> T {
-    start();
+    LazyLock::force(&EVENT_LOOP);
     futures::executor::block_on(future)
 }
 
@@ -73,7 +96,10 @@ pub async fn spawn_blocking<T: Send + 'static>(function: impl FnOnce() -> T + Se
 
 /// Waits for a duration.
 pub async fn sleep(duration: Duration) {
-    async_std::task::sleep(duration).await;
+    match Instant::now().checked_add(duration) {
+        Some(moment) => sleep_until(moment).await,
+        None => pending().await,
+    }
 }
 
 /// Lets other tasks of this thread run.
@@ -83,12 +109,15 @@ pub async fn yield_now() {
 
 /// Waits until a moment. If it is past, the wait is a turn of the scheduler at most.
 pub async fn sleep_until(moment: Instant) {
-    sleep(moment.saturating_duration_since(Instant::now())).await;
+    Timer::new(moment, &EVENT_LOOP).await;
 }
 
 /// Returns the outcome of `future`, or `None` if it takes longer than `limit`.
 pub async fn timeout<T>(limit: Duration, future: impl Future<Output = T>) -> Option<T> {
-    async_std::future::timeout(limit, future).await.ok()
+    match select(pin!(future), pin!(sleep(limit))).await {
+        Either::Left((outcome, _)) => Some(outcome),
+        Either::Right(_) => None,
+    }
 }
 
 /// Returns every socket address that `address` stands for.
@@ -100,9 +129,21 @@ pub async fn resolve(address: &Address) -> io::Result<Vec<SocketAddr>> {
     Ok(address.host_and_port().to_socket_addrs().await?.collect())
 }
 
+/// Opens a connection.
+pub(crate) async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
+    start();
+    TcpStream::new(async_std::net::TcpStream::connect(address).await?.try_into()?, &EVENT_LOOP)
+}
+
+/// Waits for the next connection. It is safe to cancel.
+pub(crate) async fn accept(listener: &TcpListener) -> io::Result<(TcpStream, SocketAddr)> {
+    let (stream, from) = listener.accept().await?;
+    Ok((TcpStream::new(stream.try_into()?, &EVENT_LOOP)?, from))
+}
+
 /// Sets the options that every connection needs: the kernel sends small frames at once and buffers few unsent bytes.
 pub(crate) fn prepare(stream: &TcpStream) {
-    if let Err(error) = SockRef::from(stream).set_tcp_nodelay(true) {
+    if let Err(error) = stream.options().set_tcp_nodelay(true) {
         debug!(%error, "a connection stays as it is by default");
     }
     limit_unsent(stream, true);
@@ -111,7 +152,7 @@ pub(crate) fn prepare(stream: &TcpStream) {
 /// Sets how many unsent bytes the kernel holds, on systems that have such a limit.
 pub(crate) fn limit_unsent(stream: &TcpStream, is_fast: bool) {
     let bytes = if is_fast { UNSENT_BYTES } else { THIN_UNSENT_BYTES };
-    if let Err(error) = platform::limit_unsent(SockRef::from(stream), bytes) {
+    if let Err(error) = platform::limit_unsent(stream.options(), bytes) {
         debug!(%error, "a connection keeps its default buffer");
     }
 }

@@ -1,7 +1,7 @@
 //! The pulse, the one timer of a mesh: it pings every link each heartbeat, and takes down links that prove no life.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use futures::future::{Either, select};
 use overlay::{Overlay, Unreachable};
@@ -30,9 +30,8 @@ pub(crate) async fn pulse(shared: Arc<Shared>) {
             let table = shared.overlay(Overlay::table_hash);
             let pings = shared.connections().iter().filter(|link| link.ping_on_beat(table, now)).count();
             if pings > 0 || now >= next_beat {
-                // The caller that struck this beat will strike the next one, unless it is gone.
-                let delay = if struck { shared.heartbeat / 8 } else { Duration::ZERO };
-                next_beat = now + shared.beat.stretch(shared.heartbeat) + delay;
+                // This timer is a little slower than a leader's heartbeat, which therefore catches up and sets the rhythm.
+                next_beat = now + shared.beat.stretch(shared.heartbeat) + shared.heartbeat / 8;
             }
         }
         // The readers have their turn first: what has arrived may prove a link.

@@ -54,9 +54,9 @@ impl PlainListener {
     ///
     /// The operating system has no room for the connection: wait a little before the next try.
     pub async fn accept(&self) -> io::Result<(PlainStream, SocketAddr)> {
-        let (stream, from) = self.listener.accept().await?;
+        let (stream, from) = runtime::accept(&self.listener).await?;
         runtime::prepare(&stream);
-        if let Err(error) = doubt_silence(SockRef::from(&stream)) {
+        if let Err(error) = doubt_silence(stream.options()) {
             debug!(%error, "a connection is not asked whether it lives");
         }
         Ok((PlainStream(stream), from))
@@ -162,7 +162,7 @@ mod tests {
             let listener = PlainListener::bind(([127, 0, 0, 1], 0).into()).unwrap();
             let _client = std::net::TcpStream::connect(listener.local()).unwrap();
             let (stream, _) = listener.accept().await.unwrap();
-            let socket = SockRef::from(&stream.0);
+            let socket = stream.0.options();
             assert!(socket.keepalive().unwrap() && socket.tcp_keepalive_time().unwrap() == KEEPALIVE.0);
             assert_eq!(socket.tcp_user_timeout().unwrap(), Some(UNACKNOWLEDGED));
         });

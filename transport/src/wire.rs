@@ -25,17 +25,17 @@ impl Wire {
     pub(crate) async fn send(&mut self, message: &Control) -> Result<(), DialError> {
         let (body, mut record) = (message.to_bytes(), Vec::new());
         self.channel.sealer.seal(&[&header(Kind::Control, body.len())[..], &body], &mut record);
-        self.stream.write_all(&record).await.map_err(broken)
+        (&self.stream).write_all(&record).await.map_err(broken)
     }
 
     /// Reads one record, and nothing beyond it.
     pub(crate) async fn receive(&mut self) -> Result<Control, DialError> {
         let malformed = || DialError::NoPeer("its first record makes no sense".into());
-        let prefix: [u8; LENGTH_BYTES] = read(&mut self.stream).await?;
+        let prefix: [u8; LENGTH_BYTES] = read(&self.stream).await?;
         let length = record_length(prefix).ok().filter(|length| *length <= MAX_HELLO_BYTES).ok_or_else(malformed)?;
         let mut record = vec![0; LENGTH_BYTES + length];
         record[..LENGTH_BYTES].copy_from_slice(&prefix);
-        self.stream.read_exact(&mut record[LENGTH_BYTES..]).await.map_err(broken)?;
+        (&self.stream).read_exact(&mut record[LENGTH_BYTES..]).await.map_err(broken)?;
         let opened = self.channel.opener.open_next(&mut record, &mut Opened::default());
         let frames = opened.ok().flatten().ok_or_else(malformed)?;
         let frame = first_frame(frames).ok().flatten().filter(|frame| frame.kind == Kind::Control);
@@ -45,7 +45,7 @@ impl Wire {
 }
 
 /// Reads exactly as many bytes as the array has.
-pub(crate) async fn read<const N: usize>(stream: &mut TcpStream) -> Result<[u8; N], DialError> {
+pub(crate) async fn read<const N: usize>(mut stream: &TcpStream) -> Result<[u8; N], DialError> {
     let mut bytes = [0; N];
     stream.read_exact(&mut bytes).await.map_err(broken)?;
     Ok(bytes)
@@ -53,7 +53,7 @@ pub(crate) async fn read<const N: usize>(stream: &mut TcpStream) -> Result<[u8; 
 
 /// Ends this peer's sending side, and reads until the other end has ended its own. Closing with unread bytes would
 /// reset the connection. That could destroy the last message before the other end has read it.
-pub(crate) async fn close_politely(stream: &mut TcpStream) {
+pub(crate) async fn close_politely(mut stream: &TcpStream) {
     let _ = stream.shutdown(Shutdown::Write);
     let mut rest = [0; 256];
     let mut budget = MAX_HELLO_BYTES;

@@ -11,6 +11,9 @@ pub(crate) use self::linux::*;
 #[cfg(not(target_os = "linux"))]
 pub(crate) use self::others::*;
 
+/// True if a read that leaves room in its buffer proves that the next bytes will cause an event. See epoll(7).
+pub(crate) const SHORT_READ_DRAINS: bool = cfg!(target_os = "linux");
+
 /// Lets a listener take a port right after the process that had it has ended.
 pub(crate) fn allow_quick_restart(socket: SockRef<'_>) -> io::Result<()> {
     socket.set_reuse_address(true)

@@ -6,6 +6,9 @@ use std::time::{Duration, Instant};
 
 use socket2::SockRef;
 
+/// Only a read that would block asks Windows for the next event.
+pub(crate) const SHORT_READ_DRAINS: bool = false;
+
 /// No other process reads deadlines here, so the count begins with the first call.
 pub(crate) fn uptime() -> Duration {
     static FIRST: LazyLock<Instant> = LazyLock::new(Instant::now);

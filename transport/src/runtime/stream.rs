@@ -1,0 +1,83 @@
+//! A TCP connection that the event loop serves.
+
+use std::io::{self, Read as _, Write as _};
+use std::net::{Shutdown, SocketAddr};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use futures::{AsyncRead, AsyncWrite};
+use mio::Token;
+use socket2::SockRef;
+
+use super::event_loop::EventLoop;
+use super::readiness::Readiness;
+use crate::platform::SHORT_READ_DRAINS;
+
+/// A connection. Clones share it, and it closes when the last one is dropped.
+#[derive(Clone, Debug)]
+pub(crate) struct TcpStream(Arc<Registered>);
+
+#[derive(Debug)]
+struct Registered {
+    socket: mio::net::TcpStream,
+    readiness: Arc<Readiness>,
+    token: Token,
+    event_loop: &'static EventLoop,
+}
+
+impl TcpStream {
+    pub(super) fn new(socket: std::net::TcpStream, event_loop: &'static EventLoop) -> io::Result<Self> {
+        socket.set_nonblocking(true)?;
+        let (mut socket, readiness) = (mio::net::TcpStream::from_std(socket), Arc::<Readiness>::default());
+        let token = event_loop.register(&mut socket, readiness.clone())?;
+        Ok(Self(Arc::new(Registered { socket, readiness, token, event_loop })))
+    }
+
+    pub(crate) fn options(&self) -> SockRef<'_> {
+        SockRef::from(&self.0.socket)
+    }
+
+    pub(crate) fn local_addr(&self) -> io::Result<SocketAddr> {
+        self.0.socket.local_addr()
+    }
+
+    pub(crate) fn peer_addr(&self) -> io::Result<SocketAddr> {
+        self.0.socket.peer_addr()
+    }
+
+    /// Ends one direction or both, and wakes the tasks that wait for them. Not every system reports that as an event.
+    pub(crate) fn shutdown(&self, how: Shutdown) -> io::Result<()> {
+        let result = self.0.socket.shutdown(how);
+        self.0.readiness.read.unblock(how != Shutdown::Write);
+        self.0.readiness.write.unblock(how != Shutdown::Read);
+        result
+    }
+}
+
+impl Drop for Registered {
+    fn drop(&mut self) {
+        self.event_loop.deregister(&mut self.socket, self.token);
+    }
+}
+
+impl AsyncRead for &TcpStream {
+    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut [u8]) -> Poll<io::Result<usize>> {
+        let full = if SHORT_READ_DRAINS { buffer.len() } else { 0 };
+        self.0.readiness.read.poll(cx, full, || (&self.0.socket).read(buffer))
+    }
+}
+
+impl AsyncWrite for &TcpStream {
+    fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        self.0.readiness.write.poll(cx, 0, || (&self.0.socket).write(bytes))
+    }
+
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_close(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.poll_flush(cx)
+    }
+}
