@@ -29,6 +29,8 @@ pub(crate) struct CatchUp<P> {
     switch: Option<HistorySwitch<P>>,
     partial: Option<PartialSnapshot<P>>,
     sources: Option<Sources<P>>,
+    /// The leader whose last beat showed that it has a quorum, and that this log has all that it had sent.
+    in_step_with: Option<P>,
 }
 
 /// The fetch under way; there is one at a time. If no answer comes in time, the log may ask another peer.
@@ -62,7 +64,7 @@ pub(crate) struct Learner<'a, P> {
 
 impl<P: Peer> CatchUp<P> {
     pub(crate) fn new() -> Self {
-        Self { fetching: None, switch: None, partial: None, sources: None }
+        Self { fetching: None, switch: None, partial: None, sources: None, in_step_with: None }
     }
 
     pub(crate) fn seeks_source(&self, decided: u64, now: Instant) -> bool {
@@ -102,6 +104,8 @@ impl<P: Peer> Learner<'_, P> {
             None => answers |= self.replica.history().is_some(),
             Some(regime) if mine == Some(regime) => match self.replica.prefix().hash_at(decided) {
                 Some(mine) if mine != hash => self.emit_diverged(from, decided),
+                // The rest is on its way. A fetch would bring it twice, or bring a snapshot that skips it.
+                _ if self.replica.decided() < decided && self.is_fed_by_other(from) => {}
                 _ if self.replica.decided() < decided => self.fetch(from, regime),
                 _ => answers |= self.replica.decided() > decided,
             },
@@ -124,6 +128,8 @@ impl<P: Peer> Learner<'_, P> {
     /// Fetches the entries that a leader knows to be decided and this log lacks. The leader cannot sync entries that it
     /// no longer has in memory, but a store may have them.
     pub(crate) fn on_beat(&mut self, from: P, beat: &Beat<P>) {
+        let is_in_step = beat.regime == self.replica.decided_history() && beat.decided <= self.replica.decided();
+        self.catch_up.in_step_with = (is_in_step && beat.sure).then_some(from);
         let (Some(regime), mine) = (beat.regime, self.replica.decided_history()) else {
             return;
         };
@@ -164,6 +170,12 @@ impl<P: Peer> Learner<'_, P> {
             None => (self.replica.decided(), self.replica.prefix().hash()),
         };
         Some(LogMessage::Fetch { regime, from, hash })
+    }
+
+    /// Returns true if a leader other than `peer` sends this log each new entry.
+    fn is_fed_by_other(&self, peer: P) -> bool {
+        let leader = self.catch_up.in_step_with.filter(|leader| self.peers.leader() == Some(*leader));
+        leader.is_some_and(|leader| leader != peer && self.peers.members().is_reachable(leader))
     }
 
     /// Returns true if this log learns from `peer`: it leads, or this log asked it last.
