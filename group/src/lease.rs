@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use history::{Ballot, Entry, Index, Piece};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 pub(crate) use self::leasing::{Action, Leasing, Wish};
 
@@ -36,13 +37,18 @@ pub struct Lease {
     pub until: Instant,
 }
 
-/// The leases that may still be running. Each note replaces the one before, and a release is the default value.
+/// The leases that may still be running. Each note replaces the one before, and a release has no length.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Outstanding {
     /// The length of the longest, with the time that its holder may take to stop.
     pub(crate) length: Duration,
     /// Their only holder, who need not wait for itself. `None` if there may be several.
     pub(crate) holder: Option<PeerId>,
+}
+
+impl Outstanding {
+    /// A release which also says that every guard was dropped. No member has this id, so 0.1.1 reads a plain release.
+    pub(crate) const CLEAN_RELEASE: Self = Self { length: Duration::ZERO, holder: Some(PeerId::new(Uuid::nil())) };
 }
 
 /// What the decided entries say about leases.

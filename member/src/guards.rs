@@ -10,6 +10,8 @@ use crate::output::{Outbox, Output};
 pub(crate) struct Guards {
     /// The lease as the application knows it.
     lease: Option<Lease>,
+    /// The ballot of the lease as events report it. Unlike a guard, an event always waits out the margin of a release.
+    reported: Option<Ballot<PeerId>>,
     /// The ballot of the latest guards, and how many the application still has. They may outlive their lease.
     issued: Option<(Ballot<PeerId>, usize)>,
     is_requested: bool,
@@ -38,17 +40,21 @@ impl Guards {
         if !reports && self.lease.is_none() && !self.is_requested {
             return false;
         }
-        let lease = group.lease(now.instant);
+        let lease = group.lease_for_guards(now.instant).map(|(lease, _)| lease);
         let before = std::mem::replace(&mut self.lease, lease);
         if before != lease {
             let [old, new] = [before, lease].map(|lease| lease.map(|lease| lease.ballot));
             if old.is_some_and(|ballot| self.count(ballot) > 0) {
                 outbox.push_back(Output::ExtendGuards(lease.filter(|_| old == new).map(|lease| lease.until)));
             }
-            if reports && old != new {
-                outbox.extend(old.map(|ballot| Output::Lease(ballot, false)));
-                outbox.extend(new.map(|ballot| Output::Lease(ballot, true)));
-            }
+        }
+        let new = group.lease(now.instant).map(|lease| lease.ballot);
+        let old = std::mem::replace(&mut self.reported, new);
+        if reports && old != new {
+            outbox.extend(old.map(|ballot| Output::Lease(ballot, false)));
+            outbox.extend(new.map(|ballot| Output::Lease(ballot, true)));
+        }
+        if before != lease || old != new {
             return true;
         }
         let Some(lease) = lease.filter(|_| self.is_requested) else { return false };

@@ -239,7 +239,7 @@ impl Member {
 
     /// Notes that the application has dropped one guard of the lease with this ballot, and whether its work has failed.
     pub fn handle_guard_dropped(&mut self, ballot: Ballot<PeerId>, failure: Option<Failure>, now: Now) {
-        let is_current = self.group.lease(now.instant).is_some_and(|lease| lease.ballot == ballot);
+        let is_current = self.group.lease_for_guards(now.instant).is_some_and(|(lease, _)| lease.ballot == ballot);
         self.work.handle_guard_dropped(is_current, failure, now.instant);
         self.guards.handle_dropped(ballot, &mut self.group, &mut self.outbox, now);
     }

@@ -268,6 +268,13 @@ impl Group {
         self.engine.layers.leasing.lease(self.history().log(), now)
     }
 
+    /// Returns the lease under which this member may issue guards, and the time from which [`lease`](Self::lease) has
+    /// it too. That is up to 50 ms away if the last leader has dropped all its guards.
+    pub fn lease_for_guards(&self, now: Instant) -> Option<(Lease, Instant)> {
+        let leasing = &self.engine.layers.leasing;
+        leasing.lease_for_guards(self.history().log(), now).zip(leasing.margin_ends())
+    }
+
     /// Returns the conditions of this peer and of the reachable ones. Version 0.1.0 sends none.
     pub fn conditions(&self) -> &BTreeMap<PeerId, Condition> {
         &self.engine.layers.survey.conditions

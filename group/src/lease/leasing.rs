@@ -5,7 +5,8 @@
 //! that voter renews nothing from then on. So the successor waits for the noted length, unless the lease was released.
 //!
 //! The application's *guards* of a lease may outlive it by a stopping time, which the note includes. Until they are
-//! dropped or that time is over, their member neither releases the lease nor begins another.
+//! dropped or that time is over, their member neither releases the lease nor begins another. If they were all
+//! dropped, the release says so, and the successor's guards need not wait for the [`MARGIN`].
 
 use std::time::{Duration, Instant};
 
@@ -41,6 +42,8 @@ pub(crate) struct Leasing {
     heard: Option<(Regime<PeerId>, u64, Outstanding)>,
     /// The ballot of the guards that the application has, and the time at which they expire.
     guarded: Option<(Ballot<PeerId>, Instant)>,
+    /// The ballot of the first guards that have expired and are still not dropped.
+    overdue: Option<Ballot<PeerId>>,
     /// The next time at which the lease begins or ends, or the guards expire.
     changes_at: Option<Instant>,
 }
@@ -90,9 +93,21 @@ pub(crate) enum Action {
 
 impl Leasing {
     pub(crate) fn new(me: PeerId, heartbeat: Duration, timeout: Duration) -> Self {
-        let (stopping, has_fixed_voters, term, heard, guarded, changes_at) = Default::default();
+        let (stopping, has_fixed_voters, term, heard, guarded, overdue, changes_at) = Default::default();
         let (limit, interval) = (MAX_LEASE, heartbeat.min(timeout.min(MAX_LEASE) / 4));
-        Self { timeout, limit, stopping, holder: me, interval, has_fixed_voters, term, heard, guarded, changes_at }
+        Self {
+            timeout,
+            limit,
+            stopping,
+            holder: me,
+            interval,
+            has_fixed_voters,
+            term,
+            heard,
+            guarded,
+            overdue,
+            changes_at,
+        }
     }
 
     /// Takes the rules of a group with fixed voters. Leases belong to a `run` there, because the job of a member that
@@ -107,6 +122,16 @@ impl Leasing {
     }
 
     pub(crate) fn lease(&self, log: &impl Ledger, now: Instant) -> Option<Lease> {
+        self.lease_for_guards(log, now).filter(|_| self.margin_ends().is_some_and(|at| at <= now))
+    }
+
+    /// Returns the end of the wait for earlier leases, once that is known.
+    pub(crate) fn margin_ends(&self) -> Option<Instant> {
+        Some(self.term.as_ref()?.earlier?.1)
+    }
+
+    /// Like [`lease`](Self::lease), but without the [`MARGIN`] after a clean release.
+    pub(crate) fn lease_for_guards(&self, log: &impl Ledger, now: Instant) -> Option<Lease> {
         let term = self.current(log).filter(|term| term.phase == Phase::Held)?;
         term.rounds.until.filter(|until| now < *until).map(|until| Lease { ballot: term.ballot, until })
     }
@@ -130,6 +155,7 @@ impl Leasing {
     pub(crate) fn handle_guards(&mut self, ballot: Ballot<PeerId>, has_any: bool) {
         if !has_any {
             self.guarded.take_if(|(of, _)| *of == ballot);
+            self.overdue.take_if(|of| *of == ballot);
         } else if let Some(term) = self.term.as_mut().filter(|term| term.ballot == ballot && term.phase == Phase::Held)
         {
             term.ends_once = true;
@@ -159,13 +185,17 @@ impl Leasing {
         log: &impl Ledger,
         now: Instant,
     ) -> Option<Action> {
-        self.guarded.take_if(|(_, expires)| *expires <= now);
+        let expired = self.guarded.take_if(|(_, expires)| *expires <= now);
+        self.overdue = self.overdue.or(expired.map(|(ballot, _)| ballot));
         self.changes_at = self.guarded.map(|(_, expires)| expires);
         self.follow(record, log, now);
         let term = self.term.as_mut()?;
         let (earlier, begins) = term.earlier?;
         let length = self.timeout.min(self.limit).max(term.length);
+        let has_begun = begins <= now || earlier == Outstanding::CLEAN_RELEASE;
+        let is_clean = self.has_fixed_voters && has_begun && self.overdue.is_none();
         let own = match releases && self.guarded.is_none() {
+            true if is_clean && term.noted.0 != Some(Outstanding::default()) => Outstanding::CLEAN_RELEASE,
             true => Outstanding::default(),
             false => Outstanding { length: length + self.stopping, holder: Some(self.holder) },
         };
@@ -179,18 +209,16 @@ impl Leasing {
 
         let until = term.rounds.until.filter(|until| now < *until);
         let is_free = self.guarded.is_none_or(|(ballot, _)| ballot == term.ballot);
-        let may_hold = term.is_confirmed && begins <= now && is_free && (has_quorum || self.has_fixed_voters);
+        let may_hold = term.is_confirmed && has_begun && is_free && (has_quorum || self.has_fixed_voters);
         match until.filter(|_| may_hold && term.phase != Phase::Spent) {
             Some(until) => {
                 term.phase = Phase::Held;
                 self.guarded.iter_mut().for_each(|(_, expires)| *expires = until + self.stopping);
                 self.changes_at = Some(until);
             }
-            None => {
-                term.interrupt();
-                self.changes_at = self.changes_at.into_iter().chain((now < begins).then_some(begins)).min();
-            }
+            None => term.interrupt(),
         }
+        self.changes_at = self.changes_at.into_iter().chain((now < begins).then_some(begins)).min();
         // A leader that is cut off keeps its ballot, or on its return it would unseat a healthy one.
         if term.phase == Phase::Spent && until.is_some() && !releases && has_quorum {
             return Some(Action::Resign);

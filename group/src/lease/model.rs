@@ -27,6 +27,7 @@ const GROWING_TOKENS: &str = "fencing tokens grow";
 const MOVED: &str = "a second job runs";
 const LONG: &str = "an upgrade in mid-term makes the lease longer";
 const RELEASED: &str = "a release spares the successor the wait for the lease";
+const AT_ONCE: &str = "a clean release spares a guard the margin too";
 
 struct Leases {
     start: Instant,
@@ -192,7 +193,7 @@ impl Leases {
                 Action::Resign => view.established = None,
             }
         }
-        let Some(lease) = leasing.lease(view, now) else { return };
+        let Some(lease) = leasing.lease_for_guards(view, now) else { return };
         let end = self.when(at, lease.until + STOPPING);
         match state
             .jobs
@@ -286,7 +287,7 @@ impl Model for Leases {
             }
             Step::DropGuard(at) => {
                 let Member { leasing, view, guard, .. } = &mut members[at];
-                let ballot = guard.take().filter(|_| leasing.lease(view, self.clock(at, *now)).is_none())?;
+                let ballot = guard.take().filter(|_| leasing.lease_for_guards(view, self.clock(at, *now)).is_none())?;
                 jobs.iter_mut().filter(|job| job.1 == ballot).for_each(|job| job.2 = job.2.min(*now));
                 leasing.handle_guards(ballot, false);
             }
@@ -320,6 +321,7 @@ impl Model for Leases {
             Property::<Self>::sometimes(MOVED, |_, state| state.jobs.len() > 1),
             Property::<Self>::sometimes(LONG, |_, state| state.jobs.iter().any(|job| state.now + TIMEOUT < job.2)),
             Property::<Self>::sometimes(RELEASED, |_, state| state.jobs.len() > 1 && state.now < LENGTH),
+            Property::<Self>::sometimes(AT_ONCE, |_, state| state.jobs.len() > 1 && state.now.is_zero()),
         ]
     }
 }
@@ -339,6 +341,19 @@ fn overlaps(model: Leases) -> bool {
 #[test]
 fn jobs_never_overlap_and_tokens_grow() {
     Leases::new(SMALL).checker().spawn_dfs().join().assert_properties();
+}
+
+#[test]
+fn a_release_is_clean_only_if_the_guard_was_dropped() {
+    let model = Leases::new(SMALL);
+    let release = |end| {
+        let elect = Step::Elect { leader: 0, with: 2, inherits: None };
+        let hold = [elect, Step::Choose(0), Step::Renew(0), Step::Grant { leader: 0, voter: 2 }, Step::Hear(0)];
+        let mut steps = hold.into_iter().chain([Step::Release(0), end, Step::Choose(0)]);
+        steps.try_fold(model.init_states().remove(0), |state, step| model.next_state(&state, step))?.chosen.pop()
+    };
+    assert_eq!(release(Step::DropGuard(0)), Some(Outstanding::CLEAN_RELEASE));
+    assert_eq!(release(Step::Wait), Some(Outstanding::default()));
 }
 
 #[test]

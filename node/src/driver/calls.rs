@@ -1,5 +1,7 @@
 //! The application's calls, and the answers that a member gives by itself.
 
+use std::time::Instant;
+
 use std::iter;
 
 use async_channel::WeakSender;
@@ -63,11 +65,12 @@ pub(crate) struct Context<'a> {
 impl Context<'_> {
     pub(crate) fn status(&self) -> Status {
         let status = status(self.member.group(), self.outputs.mesh(), self.outputs.storage.as_ref());
-        Status { fence: status.fence.or(self.lease().map(|lease| Fence(lease.ballot))), ..status }
+        Status { fence: status.fence.or(self.lease().map(|(lease, _)| Fence(lease.ballot))), ..status }
     }
 
-    pub(crate) fn lease(&self) -> Option<Lease> {
-        self.member.group().lease(self.now.instant)
+    /// Returns the lease that guards may have, and the time from which it counts for everybody.
+    pub(crate) fn lease(&self) -> Option<(Lease, Instant)> {
+        self.member.group().lease_for_guards(self.now.instant)
     }
 
     pub(crate) fn findings(&self) -> Vec<Finding> {

@@ -88,12 +88,20 @@ impl Node {
     /// Returns the fencing token if this member holds the leader's lease at this moment. No two members of one history
     /// hold it at once, provided that none runs version 0.1.0 and their clocks drift by less than 2 %.
     ///
+    /// After a clean handover, a guard can begin up to 50 ms before the lease counts here. A call in that time waits.
+    ///
     /// # Errors
     ///
     /// This member has left.
     pub async fn lease(&self) -> Result<Option<Fence>, Ended> {
-        let lease = self.call(|cx| cx.lease()).await?;
-        Ok(lease.filter(|lease| transport::clock::now() < lease.until).map(|lease| Fence(lease.ballot)))
+        while let Some((lease, begins)) = self.call(|cx| cx.lease()).await? {
+            let now = transport::clock::now();
+            if begins <= now {
+                return Ok((now < lease.until).then_some(Fence(lease.ballot)));
+            }
+            transport::runtime::sleep(begins - now).await;
+        }
+        Ok(None)
     }
 
     /// Returns the faults and risks in the part of the group that this member reaches, the most serious first.

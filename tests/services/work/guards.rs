@@ -138,3 +138,17 @@ fn a_member_whose_wait_is_cancelled_has_no_work_any_more() {
         assert!(soon(carol.leading()).await.unwrap().is_valid());
     });
 }
+
+#[test]
+fn the_holder_of_a_new_guard_is_told_that_it_has_the_lease() {
+    let (_turn, trio) = (Kind::InProcess.wait(), Trio::new());
+    block_on(async {
+        let [alice, bob, _carol] = found(&trio, |it| it).await;
+        let guard = soon(alice.leading()).await.unwrap();
+        let succeeding = async {
+            let next = bob.leading().await.unwrap();
+            assert_eq!(bob.lease().await, Ok(Some(next.fence())));
+        };
+        soon(join3(succeeding, alice.leave(), async move { guard.lost().await })).await;
+    });
+}

@@ -261,7 +261,7 @@ impl Layers {
     pub(super) fn fence(&self, members: &Members, cx: &Context) -> Option<Ballot<PeerId>> {
         let log = cx.timeline.history().log();
         match log.fixed_voters() {
-            Some(_) => self.leasing.lease(log, cx.now.instant).map(|lease| lease.ballot),
+            Some(_) => self.leasing.lease_for_guards(log, cx.now.instant).map(|lease| lease.ballot),
             None => cx.timeline.fence(members.meets_strangers()),
         }
     }

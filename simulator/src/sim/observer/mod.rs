@@ -85,7 +85,10 @@ impl Observer {
         let Application { guests, job, wants_guard, .. } = &process.application;
         self.invariants.revocations.note_judged(run, |token| guests.admit(token).is_some())?;
         if others.founders().is_some() && *wants_guard {
-            Services::check_guard(job.map(|job| (job.ballot, job.until)), group.lease(now))?;
+            Services::check_guard(
+                job.map(|job| (job.ballot, job.until)),
+                group.lease_for_guards(now).map(|(lease, _)| lease),
+            )?;
         }
         let is_current = |image: &&Image| !image.progress.position().has_diverged(group.history().log());
         if let Some(image) = process.member().keyspace().filter(is_current) {

@@ -49,7 +49,7 @@ pub(crate) fn supervise() -> Option<io::Result<()>> {
 /// Stops the processes of a job whose supervisor is gone. `head` is the first of them, if the supervisor lived long
 /// enough to report it, and `kill_at` is an uptime. Returns false if one of them cannot be killed.
 pub(crate) async fn stop_orphans(head: Option<u32>, kill_at: Duration) -> bool {
-    supervisor::stop(&mut Family::of(head), kill_at).await
+    supervisor::stop(&mut Family::of(head), kill_at, &mut futures::stream::pending::<()>()).await
 }
 
 /// Kills a job's process group, in case its supervisor is paused.

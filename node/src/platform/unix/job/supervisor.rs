@@ -8,10 +8,10 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use async_signal::Signals;
-use futures::{FutureExt as _, StreamExt as _, select_biased};
+use futures::{FutureExt as _, Stream, StreamExt as _, select_biased};
 use rustix::process::Signal;
 use transport::clock::uptime;
-use transport::runtime::{block_on, sleep};
+use transport::runtime::{block_on, sleep, timeout};
 
 use super::family::Family;
 use super::sentinel::Sentinel;
@@ -21,7 +21,7 @@ use crate::platform::orders::{Cause, Line, Order, Report};
 /// The longest time between two looks at the clock, whose timers stand still while the machine sleeps.
 const MAX_NAP: Duration = Duration::from_millis(250);
 
-/// The time between two looks at a job that is being stopped.
+/// The longest time between two looks at a job that is being stopped. SIGCHLD cuts it short, but only for children.
 const STOPPING_NAP: Duration = Duration::from_millis(10);
 
 /// The time in which the rest of a pipeline may end after its shell, without counting as left behind.
@@ -85,12 +85,12 @@ async fn watch(
             () = sleep(until.saturating_sub(uptime()).min(MAX_NAP)).fuse() => {}
         }
     }
-    let cause = cause(&mut family, until).await;
+    let cause = cause(&mut family, until, signals).await;
     let kill_at = until.min(uptime()) + stop_after;
     line.send(&Report::Stopping(kill_at)).await;
-    if !stop(&mut family, kill_at).await {
+    if !stop(&mut family, kill_at, signals).await {
         line.send(&Report::Unstoppable).await;
-        while !stop(&mut family, kill_at).await {
+        while !stop(&mut family, kill_at, signals).await {
             sleep(MAX_NAP).await;
         }
     }
@@ -98,7 +98,7 @@ async fn watch(
 }
 
 /// Returns why a job is about to be stopped. That takes a moment if it has left processes behind, but never past `until`.
-async fn cause(family: &mut Family, until: Duration) -> Cause {
+async fn cause(family: &mut Family, until: Duration, signals: &mut Signals) -> Cause {
     if family.code().is_none() {
         return if family.has_used_terminal() { Cause::UsedTerminal } else { Cause::Stopped };
     }
@@ -107,14 +107,14 @@ async fn cause(family: &mut Family, until: Duration) -> Cause {
         if until <= uptime() {
             return Cause::LeftProcesses;
         }
-        sleep(STOPPING_NAP.min(until.saturating_sub(uptime()))).await;
+        timeout(STOPPING_NAP.min(until.saturating_sub(uptime())), signals.next()).await;
     }
     Cause::Exited
 }
 
 /// Asks all processes to end, kills them from `kill_at` on, and returns true when none is left. Returns false soon after that
 /// time if one of them cannot be killed.
-pub(super) async fn stop(family: &mut Family, kill_at: Duration) -> bool {
+pub(super) async fn stop(family: &mut Family, kill_at: Duration, signals: &mut (impl Stream + Unpin)) -> bool {
     if !family.reap() && uptime() < kill_at {
         family.signal(&[Signal::TERM, Signal::CONT], kill_at);
     }
@@ -128,7 +128,7 @@ pub(super) async fn stop(family: &mut Family, kill_at: Duration) -> bool {
             return false;
         }
         // A process that hangs in the kernel may stay for days.
-        sleep(left.clamp(Duration::from_millis(1), STOPPING_NAP).max(overdue)).await;
+        timeout(left.clamp(Duration::from_millis(1), STOPPING_NAP).max(overdue), signals.next()).await;
     }
     true
 }
