@@ -104,6 +104,7 @@ impl News {
 impl Iterator for News {
     type Item = Event;
 
+    #[inline]
     fn next(&mut self) -> Option<Event> {
         match &mut self.0 {
             Kind::Event(event) => event.take(),
@@ -136,7 +137,7 @@ struct Messages {
 /// A line of chat, without the number of its kind of [`Body`].
 #[derive(Deserialize)]
 struct EncodedLine<'a> {
-    name: &'a str,
+    name: &'a [u8],
     sent_at: Timestamp,
     text: &'a str,
 }
@@ -144,29 +145,31 @@ struct EncodedLine<'a> {
 impl Iterator for Messages {
     type Item = Message;
 
+    #[inline]
     fn next(&mut self) -> Option<Message> {
         loop {
-            let (id, body) = (self.id, self.bodies.next()?);
+            let (id, from_id) = (self.id, self.from_id);
+            let line = self.bodies.read_next(|body| read(id, body, &mut self.from))?;
             self.id.number += 1;
             self.left -= 1;
-            let message = self.read(id, &body);
-            if message.is_some() {
-                return message;
-            }
-            if Body::is_line(&body) {
-                warn!(%id, "an invalid line");
+            if let Some((from, text, sent_at)) = line {
+                return Some(Message { id, from, from_id, text, sent_at, earlier: false });
             }
         }
     }
 }
 
-impl Messages {
-    /// Reads a line of chat. Returns `None` for other entries, and for lines that this version cannot read.
-    fn read(&mut self, id: MessageId, body: &[u8]) -> Option<Message> {
-        let EncodedLine { name, sent_at, text } = overlay::decode(Body::line(body)?).ok()?;
-        text::check(text).ok()?;
-        let known = self.from.take().filter(|from| from.as_str() == name);
-        let from = self.from.insert(known.or_else(|| Name::from_stored(name).ok())?).clone();
-        Some(Message { id, from, from_id: self.from_id, text: text.to_owned(), sent_at, earlier: false })
+/// Reads a line of chat. Returns `None` for other entries, and for lines that this version cannot read.
+#[inline]
+fn read(id: MessageId, body: &[u8], from: &mut Option<Name>) -> Option<(Name, String, Timestamp)> {
+    if let Ok(EncodedLine { name, sent_at, text }) = overlay::decode(Body::line(body)?) {
+        if from.as_ref().is_none_or(|from| from.as_str().as_bytes() != name) {
+            *from = str::from_utf8(name).ok().and_then(|name| Name::from_stored(name).ok());
+        }
+        if let (Some(from), Ok(())) = (from, text::check(text)) {
+            return Some((from.clone(), text.to_owned(), sent_at));
+        }
     }
+    warn!(%id, "an invalid line");
+    None
 }

@@ -255,6 +255,15 @@ impl Bodies {
     pub fn bytes(&self) -> usize {
         self.0.len()
     }
+
+    /// Passes the next body to `read`. Unlike [`Iterator::next`], this takes no share of the buffer.
+    #[inline]
+    pub fn read_next<T>(&mut self, read: impl FnOnce(&[u8]) -> T) -> Option<T> {
+        let (body, _) = split_body(&self.0)?;
+        let (length, value) = (body.len(), read(body));
+        self.0.advance(LENGTH_BYTES + length);
+        Some(value)
+    }
 }
 
 impl Iterator for Bodies {

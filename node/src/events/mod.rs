@@ -221,7 +221,15 @@ impl Events {
     /// Returns the next event, if there is one already.
     ///
     /// To take many events at once costs less than to wait for each.
+    #[inline]
     pub fn ready(&mut self) -> Option<Event> {
+        // Within a batch, skip the conversion to an update and back. It would cost more than decoding the message.
+        if let Some(Item::News(news)) = self.taken.front_mut()
+            && news.left() > 1
+            && let event @ Some(_) = news.next()
+        {
+            return event;
+        }
         self.all_ready().next()
     }
 
