@@ -18,6 +18,7 @@ mod peers;
 mod requests;
 mod resize;
 mod retention;
+mod rhythm;
 mod services;
 mod settings;
 mod steering;

@@ -340,6 +340,11 @@ impl<P: Peer> History<P> {
         self.pump(now);
     }
 
+    /// Moves the pool's next exchange of digests, so that it can share a wake-up with other work.
+    pub fn reschedule_exchange(&mut self, to: impl FnOnce(Instant) -> Instant) {
+        self.pool.reschedule_exchange(to);
+    }
+
     /// Takes over the group without its lost voters: see [`Log::takeover`].
     pub fn takeover(&mut self, lost: &[P], now: Instant) -> bool {
         let begun = self.log.takeover(lost, now);

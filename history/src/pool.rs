@@ -251,6 +251,10 @@ impl<P: Copy + Ord + Debug> Pool<P> {
         }
     }
 
+    pub(crate) fn reschedule_exchange(&mut self, to: impl FnOnce(Instant) -> Instant) {
+        self.next_exchange = to(self.next_exchange);
+    }
+
     /// Returns the next message to send, in order.
     pub fn poll_transmit(&mut self) -> Option<Transmit<P>> {
         self.transmits.pop_front()

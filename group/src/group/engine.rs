@@ -24,6 +24,7 @@ use super::now::Now;
 use super::output::Output;
 use super::peers::run_of;
 use super::requests::{Replies, Requests};
+use super::rhythm::Rhythm;
 use super::settings::Settings;
 use super::timeline::{Timeline, TimelineEvent};
 use super::users::Users;
@@ -56,6 +57,7 @@ pub(super) struct Engine {
     /// Hides peers with other fixed voters from the other parts.
     pub(super) gate: Gate,
     pub(super) saved: SavedState,
+    rhythm: Rhythm,
 }
 
 impl Engine {
@@ -67,11 +69,24 @@ impl Engine {
         let direct = DirectMessages::new(run_of(&settings.me).private_session());
         let Service { tags, has_keyspace, .. } = service.unwrap_or_default();
         let (layers, saved) = (Layers::new(&settings, tags), SavedState::new(has_keyspace));
-        let (requests, replies, users, forgers, mut outbox) = Default::default();
+        let (requests, replies, users, forgers, rhythm, mut outbox) = Default::default();
         let (timeline, fold) = Timeline::new(settings, gate.charter().is_some(), &mut outbox, now.instant);
         let (cx, voting) = (Context { now, timeline, outbox }, Voting::new(fold));
-        let mut engine =
-            Self { cx, members, membership, requests, replies, users, direct, voting, forgers, layers, gate, saved };
+        let mut engine = Self {
+            cx,
+            members,
+            membership,
+            requests,
+            replies,
+            users,
+            direct,
+            voting,
+            forgers,
+            layers,
+            gate,
+            saved,
+            rhythm,
+        };
         engine.cx.timeline.history_mut().log_mut().hold_back(true, now.instant);
         engine.apply_fixed_voters();
         engine.review_counts();
@@ -88,6 +103,9 @@ impl Engine {
     pub(super) fn handle_timeout(&mut self) {
         let now = self.cx.now.instant;
         let is_heartbeat = self.members.election().poll_timeout().is_some_and(|due| due <= now);
+        if is_heartbeat && self.members.election().is_leader() {
+            self.align_gossip();
+        }
         self.members.election_mut().handle_timeout(now);
         self.advance();
         self.layers.handle_timeout(self.voting.lease(), is_heartbeat, &self.members, &mut self.cx);
@@ -103,6 +121,12 @@ impl Engine {
         admission::drop_overdue(&mut self.members, &mut self.cx);
         self.membership.compare(&mut self.members, &mut self.cx);
         self.settle();
+    }
+
+    fn align_gossip(&mut self) {
+        let align = self.rhythm.handle_heartbeat(self.cx.now.instant);
+        self.cx.timeline.history_mut().reschedule_exchange(align);
+        self.membership.reschedule_comparison(align);
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {

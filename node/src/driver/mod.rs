@@ -3,6 +3,7 @@
 //! Each turn handles the timers that are due, then a bounded batch from each source of input, and then the outputs.
 
 mod backpressure;
+mod bulk;
 mod calls;
 mod inputs;
 mod layers;

@@ -23,6 +23,9 @@ const SAMPLE_INTERVAL: Duration = Duration::from_millis(900);
 /// The time between two diagnoses. A warning needs two in a row, so that links which are coming up cause none.
 const WARN_INTERVAL: Duration = Duration::from_secs(3);
 
+/// How long a diagnosis waits for the driver to wake anyway: a little more than the default heartbeat.
+const SLACK: Duration = Duration::from_millis(300);
+
 /// The mean time of a write from which a disk is slow.
 const SLOW_WRITE: Duration = Duration::from_millis(100);
 
@@ -80,9 +83,9 @@ impl Monitor {
         }
     }
 
-    /// Returns the time of the next diagnosis. Nothing else may wake a member that is alone.
+    /// Returns the latest time for the next diagnosis. Nothing else may wake a member that is alone.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.next_diagnosis.max(self.next_sample)
+        self.next_diagnosis.max(self.next_sample).map(|due| due + SLACK)
     }
 
     /// Notes the seeds that lead to this member, and warns once about each at which another protocol answers.

@@ -12,6 +12,7 @@ use member::{Member, Output};
 use overlay::{Class, Farewell, PeerId};
 use transport::{Batch, Mesh};
 
+use super::bulk::Bulk;
 use super::layers::Layers;
 use super::readers::Readers;
 use super::replies::Replies;
@@ -21,10 +22,6 @@ use crate::messaging::cast::Casts;
 use crate::services::handlers::Fence;
 use crate::status::reports::Report;
 use crate::storage::Storage;
-
-/// The most bytes of bulk messages that go out together. A link takes them all or none, so a longer run would lose
-/// more.
-const MAX_BULK_BYTES: usize = 256 * 1024;
 
 /// The guard against a panic of the driver. Nobody waits for the driver then, and the others see this member end.
 pub(super) struct Abort {
@@ -45,8 +42,7 @@ pub(crate) struct Outputs {
     casts: Arc<Casts>,
     /// The receivers of casts.
     partners: Vec<PeerId>,
-    /// The bulk messages that go out together, and their receivers.
-    bulk: (Vec<PeerId>, Batch),
+    bulk: Bulk,
     pub(crate) storage: Option<Storage>,
     pub(crate) layers: Layers,
     pub(crate) readers: Readers,
@@ -167,20 +163,19 @@ impl Outputs {
         if message.class() == Class::Urgent {
             return self.mesh.multicast_urgent(&to, &frame);
         }
-        if self.bulk.0 != to || self.bulk.1.bytes() + frame.len() > MAX_BULK_BYTES {
+        if !self.bulk.has_room_for(&frame) {
             self.send_bulk();
-            self.bulk.0 = to;
         }
-        if let Err(error) = self.bulk.1.push(&[&frame]) {
-            tracing::error!(%error, kind = message.kind(), "a message that cannot be sent");
-        }
+        self.bulk.push(to, frame);
     }
 
-    /// Sends the bulk messages so far. Several in a row to the same peers go out in one write.
     fn send_bulk(&mut self) {
-        let (to, batch) = std::mem::take(&mut self.bulk);
-        if !batch.is_empty() {
-            self.mesh.multicast(&to, batch);
+        for (to, frames) in std::mem::take(&mut self.bulk).writes() {
+            let mut batch = Batch::default();
+            for error in frames.filter_map(|frame| batch.push(&[frame]).err()) {
+                tracing::error!(%error, "a message that cannot be sent");
+            }
+            self.mesh.multicast(to, batch);
         }
     }
 

@@ -96,7 +96,11 @@ impl Engine {
             }
             Message::Refused { .. } => {}
             Message::Election(message) => {
+                let is_heartbeat = matches!(message, election::Message::Heartbeat { .. });
                 self.layers.handle_election(from, message, members, now);
+                if is_heartbeat {
+                    self.align_gossip();
+                }
                 // Later messages may depend on the new leader.
                 self.drain();
             }

@@ -227,6 +227,10 @@ impl Exchange {
         self.compare_at = now + COMPARE_INTERVAL;
     }
 
+    pub(super) fn reschedule(&mut self, to: impl FnOnce(Instant) -> Instant) {
+        self.compare_at = to(self.compare_at);
+    }
+
     pub(super) fn poll_timeout(&self) -> Instant {
         self.compare_at
     }

@@ -182,6 +182,10 @@ impl Membership {
         self.exchange.compare(members, cx);
     }
 
+    pub(super) fn reschedule_comparison(&mut self, to: impl FnOnce(Instant) -> Instant) {
+        self.exchange.reschedule(to);
+    }
+
     /// Notes that a peer is out of reach.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, now: Instant) {
         self.exchange.handle_unreachable(peer);

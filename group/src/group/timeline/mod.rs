@@ -3,6 +3,7 @@
 //! The timeline handles the events of the history, and returns those that concern other parts. A decided entry goes to
 //! the proposals first, and then back to [`Timeline::confirm`].
 
+mod coalescing;
 mod delivery;
 mod query;
 mod quorum;
@@ -22,6 +23,7 @@ use history::{
 use overlay::PeerId;
 use tracing::error;
 
+use self::coalescing::Coalescing;
 pub(super) use self::delivery::Decided;
 use self::delivery::Delivery;
 pub(super) use self::query::Lookup;
@@ -76,6 +78,7 @@ pub(super) struct Timeline {
     history: History<PeerId>,
     delivery: Delivery,
     quorum: Quorum,
+    coalescing: Coalescing,
     /// The entries after the welcome's that were decided along with some of those.
     later: Option<Decided>,
     /// The voters that are back under another id, so that nobody misses them.
@@ -94,6 +97,7 @@ impl Timeline {
         let (history, recent, fold) =
             restore::restore((me.id, run.session()), config, (disk, has_fixed_voters), seed, now);
         let delivery = Delivery::new(recent, has_disk);
+        let coalescing = Coalescing::new(run.session(), heartbeat, now);
         // The last run may have ended before it removed confirmed lines from the disk.
         let applied = history.log().applied();
         let stale = kept.into_iter().filter(|id| id.number < applied.next(id.session));
@@ -103,6 +107,7 @@ impl Timeline {
         (
             Self {
                 run,
+                coalescing,
                 history,
                 delivery,
                 quorum: Quorum::default(),
@@ -299,6 +304,9 @@ impl Timeline {
         }
         while let Some(transmit) = self.history.poll_log_transmit() {
             moved = true;
+            self.coalescing.push(transmit, now);
+        }
+        while let Some(transmit) = self.coalescing.poll_transmit(now) {
             let message = match self.history.compact(&transmit.message, now) {
                 Some(accept) => Message::Compact(Box::new(accept)),
                 None => Message::Log(Box::new(transmit.message)),
@@ -310,7 +318,8 @@ impl Timeline {
 
     /// Returns the next moment at which work is due.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.history.poll_timeout().into_iter().chain(self.delivery.recent().poll_timeout()).min()
+        let dues = [self.history.poll_timeout(), self.delivery.recent().poll_timeout(), self.coalescing.poll_timeout()];
+        dues.into_iter().flatten().min()
     }
 
     /// Handles the events of the history, and returns the next one that concerns other parts.
