@@ -13,6 +13,9 @@ const MEASURE_INTERVAL: Duration = Duration::from_millis(250);
 /// The least number of snapshots within what is kept. The log is cut at one, so this is how exact the limit is.
 const SNAPSHOTS: u32 = 8;
 
+/// The most bytes of state that are saved for each byte of the log, just to make that smaller.
+const MAX_AMPLIFICATION: u64 = 2;
+
 /// How much of the log a member keeps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -72,7 +75,10 @@ impl Retention {
         self.last_snapshot = recent.or(Some((now.instant, used)));
         let may_delete = match (expired, replica) {
             (Some((index, _)), Some(replica)) => {
-                replica.request_save(index);
+                // A save writes the whole state, so beside a large one the log may outgrow a limit in bytes.
+                if matches!(self.limit, Limit::Age(_)) || replica.saved_bytes() / MAX_AMPLIFICATION <= used {
+                    replica.request_save(index);
+                }
                 group.expire(index, now)
             }
             (Some((index, false)), None) => group.expire(index, now),

@@ -123,6 +123,10 @@ impl Replica {
         self.tickets.written = ticket;
     }
 
+    pub(crate) fn saved_bytes(&self) -> u64 {
+        self.saved.size
+    }
+
     pub(crate) fn request_save(&mut self, index: u64) {
         self.wanted = index;
     }

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use group::{Group, Now};
 
+use super::group_commit::GroupCommit;
 use crate::output::{Outbox, Output};
 
 /// The longest wait for a quorum, or for room in the backlog.
@@ -18,6 +19,7 @@ pub(crate) struct Requests {
     writes: VecDeque<(Instant, u64, u16, Bytes)>,
     /// The reads, with the barriers that they wait for.
     reads: VecDeque<(Instant, u64, u64)>,
+    batch: GroupCommit,
 }
 
 impl Requests {
@@ -34,7 +36,8 @@ impl Requests {
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        self.writes.front().map(|write| write.0).into_iter().chain(self.reads.front().map(|read| read.0)).min()
+        let write = self.writes.front().map(|write| self.batch.poll_timeout().unwrap_or(write.0));
+        write.into_iter().chain(self.reads.front().map(|read| read.0)).min()
     }
 
     /// Answers every request that can go on or has timed out. Writes are appended in a row, so that they form one batch.
@@ -49,12 +52,16 @@ impl Requests {
             self.reads.pop_front();
             outbox.push_back(Output::ReadIndex(request, index));
         }
-        while let Some((deadline, request, kind, bytes)) = self.writes.front() {
+        let waiting = self.writes.front().map(|oldest| (self.writes.len(), oldest.0 - QUORUM_TIMEOUT));
+        let is_due =
+            waiting.is_some_and(|waiting| self.batch.is_due(waiting, |id| group.has_confirmed(id), now.instant));
+        while is_due && let Some((deadline, request, kind, bytes)) = self.writes.front() {
             let may_append = group.has_quorum() && group.has_room();
             if !may_append && now.instant < *deadline {
                 break;
             }
             let id = may_append.then(|| group.append(*kind, bytes.clone(), now).ok()).flatten();
+            id.into_iter().for_each(|id| self.batch.handle_sent(id));
             outbox.push_back(Output::Submitted(*request, id));
             self.writes.pop_front();
         }

@@ -60,6 +60,14 @@ pub(crate) fn is_open_to_others(found: &Metadata) -> bool {
 
 /// Returns the numbers of a file's device, and of the file there.
 pub(crate) fn file_numbers(path: &Path) -> io::Result<(u64, u64)> {
+    // Once a file's times have been read, Linux updates them at its next write, and the sync after that takes longer.
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::fs::{AtFlags, CWD, StatxFlags, makedev, statx};
+        if let Ok(found) = statx(CWD, path, AtFlags::empty(), StatxFlags::INO) {
+            return Ok((makedev(found.stx_dev_major, found.stx_dev_minor), found.stx_ino));
+        }
+    }
     fs::metadata(path).map(|found| (found.dev(), found.ino()))
 }
 
