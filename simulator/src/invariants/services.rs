@@ -37,6 +37,8 @@ pub struct Services {
     pub jobs: u64,
     /// The number of times that a member took another's state.
     pub transfers: u64,
+    /// The number of times that a member has saved its state.
+    pub saves: u64,
     /// The number of times that a disk deleted a prefix of its log.
     pub trims: u64,
 }

@@ -23,6 +23,7 @@ impl State {
     }
 
     pub(crate) fn snapshot(&self) -> Snapshot {
-        Snapshot { position: self.progress.position(), size: self.index() }
+        // Sizes count entries here. The state grows slowly, so that the log of a short run is cut often.
+        Snapshot { position: self.progress.position(), size: self.index().div_ceil(16) }
     }
 }

@@ -1,6 +1,7 @@
 //! Whole groups through faults, simulated: see [`simulator::sim`].
 
 mod basics;
+mod costs;
 mod hostile;
 mod large;
 mod locks;

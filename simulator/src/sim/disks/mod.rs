@@ -35,6 +35,8 @@ pub(crate) struct Disk {
     contents: Contents,
     /// Pending jobs, with the times at which they were submitted.
     jobs: VecDeque<(Instant, Job)>,
+    /// The number of batches that the log has submitted.
+    pub(super) commits: u64,
     hung_until: Option<Instant>,
     /// True if the process was told that the disk does not keep up.
     is_behind: bool,
@@ -75,6 +77,7 @@ impl Disks {
 
 impl Disk {
     pub(super) fn submit(&mut self, scheduler: &mut Scheduler, owner: Pid, job: Job) {
+        self.commits += u64::from(matches!(job, Job::Write(_)));
         self.jobs.push_back((scheduler.now(), job));
         if self.jobs.len() == 1 {
             self.start_job(scheduler, owner);

@@ -120,6 +120,7 @@ impl Driver<'_> {
                 if !self.mutations.has(&Mutation::UnsavedState) {
                     self.disk().saved = state;
                 }
+                self.invariants().services.saves += 1;
                 Outcome::Saved(snapshot)
             }
             Task::Reset => self.load(State::default()),

@@ -113,6 +113,11 @@ impl World {
         self.observer.trace()
     }
 
+    /// Returns the number of batches that the log on a host has given its disk so far.
+    pub fn commits(&self, host: HostId) -> u64 {
+        self.group(host).and_then(|group| self.disks.get(group.me().id)).map_or(0, |disk| disk.commits)
+    }
+
     /// Returns the traffic counters.
     pub fn counters(&self) -> &Counters {
         self.network.counters()
