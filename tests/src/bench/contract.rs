@@ -182,18 +182,14 @@ impl Header {
     pub fn of_text(text: &str) -> Option<Self> {
         let mut bytes = [0; Self::BYTES];
         let digits = text.as_bytes().get(..Self::DIGITS)?;
+        // Without branches: other systems read their header as plain bytes, so this must cost next to nothing.
+        let is_hex =
+            digits.iter().fold(true, |all, digit| all & (digit.is_ascii_digit() | (b'a'..=b'f').contains(digit)));
+        let nibble = |digit: u8| (digit & 15) + 9 * (digit >> 6);
         for (byte, pair) in bytes.iter_mut().zip(digits.chunks_exact(2)) {
-            *byte = nibble(pair[0])? << 4 | nibble(pair[1])?;
+            *byte = nibble(pair[0]) << 4 | nibble(pair[1]);
         }
-        Self::of_bytes(&bytes)
-    }
-}
-
-fn nibble(digit: u8) -> Option<u8> {
-    match digit {
-        b'0'..=b'9' => Some(digit - b'0'),
-        b'a'..=b'f' => Some(digit - b'a' + 10),
-        _ => None,
+        Self::of_bytes(&bytes).filter(|_| is_hex)
     }
 }
 

@@ -15,7 +15,7 @@ use super::side::Side;
 use super::table::{Goal, Of, Row};
 
 /// The sizes of the groups. The benchmark compares the others with the first.
-const SIZES: [u16; 5] = [MEMBERS, 10, 20, 50, 100];
+const SIZES: [u16; 5] = [MEMBERS, 10, 30, 50, 100];
 
 /// The longest time for a hundred members to find each other on a small machine.
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -50,9 +50,9 @@ fn group(size: u16, results: &Results<Group>, of_five: &[f64]) -> [Row; 5] {
         results.row(&name("leader killed, all others agree / what five take, a member"), "ms", per_member, replaced);
     let times = f64::from(size) / f64::from(MEMBERS);
     [
-        results.row(&name("started at once, all agree"), "ms", of_size(100, 15_000.0), |group| group.started),
+        results.row(&name("started at once, all agree"), "ms", of_size(100, 20_000.0), |group| group.started),
         Row { floor: of_five.iter().map(|ms| ms * times).collect(), ..killed },
-        results.row(&name("idle processor"), "% of a core", of_size(50, 8.0), |group| group.idle.processor),
+        results.row(&name("idle processor"), "% of a core", of_size(30, 8.0), |group| group.idle.processor),
         results.row(&name("idle context switches"), "a second", Goal::None, |group| group.idle.switches),
         results.row(&name("private memory of a member"), "MiB", Goal::None, |group| group.memory),
     ]

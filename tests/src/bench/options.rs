@@ -17,6 +17,7 @@ docs/internals/performance.md explains the rows.
   --against PROGRAM  measures members of another program too, in turn with ours. tests/src/bench/contract.rs says what
                      such a program reads and prints. May be repeated
   --omnipaxos        builds scripts/omnipaxos, and measures that too
+  --omnipaxos        builds the adapter in scripts/omnipaxos, and measures it as --against does
   --build PROGRAM    measures another build in turn with this one, on every row. PROGRAM is its bench_member
   --clear            also measures ours without encryption, built for that
   --json             prints an object of JSON for each row
@@ -24,7 +25,7 @@ docs/internals/performance.md explains the rows.
   --scenarios        instead times the tests that have a speed goal, one by one, and fails if one misses it
   --networks [PART]  instead measures outages, thin links and a lossy WAN in namespaces (outages, thin, wan); as root
   --access [PART]    instead measures how costs grow with the store, and a guest's flood (cost, flood); has a --help
-  --services         instead measures jobs and replicated state beside etcd
+  --services [PART]  instead measures jobs and replicated state beside etcd (jobs, requests, keep); has a --help
   --consul           instead measures keys, sessions and locks beside Consul
   --chat, --merge    instead measure files and a large history, or the merge of two
   --help             this text

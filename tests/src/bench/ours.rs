@@ -82,6 +82,7 @@ fn handle(event: Event, me: PeerId, tally: &mut Tally) {
         }
         // Why a phase is never over, for whoever reads what a member wrote when it hangs.
         Event::Lagged { events } => complain(&format!("{events} events are lost"), tally),
+        Event::Skipped { lines } => complain(&format!("{lines} messages are skipped"), tally),
         Event::Left { name, detail, .. } => complain(&format!("{} is gone: {detail}", name.as_str()), tally),
         _ => None,
     };

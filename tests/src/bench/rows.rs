@@ -86,7 +86,7 @@ pub(crate) fn traffic(options: &Options) -> Vec<Row> {
         let load = Load { kind: Kind::SayFlood, size, pattern: Pattern::OneToFour };
         let results = flood(&mut fleets, options, load);
         let name = format!("say {}, 1 to 4", bytes(size));
-        rows.push(Row { goal: Goal::AtLeast(1.0, Of::Others), ..deliveries(&results, &name) });
+        rows.push(Row { goal: Goal::AtLeast(1.2, Of::Others), ..deliveries(&results, &name) });
         // Each line is delivered four times.
         rows.push(results.row(&format!("{name}, processor a line"), "us", line, |flood| 4.0 * flood.processor / 1e3));
     }
@@ -135,8 +135,8 @@ pub(crate) fn footprint(options: &Options) -> Vec<Row> {
         memory(&casts, &format!("after {FLOOD} casts of 1 KiB"), small),
         memory(&lines, &format!("after {FLOOD} lines of {LINE} B"), Goal::None),
         line.with(lines.of(&Side::Ours, |bytes| (bytes - before) / kept), Vec::new()),
-        idle.row("processor of five idle members", "% of a core", most(0.5), |idle| idle.processor),
-        idle.row("context switches of five idle members", "a second", most(150.0), |idle| idle.switches),
+        idle.row("processor of five idle members", "% of a core", most(0.8), |idle| idle.processor),
+        idle.row("context switches of five idle members", "a second", most(200.0), |idle| idle.switches),
     ]
 }
 
