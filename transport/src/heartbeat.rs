@@ -74,9 +74,18 @@ impl Heartbeat {
         time.saturating_mul(self.links.load(Ordering::Relaxed).max(PINGED_LINKS)) / PINGED_LINKS
     }
 
+    /// Returns the time between two pings of a link. They travel with a leader's heartbeats, so a long one is rounded up
+    /// to a whole number of those. Rounding a short one would take too much of the link's patience.
+    pub(crate) fn ping_interval(&self) -> Duration {
+        match self.links.load(Ordering::Relaxed).div_ceil(PINGED_LINKS) {
+            ..=2 => self.stretch(self.interval),
+            heartbeats => self.interval.saturating_mul(heartbeats),
+        }
+    }
+
     /// Returns the least age of the last ping on a link at which a beat causes another one.
     pub(crate) fn beat_age(&self) -> Duration {
-        self.stretch(self.interval) - self.answer_age()
+        self.ping_interval() - self.answer_age()
     }
 
     /// Returns the least age of the last ping on a link at which a ping from the other end gets an answer.
@@ -102,9 +111,9 @@ mod tests {
     fn a_member_sends_no_more_pings_a_second_however_many_links_it_has() {
         let heartbeat = Duration::from_millis(240);
         let rhythm = Heartbeat::new(heartbeat);
-        for (links, pause) in [(0, 240), (4, 240), (12, 240), (24, 480), (99, 1980)] {
+        for (links, pause) in [(0, 240), (4, 240), (12, 240), (24, 480), (29, 720), (99, 2160)] {
             rhythm.set_size(links, links);
-            assert_eq!(rhythm.stretch(heartbeat), Duration::from_millis(pause));
+            assert_eq!(rhythm.ping_interval(), Duration::from_millis(pause));
             assert_eq!(rhythm.beat_age() + rhythm.answer_age(), Duration::from_millis(pause));
         }
     }

@@ -31,7 +31,7 @@ pub(crate) async fn pulse(shared: Arc<Shared>) {
             let pings = shared.connections().iter().filter(|link| link.ping_on_beat(table, now)).count();
             if pings > 0 || now >= next_beat {
                 // This timer is a little slower than a leader's heartbeat, which therefore catches up and sets the rhythm.
-                next_beat = now + shared.beat.stretch(shared.heartbeat) + shared.heartbeat / 8;
+                next_beat = now + shared.beat.ping_interval() + shared.heartbeat / 8;
             }
         }
         // The readers have their turn first: what has arrived may prove a link.
