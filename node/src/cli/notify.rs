@@ -2,8 +2,8 @@
 
 use std::io::{self, Read as _, Write as _};
 use std::process::{Child, Stdio};
-use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, SyncSender};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -19,17 +19,35 @@ use crate::{Event, Events, FindingKind, Node, Update, Updates, platform, runtime
 /// The most calls that wait for their turn.
 const MAX_WAITING: usize = 1024;
 
-/// How long a run holds up the next one. Calls keep their order unless the command is slower than this.
+/// How long a run holds up the next one. Calls keep their order unless the command is slower than this, or fails.
 const HEAD_START: Duration = Duration::from_secs(1);
 
 /// The time after which a run is killed. With [`HEAD_START`], it bounds the runs at once.
 const RUN_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The most runs for one call.
+const MAX_RUNS: u32 = 4;
+
+/// The pause before a call's second run. Each further one is five times as long, to outlast a push service's restart.
+const RETRY_PAUSE: Duration = Duration::from_secs(2);
+
+/// The least time for which `doctor` reports a lost call, however well later ones go.
+const LOSS_MEMORY: Duration = Duration::from_secs(3600);
 
 /// The time between two looks at a run.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The most bytes of a run's stderr that go to the log.
 const MAX_OUTPUT: u64 = 512;
+
+/// One process has one pager.
+static UNPAGED: Mutex<Unpaged> = Mutex::new(Unpaged { under_way: 0, lost_at: None });
+
+/// The calls that keep another's success from ending the finding.
+struct Unpaged {
+    under_way: usize,
+    lost_at: Option<Instant>,
+}
 
 /// Runs a shell command for each call among some events.
 ///
@@ -48,7 +66,7 @@ pub(crate) fn start(command: String, events: Events, node: &Node, callee: Callee
 async fn follow(mut updates: Updates, node: Node, mut callee: Callee, calls: SyncSender<String>) {
     while let Some(update) = updates.next().await {
         match &update {
-            Update::Event(Event::Lagged { events }) => report(Some(format!("missed {events} events in a flood"))),
+            Update::Event(Event::Lagged { events }) => report_loss(&format!("missed {events} events in a flood")),
             Update::Event(event) | Update::Moving(event) => callee.handle_event(event),
             _ => {}
         }
@@ -56,7 +74,7 @@ async fn follow(mut updates: Updates, node: Node, mut callee: Callee, calls: Syn
             && let Some(line) = EventLines::new(0, callee.clone()).of_update(&update).next()
             && calls.try_send(line + "\n").is_err()
         {
-            report(Some(format!("is {MAX_WAITING} calls behind, and missed one")));
+            report_loss(&format!("is {MAX_WAITING} calls behind, and missed one"));
         }
     }
 }
@@ -79,9 +97,18 @@ async fn is_call(update: &Update, callee: &Callee, node: &Node) -> bool {
     }
 }
 
-/// Tells `doctor` and the log how the last call went.
-fn report(failure: Option<String>) {
-    concerns::set(FindingKind::NotifyFailed, failure.map(|what| format!("the --notify command {what}")));
+/// Tells `doctor` and the log of a failure.
+fn report(failure: &str) {
+    concerns::set(FindingKind::NotifyFailed, Some(format!("the --notify command {failure}")));
+}
+
+fn report_loss(failure: &str) {
+    unpaged().lost_at = Some(Instant::now());
+    report(failure);
+}
+
+fn unpaged() -> MutexGuard<'static, Unpaged> {
+    UNPAGED.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 struct Pager {
@@ -94,13 +121,33 @@ impl Pager {
         for line in waiting {
             let (pager, (running, ended)) = (self.clone(), mpsc::channel::<()>());
             let run = move || {
-                report(pager.run(line).unwrap_or_else(|error| Some(format!("cannot run: {error}"))));
+                pager.page(&line);
                 drop(running);
             };
             if let Err(error) = thread::Builder::new().name("notify".into()).spawn(run) {
-                report(Some(format!("cannot run: {error}")));
+                report_loss(&format!("cannot run: {error}"));
             }
             let _ = ended.recv_timeout(HEAD_START);
+        }
+    }
+
+    /// Runs the command until it succeeds, or the call is lost.
+    fn page(&self, line: &str) {
+        unpaged().under_way += 1;
+        for run in 1..=MAX_RUNS {
+            match self.run(line.into()).unwrap_or_else(|error| Some(format!("cannot run: {error}"))) {
+                None => break,
+                Some(failure) if run == MAX_RUNS => report_loss(&format!("{failure}, and missed a call")),
+                Some(failure) => {
+                    report(&failure);
+                    thread::sleep(RETRY_PAUSE * 5_u32.pow(run - 1));
+                }
+            }
+        }
+        let mut calls = unpaged();
+        calls.under_way -= 1;
+        if calls.under_way == 0 && calls.lost_at.is_none_or(|at| at.elapsed() > LOSS_MEMORY) {
+            concerns::set(FindingKind::NotifyFailed, None);
         }
     }
 

@@ -62,6 +62,27 @@ fn doctor_reports_a_notify_command_that_fails() {
 }
 
 #[test]
+fn a_failed_page_is_repeated_and_its_success_hides_no_other_failure() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice"]));
+    let pager =
+        r#"cd "$PAGER_HOME" && grep -q flaky && if test -e tried; then echo >>paged; else touch tried; false; fi"#;
+    mesh.start(mesh.through_first("bob").with("--notify", pager).env("PAGER_HOME", home.path().display())).ready();
+    let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
+    place_of(alice, &bob.say("I am on call"));
+    let has_failed = || bob.ask(json!({"do": "doctor"}))["findings"].to_string().contains("notify_failed");
+    let pages = || fs::read(home.path().join("paged")).unwrap_or_default().len();
+    alice.say("@bob flaky");
+    eventually("the second attempt pages", || pages() == 1 && !has_failed());
+
+    alice.say("@bob hopeless");
+    eventually("doctor reports the failure", has_failed);
+    alice.say("@bob flaky again");
+    alice.say("@bob still flaky");
+    eventually("later calls are paged", || pages() == 3);
+    assert!(has_failed());
+}
+
+#[test]
 fn the_status_lists_the_members_at_which_nobody_sits() {
     let mesh = Cluster::of(["alice", "bob"]);
     let mut command = mesh.through_first("host").switch("--headless").command();
