@@ -1,5 +1,6 @@
-//! `--notify`: a command that gets each live message which calls this member, so that a pager can be attached.
+//! `--notify`: a command that gets each new message which calls this member, so that a pager can be attached.
 
+use std::collections::BTreeSet;
 use std::io::{self, Read as _, Write as _};
 use std::process::{Child, Stdio};
 use std::sync::mpsc::{self, Receiver, SyncSender};
@@ -13,11 +14,16 @@ use crate::cli::command::json::EventLines;
 use crate::cli::display::concerns;
 use crate::cli::process::exit::Failure;
 use crate::mention::Callee;
+use crate::settings::extras::EarlyEvents;
 use crate::text::escape;
-use crate::{Event, Events, FindingKind, Node, Update, Updates, platform, runtime};
+use crate::time::clock::now;
+use crate::{Event, FindingKind, Message, MessageId, Node, Update, Updates, platform, runtime};
 
 /// The most calls that wait for their turn.
 const MAX_WAITING: usize = 1024;
+
+/// The age up to which a call is paged after a restart. A member that returns after days must not page for old incidents.
+const MAX_MISSED_AGE: Duration = Duration::from_secs(3600);
 
 /// How long a run holds up the next one. Calls keep their order unless the command is slower than this, or fails.
 const HEAD_START: Duration = Duration::from_secs(1);
@@ -54,23 +60,34 @@ struct Unpaged {
 /// # Errors
 ///
 /// The system gives no thread.
-pub(crate) fn start(command: String, events: Events, node: &Node, callee: Callee) -> Result<(), Failure> {
+pub(crate) fn start(
+    command: String,
+    (events, stored): EarlyEvents,
+    node: &Node,
+    callee: Callee,
+) -> Result<(), Failure> {
     let (calls, waiting) = mpsc::sync_channel(MAX_WAITING);
     let variables = [("FOLKMOOT_NAME", node.name().to_string()), ("FOLKMOOT_GROUP", node.group().into())];
     let pager = Arc::new(Pager { command, variables });
     thread::Builder::new().name("notify".into()).spawn(move || pager.serve(&waiting)).map_err(Failure::no_thread)?;
-    runtime::spawn(follow(events.updates(), node.clone(), callee, calls));
+    runtime::spawn(follow(events.updates(), node.clone(), callee, stored, calls));
     Ok(())
 }
 
-async fn follow(mut updates: Updates, node: Node, mut callee: Callee, calls: SyncSender<String>) {
+async fn follow(
+    mut updates: Updates,
+    node: Node,
+    mut callee: Callee,
+    stored: Option<BTreeSet<MessageId>>,
+    calls: SyncSender<String>,
+) {
     while let Some(update) = updates.next().await {
         match &update {
             Update::Event(Event::Lagged { events }) => report_loss(&format!("missed {events} events in a flood")),
             Update::Event(event) | Update::Moving(event) => callee.handle_event(event),
             _ => {}
         }
-        if is_call(&update, &callee, &node).await
+        if is_call(&update, &callee, &node, stored.as_ref()).await
             && let Some(line) = EventLines::new(0, callee.clone()).of_update(&update).next()
             && calls.try_send(line + "\n").is_err()
         {
@@ -79,15 +96,15 @@ async fn follow(mut updates: Updates, node: Node, mut callee: Callee, calls: Syn
     }
 }
 
-/// Returns true for a live message that mentions the member, replies to it, or is for it alone.
-async fn is_call(update: &Update, callee: &Callee, node: &Node) -> bool {
+/// Returns true for a live or missed message that mentions the member, replies to it, or is for it alone.
+async fn is_call(update: &Update, callee: &Callee, node: &Node, stored: Option<&BTreeSet<MessageId>>) -> bool {
     let (message, reply_to) = match update {
         Update::Event(Event::Private(private)) => return private.from_id != node.id(),
         Update::Event(Event::Message(message)) => (message, None),
         Update::Annotated(message, annotation) => (message, annotation.reply_to),
         _ => return false,
     };
-    if message.earlier || message.from_id == node.id() {
+    if (message.earlier && !was_missed(message, stored)) || message.from_id == node.id() {
         return false;
     }
     match reply_to {
@@ -95,6 +112,12 @@ async fn is_call(update: &Update, callee: &Callee, node: &Node) -> bool {
         Some(id) => matches!(node.archive().find(id).await, Ok(Some(post)) if post.line.message.from_id == node.id()),
         None => false,
     }
+}
+
+/// Returns true if an earlier message is recent, and not among those that the member's last run has `stored`.
+fn was_missed(message: &Message, stored: Option<&BTreeSet<MessageId>>) -> bool {
+    let age = Duration::from_millis(now().wall.as_millis().saturating_sub(message.sent_at.as_millis()));
+    age <= MAX_MISSED_AGE && stored.is_some_and(|stored| !stored.contains(&message.id))
 }
 
 /// Tells `doctor` and the log of a failure.

@@ -1,5 +1,6 @@
 //! The settings beside [`Config`], and the checks that they fit it and the data directory.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -7,6 +8,7 @@ use std::time::Duration;
 
 use async_channel::Sender;
 use group::service::{Charter, Level, MAX_STOPPING, Obstacle, Tag};
+use history::MessageId;
 use member::{Limit, Reading, Setup};
 use store::Keep;
 
@@ -15,6 +17,9 @@ use crate::services::checks::Checks;
 use crate::settings::config::Config;
 use crate::settings::error::BuildError;
 use crate::storage::Saved;
+
+/// All events of a run, and the last messages that the previous run has stored, if there was one.
+pub(crate) type EarlyEvents = (Events, Option<BTreeSet<MessageId>>);
 
 /// The least size and age that may be kept.
 const MIN_KEEP: (u64, Duration) = (1 << 20, Duration::from_secs(1));
@@ -42,7 +47,7 @@ pub(crate) struct Extras {
     /// The feature that needs fixed voters, if any, for the error without them.
     pub(crate) needs_voters: Option<&'static str>,
     /// Gets a second stream of events before the first event. A subscription after the start would miss some.
-    pub(crate) early_subscriber: Option<Sender<Events>>,
+    pub(crate) early_subscriber: Option<Sender<EarlyEvents>>,
     pub(crate) on_obstacle: Option<Listener>,
 }
 

@@ -83,6 +83,26 @@ fn a_failed_page_is_repeated_and_its_success_hides_no_other_failure() {
 }
 
 #[test]
+fn a_restarted_member_pages_only_the_calls_that_it_missed() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice", "carol"]));
+    let paged = home.path().join("paged");
+    let read = || fs::read_to_string(&paged).unwrap_or_default();
+    let launch = mesh.through_first("bob").with("--data-dir", home.path().join("bob").display());
+    let launch = launch.with("--notify", r#"cat >>"$PAGED""#).env("PAGED", paged.display());
+    for (while_away, live) in [("@bob too early", "@bob first"), ("@bob missed", "@bob last")] {
+        place_of(mesh.peer("alice"), &mesh.peer("alice").say(while_away));
+        mesh.start(launch.clone()).hears(while_away);
+        let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
+        place_of(bob, &alice.say(live));
+        eventually("the live call is paged", || read().contains(live));
+        bob.tell(json!({"do": "leave"}));
+        eventually("bob has ended", || !bob.is_live());
+    }
+    eventually("the missed call is paged", || read().contains("@bob missed"));
+    assert_eq!(read().lines().count(), 3, "{}", read());
+}
+
+#[test]
 fn the_status_lists_the_members_at_which_nobody_sits() {
     let mesh = Cluster::of(["alice", "bob"]);
     let mut command = mesh.through_first("host").switch("--headless").command();
