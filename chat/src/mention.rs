@@ -84,10 +84,22 @@ pub fn calling_words(text: &str) -> BTreeSet<String> {
 }
 
 /// Returns a text without its code and its links.
+///
+/// If it has italics, a copy without their marks follows, since `_@bob_` calls `bob` while `bob_` is a name too.
 fn prose(text: &str) -> String {
     let parts = spans(text).into_iter().filter_map(|span| if let Span::Prose(part) = span { Some(part) } else { None });
     let words = parts.flat_map(str::split_whitespace).filter_map(|word| word.split("://").next());
-    words.collect::<Vec<_>>().join(" ")
+    let prose = words.collect::<Vec<_>>().join(" ");
+    if !text.match_indices('_').any(|(at, _)| !text[..at].ends_with(is_part_of_a_name)) {
+        return prose;
+    }
+    let is_inside = |at: usize| {
+        prose[..at].ends_with(is_part_of_a_name)
+            && prose[at + 1..].starts_with(|c: char| c == '@' || is_part_of_a_name(c))
+    };
+    let upright: String =
+        prose.char_indices().map(|(at, c)| if c == '_' && !is_inside(at) { ' ' } else { c }).collect();
+    format!("{prose} {upright}")
 }
 
 /// Returns true if a text has `@name` as a word of its own, in upper or lower case.
@@ -162,6 +174,19 @@ mod tests {
         ] {
             assert!(!is_called(&bob(""), Person([1; 6]), text), "{text}");
         }
+    }
+
+    #[test]
+    fn italics_hide_no_call_but_an_underscore_can_be_part_of_a_name() {
+        for text in ["_@bob_", "_disk full @bob_!", "_@all four_", "(_`db1` is down @here_)"] {
+            let summary = calling_words(text).into_iter().collect::<Vec<_>>().join(" ");
+            assert!(is_called(&bob(""), Person::HOOK, text) && is_called(&bob(""), Person::HOOK, &summary), "{text}");
+        }
+        for text in ["@bob_", "@_bob", "_@bob_2_", "_ask al_@bob.org_", "_`@bob`_"] {
+            assert!(!is_called(&bob(""), Person::HOOK, text), "{text}");
+        }
+        let other = Callee { name: "bob_".parse().unwrap(), ..bob("") };
+        assert!(is_called(&other, Person::HOOK, "_now_ @bob_"));
     }
 
     #[test]

@@ -65,3 +65,11 @@ fn the_page_shows_all_that_it_missed_while_its_member_restarted() {
     mesh.start(with_page);
     browser.until("document.querySelectorAll('#log .line').length === 151");
 }
+
+#[test]
+fn a_mention_in_italics_is_highlighted() {
+    let mesh = mesh(&["alice", "bob"]);
+    let Some(browser) = open(mesh.peer("bob"), DESK) else { return };
+    mesh.peer("alice").say("_@bob_, _`db1` is full @all_");
+    browser.until("[...document.querySelectorAll('#log p em > :last-child')].map(call => call.textContent).join() === '@bob,@all'");
+}

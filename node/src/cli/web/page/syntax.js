@@ -32,6 +32,9 @@ const LANGUAGE = new RegExp(`^(${[
 /** The characters that make a name a different one if they touch it. */
 const NAME_PART = /[\p{L}\p{N}_-]/u;
 
+/** An underscore that begins a word. In a text that has one, those at the edges of a mention may be marks. */
+const ITALICS = /(^|[^\p{L}\p{N}_-])_/u;
+
 /**
  * Splits a text into pieces.
  * @param {string} text
@@ -41,7 +44,8 @@ const NAME_PART = /[\p{L}\p{N}_-]/u;
  */
 export function parse(text, names, isHook = false) {
   const people = isHook ? names.filter(name => !EVERYONE.includes(name.toLowerCase())) : names;
-  return [inlineCode, links, broadcasts, (/** @type {string} */ prose) => mentions(prose, people)].reduce(
+  const hasItalics = ITALICS.test(text);
+  return [inlineCode, links, broadcasts, (/** @type {string} */ prose) => mentions(prose, people, hasItalics)].reduce(
     (pieces, refine) => pieces.flatMap(piece => (piece.kind === 'prose' ? refine(piece.text) : piece)),
     blocks(visible(text)));
 }
@@ -51,11 +55,14 @@ export function parse(text, names, isHook = false) {
  * @param {string} text
  * @param {number} at
  * @param {string[]} names
+ * @param {boolean} [hasItalics]
  */
-export function mentionAt(text, at, names) {
-  if (text[at] !== '@' || NAME_PART.test(text[at - 1] ?? '')) return undefined;
+export function mentionAt(text, at, names, hasItalics = false) {
+  /** @type {(edge: number, outwards: 1 | -1) => boolean} */
+  const goesOn = (edge, outwards) => NAME_PART.test(text[hasItalics && text[edge] === '_' ? edge + outwards : edge] ?? '');
+  if (text[at] !== '@' || goesOn(at - 1, -1)) return undefined;
   return names.find(name =>
-    !NAME_PART.test(text[at + 1 + name.length] ?? '') && text.slice(at + 1, at + 1 + name.length).toLowerCase() === name.toLowerCase());
+    !goesOn(at + 1 + name.length, 1) && text.slice(at + 1, at + 1 + name.length).toLowerCase() === name.toLowerCase());
 }
 
 /**
@@ -128,14 +135,15 @@ function endOfLink(word, before) {
 /**
  * @param {string} text
  * @param {string[]} people
+ * @param {boolean} hasItalics
  */
-function mentions(text, people) {
+function mentions(text, people, hasItalics) {
   /** @type {Piece[]} */
   const pieces = [];
   let done = 0;
   for (const { index } of text.matchAll(/@(?=[^\s@])/g)) {
     if (index < done) continue;
-    const name = mentionAt(text, index, people), word = name ?? mentionAt(text, index, EVERYONE);
+    const name = mentionAt(text, index, people, hasItalics), word = name ?? mentionAt(text, index, EVERYONE, hasItalics);
     if (!word) continue;
     const end = index + 1 + word.length;
     if (!name && GOES_ON.test(text.slice(end, end + 3))) continue;
