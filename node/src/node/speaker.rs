@@ -84,7 +84,7 @@ impl<'a> Speaker<'a> {
         Self { reply_to: message.into(), ..self }
     }
 
-    /// Gives the message a random key. Readers then get it once, however often and wherever its author sends it.
+    /// Gives a public message a random key. Readers then get it once, however often and wherever its author sends it.
     #[must_use]
     pub fn with_key(self, key: impl Into<Option<MessageKey>>) -> Self {
         Self { key: key.into(), ..self }
