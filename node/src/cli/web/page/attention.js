@@ -70,7 +70,7 @@ async function countBacklog(latest) {
   if (!reading.at) record({ index: newest?.index ?? 0, at: Date.now(), seen: latest.entries.map(({ id }) => id) });
   const entries = await backToPosition(latest), news = entries.filter(isNews), calls = [];
   const known = new Map(entries.map(entry => [entry.id, entry]));
-  for (const message of news.toReversed()) {
+  for (const message of [...news].reverse()) {
     if (calls.length < MAX_CALLS && (await callsMe(message, known))) calls.unshift(message);
   }
   for (const message of news.filter(isNews)) count(message, false);

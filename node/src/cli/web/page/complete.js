@@ -24,7 +24,7 @@ let choices = [];
 let chosen = 0;
 
 /** Returns the part of a word that stands before the caret, with its sign, or undefined. */
-const begun = () => text.value.slice(0, text.selectionStart).match(/^\/\w*$|(?<=^|[\s(])@[^\s@]*$/)?.[0];
+const begun = () => text.value.slice(0, text.selectionStart).match(/^(\/\w*)$|(?:^|[\s(])(@[^\s@]*)$/)?.slice(1).join('');
 
 /** @returns {Choice[]} */
 function candidates() {

@@ -9,19 +9,19 @@ const TERM = /["“”„][^"“”„]*["“”]?\*?|[^\s"“”„]+/g;
 const LETTER = '(?:(?![\\p{sc=Han}\\p{sc=Hiragana}\\p{sc=Katakana}\\p{sc=Thai}])[\\p{L}\\p{N}])';
 
 /**
- * Returns a pattern for the words, phrases and prefixes of a query, or null if it only names an author.
+ * Returns a pattern for the words, phrases and prefixes of a query, or null if it only names an author. Only matches
+ * with a group are hits. The others skip a word, so that no hit begins inside it: Safari before 16.4 cannot look behind.
  * @param {string} query
  */
 export function patternOf(query) {
   const terms = (query.match(TERM) ?? []).filter(term => !/^from:./i.test(term)).flatMap(term => {
     const words = term.match(/[\p{L}\p{N}]+/gu), letter = new RegExp(LETTER, 'u');
     if (!words) return [];
-    const start = letter.test([...words[0]][0]) ? `(?<!${LETTER})` : '';
     const end = /\*["”]?$/.test(term) ? `${LETTER}*` : letter.test([...words.join('')].at(-1) ?? '') ? `(?!${LETTER})` : '';
-    return start + words.join('[^\\p{L}\\p{N}]+') + end;
+    return words.join('[^\\p{L}\\p{N}]+') + end;
   });
   // A phrase wins over a word with which it begins.
-  return terms.length ? new RegExp(terms.sort((one, other) => other.length - one.length).join('|'), 'giu') : null;
+  return terms.length ? new RegExp(`(${terms.sort((one, other) => other.length - one.length).join('|')})|${LETTER}+`, 'giu') : null;
 }
 
 /**
@@ -35,7 +35,7 @@ export function highlight(line, pattern) {
   const walker = document.createTreeWalker(text, NodeFilter.SHOW_TEXT), nodes = [];
   while (walker.nextNode()) nodes.push(/** @type {Text} */ (walker.currentNode));
   // A phrase may run across emphasis or code. The space stands for the marks, which part words in the search too.
-  const hits = [...nodes.map(({ data }) => data).join(' ').matchAll(pattern)];
+  const hits = [...nodes.map(({ data }) => data).join(' ').matchAll(pattern)].filter(([, hit]) => hit);
   let offset = 0, next = 0;
   for (const node of nodes) {
     const limit = offset + node.length;

@@ -45,7 +45,7 @@ function cut(bytes, at, length) {
  */
 function number(bytes, at, length, isLittleEndian = false) {
   const digits = cut(bytes, at, length);
-  return (isLittleEndian ? digits.toReversed() : digits).reduce((sum, digit) => sum * 256 + digit, 0);
+  return (isLittleEndian ? digits.slice().reverse() : digits).reduce((sum, digit) => sum * 256 + digit, 0);
 }
 
 /**

@@ -5,7 +5,9 @@ const TIMEOUT = 2000;
 
 /** @param {{ id: string, url: string }} page */
 async function probe({ id, url }) {
-  const response = await fetch(`${url}alive/${id}`, { cache: 'no-store', redirect: 'error', signal: AbortSignal.timeout(TIMEOUT) });
+  const request = new AbortController();
+  setTimeout(() => request.abort(), TIMEOUT);
+  const response = await fetch(`${url}alive/${id}`, { cache: 'no-store', redirect: 'error', signal: request.signal });
   if (!response.ok) throw new Error(response.statusText);
   return url;
 }
