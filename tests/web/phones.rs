@@ -2,6 +2,12 @@
 
 use std::fs;
 
+use mesh_tests::browser::Browser;
+use serde_json::json;
+
+use crate::browsing::PHONE;
+use crate::mesh;
+
 /// Many iPhones cannot be updated beyond iOS 15, and no such browser runs here.
 #[test]
 fn the_page_avoids_what_safari_15_lacks() {
@@ -12,4 +18,20 @@ fn the_page_avoids_what_safari_15_lacks() {
             assert!(!source.contains(newer), "{} has {newer}", path.display());
         }
     }
+}
+
+#[test]
+fn a_guest_whose_browser_blocks_storage_can_chat() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = Browser::open("about:blank", PHONE) else { return };
+    let source = "for (const name of ['localStorage', 'sessionStorage'])
+        Object.defineProperty(window, name, { get() { throw new DOMException('denied', 'SecurityError'); } });";
+    browser.develop("Page.addScriptToEvaluateOnNewDocument", &json!({"source": source}));
+    browser.develop("Page.navigate", &json!({"url": alice.ask(json!({"do": "web"})).text("link")}));
+    browser.until_anywhere("document.querySelector('#join')?.open");
+    browser.types("#join input", "dora\n");
+    browser.until("!document.querySelector('#join').open && document.querySelector('#people li')");
+    browser.types("#text", "hello\n");
+    assert_eq!(alice.hears("hello")["from"], "dora");
 }

@@ -11,6 +11,7 @@ import { excerpt } from './markup.js';
 import { askPermission, canNotify, notify, obstacle } from './notifications.js';
 import { save, tab } from './session.js';
 import { chime, startSound } from './sound.js';
+import { localStorage } from './storage.js';
 
 /** The longest time in ms for which a notification delays a move. */
 const PARTING = 500;

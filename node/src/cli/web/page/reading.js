@@ -2,6 +2,7 @@
 
 /** @import { Message } from './api.js' */
 import { parseJson, save, tab } from './session.js';
+import { localStorage } from './storage.js';
 
 /**
  * @typedef {object} Reading

@@ -4,6 +4,7 @@
 
 /** @import { Message } from './api.js' */
 /** @import { Reading } from './reading.js' */
+import { localStorage, sessionStorage } from './storage.js';
 
 /** @typedef {{ link: string, token: string }} Guest */
 /** @typedef {{ key: string, line: string, command: boolean, reply_to?: string }} Outgoing */
