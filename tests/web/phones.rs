@@ -1,8 +1,12 @@
 //! The phones of a class: old, locked down, and all sending at once.
 
 use std::fs;
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::TcpStream;
 
+use mesh_tests::PATIENCE;
 use mesh_tests::browser::Browser;
+use mesh_tests::http::Visitor;
 use serde_json::json;
 
 use crate::browsing::PHONE;
@@ -34,4 +38,33 @@ fn a_guest_whose_browser_blocks_storage_can_chat() {
     browser.until("!document.querySelector('#join').open && document.querySelector('#people li')");
     browser.types("#text", "hello\n");
     assert_eq!(alice.hears("hello")["from"], "dora");
+}
+
+#[test]
+fn a_fifth_upload_waits_for_its_turn() {
+    let mesh = mesh(&["alice"]);
+    let owner = Visitor::owner(mesh.peer("alice"));
+    let (port, token) = (owner.port(), owner.token());
+    let begin = || {
+        let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        let head = format!("PUT /files?name=a HTTP/1.1\r\nHost: localhost:{port}\r\nAuthorization: Bearer {token}\r\n");
+        stream.write_all((head + "Expect: 100-continue\r\nContent-Length: 1\r\n\r\n").as_bytes()).unwrap();
+        BufReader::new(stream)
+    };
+    let expect = |upload: &mut BufReader<TcpStream>, status: &str| {
+        let line = upload.lines().map(Result::unwrap).find(|line| !line.is_empty()).unwrap();
+        assert!(line.contains(status), "{line}");
+    };
+    let mut slow = [begin(), begin(), begin(), begin()];
+    for upload in &mut slow {
+        expect(upload, " 100 ");
+    }
+    let mut fifth = begin();
+    // The member reads that request before it answers a later one.
+    owner.act(r#"{"do":"status"}"#);
+    slow[2].get_mut().write_all(b"a").unwrap();
+    expect(&mut fifth, " 100 ");
+    fifth.get_mut().write_all(b"b").unwrap();
+    expect(&mut fifth, " 200 ");
 }

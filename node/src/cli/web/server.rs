@@ -99,7 +99,7 @@ pub(super) struct Server {
     pub(super) streams: Tally,
     /// The bytes of their beginnings that users have not taken yet.
     pub(super) openings: Tally,
-    pub(super) uploads: Tally,
+    pub(super) uploads: uploads::Slots,
     /// The bytes of the alerts that are being read.
     pub(super) alerts: Tally,
 }

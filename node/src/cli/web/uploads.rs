@@ -5,6 +5,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures::FutureExt as _;
+use futures::future::select_all;
+use futures::lock::Mutex;
 use http_body_util::BodyExt as _;
 use hyper::body::{Body as _, Buf as _, Bytes, Incoming};
 use hyper::{Response, StatusCode};
@@ -14,7 +16,6 @@ use super::answer::{self, Content};
 use super::callers::{Caller, Pass};
 use super::commands::{Commands, Upload};
 use super::guard::Refusal;
-use super::tally::Tally;
 use crate::node::upload::{Offer, Stored};
 use crate::{FileError, Person};
 
@@ -23,6 +24,12 @@ const MAX_UPLOADS: usize = 4;
 
 /// The longest silence within an upload.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The longest wait for one of the other uploads to end. A photo takes minutes on a weak link.
+const SLOT_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// Each upload under way holds one of these.
+pub(super) type Slots = [Mutex<()>; MAX_UPLOADS];
 
 /// The body of a request, for a thread that may block.
 struct Body {
@@ -34,7 +41,7 @@ struct Body {
 
 /// Answers `PUT /files?name=NAME`, whose query may also have `key` and `reply_to`.
 pub(super) async fn answer(
-    (commands, uploads): (&Commands, &Tally),
+    (commands, uploads): (&Commands, &Slots),
     (pass, from): (&Pass, SocketAddr),
     query: &str,
     incoming: Incoming,
@@ -56,10 +63,11 @@ pub(super) async fn answer(
         Some(seat) => Some(seat.pace().then(|()| seat.uploading.lock()).await),
         None => None,
     };
-    if uploads.sum() >= MAX_UPLOADS {
+    let free = select_all(uploads.iter().map(Mutex::lock)).map(|(slot, _, _)| slot);
+    let Some(_slot) = runtime::timeout(SLOT_TIMEOUT, free).await else {
         return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, "too many files are being sent: try again in a moment"));
-    }
-    let (_counted, name) = (uploads.add(1), field("name").unwrap_or_default());
+    };
+    let name = field("name").unwrap_or_default();
     let body = Body { incoming, rest: Bytes::new(), pass: pass.clone() };
     let offer = Offer { author: guest.unwrap_or(Person::of(commands.node.id())), name: &name, size, reply_to, key };
     let stored = match Stored::store(&commands.node, offer, body, false).await {
