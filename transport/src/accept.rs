@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures::channel::oneshot;
 use futures::future::{Either, select};
 use overlay::{DialError, PROTOCOL_VERSION, Patience, Refusal};
 use tracing::debug;
@@ -96,12 +97,19 @@ async fn welcome(shared: &Arc<Shared>, stream: TcpStream, from: SocketAddr, toke
     }
 }
 
-/// Hands out the group's secret to the first bearer of a one-time invitation. The ticket is used up before, so that
-/// nobody else can use it. The same bearer may ask again.
+/// Hands out the group's secret to the first bearer of a one-time invitation. The ticket is used up and saved
+/// before, so that nobody else can use it, even after a crash. The same bearer may ask again.
 async fn redeem<'a>(shared: &Shared, handshaken: Handshaken, other: impl FnOnce(&'a str) -> OtherEnd<'a>) {
     let Handshaken { wire, hello, .. } = handshaken;
     let redeemed = lock(&shared.door).redeem(wire.channel.secret, hello.peer.id, clock::now());
+    let saved = redeemed.is_ok().then(|| next_save(shared)).flatten();
     shared.tickets_changed.give();
+    if let Some(saved) = saved
+        && runtime::timeout(STRANGER_TIMEOUT, saved).await != Some(Ok(()))
+    {
+        other("").closed("the use of its invitation could not be saved");
+        return;
+    }
     match redeemed {
         Ok(secret) => {
             other("").closed("it got the secret for its invitation");
@@ -112,6 +120,17 @@ async fn redeem<'a>(shared: &Shared, handshaken: Handshaken, other: impl FnOnce(
             runtime::timeout(shared.timeout, handshake::refuse(wire, &shared.local, refusal, None)).await;
         }
     }
+}
+
+/// Returns the outcome of the next attempt to save the tickets, if anybody saves them.
+fn next_save(shared: &Shared) -> Option<oneshot::Receiver<()>> {
+    let (sender, saved) = oneshot::channel();
+    let mut bearers = lock(&shared.bearers);
+    let waiting = bearers.as_mut()?;
+    // While a write hangs, the list stays as short as that of the open connections.
+    waiting.retain(|bearer| !bearer.is_canceled());
+    waiting.push(sender);
+    Some(saved)
 }
 
 /// Lets a stranger prove the group's secret, and then who it is.

@@ -199,6 +199,29 @@ impl Mesh {
         matches!(select(changed, self.shared.gone()).await, Either::Left(_))
     }
 
+    /// Makes the bearer of a ticket wait for the secret until [`save_tickets`](Self::save_tickets) has recorded its use.
+    pub fn require_saved_tickets(&self) {
+        lock(&self.shared.bearers).get_or_insert_with(Vec::new);
+    }
+
+    /// Passes the [tickets](Self::tickets) to `save`, and then answers the bearers that were waiting for that.
+    ///
+    /// # Errors
+    ///
+    /// That of `save`. The bearers get no answer, and may ask again.
+    pub async fn save_tickets<E, F: Future<Output = Result<(), E>>>(
+        &self,
+        save: impl FnOnce(Vec<Ticket>) -> F,
+    ) -> Result<(), E> {
+        // The bearers are taken first, so that all their tickets are saved as used.
+        let bearers = lock(&self.shared.bearers).as_mut().map(std::mem::take).unwrap_or_default();
+        save(self.tickets()).await?;
+        for bearer in bearers {
+            let _ = bearer.send(());
+        }
+        Ok(())
+    }
+
     /// Replaces the peers that the group has removed. Their links end at once, and nothing leads to them any longer.
     pub fn set_barred(&self, barred: BTreeSet<PeerId>) {
         self.shared.peering(|peering, now| peering.set_barred(barred.clone(), now));

@@ -58,6 +58,8 @@ pub(crate) struct Shared {
     pub(crate) dialling: Signal,
     /// The signal that a one-time invitation was made or used, or that the secrets have changed.
     pub(crate) tickets_changed: Signal,
+    /// The bearers that wait until the use of their tickets is saved, or `None` if nobody saves tickets.
+    pub(crate) bearers: Mutex<Option<Vec<oneshot::Sender<()>>>>,
     /// True once a warning said that others cannot dial this peer.
     is_warned: AtomicBool,
     events: EventSender,
@@ -128,6 +130,7 @@ impl Shared {
             announcing: AtomicBool::new(false),
             dialling: Signal::default(),
             tickets_changed: Signal::default(),
+            bearers: Mutex::new(None),
             is_warned: AtomicBool::new(false),
             local,
             addresses,

@@ -42,6 +42,7 @@ pub(crate) fn invite(mesh: &Mesh, group: &str, lifetime: Duration) -> Result<Inv
 
 /// Restores the tickets of the last run, and keeps the file up to date until the mesh has closed.
 pub(crate) async fn keep(directory: PathBuf, mesh: Mesh) {
+    mesh.require_saved_tickets();
     // The disk may take a while, and the member must not wait for it.
     let path = directory.join("tickets");
     let file = path.clone();
@@ -49,14 +50,16 @@ pub(crate) async fn keep(directory: PathBuf, mesh: Mesh) {
         Ok(tickets) => tickets.into_iter().for_each(|ticket| _ = mesh.add_ticket(ticket)),
         Err(error) => warn!(%error, "earlier one-time invitations no longer work"),
     }
-    let mut goes_on = true;
+    let (mut goes_on, mut has_failed) = (true, false);
     while goes_on {
         goes_on = mesh.tickets_changed().await;
-        let tickets = mesh.tickets();
         let file = path.clone();
-        if let Err(error) = on_a_thread(&path, move || write(&file, &tickets)).await {
-            warn!(%error, "one-time invitations may work again after a restart");
+        let saved = mesh.save_tickets(|tickets| on_a_thread(&path, move || write(&file, &tickets))).await;
+        // A bearer keeps asking, and each question causes another attempt.
+        if !has_failed && let Err(error) = &saved {
+            warn!(%error, "one-time invitations admit nobody until their file can be written");
         }
+        has_failed = saved.is_err();
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fs;
 use std::process::Command;
 
+use mesh_tests::places::eventually;
 use mesh_tests::{Cluster, Launch, PATIENCE, program, unique_group, write_private};
 use node::SecretFile;
 use rexpect::session::spawn_command;
@@ -199,4 +200,29 @@ fn a_one_time_invitation_lets_one_in_and_tells_the_second_that_somebody_was_quic
         assert!(late.code == 4 && why.contains("somebody used this invitation already: ask for a new one"), "{late:?}");
         restart(&mut mesh);
     }
+}
+
+#[test]
+fn a_one_time_invitation_admits_only_one_although_its_issuer_cannot_write_and_crashes() {
+    let (folder, mut mesh) = (Folder::new(), Cluster::empty());
+    let (secret, socket, data_dir) = (folder.secret("secret"), folder.path("alice.sock"), folder.path("alice"));
+    let alice = mesh.launch("alice").with("--secret-file", secret.path().display()).with("--control", text(&socket));
+    let alice = alice.with("--data-dir", data_dir.display()).port(mesh_tests::ports::free()).with("--join-timeout", 2);
+    mesh.start(alice.clone()).ready();
+    let invitation = file(&folder, &node(&["invite", "--once", "--control", text(&socket)]).stdout[0]);
+    let [bob, eve] = ["bob", "eve"].map(|name| {
+        mesh.launch(name).with("--invite-file", &invitation).with("--data-dir", folder.path(name).display())
+    });
+    eventually("the ticket is saved", || fs::metadata(data_dir.join("tickets")).is_ok_and(|found| found.len() > 0));
+    // A directory in the place of the temporary file makes every write fail.
+    let obstacle = data_dir.join(".tickets.unfinished");
+    eventually("no write is under way", || fs::create_dir(&obstacle).is_ok());
+    bob.with("--join-timeout", 2).run();
+
+    mesh.peer("alice").kill();
+    fs::remove_dir(&obstacle).unwrap();
+    mesh.start(alice).ready();
+    let has_secret = |name: &str| folder.path(name).join("secret").exists();
+    eventually("the invitation is open again", || eve.run().code == 0 && has_secret("eve"));
+    assert!(!has_secret("bob"), "two newcomers got the secret");
 }
