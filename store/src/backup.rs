@@ -11,6 +11,7 @@ use group::service::Level;
 use rusqlite::types::Value;
 use rusqlite::{Connection, params_from_iter};
 use thiserror::Error;
+use tracing::warn;
 
 use super::columns::{self, ENTRY, Log, Unread};
 use super::files::Files;
@@ -112,6 +113,13 @@ pub(super) fn claim(connection: &Connection, directory: &Path) -> rusqlite::Resu
         states.publish(draft).map_err(as_sql)?;
     }
     let is_backup = connection.table_exists(None, "backup")?;
+    if is_backup {
+        let taken_at: String = connection.query_row("SELECT taken_at FROM backup", [], |row| row.get(0))?;
+        warn!(
+            "restoring a backup taken at {taken_at} UTC, so hooks revoked and members removed since then have access \
+             again: check `folkmoot hook`, and rotate the secret if a removed member knows it"
+        );
+    }
     connection.execute_batch("DROP TABLE IF EXISTS backup; DROP TABLE IF EXISTS backup_state")?;
     Ok(is_backup)
 }

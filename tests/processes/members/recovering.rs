@@ -89,6 +89,9 @@ fn the_guide_restores_a_group_that_lost_every_disk() {
     assert_eq!(follow("history.db"), 0);
     let alice = mesh.start(mesh.launch("alice").with("--data-dir", home.path().join("restored").display()));
     assert_ne!(alice.id(), id);
+    alice.process().complaint("what the restore undoes", |line| {
+        ["a backup taken at 20", "hooks", "members removed"].iter().all(|words| line.contains(*words))
+    });
     eventually("the takeover", || alice.ask(json!({"do": "takeover", "lost": ["alice", "bob"]})).is("reply"));
     let bob = mesh.start(stored(mesh.through_first("bob"), home.path()));
     place_of(bob, &bob.say("back"));
