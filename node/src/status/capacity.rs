@@ -6,7 +6,7 @@ use group::Name;
 use super::diagnosis::{Finding, FindingKind};
 
 /// The part of a limit from which `doctor` warns.
-const WARN_FROM: f64 = 0.8;
+pub(crate) const WARN_FROM: f64 = 0.8;
 
 pub(crate) fn diagnose(me: &Name, usage: Vec<(Capacity, f64)>) -> impl Iterator<Item = Finding> {
     usage.into_iter().filter(|(_, used)| *used >= WARN_FROM).map(move |(capacity, _)| {

@@ -100,9 +100,12 @@ fn the_most_blocked_reads_keep_no_write_out() {
     watches.iter().for_each(|watch| watch.set_nonblocking(true).unwrap());
     eventually("one is refused", || watches.iter().any(|watch| watch.peek(&mut [0]).is_ok()));
     watches.iter().for_each(|watch| watch.set_nonblocking(false).unwrap());
+    let is_reported = || trio.json(0, "doctor").to_string().contains("blocking reads");
+    eventually("doctor names the limit", is_reported);
     assert_eq!(api.json("PUT kv/k", ""), true);
     let statuses: Vec<_> = watches.into_iter().map(|watch| receive(watch).unwrap().status).collect();
     assert_eq!([200, 503].map(|wanted| statuses.iter().filter(|status| **status == wanted).count()), [256, 1]);
+    assert!(!is_reported());
 }
 
 #[test]

@@ -26,6 +26,13 @@ pub(crate) fn set(kind: FindingKind, concern: Option<String>) {
     open.extend(concern.map(|concern| (kind, concern)));
 }
 
+/// Replaces or ends a concern that may come and go too often for the log.
+pub(crate) fn set_quietly(kind: FindingKind, concern: Option<String>) {
+    let open = &mut lock().open;
+    open.remove(&kind);
+    open.extend(concern.map(|concern| (kind, concern)));
+}
+
 pub(crate) fn set_certificate_expiry(time: Timestamp) {
     lock().certificate_expiry = Some(time);
 }

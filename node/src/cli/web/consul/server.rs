@@ -15,10 +15,12 @@ use transport::runtime;
 use uuid::Uuid;
 
 use super::super::guard::{self, Guard};
-use super::super::tally::Tally;
+use super::super::tally::{Share, Tally};
 use super::answer::{self, Answer};
 use super::request::{Call, Refusal, parse};
-use crate::{GatewayToken, LockError, Node};
+use crate::cli::display::concerns;
+use crate::status::capacity::WARN_FROM;
+use crate::{FindingKind, GatewayToken, LockError, Node};
 
 /// The most reads that block at once.
 const MAX_BLOCKED: usize = 256;
@@ -108,7 +110,7 @@ impl Server {
             let why = format!("{MAX_BLOCKED} reads are blocked at this member already: watch a prefix, or ask another");
             return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, why));
         }
-        let _share = self.blocked.add(blocking.is_some().into());
+        let _counted = blocking.map(|_| BlockedRead::new(&self.blocked));
         let (began, (known, wait)) = (Instant::now(), blocking.unwrap_or_default());
         loop {
             let request = match wait.saturating_sub(began.elapsed()) {
@@ -119,5 +121,30 @@ impl Server {
                 return Ok(found);
             }
         }
+    }
+}
+
+/// Counts a blocking read until it is answered or abandoned, and keeps `doctor` informed.
+struct BlockedRead<'a> {
+    all: &'a Tally,
+    _share: Share,
+}
+
+impl<'a> BlockedRead<'a> {
+    fn new(all: &'a Tally) -> Self {
+        Self::report(all.sum() + 1);
+        Self { all, _share: all.add(1) }
+    }
+
+    fn report(count: usize) {
+        let is_near = count as f64 >= WARN_FROM * MAX_BLOCKED as f64;
+        let problem = || format!("the Consul API is serving {count} of at most {MAX_BLOCKED} blocking reads");
+        concerns::set_quietly(FindingKind::NearLimit, is_near.then(problem));
+    }
+}
+
+impl Drop for BlockedRead<'_> {
+    fn drop(&mut self) {
+        Self::report(self.all.sum() - 1);
     }
 }
