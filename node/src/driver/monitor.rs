@@ -32,6 +32,9 @@ const SLOW_WRITE: Duration = Duration::from_millis(100);
 /// The number of writes over which that mean is taken.
 const WRITES: u32 = 4;
 
+/// The time after which a slow disk is judged again, however few writes there were. A quiet group may make none.
+const SLOW_MEMORY: Duration = Duration::from_secs(60);
+
 #[derive(Debug, Default)]
 pub(crate) struct Monitor {
     timeout: Duration,
@@ -39,8 +42,10 @@ pub(crate) struct Monitor {
     seeds: Vec<Address>,
     next_sample: Option<Instant>,
     next_diagnosis: Option<Instant>,
-    /// The number and the total time of the writes when the disk was last judged, and whether it was slow.
-    writes: (u64, Duration, bool),
+    /// The number and the total time of the writes when the disk was last judged.
+    writes: (u64, Duration),
+    /// When that verdict lapses, if the disk was slow.
+    slow_until: Option<Instant>,
     /// The current warnings, each with the number of diagnoses that have found it.
     warnings: BTreeMap<String, u8>,
     other_versions: BTreeSet<Address>,
@@ -65,7 +70,8 @@ impl Monitor {
         let group = member.group_mut();
         self.next_sample = Some(now.instant + SAMPLE_INTERVAL);
         let mut own = condition(group, mesh, self.timeout);
-        own.has_slow_disk = storage.is_some_and(|storage| self.is_slow(&storage.syncs()) || !storage.details().fit);
+        own.has_slow_disk =
+            storage.is_some_and(|storage| self.is_slow(&storage.syncs(), now.instant) || !storage.details().fit);
         group.handle_condition(own, now);
         group.handle_seeds(group.is_member() && self.seeds.iter().any(|seed| !self.is_own(seed)), now);
         mesh.set_voters(group.history().log().voters().into_iter().collect());
@@ -112,12 +118,15 @@ impl Monitor {
         self.seed_errors.get(address)
     }
 
-    fn is_slow(&mut self, syncs: &Syncs) -> bool {
+    fn is_slow(&mut self, syncs: &Syncs, now: Instant) -> bool {
         let count: u64 = syncs.counts.iter().sum();
-        if let Ok(new @ WRITES..) = u32::try_from(count - self.writes.0) {
-            self.writes = (count, syncs.sum, syncs.sum - self.writes.1 >= SLOW_WRITE * new);
+        let new = u32::try_from(count - self.writes.0).unwrap_or(u32::MAX);
+        if new >= WRITES || self.slow_until.is_some_and(|until| until <= now) {
+            let is_slow = new > 0 && syncs.sum - self.writes.1 >= SLOW_WRITE * new;
+            self.slow_until = is_slow.then(|| now + SLOW_MEMORY);
+            self.writes = (count, syncs.sum);
         }
-        self.writes.2
+        self.slow_until.is_some()
     }
 
     fn warn<'a>(&mut self, findings: impl Iterator<Item = &'a Finding>) {
@@ -195,4 +204,21 @@ pub(super) fn usage(member: &Member, outputs: &Outputs) -> Vec<(Capacity, f64)> 
     let files = (Capacity::Files, used as f64 / quota.max(1) as f64);
     let of_locks = member.keyspace().into_iter().flat_map(|image| locks::usage(image.keyspace.usage())).collect();
     [vec![files, (Capacity::Removals, member.group().register().usage())], member.chat().usage(), of_locks].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_disk_counts_as_slow_only_while_its_recent_writes_are() {
+        let (mut monitor, mut syncs, start) = (Monitor::default(), Syncs::default(), Instant::now());
+        for (second, slow_writes, is_slow) in
+            [(0, 4, true), (59, 1, true), (60, 0, true), (120, 0, false), (200, 1, false)]
+        {
+            syncs.counts[0] += slow_writes;
+            syncs.sum += Duration::from_secs(slow_writes);
+            assert_eq!(monitor.is_slow(&syncs, start + Duration::from_secs(second)), is_slow, "after {second} s");
+        }
+    }
 }
