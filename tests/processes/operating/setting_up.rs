@@ -66,6 +66,18 @@ fn init_refuses_what_could_not_work_and_writes_nothing() {
 }
 
 #[test]
+fn init_warns_of_hosts_whose_members_would_share_a_name() {
+    for (hosts, is_warned) in [
+        ("db.a.example web.a.example DB.b.example", true),
+        ("a.db.example b.db.example c.db.example", false),
+        ("192.0.2.1 192.0.2.2 192.0.2.3", false),
+    ] {
+        let outcome = run(&tempfile::tempdir().unwrap(), &format!("init ops {hosts}"));
+        assert_eq!((outcome.code, outcome.stderr.concat().contains("FOLKMOOT_NAME")), (0, is_warned), "{outcome:?}");
+    }
+}
+
+#[test]
 fn on_a_terminal_init_asks_until_the_answers_are_valid() -> Result<(), rexpect::error::Error> {
     let (home, mut init) = (tempfile::tempdir().unwrap(), program::clean(program::node()));
     init.arg("init").current_dir(&home);

@@ -45,7 +45,16 @@ pub(crate) fn run(InitOptions { group, hosts, dir, port }: InitOptions) -> Resul
     let hosts = given_or_asked(hosts, "the hosts, such as alpha beta gamma", parse_hosts)?;
     let plan = Plan { group, hosts, port };
     write(&paths, &plan)?;
-    Ok(stdout::print(&plan.instructions(&directory))?)
+    stdout::print(&plan.instructions(&directory))?;
+    // This is no error, because a host may call itself something other than its name in the DNS.
+    if let Some(name) = plan.shared_name() {
+        stderr::write(&format!(
+            "warning: members need distinct names, but take them from `hostname -s`: if that is `{name}` on several \
+             hosts, set a different FOLKMOOT_NAME in each host's {}.env before you start",
+            plan.group
+        ));
+    }
+    Ok(())
 }
 
 /// Parses an argument. For a missing one, it asks a person until the answer is valid.
@@ -106,6 +115,13 @@ fn write([secret, settings]: &[PathBuf; 2], plan: &Plan) -> Result<(), PrivateFi
 }
 
 impl Plan {
+    /// Returns a first label that several host names share. The units name a member after that label.
+    fn shared_name(&self) -> Option<&str> {
+        let names = self.hosts.iter().filter(|host| host.trim_matches(['[', ']']).parse::<IpAddr>().is_err());
+        let mut seen = BTreeSet::new();
+        names.filter_map(|name| name.split('.').next()).find(|label| !seen.insert(label.to_lowercase()))
+    }
+
     fn settings(&self) -> String {
         let Self { group, hosts, port } = self;
         let leaders = hosts.iter().map(|host| format!("{host}:{port}")).collect::<Vec<_>>().join(",");
