@@ -67,8 +67,8 @@ fn without_a_quorum_it_is_said_and_a_person_takes_over_in_two_steps() {
     }
     alice.write(b"is anybody there?\n@takeover yes\n");
     alice.line("no quorum", |line| {
-        line == "**no quorum: lines are shown but not confirmed (Bob, Carol cannot be reached)**"
-            || line == "**no quorum: lines are shown but not confirmed (Carol, Bob cannot be reached)**"
+        line == "**no quorum: lines are shown but not confirmed (no vote from Bob, Carol)**"
+            || line == "**no quorum: lines are shown but not confirmed (no vote from Carol, Bob)**"
     });
     alice.line("a line waits", |line| line == "**not confirmed yet: 1 line**");
     alice.complaint("not asked yet", |line| line.contains("type @takeover alone first"));

@@ -165,10 +165,7 @@ mod tests {
         let later = talk.poll_timeout().unwrap();
         assert_eq!(
             lines(talk.handle_timeout(later)),
-            [
-                "**no quorum: lines are shown but not confirmed (Bob cannot be reached)**",
-                "**not confirmed yet: 2 lines**"
-            ]
+            ["**no quorum: lines are shown but not confirmed (no vote from Bob)**", "**not confirmed yet: 2 lines**"]
         );
         assert_eq!(talk.poll_timeout(), None);
         let again = talk.handle(&Event::Quorum { held: true, missing: Vec::new() }, later);

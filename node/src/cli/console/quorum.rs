@@ -42,7 +42,7 @@ impl Quorum {
     fn tell(&mut self) -> Option<String> {
         let (_, missing) = self.lost.as_ref().filter(|(_, missing)| self.told.as_ref() != Some(missing))?;
         self.told = Some(missing.clone());
-        let who = if missing.is_empty() { String::new() } else { format!(" ({} cannot be reached)", list(missing)) };
+        let who = if missing.is_empty() { String::new() } else { format!(" (no vote from {})", list(missing)) };
         Some(format!("**no quorum: lines are shown but not confirmed{who}**"))
     }
 }
@@ -57,7 +57,7 @@ mod tests {
         names.iter().map(|name| name.parse().unwrap()).collect()
     }
 
-    const NO_QUORUM: &str = "**no quorum: lines are shown but not confirmed (alice, bob cannot be reached)**";
+    const NO_QUORUM: &str = "**no quorum: lines are shown but not confirmed (no vote from alice, bob)**";
 
     #[test]
     fn a_quorum_that_is_back_soon_is_not_mentioned() {

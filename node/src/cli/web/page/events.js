@@ -178,7 +178,7 @@ const handlers = {
   missed: () => recover(),
   /** @param {{ held: boolean, missing: string[] }} event */
   quorum({ held, missing }) {
-    const who = missing.length ? ` (${list(missing)} cannot be reached)` : '';
+    const who = missing.length ? ` (no vote from ${list(missing)})` : '';
     const way = missing.length && me.isOwner && leader() === me.name ? button('Go on without them', () => takeOver(missing), '') : '';
     warn('quorum', ...(held ? [] : [`No quorum: lines are shown but not confirmed${who}`, way]));
   },
