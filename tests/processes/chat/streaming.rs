@@ -172,15 +172,17 @@ fn a_transfer_ends_when_its_member_hangs() {
 }
 
 #[test]
-fn ctrl_c_leaves_no_part_of_a_backup() {
-    let crew = Crew::of(&[]);
-    let (backup, socket) = against_a_mock(&crew, &["backup", "b.db"]);
-    let mut commands = BufReader::new(&socket);
-    assert_eq!(line(&mut commands)["do"], "status");
-    writeln!(&socket, "{}", json!({"event": "reply", "disk": {"path": "/nonexistent"}})).unwrap();
-    assert_eq!(line(&mut commands)["do"], "backup");
-    let files = || fs::read_dir(&crew.home).unwrap().count();
-    assert_eq!(files(), 2);
-    backup.signal(Signal::INT);
-    assert_eq!((backup.exit_code(), files()), (130, 1));
+fn a_signal_leaves_no_part_of_a_backup_and_shows_in_the_exit_code() {
+    for (signal, code) in [(Signal::INT, 130), (Signal::TERM, 143)] {
+        let crew = Crew::of(&[]);
+        let (backup, socket) = against_a_mock(&crew, &["backup", "b.db"]);
+        let mut commands = BufReader::new(&socket);
+        assert_eq!(line(&mut commands)["do"], "status");
+        writeln!(&socket, "{}", json!({"event": "reply", "disk": {"path": "/nonexistent"}})).unwrap();
+        assert_eq!(line(&mut commands)["do"], "backup");
+        let files = || fs::read_dir(&crew.home).unwrap().count();
+        assert_eq!(files(), 2);
+        backup.signal(signal);
+        assert_eq!((backup.exit_code(), files()), (code, 1));
+    }
 }

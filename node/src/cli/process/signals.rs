@@ -14,7 +14,7 @@ pub(crate) struct Signals(Fuse<BoxStream<'static, ()>>);
 impl Signals {
     /// Catches the signals from now on. `heeds_hangup` is false if SIGHUP has another meaning for the member.
     pub(crate) fn listen(heeds_hangup: bool) -> io::Result<Self> {
-        process::requests_to_end(heeds_hangup).map(Self::of)
+        process::requests_to_end(heeds_hangup).map(|numbers| Self::of(numbers.map(drop)))
     }
 
     /// Returns signals that come from elsewhere, for a session whose end another task decides.

@@ -5,6 +5,7 @@ use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
 use std::{env, process, thread};
 
+use futures::StreamExt as _;
 use serde_json::json;
 use transport::runtime::block_on;
 
@@ -14,12 +15,9 @@ use super::streams;
 use crate::backup::{self, BackupError};
 use crate::cli::command::backup::{Unnamed, by_way_of, wait_for_mark};
 use crate::cli::process::exit::Failure;
-use crate::cli::process::signals::Signals;
 use crate::cli::settings::place::Target;
 use crate::cli::stdio::{stderr, stdout};
-
-/// The exit code after Ctrl-C, as a shell reports it.
-const INTERRUPTED: i32 = 130;
+use crate::platform::process::requests_to_end;
 
 /// Backs up the directory `from`, or else that of a running member.
 pub(super) fn run(target: &Target, from: Option<&Path>, path: &Path, json: bool) -> Result<(), Failure> {
@@ -97,13 +95,13 @@ fn copy(directory: &Path, file: Option<&Path>, scratch: &Path) -> Result<u64, Fa
     Ok(confirmed)
 }
 
-/// Makes Ctrl-C remove an unfinished backup, which has the whole history.
+/// Makes a signal remove an unfinished backup, which has the whole history, and exit as a shell would report it.
 fn remove_at_signal(scratch: PathBuf) -> Result<(), Failure> {
-    let mut signals = Signals::listen(true).map_err(|source| Failure::System { what: "listen for signals", source })?;
+    let signals = requests_to_end(true).map_err(|source| Failure::System { what: "listen for signals", source })?;
     let wait = move || {
-        block_on(signals.next());
+        let Some(number) = block_on(signals.boxed().next()) else { return };
         let _ = fs::remove_file(&scratch).or_else(|_| fs::remove_dir_all(&scratch));
-        process::exit(INTERRUPTED);
+        process::exit(128 + number);
     };
     thread::Builder::new().spawn(wait).map(drop).map_err(Failure::no_thread)
 }

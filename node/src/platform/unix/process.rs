@@ -73,12 +73,12 @@ pub(crate) fn report_alive() {
     let _ = sd_notify::notify(&[NotifyState::Watchdog]);
 }
 
-/// Catches SIGINT, SIGTERM and SIGQUIT from now on, and SIGHUP if it is heeded and not ignored.
-pub(crate) fn requests_to_end(heeds_hangup: bool) -> io::Result<impl Stream<Item = ()> + Send> {
+/// Catches SIGINT, SIGTERM and SIGQUIT from now on, and SIGHUP if it is heeded and not ignored. Yields their numbers.
+pub(crate) fn requests_to_end(heeds_hangup: bool) -> io::Result<impl Stream<Item = i32> + Send> {
     let hangup = Some(Signal::Hup).filter(|_| heeds_hangup && !ignores_hangup());
     let caught = async_signal::Signals::new([Signal::Int, Signal::Term, Signal::Quit].into_iter().chain(hangup))?;
-    let each = caught.filter_map(|signal| async move { signal.ok().map(|_| ()) });
-    Ok(select(each, blocked_interrupts()?))
+    let each = caught.filter_map(|signal| async move { signal.ok() });
+    Ok(select(each, blocked_interrupts()?.map(|()| Signal::Int)).map(|signal| signal as i32))
 }
 
 /// Watches for SIGINT. If one has come when the returned function is called, this process dies of it, which is how a shell

@@ -49,9 +49,9 @@ pub(crate) fn watchdog() -> Option<Duration> {
 
 pub(crate) fn report_alive() {}
 
-/// Catches Ctrl-C from now on.
-pub(crate) fn requests_to_end(_heeds_hangup: bool) -> io::Result<impl Stream<Item = ()> + Send> {
-    Ok(Signals::new([Signal::Int])?.map(drop))
+/// Catches Ctrl-C from now on. Yields the number of SIGINT.
+pub(crate) fn requests_to_end(_heeds_hangup: bool) -> io::Result<impl Stream<Item = i32> + Send> {
+    Ok(Signals::new([Signal::Int])?.map(|_| Signal::Int as i32))
 }
 
 pub(crate) fn hangups() -> io::Result<Fuse<BoxStream<'static, ()>>> {
