@@ -8,6 +8,7 @@ use std::time::SystemTime;
 use group::Timestamp;
 
 use super::files::Files;
+use super::platform::sync_directory;
 
 /// The most stores that one millisecond can have moved aside.
 const MAX_TRIES: usize = 100;
@@ -25,6 +26,9 @@ pub(super) fn move_aside(files: &Files) -> io::Result<Option<PathBuf>> {
             fs::rename(&path, target.join(name))?;
         }
     }
+    // The target comes first, so that after a power loss each file is in at least one of the two directories.
+    sync_directory(&target)?;
+    sync_directory(&files.directory)?;
     Ok(Some(target))
 }
 
