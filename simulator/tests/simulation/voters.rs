@@ -52,6 +52,20 @@ fn missing_voters_lose_their_seats_first() {
 }
 
 #[test]
+fn a_sole_voter_that_leaves_passes_its_seat_on() {
+    for seed in 0..20 {
+        let (mut world, hosts) = with_spares(loud_world(seed, 1), 4);
+        // The moment varies between two heartbeats.
+        world.run(SECOND * 3 + Duration::from_millis(13 * seed));
+        world.leave(hosts[0]);
+        world.run(SECOND * 3);
+        if world.run_until(SECOND * 10, STEP, |world| world.worker().is_some_and(|host| host != hosts[0])).is_none() {
+            world.fail("the job does not go on at a spare");
+        }
+    }
+}
+
+#[test]
 fn a_member_is_not_ready_while_it_leaves() {
     let (mut world, hosts) = with_spares(loud_world(1, 1), 3);
     assert!(world.is_ready(hosts[0]));

@@ -88,7 +88,8 @@ impl<P: Peer> Leading<P> {
         self.candidate
     }
 
-    /// Sets the member to sync in order to make it a voter.
+    /// Sets the member to sync in order to make it a voter. The voters stay under review while there is one, so a leader
+    /// that waits for its own disk nominates itself.
     pub(crate) fn nominate(&mut self, candidate: Option<P>) {
         // The next beat tells a new candidate at once, so that it asks for the entries it lacks.
         self.beat_due |= candidate.is_some() && candidate != self.candidate;

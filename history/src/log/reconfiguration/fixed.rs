@@ -31,7 +31,7 @@ pub(crate) fn replacement<P: Peer>(
     let lost = config.voters.iter().copied().find(is_lost);
     let is_steady = |peer: &P| if *peer == me { !leaves } else { members.add_at(*peer, 0).is_some_and(|at| at <= now) };
     let spare = spares(config, peers).find(is_steady).filter(|_| lost.is_some());
-    leading.nominate(spare.filter(|spare| *spare != me));
+    leading.nominate(spare);
     let (lost, spare) = lost.zip(spare.filter(|spare| leading.keeps_up(*spare)))?;
     let voters: Vec<P> = config.voters.iter().map(|voter| if *voter == lost { spare } else { *voter }).collect();
     let next = Config::of(&members.in_rank(&voters))?;

@@ -120,7 +120,7 @@ impl<P: Peer> Voters<P> {
                 wanted.retain(|voter| Some(*voter) != lowest);
             }
         }
-        leading.nominate(candidate.filter(|candidate| *candidate != me));
+        leading.nominate(candidate);
         // A voter of a takeover may not have entered its history yet, and enters only once that has a quorum without it.
         let is_elsewhere = |voter: P| peers.statuses().is_elsewhere(voter, replica.history());
         let is_reachable = |voter: P| voter == me || members.is_reachable(voter) && !is_elsewhere(voter);
