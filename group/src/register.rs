@@ -174,6 +174,11 @@ impl Register {
         }
     }
 
+    /// Returns true if a peer is the [last holder](Self::last_holder) of any name.
+    pub(crate) fn is_last_holder(&self, peer: PeerId) -> bool {
+        self.holders.values().any(|holder| holder.peer == peer)
+    }
+
     /// Returns the peer with a lasting identity that last joined under a name.
     pub fn last_holder(&self, name: &str) -> Option<PeerId> {
         self.holders.get(&NameHash::of(name)).map(|holder| holder.peer)

@@ -60,6 +60,25 @@ fn one_voter_grows_to_three_that_outlive_it() {
 }
 
 #[test]
+fn growth_waits_until_an_absent_founder_is_removed() {
+    let trio = Trio::new();
+    let alice = spawn("alice", &mut alone(&trio).with("--voters", 1).json());
+    trio.until_leads(0);
+    let _spares = [1, 2].map(|at| start(&trio, at, "1"));
+    let dave = Launch::new("dave", &trio.group).leader(format!("127.0.0.1:{}", trio.ports[1]));
+    let dave = spawn("dave", &mut dave.with("--data-dir", trio.path("dave").display()).with("--voters", 1).json());
+    event(&dave, "ready");
+    refuses(&trio, "3", "alice would found a second group");
+    stop(alice);
+    trio.until_leads(1);
+
+    let refused = trio.ask(1, &["voters", "3"]);
+    assert!(refused.code == 1 && refused.stderr.concat().contains("the founder alice is away"), "{refused:?}");
+    eventually("alice is removed", || trio.ask(1, &["remove", "alice"]).code == 0);
+    change(&trio, 1, 3);
+}
+
+#[test]
 fn a_member_that_missed_a_change_returns_under_the_new_number() {
     let trio = Trio::new();
     let [alice, bob, carol] = trio.found(&[]);

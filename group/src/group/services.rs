@@ -140,6 +140,9 @@ impl Group {
             (_, Some(name)) if current == 1 && count.get() > 1 => return Err(VotersError::WouldFoundAgain(name)),
             _ => {}
         }
+        if let Some(name) = self.absent_founder().filter(|_| current == 1 && count.get() > 1) {
+            return Err(VotersError::FounderAbsent(name));
+        }
         let request = Request { after: self.engine.voting.fold().resizes().latest_id(), count };
         self.put(request.to_body(), now).map(Some).map_err(|_| VotersError::NoQuorum)
     }
@@ -178,6 +181,14 @@ impl Group {
         };
         let mut suspects = self.charter()?.founders().iter().copied().chain(self.history().log().voters());
         suspects.find(is_lone).map(|peer| self.name_of(peer))
+    }
+
+    /// Returns the sole founder if it is out of reach, unless it was removed or another member has taken over its name.
+    fn absent_founder(&self) -> Option<Name> {
+        let &[founder] = self.charter()?.founders() else { return None };
+        let is_here = founder == self.me().id || self.engine.members.peers().reaches(founder);
+        let may_return = self.register().is_last_holder(founder) && !self.register().is_barred(founder);
+        (!is_here && may_return).then(|| self.name_of(founder))
     }
 
     // The lease.

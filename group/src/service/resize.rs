@@ -121,6 +121,12 @@ pub enum VotersError {
     /// This founder or sole voter has no other member to join through.
     #[error("{0} would found a second group if it lost its disk: restart it with a --leader that names another member")]
     WouldFoundAgain(Name),
+    /// The sole founder is out of reach, so nobody knows whether it has another member to join through.
+    #[error(
+        "the founder {0} is away, and might found a second group: start it with a --leader that names another member, \
+         or `remove` it if it is gone for good"
+    )]
+    FounderAbsent(Name),
     /// A change to this number came first.
     #[error("another change came first, to `voters {0}`: try again once `status` shows that it is complete")]
     Busy(VoterCount),

@@ -51,11 +51,13 @@ async fn retry<T: Send + 'static>(
     timeout: Duration,
     step: impl Fn(&mut Group, Now) -> Result<T, VotersError> + Copy + Send + 'static,
 ) -> Result<T, VotersError> {
-    use VotersError::{NoQuorum, TooFewSpares, Unfinished, WouldFoundAgain};
+    use VotersError::{FounderAbsent, NoQuorum, TooFewSpares, Unfinished, WouldFoundAgain};
     let deadline = Instant::now() + timeout;
     loop {
         match driver.call(move |cx| step(cx.member.group_mut(), cx.now)).await? {
-            Err(NoQuorum | TooFewSpares { .. } | WouldFoundAgain(_) | Unfinished) if Instant::now() < deadline => {
+            Err(NoQuorum | TooFewSpares { .. } | WouldFoundAgain(_) | FounderAbsent(_) | Unfinished)
+                if Instant::now() < deadline =>
+            {
                 runtime::sleep(RETRY_INTERVAL).await;
             }
             outcome => return outcome,
