@@ -52,6 +52,7 @@ fn one_voter_grows_to_three_that_outlive_it() {
     change(&trio, 1, 3);
     drop(alice);
     trio.until_leads(1);
+    eventually("alice is reported", || trio.ask(1, &["voters", "3"]).stdout.concat().contains("no vote from alice"));
     eventually("bob is told to update", || trio.json(1, "doctor").to_string().contains("outdated_voters"));
 
     std::fs::remove_dir_all(trio.path("alice")).unwrap();

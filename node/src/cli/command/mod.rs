@@ -258,7 +258,10 @@ impl Command {
             Self::Members => Reply::Members(Tagged { list: node.members().await?, tags: node.tags().await? }),
             Self::Leader => reports::leader(node).await?,
             Self::StepDown { heir } => Reply::SteppedDown { leader: node.step_down(heir.as_deref()).await? },
-            Self::Voters(count) => node.set_voters(count).await.map(|()| Reply::Voters { voters: count })?,
+            Self::Voters(count) => {
+                node.set_voters(count).await?;
+                Reply::Voters { voters: count, missing: node.status().await?.missing }
+            }
             Self::Locks => Reply::Locks { locks: node.locks().await? },
             Self::Upgrade => Reply::Upgraded { level: node.upgrade().await? },
             Self::Held(_) | Self::Streamed(_) => {

@@ -91,6 +91,8 @@ pub(crate) enum Reply {
     },
     Voters {
         voters: usize,
+        #[serde(skip)]
+        missing: Vec<Name>,
     },
     Locks {
         locks: Vec<HeldLock>,
@@ -237,10 +239,13 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Leader { leader, tags, .. }) if tags.is_empty() => format::leader(leader.as_ref(), now),
         Ok(Reply::Leader { leader, tags, .. }) => format!("{}\n{tags}", format::leader(leader.as_ref(), now)),
         Ok(Reply::SteppedDown { leader }) => format!("{} leads now", leader.name),
-        Ok(Reply::Voters { voters: 1 }) => {
+        Ok(Reply::Voters { voters: 1, .. }) => {
             "the group has 1 voter, and stops if that one fails: `status` names it".into()
         }
-        Ok(Reply::Voters { voters }) => format!("the group has {voters} voters: `status` names them"),
+        Ok(Reply::Voters { voters, missing }) if !missing.is_empty() => {
+            format!("the group has {voters} voters, but gets no vote from {} at present", phrases::list(missing))
+        }
+        Ok(Reply::Voters { voters, .. }) => format!("the group has {voters} voters: `status` names them"),
         Ok(Reply::Upgraded { level }) => {
             format!("the group is at level {level}, and there is no way back to version 0.1.1")
         }
