@@ -147,8 +147,13 @@ pub enum TakeoverError {
     /// This member does not lead. The field is the leader, if there is one.
     #[error("only the leader can take over{}", .0.as_ref().map_or_else(String::new, |name| format!(": ask {}", name.as_str())))]
     NotLeader(Option<Name>),
-    /// The command must name exactly the unreachable voters, which are in the field.
-    #[error("name exactly the voters that cannot be reached: {}", names(.0))]
+    /// The command must name exactly the unreachable voters, which are in the field. With fixed voters, this is also the
+    /// error while too few members have data directories.
+    #[error(
+        "name exactly the voters that cannot be reached: {}; with --voters N, a takeover also needs more than N/2 \
+         members with data directories",
+        names(.0)
+    )]
     Others(Vec<Name>),
     /// See [`Ended`].
     #[error(transparent)]

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use futures::future::{join, join3};
 use futures::{FutureExt as _, StreamExt as _};
 use mesh_tests::PATIENCE;
+use mesh_tests::places::eventually;
 use node::runtime::{block_on, timeout};
 use node::{Builder, Bytes, Config, Entry, Node, StateMachine, SubmitError, Unavailable};
 
@@ -51,6 +52,20 @@ fn a_handover_waits_for_the_guard() {
         };
         let (leader, next) = soon(join(alice.step_down(None), stopping)).await;
         assert!(leader.unwrap().name == *bob.name() && next.fence() > fence);
+    });
+}
+
+#[test]
+fn a_takeover_with_the_right_names_and_too_few_disks_mentions_the_disks() {
+    let _turn = Kind::InProcess.wait();
+    let trio = Trio::new();
+    let others = [1, 2].map(|at| trio.start(at, &["--voters", "3"]));
+    let alice = block_on(soon(builder(&trio, 0).start())).unwrap().0;
+    drop(block_on(soon(alice.leading())).unwrap());
+    drop(others);
+    eventually("the refusal names the cause", || {
+        let refusal = block_on(alice.takeover(vec!["bob".into(), "carol".into()])).unwrap_err();
+        refusal.to_string().contains("members with data directories")
     });
 }
 
