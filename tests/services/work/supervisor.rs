@@ -2,13 +2,15 @@
 
 use std::fs;
 use std::os::unix::fs::symlink;
+use std::time::Duration;
 
-use mesh_tests::places::eventually;
+use mesh_tests::places::{eventually, eventually_within};
 use mesh_tests::{PATIENCE, Process, program};
 use rustix::process::{Pid, Signal, getuid, kill_process};
 use serde_json::json;
+use transport::clock::uptime;
 
-use super::STAYS;
+use super::{LIMIT, STAYS};
 use crate::jobs::{Paused, is_gone, pids};
 use crate::trio::{Trio, fails, spawn};
 
@@ -86,6 +88,21 @@ fn a_job_whose_supervisor_is_paused_ends_before_the_next_begins() {
     assert!(is_gone(&job) && !bob.stdout().contains(&"overlap".into()));
     drop(paused);
     trio.until_state(1, 0, "eligible", "");
+}
+
+#[test]
+fn a_job_outlasts_a_pause_of_its_supervisor_while_the_lease_goes_on() {
+    let trio = Trio::new();
+    let script = r#"trap 'echo stopped; exit' TERM; echo "pids $PPID"; sleep 600 & wait"#;
+    let alice = solo(&trio, &["--timeout", "3s", "--stop-after", "2"], &["sh", "-c", script]);
+    let paused = Paused::new(pids(&alice)[0]);
+    let guard = trio.connect(0).ask(&json!({ "do": "lead" })).unwrap();
+    let overdue = Duration::from_secs_f64(guard["until"].as_f64().unwrap() + 3.0);
+    eventually_within(LIMIT, "the old deadline and the stopping time are long past", || overdue < uptime());
+    drop(paused);
+    alice.signal(Signal::TERM);
+    alice.exit_code();
+    assert_eq!(alice.stdout()[1..], ["stopped"], "the first run lasts until its SIGTERM");
 }
 
 #[test]

@@ -90,7 +90,7 @@ impl Supervised {
             };
             let Ok(guard) = guard else { return Ok(None) };
             if stopped_under == Some(guard.fence()) {
-                // The job was stopped although its lease went on, as when this process is slow to extend the deadline.
+                warn!("the command was stopped because its supervisor heard too late that the lease went on");
                 let _ = node.forfeit(guard).await;
                 continue;
             }

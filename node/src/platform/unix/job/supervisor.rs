@@ -75,7 +75,7 @@ async fn watch(
     line: &mut Line<Order>,
     signals: &mut Signals,
 ) -> Report {
-    while family.code().is_none() && !family.has_used_terminal() && uptime() < until {
+    while family.code().is_none() && !family.has_used_terminal() && has_time(&mut until, line) {
         select_biased! {
             order = line.heard.next() => match order {
                 Some(Order::Extend(later)) => until = later,
@@ -95,6 +95,16 @@ async fn watch(
         }
     }
     Report::Ended { code: family.code().unwrap_or_default(), cause }
+}
+
+/// Returns true if the deadline lies ahead. One that has passed is first moved by the extensions that have already arrived,
+/// since this process may have been paused or starved.
+fn has_time(until: &mut Duration, line: &mut Line<Order>) -> bool {
+    while *until <= uptime() {
+        let Some(Order::Extend(later)) = line.heard.next().now_or_never().flatten() else { return false };
+        *until = later;
+    }
+    true
 }
 
 /// Returns why a job is about to be stopped. That takes a moment if it has left processes behind, but never past `until`.
