@@ -212,9 +212,9 @@ impl Claims {
     }
 }
 
-/// Returns true if another claim's run will not be withdrawn for lack of time. For a claim of level 1 that is a guess: a
-/// withdrawal would be among the unconfirmed entries.
+/// Returns true if another claim's run has begun, which the absence of its member does not show. For a claim of level 1
+/// that is a guess: a withdrawal would be among the unconfirmed entries.
 fn is_settled(run: &Run, key: RunKey, watched_since: Instant, group: &Group, now: Now) -> bool {
     let guess = || group.unconfirmed() == 0 || watched_since + LINGER <= now.instant;
-    run.state != RunState::Running || group.has_begun(key).unwrap_or_else(guess)
+    group.has_begun(key).unwrap_or_else(|| run.state != RunState::Running || guess())
 }

@@ -69,7 +69,7 @@ impl Claims {
     /// It is told of a run whose claim has not won, although that claim was confirmed at level 2, which records beginnings.
     pub fn note_taken(&mut self, run: &Run, records_beginning: bool) -> Verdict {
         self.taken += 1;
-        if records_beginning && run.state == RunState::Running && !self.entries.contains(&run.claim) {
+        if records_beginning && !self.entries.contains(&run.claim) {
             return Err(format!("honest verdicts: a claim has lost to {run:?}, which has not won"));
         }
         Ok(())

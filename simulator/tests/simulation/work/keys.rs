@@ -92,6 +92,24 @@ fn a_claim_that_is_confirmed_after_it_has_timed_out_loses_to_a_live_one() {
 }
 
 #[test]
+fn a_claimant_that_vanishes_before_its_verdict_is_not_reported_as_the_runner() {
+    let (mut world, hosts) = loud_world(1, 3);
+    recover(&mut world, &hosts);
+    world.run(SECOND);
+    let leader = world.leader().unwrap();
+    let others: Vec<_> = hosts.iter().copied().filter(|host| *host != leader).collect();
+    // The claim reaches the other logs, and is confirmed only after its member has died.
+    others.iter().for_each(|host| world.hang_disk(*host, STEP * 10));
+    world.claim(leader, "backup");
+    world.run(STEP * 8);
+    world.power_off(leader);
+    world.run(SECOND * 15);
+    world.claim(others[0], "backup");
+    world.run(SECOND * 6);
+    assert_eq!((world.invariants().claims.won, world.invariants().claims.taken), (0, 0));
+}
+
+#[test]
 fn an_upgrade_keeps_the_keys_and_the_job_and_reaches_a_member_that_restarts() {
     let (mut world, hosts) = loud_world(1, 3);
     let level = |world: &World, host| world.group(host).unwrap().level();
