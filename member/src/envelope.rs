@@ -3,7 +3,7 @@
 
 use chat::TAG_STATE_REQUEST;
 use group::extension::Extension;
-use overlay::PeerId;
+use overlay::{Class, PeerId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -17,6 +17,11 @@ pub const TAG_CLOCK: u16 = TAG_STATE_REQUEST + 2;
 
 /// The tag of the renewals of sessions, and their answers.
 pub const TAG_RENEWAL: u16 = group::extension::FIRST_TAG + 9;
+
+/// Returns the class in which a driver sends the envelopes of a tag. Behind a backlog, a renewal would come too late.
+pub fn envelope_class(tag: u16) -> Class {
+    if tag == TAG_RENEWAL { Class::Urgent } else { Class::Bulk }
+}
 
 pub(crate) fn send(to: Vec<PeerId>, tag: u16, message: &impl Serialize, outbox: &mut Outbox) {
     if !to.is_empty() {

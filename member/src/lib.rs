@@ -26,7 +26,7 @@ pub mod work;
 
 pub use crate::chat_layer::Reading;
 pub use crate::claims::confirm_timeout;
-pub use crate::envelope::{TAG_CLOCK, TAG_RENEWAL, TAG_WORK};
+pub use crate::envelope::{TAG_CLOCK, TAG_RENEWAL, TAG_WORK, envelope_class};
 pub use crate::holdback::FACTS_TIMEOUT;
 pub use crate::identity::Removable;
 pub use crate::member::Member;

@@ -10,7 +10,7 @@ use bytes::{Buf as _, Bytes};
 use chat::{TAG_ALERT, TAG_ANSWER, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_STATE_REQUEST};
 use futures::channel::oneshot;
 use group::extension::header;
-use overlay::PeerId;
+use overlay::{Class, PeerId};
 use transport::{Batch, Mesh, runtime};
 
 /// The most requests of one kind that wait here. Further ones are dropped, and their senders ask elsewhere.
@@ -85,8 +85,13 @@ impl Exchange {
 
     /// Sends an envelope whose content is these parts.
     pub(crate) fn send(&self, to: &[PeerId], tag: u16, parts: &[&[u8]]) {
+        let header = header(tag);
+        let parts: Vec<&[u8]> = [&[&header[..]], parts].concat();
+        if member::envelope_class(tag) == Class::Urgent {
+            return self.mesh.multicast_urgent(to, &parts.concat());
+        }
         let mut batch = Batch::default();
-        match batch.push(&[&[&header(tag)[..]], parts].concat()) {
+        match batch.push(&parts) {
             Ok(()) => self.mesh.multicast(to, batch),
             Err(error) => tracing::error!(%error, tag, "an envelope cannot be sent"),
         }

@@ -56,7 +56,7 @@ impl Driver<'_> {
             _ => "Offer",
         };
         let bytes = [&group::extension::header(tag)[..], content].concat().into();
-        self.send_frame(to, Frame { kind, class: Class::Bulk, bytes });
+        self.send_frame(to, Frame { kind, class: member::envelope_class(tag), bytes });
     }
 
     fn send_frame(&mut self, to: &[PeerId], frame: Frame) {

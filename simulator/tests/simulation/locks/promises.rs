@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use member::locks::{LockOptions, Request};
-use simulator::sim::{Health, HostId, Identity, Latency, Mutation, Program, Rule, Verdict, World};
+use simulator::sim::{Health, HostId, Identity, Latency, Mutation, Program, Rule, Verdict, Who, World};
 
 use super::{FOREVER, create, hold, must, put, session, trio};
 use crate::services::{SECOND, STEP, recover, trips_in};
@@ -112,6 +112,21 @@ fn the_keyspace_does_not_stand_in_for_a_programs_own_entries() {
     };
     assert!(trims(false) > 0);
     assert_eq!(trims(true), 0);
+}
+
+#[test]
+fn a_lock_outlasts_a_backlog_on_the_link_to_the_leader() {
+    let (mut world, hosts) = trio(1);
+    world.must_keep_locks();
+    hold(&mut world, hosts[2], "a");
+    let (from, to) = (Who::One(hosts[2]), Who::One(hosts[0]));
+    world.rule(Rule::new(from, to, Duration::ZERO..SECOND * 20, Verdict::Throttle(40_000)));
+    // These take 6 s, which is longer than the TTL.
+    for _ in 0..4 {
+        world.say(hosts[2], 60_000);
+    }
+    world.run(SECOND * 15);
+    assert_eq!(world.locked_jobs(), 1);
 }
 
 #[test]
