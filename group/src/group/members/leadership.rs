@@ -19,21 +19,50 @@ pub(super) fn election(settings: &Settings, now: Instant) -> Bully<PeerId> {
     election
 }
 
-/// Returns the reason why this member leads and not another, as a clause.
+/// Returns the reason why this member was elected and not another, as a clause that stays true while members come and
+/// go. `members` begins with the oldest.
 pub(super) fn merit(leader: PeerId, mut members: Vec<Member>) -> String {
     members.retain(|member| member.via == Via::Peer);
     let Some(chosen) = members.iter().find(|member| member.id == leader) else {
         return "it claimed the lead".into();
     };
     if members.len() == 1 {
-        return "there is nobody else".into();
+        return "it was alone at the time".into();
     }
-    let rivals = || members.iter().filter(|member| member.id != leader);
-    if rivals().all(|rival| rival.priority < chosen.priority) {
-        format!("its priority, {}, is the highest of {} members", chosen.priority, members.len())
-    } else if rivals().all(|rival| rival.priority <= chosen.priority) {
-        format!("it is the oldest of {} members", members.len())
+    let equals: Vec<_> = members.iter().filter(|member| member.priority == chosen.priority).collect();
+    if equals[0].id != leader || members.iter().any(|member| member.priority > chosen.priority) {
+        "no member of higher rank took the lead".into()
+    } else if equals.len() == 1 {
+        format!("its priority, {}, was the highest of {} members", chosen.priority, members.len())
+    } else if equals.len() == members.len() {
+        format!("it was the oldest of {} members", members.len())
     } else {
-        format!("it keeps the lead until a member of higher rank has been here for a while ({} members)", members.len())
+        format!("it was the oldest of {} members with the highest priority", equals.len())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_highest_ranked_member_is_said_to_lead_by_rank() {
+        let id = |at: usize| PeerId::new(uuid::Uuid::from_u128(at as u128));
+        let member = |(at, priority): (usize, &u16)| Member {
+            id: id(at),
+            name: "a".parse().unwrap(),
+            address: "127.0.0.1:1".parse().unwrap(),
+            priority: *priority,
+            leader: false,
+            joined_at: crate::Timestamp::default(),
+            via: Via::Peer,
+        };
+        let of = |leader, priorities: &[u16]| merit(id(leader), priorities.iter().enumerate().map(member).collect());
+        assert_eq!(of(1, &[0, 0, 0]), "no member of higher rank took the lead");
+        assert_eq!(of(0, &[0, 1]), "no member of higher rank took the lead");
+        assert_eq!(of(0, &[0]), "it was alone at the time");
+        assert_eq!(of(0, &[0, 0, 0]), "it was the oldest of 3 members");
+        assert_eq!(of(1, &[0, 1, 1]), "it was the oldest of 2 members with the highest priority");
+        assert_eq!(of(1, &[0, 1]), "its priority, 1, was the highest of 2 members");
     }
 }

@@ -336,6 +336,9 @@ impl Membership {
         let Some(election::Event::Leader { leader, epoch, reason }) = members.election_mut().poll_event() else {
             return false;
         };
+        // To the election, a member that returns and finds nobody is a founder too.
+        let returns = reason == election::Reason::Founded && epoch.is_some_and(|epoch| epoch.counter > 1);
+        let reason = if returns { election::Reason::Leaderless } else { reason };
         let cause = reason.display_with(|peer| members.peers().name_of(peer)).to_string();
         info!(?leader, ?epoch, cause, "leader changed");
         cx.timeline.history_mut().handle_leader(leader, cx.now.instant);

@@ -257,7 +257,7 @@ fn all_members_have_one_record_of_leaders_and_a_newcomer_has_it_too() {
         leaders.map(|leader| (leader.name.to_string(), leader.epoch, leader.reason)).collect::<Vec<_>>()
     };
     let wanted =
-        [("alice", 1, "it founded the group"), ("bob", 2, "alice cannot be reached; it is the oldest of 2 members")];
+        [("alice", 1, "it founded the group"), ("bob", 2, "alice cannot be reached; it was the oldest of 2 members")];
     for id in [ids[1], ids[2], dave] {
         assert_eq!(record(&id), wanted.map(|(name, epoch, reason)| (name.to_owned(), epoch, reason.to_owned())));
     }
