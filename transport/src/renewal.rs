@@ -18,7 +18,8 @@ const RENEWAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Replaces the secrets of a running mesh, and informs all neighbours.
 pub(crate) fn replace_secrets(shared: &Arc<Shared>, secrets: Secrets) {
-    let accepts = Control::Accepts(ids(&secrets)).to_bytes();
+    let kept = ids(&secrets);
+    let accepts = Control::Accepts(kept.clone()).to_bytes();
     lock(&shared.door).replace(secrets);
     shared.tickets_changed.give();
     shared.connections().iter().for_each(|link| link.send_control(&accepts));
@@ -28,7 +29,9 @@ pub(crate) fn replace_secrets(shared: &Arc<Shared>, secrets: Secrets) {
     let shared = shared.clone();
     runtime::spawn(async move {
         runtime::sleep(RENEWAL_TIMEOUT).await;
-        outdated(&shared).iter().for_each(|link| link.end(Unreachable::Revoked));
+        // A later change gives the links of its own secrets their full time.
+        let overdue = outdated(&shared).into_iter().filter(|link| !kept.contains(&link.secret));
+        overdue.for_each(|link| link.end(Unreachable::Revoked));
     });
 }
 

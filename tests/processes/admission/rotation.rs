@@ -86,8 +86,9 @@ fn five_members_change_their_secret_one_by_one_and_lose_neither_a_line_nor_a_mem
             let is_right = times == 1 || (times == 0 && peer.name() == "dave");
             assert!(is_right, "{} heard `{line}` {times} times", peer.name());
         }
-        let left = peer.count(|event| event.is("left") && event["name"] != "dave");
-        assert_eq!(left, 0, "{} lost somebody", peer.name());
+        let left: Vec<_> =
+            peer.events().into_iter().filter(|event| event.is("left") && event["name"] != "dave").collect();
+        assert!(left.is_empty(), "{} lost somebody: {left:?}", peer.name());
     }
     let late = mesh.through_first("fay").with("--secret-file", before.path().display()).run();
     assert!(late.code == 4 && late.stderr.join("\n").contains("another secret"), "{late:?}");

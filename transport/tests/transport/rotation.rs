@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used)]
 
+use std::time::{Duration, Instant};
+
 use overlay::{DialError, Unreachable};
 use secure::{Secret, SecretId, Secrets};
 use transport::{Config, Event};
@@ -62,11 +64,16 @@ fn a_group_changes_its_secret_and_nobody_is_ever_out_of_reach() {
 }
 
 #[test]
-fn a_peer_without_the_new_secret_loses_its_link() {
+fn a_peer_without_the_new_secret_loses_its_link_but_no_sooner_for_an_earlier_change() {
     let old = Secrets::new(Secret::random());
     let (mut a, mut b) = (start(1, &old), start(2, &old));
     link(&mut a, &mut b);
+    a.mesh.set_secrets(old);
+    // The operator's pause between two steps; nothing waits for it.
+    std::thread::sleep(Duration::from_millis(500));
+    let dropped_at = Instant::now();
     a.mesh.set_secrets(Secrets::new(Secret::random()));
     assert_eq!(a.until_unreachable(b.id()), Unreachable::Revoked);
+    assert!(dropped_at.elapsed() >= Duration::from_secs(5));
     b.until_unreachable(a.id());
 }
