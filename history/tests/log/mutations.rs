@@ -167,7 +167,21 @@ fn an_acknowledgement_under_an_old_ballot_after_a_promise_is_noticed() {
             _ => None,
         }
     }
-    assert!(found(3, Tamper { answer: Some(go_on), ..Tamper::default() }, 300).is_some());
+    // Random faults rarely leave a deposed leader proposing, so its followers elect another behind its back.
+    let is_noticed = |seed, answer| {
+        let mut sim = Sim::new(seed, 3, LogConfig::default());
+        sim.tamper = Tamper { answer, ..Tamper::default() };
+        sim.pass(2 * SECOND);
+        [1, 2].into_iter().for_each(|follower| sim.name_leader(follower, 1));
+        for _ in 0..100 {
+            let session = sim.rng_session();
+            sim.say(session, 1);
+            sim.pass(SECOND / 100);
+        }
+        sim.check.broken.is_some()
+    };
+    assert!((0..20).any(|seed| is_noticed(seed, Some(go_on))));
+    assert!(!(0..20).any(|seed| is_noticed(seed, None)));
 }
 
 /// A leader that tells what it has proposed for decided.

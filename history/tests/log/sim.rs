@@ -200,6 +200,11 @@ impl Sim {
         self.notice(None);
     }
 
+    /// Tells one peer of a leader, whatever the others believe.
+    pub(crate) fn name_leader(&mut self, at: Id, leader: Id) {
+        self.put(at, Duration::ZERO, Input::Leader(Some(leader)));
+    }
+
     pub(crate) fn heal(&mut self) {
         self.loss = 0;
         for id in 0..self.size() {
