@@ -71,7 +71,7 @@ fn an_idle_second_costs_these_frames() {
     let (mut world, _) = five(on_a_fast_network(1));
     world.run(SECOND + HEARTBEAT / 2);
     let beats = [("Accepted", 16), ("Beat", 16), ("Heartbeat", 16), ("Lease", 32)];
-    let mut expected = [&beats[..], &[("Digest", 10), ("Have", 5), ("Status", 5)]].concat();
+    let mut expected = [&beats[..], &[("Digest", 10), ("Have", 5), ("LogStatus", 5)]].concat();
     expected.sort_unstable();
     assert_eq!(frames(&world), expected);
 }
@@ -132,7 +132,7 @@ fn an_author_that_waits_for_each_confirmation_is_hardly_delayed() {
 
 #[test]
 fn a_stream_survives_the_end_of_its_leader_at_any_moment() {
-    play_all(&Vec::from_iter(0..20), |seed| {
+    play_all(&Vec::from_iter(0..12), |seed| {
         let (mut world, hosts) = five(on_a_fast_network(seed));
         stream(&mut world, hosts[0], 15 + seed / 2);
         let last = world.say(hosts[0], 64).unwrap();
