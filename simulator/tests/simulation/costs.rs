@@ -20,7 +20,7 @@ fn on_a_fast_network(seed: u64) -> World {
 fn five(mut world: World) -> (World, Vec<HostId>) {
     let hosts = world.group_of(5);
     world.run(SECOND * 30);
-    assert_eq!(world.group(hosts[0]).unwrap().history().log().voters().len(), 5);
+    assert_eq!(world.group(hosts[0]).expect("it runs").history().log().voters().len(), 5);
     pass_heartbeat(&mut world);
     (world, hosts)
 }
@@ -39,7 +39,7 @@ fn service(seed: u64) -> (World, Vec<HostId>) {
 /// Runs until the next heartbeat has been answered, and counts from there.
 fn pass_heartbeat(world: &mut World) {
     world.forget_counts();
-    world.run_until(SECOND, MS, |world| world.sent(&["Heartbeat"]) > 0).unwrap();
+    world.run_until(SECOND, MS, |world| world.sent(&["Heartbeat"]) > 0).expect("somebody leads");
     world.run(MS * 10);
     world.forget_counts();
 }
@@ -49,21 +49,23 @@ fn frames(world: &World) -> Vec<(&'static str, u64)> {
 }
 
 fn confirmed(world: &World, host: HostId) -> u64 {
-    world.group(host).unwrap().confirmed()
+    world.group(host).expect("it runs").confirmed()
 }
 
 /// Sends a message each millisecond.
 fn stream(world: &mut World, host: HostId, messages: u64) {
     for _ in 0..messages {
-        world.say(host, 64).unwrap();
+        world.say(host, 64).expect("the backlog has room");
         world.run(MS);
     }
 }
 
 /// Returns the time until a message that is sent now is confirmed at its author.
 fn round_trip(world: &mut World, host: HostId) -> Duration {
-    let id = world.say(host, 64).unwrap();
-    world.run_until(SECOND, HOP, |world| world.group(host).unwrap().has_confirmed(id)).unwrap()
+    let id = world.say(host, 64).expect("the backlog has room");
+    world
+        .run_until(SECOND, HOP, |world| world.group(host).expect("it runs").has_confirmed(id))
+        .expect("there is a quorum")
 }
 
 #[test]
