@@ -159,3 +159,19 @@ fn a_job_that_becomes_a_daemon_is_stopped_with_the_remedy_and_its_member_stays()
     assert!(pids(&alice).iter().all(is_gone));
     trio.until_state(0, 0, "resting", "its job put itself in the background");
 }
+
+#[test]
+fn commands_end_with_their_codes_although_sigchld_was_blocked_or_ignored() {
+    for inherited in ["--block-signal=CHLD", "--ignore-signal=CHLD"] {
+        let trio = Trio::new();
+        let code = |command: std::process::Command| {
+            let mut env = program::clean("env");
+            env.current_dir(&trio.home).arg(inherited).arg(command.get_program()).args(command.get_args());
+            spawn(inherited, env.args(["--", "sh", "-c", "sleep 0.1; exit 9"])).exit_code()
+        };
+        assert_eq!(code(trio.solo(&["run", "--on-leader", "--host-check", "true"])), 9);
+        let _alice = spawn("alice", &mut trio.solo(&["--json"]));
+        trio.until_leads(0);
+        assert_eq!(code(trio.shell(0, &["run", "--once", "key"])), 9);
+    }
+}

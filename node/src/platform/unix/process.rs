@@ -8,7 +8,7 @@ use std::{io, thread};
 use async_signal::Signal;
 use futures::stream::{BoxStream, Fuse, Stream, select};
 use futures::{FutureExt as _, StreamExt as _};
-use nix::sys::signal::{SIGINT, SIGXFSZ, SigSet};
+use nix::sys::signal::{SIGCHLD, SIGINT, SIGXFSZ, SigSet};
 use nix::unistd::{User, setgid, setuid};
 use rustix::process::{Resource, Rlimit, setrlimit, umask};
 use sd_notify::NotifyState;
@@ -73,8 +73,20 @@ pub(crate) fn report_alive() {
     let _ = sd_notify::notify(&[NotifyState::Watchdog]);
 }
 
+/// Undoes what a parent has done to SIGCHLD. If that is blocked, the end of a command goes unnoticed, and if it is ignored,
+/// the system discards the exit code.
+pub(super) fn heed_children() -> io::Result<()> {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    if ignored(&status).is_none_or(|mask| mask >> (SIGCHLD as u32 - 1) & 1 != 0) {
+        // Only unsafe code could restore the default, but a handler does as well, and it outlives its stream.
+        async_signal::Signals::new([Signal::Child])?;
+    }
+    Ok(SigSet::from(SIGCHLD).thread_unblock()?)
+}
+
 /// Catches SIGINT, SIGTERM and SIGQUIT from now on, and SIGHUP if it is heeded and not ignored. Yields their numbers.
 pub(crate) fn requests_to_end(heeds_hangup: bool) -> io::Result<impl Stream<Item = i32> + Send> {
+    heed_children()?;
     let hangup = Some(Signal::Hup).filter(|_| heeds_hangup && !ignores_hangup());
     let caught = async_signal::Signals::new([Signal::Int, Signal::Term, Signal::Quit].into_iter().chain(hangup))?;
     let each = caught.filter_map(|signal| async move { signal.ok() });

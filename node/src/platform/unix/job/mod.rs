@@ -25,6 +25,7 @@ use transport::runtime::block_on;
 pub(crate) use self::check::run_check;
 use self::family::Family;
 pub(crate) use self::program::find;
+use super::process::heed_children;
 
 /// The name by which the program knows that it is the supervisor. `pkill folkmoot` does not match it.
 const SUPERVISOR: &CStr = c"job-supervisor";
@@ -43,7 +44,8 @@ pub(crate) fn start_supervisor(passes_stdin: bool) -> io::Result<UnixStream> {
 
 /// Does the work of a supervisor, if this process was started as one.
 pub(crate) fn supervise() -> Option<io::Result<()>> {
-    (env::args_os().next()?.as_bytes() == SUPERVISOR.to_bytes()).then(supervisor::run)
+    (env::args_os().next()?.as_bytes() == SUPERVISOR.to_bytes())
+        .then(|| heed_children().and_then(|()| supervisor::run()))
 }
 
 /// Stops the processes of a job whose supervisor is gone. `head` is the first of them, if the supervisor lived long
@@ -60,6 +62,7 @@ pub(crate) fn kill_group(head: u32) {
 
 /// Runs a command in the foreground, and returns its exit code.
 pub(crate) fn run_to_end(program: &OsStr, arguments: &[OsString]) -> io::Result<u8> {
+    heed_children()?;
     let signals = Signals::new([Signal::Child, Signal::Hup, Signal::Int, Signal::Quit, Signal::Term])?;
     block_on(wait(program::spawn(program, arguments, |_| {})?, signals))
 }
