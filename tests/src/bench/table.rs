@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde_json::{Map, Value, json};
 
+use super::side::OTHER_BUILD;
+
 /// One row, with a number for each run.
 #[derive(Clone, Debug)]
 pub(crate) struct Row {
@@ -73,7 +75,8 @@ impl Row {
             Of::Unit => median(&self.ours).into_iter().collect(),
             Of::Floor => self.ratio().into_iter().collect(),
             Of::Others => {
-                let others = self.against.iter().filter_map(|(_, numbers)| median(numbers.as_ref().ok()?));
+                let systems = self.against.iter().filter(|(name, _)| name != OTHER_BUILD);
+                let others = systems.filter_map(|(_, numbers)| median(numbers.as_ref().ok()?));
                 others.filter_map(|other| Some(median(&self.ours)? / other)).collect::<Vec<_>>()
             }
         };
@@ -231,8 +234,8 @@ mod tests {
             (met(Goal::AtLeast(0.5, Of::Others)), met(Goal::AtLeast(1.0, Of::Others))),
             (Some(true), Some(false))
         );
-        let alone = Row { against: Vec::new(), ..row(Goal::AtLeast(1.0, Of::Others)) };
-        assert_eq!(alone.is_met(), None, "nobody is there to compare with");
+        let alone = Row { against: vec![(OTHER_BUILD.into(), Ok(vec![1.0]))], ..row(Goal::AtLeast(1.0, Of::Others)) };
+        assert_eq!(alone.is_met(), None, "no other system is there to compare with");
     }
 
     #[test]
