@@ -6,9 +6,10 @@ use structopt::StructOpt;
 
 use super::help::{HELP_WIDTH, SETTINGS};
 use super::run::{CommandLine, Job, Restart};
+use super::target::TargetOptions;
 use super::values::{seconds, stopping_time};
 use crate::LockOptions;
-use crate::cli::settings::place::{Place, Target};
+use crate::cli::settings::place::Target;
 
 const EXIT_CODES: &str = "\
 EXIT CODES:
@@ -55,27 +56,18 @@ pub(super) struct LockArguments {
     #[structopt(long)]
     no_wait: bool,
 
-    /// The name of the member, if several run on this machine
-    #[structopt(long, value_name = "NAME")]
-    member: Option<String>,
-
-    /// The name of its group
-    #[structopt(long, value_name = "NAME")]
-    group: Option<String>,
-
-    /// The control socket of the member, if it has a --control
-    #[structopt(long, value_name = "PATH")]
-    control: Option<Place>,
+    #[structopt(flatten)]
+    target: TargetOptions,
 }
 
 impl LockArguments {
     pub(super) fn with(self, command: CommandLine) -> Result<Locked, String> {
-        let Self { lock, ttl, stop_after, no_wait, member, group, control } = self;
+        let Self { lock, ttl, stop_after, no_wait, target } = self;
         let (name, mut options) = (lock.ok_or("the name of the lock is missing")?, LockOptions::default());
         options.ttl = ttl.unwrap_or(options.ttl);
         (options.stop_after, options.waits) = (stop_after.unwrap_or(options.stop_after), !no_wait);
         options.terms(&name, "").map_err(|refusal| refusal.to_string())?;
         let job = Job { command, restart: Restart::Never, stop_after: options.stop_after };
-        Ok(Locked { name, options, target: Target { control: control.unwrap_or_default(), member, group }, job })
+        Ok(Locked { name, options, target: target.into(), job })
     }
 }

@@ -16,6 +16,7 @@ mod run;
 mod secret;
 mod service;
 mod setup;
+mod target;
 mod values;
 pub(crate) mod variables;
 

@@ -9,8 +9,9 @@ use structopt::clap::AppSettings;
 
 use super::arguments::Arguments;
 use super::help::HELP_WIDTH;
+use super::target::TargetOptions;
 use crate::RunKey;
-use crate::cli::settings::place::{Place, Target};
+use crate::cli::settings::place::Target;
 
 /// The time between SIGTERM and SIGKILL without `--stop-after`.
 pub(super) const STOP_AFTER: Duration = Duration::from_secs(2);
@@ -93,21 +94,13 @@ pub(super) struct OnceArguments {
     #[structopt(long, value_name = "KEY", validator = |key| key.parse::<RunKey>().map(drop).map_err(|why| why.to_string()))]
     once: Option<String>,
 
-    #[structopt(long, value_name = "NAME")]
-    member: Option<String>,
-
-    #[structopt(long, value_name = "NAME")]
-    group: Option<String>,
-
-    #[structopt(long, value_name = "PATH")]
-    control: Option<Place>,
+    #[structopt(flatten)]
+    target: TargetOptions,
 }
 
 impl OnceArguments {
     pub(super) fn with(self, command: CommandLine) -> Once {
-        let Self { once, member, group, control } = self;
-        let target = Target { control: control.unwrap_or_default(), member, group };
-        Once { key: once.unwrap_or_default(), target, command }
+        Once { key: self.once.unwrap_or_default(), target: self.target.into(), command }
     }
 }
 

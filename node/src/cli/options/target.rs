@@ -1,0 +1,27 @@
+//! The options by which `folkmoot lock` and `folkmoot run --once` choose a running member.
+
+use structopt::StructOpt;
+
+use crate::cli::settings::place::{Place, Target};
+
+// A doc comment here would replace the description of the command.
+#[derive(StructOpt)]
+pub(super) struct TargetOptions {
+    /// The name of the member, if several run on this machine
+    #[structopt(long, value_name = "NAME")]
+    member: Option<String>,
+
+    /// The name of its group
+    #[structopt(long, value_name = "NAME")]
+    group: Option<String>,
+
+    /// The control socket of the member, if it has a --control
+    #[structopt(long, value_name = "PATH")]
+    control: Option<Place>,
+}
+
+impl From<TargetOptions> for Target {
+    fn from(TargetOptions { member, group, control }: TargetOptions) -> Self {
+        Self { control: control.unwrap_or_default(), member, group }
+    }
+}
