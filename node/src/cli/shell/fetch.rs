@@ -13,7 +13,7 @@ use crate::cli::command::json::answer;
 use crate::cli::process::exit::Failure;
 use crate::cli::settings::place::Target;
 use crate::cli::stdio::stdout;
-use crate::transfer::files::finish_saving;
+use crate::transfer::files::{check_destination, finish_saving};
 use crate::{FileError, FileId};
 
 pub(super) fn run(target: &Target, file: &str, output: &Path, json: bool) -> Result<(), Failure> {
@@ -103,14 +103,8 @@ fn open_partial(path: &Path) -> io::Result<File> {
 
 /// Returns true if a path has this very file, and false if it has nothing that would be lost.
 fn is_saved(path: &Path, id: FileId) -> Result<bool, FileError> {
-    let Ok(found) = path.symlink_metadata() else { return Ok(false) };
     let is_same = || File::open(path).and_then(|file| id_of(&file)).is_ok_and(|own| own == id);
-    match found.len() {
-        _ if found.is_dir() => Err(FileError::Path(path.into(), io::ErrorKind::IsADirectory.into())),
-        ..=MAX_FILE_BYTES if found.is_file() && is_same() => Ok(true),
-        0 if found.is_file() => Ok(false),
-        _ => Err(FileError::Exists(path.into())),
-    }
+    check_destination(path, |size| size <= MAX_FILE_BYTES && is_same())
 }
 
 fn id_of(mut file: &File) -> io::Result<FileId> {

@@ -261,17 +261,21 @@ pub(crate) fn finish_saving(part: &File, partial: &Path, path: &Path) -> io::Res
     Ok(())
 }
 
-/// Returns true if a path has this very file, and false if it has nothing that would be lost.
-fn is_saved(path: &Path, manifest: &Manifest) -> Result<bool, FileError> {
+/// Returns true if a path has the wanted file, and false if it has nothing that would be lost. `is_wanted` gets the size
+/// of the regular file there.
+pub(crate) fn check_destination(path: &Path, is_wanted: impl Fn(u64) -> bool) -> Result<bool, FileError> {
     let Ok(metadata) = path.symlink_metadata() else { return Ok(false) };
-    let is_same =
-        || File::open(path).and_then(|mut file| blobs::verified(&mut file, manifest)).ok() == Some(manifest.chunks());
     match metadata.len() {
         _ if metadata.is_dir() => Err(FileError::Path(path.into(), io::ErrorKind::IsADirectory.into())),
-        size if metadata.is_file() && size == manifest.size() && is_same() => Ok(true),
+        size if metadata.is_file() && is_wanted(size) => Ok(true),
         0 if metadata.is_file() => Ok(false),
         _ => Err(FileError::Exists(path.into())),
     }
+}
+
+fn is_saved(path: &Path, manifest: &Manifest) -> Result<bool, FileError> {
+    let verified = || File::open(path).and_then(|mut file| blobs::verified(&mut file, manifest)).ok();
+    check_destination(path, |size| size == manifest.size() && verified() == Some(manifest.chunks()))
 }
 
 impl Download {
