@@ -36,14 +36,9 @@ impl Mixed {
     }
 
     pub(crate) fn restart(&mut self, name: &str, version: &Path) -> &Peer {
-        leave(self.mesh.peer(name));
+        self.mesh.peer(name).leave();
         self.mesh.start(self.launch(name).using(version))
     }
-}
-
-fn leave(peer: &Peer) {
-    peer.tell(json!({"do": "leave"}));
-    assert_eq!(peer.process().exit_code(), 0);
 }
 
 fn renew(peer: &Peer) -> Visitor {
@@ -132,7 +127,7 @@ fn a_takedown_and_a_removal_hide_messages_and_delete_files_at_the_release() {
 fn under_the_release_a_returning_member_waits_until_a_guest_gives_up_its_name() {
     let mut mixed = Mixed::of(&["old", "gamma"]);
     let id = mixed.mesh.peer("gamma").id();
-    leave(mixed.mesh.peer("gamma"));
+    mixed.mesh.peer("gamma").leave();
     mixed.mesh.agree();
     let guest = Visitor::owner(mixed.mesh.peer("old")).user("gamma");
     let gamma = mixed.mesh.start(mixed.launch("gamma"));
@@ -145,7 +140,7 @@ fn under_the_release_a_returning_member_waits_until_a_guest_gives_up_its_name() 
 #[test]
 fn a_data_directory_goes_back_to_the_release_and_forward_again_with_its_retractions_and_people() {
     let mut mixed = Mixed::of(&["alice", "bob"]);
-    leave(mixed.mesh.peer("bob"));
+    mixed.mesh.peer("bob").leave();
     let alice = mixed.mesh.peer("alice");
     let (void, link) = (Visitor::owner(alice).user("void"), renew(alice));
     let [dora, eve] = ["dora", "eve"].map(|name| link.join(name));

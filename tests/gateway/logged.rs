@@ -65,8 +65,7 @@ fn a_peer_that_leaves_says_so_of_its_links_in_its_connections_log() {
     mesh.start(launch).ready();
     let carol = mesh.peer("Carol");
     mesh.all_linked();
-    carol.tell(json!({"do": "leave"}));
-    assert_eq!(carol.process().exit_code(), 0);
+    carol.leave();
     let log = fs::read_to_string(directory.path().join("connections.log")).unwrap();
     let closed = log.lines().filter(|line| line.contains(" closed: ")).collect::<Vec<_>>();
     assert!(!closed.is_empty() && closed.iter().all(|line| line.ends_with("closed: this member left")), "{log}");

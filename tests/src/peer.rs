@@ -209,6 +209,17 @@ impl Peer {
         links.filter(|link| link["state"] == "direct").count()
     }
 
+    /// Tells it to leave, and waits until it has ended.
+    ///
+    /// # Panics
+    ///
+    /// Its exit code is not 0.
+    #[track_caller]
+    pub fn leave(&self) {
+        self.tell(json!({"do": "leave"}));
+        assert_eq!(self.process.exit_code(), 0);
+    }
+
     /// Kills it with SIGKILL.
     pub fn kill(&self) {
         self.process.signal(Signal::KILL);

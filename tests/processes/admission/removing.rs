@@ -134,8 +134,7 @@ fn a_removed_leader_stays_out_even_if_everybody_else_was_away_until_somebody_all
     group.mesh.peer("carol").wait("a place", |event| event.is("confirmed"));
 
     for name in ["bob", "carol"] {
-        group.mesh.peer(name).tell(json!({ "do": "leave" }));
-        assert_eq!(group.mesh.peer(name).process().exit_code(), 0);
+        group.mesh.peer(name).leave();
     }
     group.start("carol");
     let again = group.launch("alice").run();

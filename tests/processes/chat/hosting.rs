@@ -32,8 +32,7 @@ impl Crew {
     /// Lets a member leave, and waits until the others know.
     pub(super) fn leave(&self, name: &str) {
         let id = self.mesh.peer(name).id();
-        self.mesh.peer(name).tell(json!({"do": "leave"}));
-        assert_eq!(self.mesh.peer(name).process().exit_code(), 0);
+        self.mesh.peer(name).leave();
         self.mesh.all("it has left", |peer| !peer.view().members.contains_key(&id));
     }
 

@@ -137,8 +137,7 @@ fn only_the_user_may_ask_and_a_killed_members_socket_is_replaced() {
     assert_eq!((here.sockets(), here.ask("status").code), (sockets.clone(), 4));
     mesh.start(here.launch(mesh.launch("alice"))).ready();
     assert!(here.answer("status").contains("alice at "));
-    mesh.peer("alice").tell(json!({"do": "leave"}));
-    assert_eq!(mesh.peer("alice").process().exit_code(), 0);
+    mesh.peer("alice").leave();
     assert!(here.sockets().is_empty());
 }
 

@@ -28,11 +28,6 @@ fn private() -> TempDir {
     tempfile::Builder::new().permissions(permissions).tempdir().expect("a directory can be made")
 }
 
-fn leave(mesh: &Cluster) {
-    mesh.peer("Alice").tell(json!({"do": "leave"}));
-    assert_eq!(mesh.peer("Alice").process().exit_code(), 0);
-}
-
 #[test]
 fn the_chat_log_is_what_one_sees_who_is_none_of_the_members() {
     let directory = private();
@@ -46,7 +41,7 @@ fn the_chat_log_is_what_one_sees_who_is_none_of_the_members() {
     mesh.peer("Bob").ask(json!({"do": "msg", "to": "Alice", "text": "psst"}));
     mesh.peer("Bob").kill();
     mesh.peer("Alice").wait("Bob is gone", |event| event.is("left"));
-    leave(&mesh);
+    mesh.peer("Alice").leave();
     assert_eq!(
         lines(&logs, "chat.log"),
         [
@@ -74,7 +69,7 @@ fn the_connections_log_says_who_came_from_where_and_what_became_of_it() {
     assert_eq!(namesake.code, 3);
     mesh.peer("Bob").kill();
     mesh.peer("Alice").wait("Bob is gone", |event| event.is("left"));
-    leave(&mesh);
+    mesh.peer("Alice").leave();
     let lines = lines(directory.path(), "connections.log");
     let told: Vec<_> = lines.iter().map(|line| line.splitn(5, ' ').collect::<Vec<_>>()).collect();
     for line in &told {
@@ -95,7 +90,7 @@ fn logs_go_on_in_the_same_file_when_the_program_starts_again() {
     for run in 1..=2 {
         let mut mesh = Cluster::empty();
         mesh.start(mesh.launch("Alice").with("--log-dir", directory.path().display()));
-        leave(&mesh);
+        mesh.peer("Alice").leave();
         assert_eq!(lines(directory.path(), "chat.log").len(), 3 * run);
     }
 }
@@ -117,7 +112,7 @@ fn the_links_lead_to_their_files_wherever_the_directory_is() {
     let relative = Path::new(directory.path().file_name().unwrap());
     let mut mesh = Cluster::empty();
     mesh.start(mesh.launch("Alice").with("--log-dir", relative.display()));
-    leave(&mesh);
+    mesh.peer("Alice").leave();
     let elsewhere = private();
     for name in ["chat", "connections"] {
         let target = fs::read_link(directory.path().join(format!("{name}.log"))).unwrap();
@@ -151,7 +146,7 @@ fn two_members_do_not_keep_their_logs_in_one_private() {
         "{:?}",
         outcome.stderr
     );
-    leave(&mesh);
+    mesh.peer("Alice").leave();
     assert_eq!(lines(directory.path(), "chat.log").len(), 3);
 }
 
@@ -164,7 +159,7 @@ fn a_log_that_is_removed_begins_anew_and_says_so() {
     eventually("its arrival is written", || lines(&logs, "chat.log").len() == 2);
     fs::remove_dir_all(&logs).unwrap();
     mesh.peer("Alice").say("still here");
-    leave(&mesh);
+    mesh.peer("Alice").leave();
     assert_eq!(lines(&logs, "chat.log"), ["[Alice] still here", "**Alice is leaving the chat**"]);
     let stderr = mesh.peer("Alice").process().stderr();
     assert!(stderr.iter().any(|line| line.contains("chat.log was removed")), "{stderr:?}");
@@ -178,7 +173,7 @@ fn a_stranger_with_an_endless_name_fills_no_disk() {
     let mut stranger = Client::connect_to(mesh.peer("Alice").gateway());
     stranger.send_bytes(&frame(JOIN, &[1; 65_535]));
     stranger.answer_within(PATIENCE, ERROR).expect("that it is no name");
-    leave(&mesh);
+    mesh.peer("Alice").leave();
     let lines = lines(directory.path(), "connections.log");
     assert!(lines[0].contains("\\u{1}") && lines[0].contains("… rejected: a name has at most"), "{lines:?}");
     assert!(lines[0].len() < 500, "{} bytes", lines[0].len());
@@ -215,7 +210,6 @@ fn a_disk_that_hangs_takes_neither_memory_nor_anybodys_time() {
         stderr().iter().any(|line| line.contains("chat.log takes nothing"))
     });
     assert_eq!(stderr().len(), 1, "once: {:?}", stderr());
-    mesh.peer("Alice").tell(json!({"do": "leave"}));
-    assert_eq!(mesh.peer("Alice").process().exit_code(), 0);
+    mesh.peer("Alice").leave();
     drop(held);
 }

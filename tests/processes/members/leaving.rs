@@ -58,8 +58,7 @@ fn a_member_can_leave_though_others_hang() {
 #[test]
 fn a_leader_that_leaves_is_succeeded_by_the_next_oldest() {
     let mesh = Cluster::of(["alice", "bob", "carol"]);
-    mesh.peer("alice").tell(json!({"do": "leave"}));
-    assert_eq!(mesh.peer("alice").process().exit_code(), 0);
+    mesh.peer("alice").leave();
     assert_eq!(mesh.agree().name, "bob");
     for name in ["bob", "carol"] {
         let told = mesh.peer(name).count(|event| event.is("leader") && event["name"] == "bob");

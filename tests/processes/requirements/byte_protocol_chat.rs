@@ -45,8 +45,7 @@ fn a_client_joins_by_a_free_name_chats_and_leaves_and_the_logs_say_so() {
     bob.send(LEAVE, "");
     dora.hears(MESSAGE, "**Bob is leaving the chat**");
     mesh.peer("Alice").wait("Bob left", |event| event.is("left") && event["name"] == "Bob");
-    mesh.peer("Alice").tell(r#"{"do":"leave"}"#);
-    assert_eq!(mesh.peer("Alice").process().exit_code(), 0);
+    mesh.peer("Alice").leave();
     the_logs_say_so(logs.path());
 }
 

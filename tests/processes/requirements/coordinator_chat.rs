@@ -19,8 +19,7 @@ fn everyone_knows_the_coordinator_and_is_heard_until_the_last_leaves() {
     messages_reach_all_or_one(&mesh);
     what_makes_no_sense_is_answered_as_invalid(mesh.peer("dave"));
     one_that_says_nothing_is_noticed_by_the_coordinator(&mesh);
-    mesh.peer("alice").tell(json!({"do": "leave"}));
-    assert_eq!(mesh.peer("alice").process().exit_code(), 0);
+    mesh.peer("alice").leave();
     for name in ["bob", "carol", "dave"] {
         leads(mesh.peer(name), "bob");
         left(mesh.peer(name), "alice", "left");
@@ -97,6 +96,5 @@ fn one_that_says_nothing_is_noticed_by_the_coordinator(mesh: &Cluster) {
     mesh.peer("emil").resume();
     assert_eq!(mesh.agree().name, "alice");
     mesh.all("emil is back", |peer| peer.view().members.len() == 5);
-    mesh.peer("emil").tell(json!({"do": "leave"}));
-    assert_eq!(mesh.peer("emil").process().exit_code(), 0);
+    mesh.peer("emil").leave();
 }
