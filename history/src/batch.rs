@@ -3,9 +3,10 @@
 use std::fmt;
 use std::ops::Range;
 
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use crate::bodies::{Bodies, LENGTH_BYTES, push_body, split_body};
 use crate::{Author, Index, MessageId, Say, Session};
 
 /// The most bytes of a batch with more than one line, so that it never delays an urgent message for long.
@@ -13,9 +14,6 @@ const MAX_BATCH_BYTES: usize = 64 * 1024;
 
 /// The most lines of a batch.
 const MAX_BATCH_LINES: u32 = 1024;
-
-/// The bytes before each body: its length, big-endian.
-const LENGTH_BYTES: usize = size_of::<u32>();
 
 /// The approximate memory that a batch takes besides its bodies and heads.
 const BATCH_OVERHEAD: usize = 200;
@@ -246,38 +244,6 @@ impl Batch {
     }
 }
 
-/// The bodies of a batch, in the order said. They share one buffer.
-#[derive(Clone, Debug)]
-pub struct Bodies(Bytes);
-
-impl Bodies {
-    /// Returns the size of all bodies that are left, with a few bytes for each.
-    pub fn bytes(&self) -> usize {
-        self.0.len()
-    }
-
-    /// Passes the next body to `read`. Unlike [`Iterator::next`], this takes no share of the buffer.
-    #[inline]
-    pub fn read_next<T>(&mut self, read: impl FnOnce(&[u8]) -> T) -> Option<T> {
-        let (body, _) = split_body(&self.0)?;
-        let (length, value) = (body.len(), read(body));
-        self.0.advance(LENGTH_BYTES + length);
-        Some(value)
-    }
-}
-
-impl Iterator for Bodies {
-    type Item = Bytes;
-
-    fn next(&mut self) -> Option<Bytes> {
-        let (body, _) = split_body(&self.0)?;
-        let end = LENGTH_BYTES + body.len();
-        let mut body = self.0.split_to(end);
-        body.advance(LENGTH_BYTES);
-        Some(body)
-    }
-}
-
 impl Stamp {
     /// Returns the numbers of this line and the next ones, `len` in all.
     pub(crate) fn numbers(&self, len: u32) -> Range<u64> {
@@ -352,18 +318,6 @@ impl GrowingBatch {
         let Self { stamp, len, bodies } = self;
         Batch { stamp, len, bodies: bodies.into_boxed_slice().into() }
     }
-}
-
-fn push_body(bodies: &mut Vec<u8>, body: &[u8]) {
-    // No message is as long as 4 GiB.
-    bodies.extend_from_slice(&(body.len() as u32).to_be_bytes());
-    bodies.extend_from_slice(body);
-}
-
-/// Returns the first body and the bytes after it, or `None` at the end or if the body is cut off.
-fn split_body(bodies: &[u8]) -> Option<(&[u8], &[u8])> {
-    let (length, rest) = bodies.split_first_chunk::<LENGTH_BYTES>()?;
-    rest.split_at_checked(u32::from_be_bytes(*length) as usize)
 }
 
 #[cfg(test)]

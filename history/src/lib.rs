@@ -54,6 +54,7 @@
 mod answer;
 mod author;
 mod batch;
+mod bodies;
 mod compact;
 mod deprecated;
 mod event;
@@ -67,7 +68,8 @@ mod say;
 
 pub use crate::deprecated::*;
 pub use author::Author;
-pub use batch::{Batch, Bodies};
+pub use batch::Batch;
+pub use bodies::Bodies;
 pub use compact::CompactAccept;
 pub use event::HistoryEvent;
 pub use history::History;
