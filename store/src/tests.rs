@@ -13,11 +13,12 @@ mod writing;
 
 use std::fs;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_channel::Receiver;
 use bytes::Bytes;
-use group::Timestamp;
+use group::{HistoryError, Page, Timestamp};
 use history::{
     Applied, Ballot, Config, Entry, Index, Lineage, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op, Regime,
     RunningHash, Say, Session, Snapshot, Write,

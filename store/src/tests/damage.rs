@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use history::Entries;
 use proptest::prelude::*;
 
 use super::*;

@@ -1,5 +1,6 @@
 //! Tests of the peer's identity, and of directories that cannot be used.
 
+use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 
 use history::Durable;

@@ -1,6 +1,7 @@
 //! Tests that a log restored from the store equals the log that was written.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use history::{Log, LogConfig, LogEvent};
 

@@ -1,8 +1,10 @@
 //! Tests of batches: their changes, their waiting, a disk that refuses them, and the schema that they need.
 
 use std::sync::atomic::Ordering;
+use std::time::Instant;
 
 use group::service::{Charter, Level};
+use history::Entries;
 use rusqlite::Connection;
 
 use super::*;
