@@ -89,6 +89,7 @@ impl Work {
                     envelope::send(vec![from], TAG_WORK, &recall, outbox);
                 }
             }
+            Message::Recall(_, age) if age >= record::FORGET_AFTER => {}
             Message::Recall(record, age) => self.own.recall(record, ago(age, now)),
             Message::StepDown(heir) => self.wished_heir = Some(heir),
         }
@@ -238,7 +239,8 @@ impl Work {
             }
             _ => {}
         }
-        let is_held_back = now.instant < candidacy.record.waits(self.own.setback_at()).hold;
+        let is_held_back =
+            candidacy.record.is_exhausted() || now.instant < candidacy.record.waits(self.own.setback_at()).hold;
         let willingness = succession::willingness(&me, is_held_back, group.leader().map(|it| it.id), &others);
         let willingness = if self.is_loading { willingness.min(Willingness::FillsVacancy) } else { willingness };
         let may_work = match me.tier {

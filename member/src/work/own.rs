@@ -197,7 +197,8 @@ impl Own {
             self.end_rest();
         }
         let is_steady = matches!(self.activity(now), Activity::Running(_)) && self.has_run_for(STEADY, now);
-        if is_steady || self.setback_at + FORGET_AFTER <= now {
+        let is_kept = self.record.is_exhausted() && self.has_work(guards, now);
+        if is_steady || !is_kept && self.setback_at + FORGET_AFTER <= now {
             self.record.forget();
             self.has_own_record |= is_steady;
         }
@@ -287,6 +288,8 @@ impl Own {
             (Tier::Checked, failure().filter(|_| self.is_missed))
         } else if self.record.is_resting {
             (if now < self.record.waits(self.setback_at).pause { Tier::Resting } else { Tier::Due }, failure())
+        } else if self.tenure.is_none() && self.record.is_exhausted() {
+            (Tier::Ready, Some("its work kept failing, so it waits for a vacancy or for `step-down`".into()))
         } else if self.tenure.is_none() && now < self.record.waits(self.setback_at).hold {
             (Tier::Ready, Some("it has given the lead up repeatedly, and waits before it takes it back".into()))
         } else {

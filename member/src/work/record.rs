@@ -11,8 +11,11 @@ const MAX_FAILURES: u8 = 3;
 /// The first rest. Each further one is twice as long.
 const FIRST_REST: Duration = Duration::from_secs(10);
 
-/// The longest rest, and so the least time between two interruptions of healthy work by a broken favourite.
+/// The longest rest.
 const MAX_REST: Duration = Duration::from_secs(300);
+
+/// The number of rests after which a member may still displace a working leader. The last of them is the longest.
+const MAX_RETRIES: u8 = 6;
 
 /// The longest part of a rest that a member sits out while nobody else can work.
 const MAX_PAUSE: Duration = Duration::from_secs(30);
@@ -20,7 +23,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(30);
 /// Work that has run well for this long clears the record, and a failure after it is no longer quick.
 pub(super) const STEADY: Duration = Duration::from_secs(60);
 
-/// The time without a setback after which a record is forgotten.
+/// The time without a setback after which a record is forgotten. An exhausted one lasts until its member restarts.
 pub(super) const FORGET_AFTER: Duration = Duration::from_secs(600);
 
 /// How work has ended badly. The text completes "it rests, because ...".
@@ -69,7 +72,7 @@ impl Record {
 
     /// Makes the next rest the longest.
     pub(super) fn skip_to_longest_rest(&mut self) {
-        self.rests = u8::MAX;
+        self.rests = self.rests.max(MAX_RETRIES - 1);
     }
 
     pub(super) fn succeed(&mut self) {
@@ -87,6 +90,11 @@ impl Record {
     /// Returns true if members without such a record should get their turn first. One lapse is an ordinary restart.
     pub(super) fn is_suspect(&self) -> bool {
         self.rests > 0 || self.lapses > 1
+    }
+
+    /// Returns true if the work has failed even after the longest rest, so that healthy work is not stopped for it again.
+    pub(super) fn is_exhausted(&self) -> bool {
+        self.rests > MAX_RETRIES
     }
 
     /// Returns when the waits end that follow from a last setback at this time.

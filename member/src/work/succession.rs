@@ -58,7 +58,7 @@ pub(super) fn lead(me: &Candidate, others: &[Candidate]) -> Move {
     }
 }
 
-/// Returns how far a member wants the lead. `is_held_back` is true for a while after it has given that up repeatedly.
+/// Returns how far a member wants the lead. `is_held_back` is true after it has given that up too often.
 pub(super) fn willingness(
     me: &Candidate,
     is_held_back: bool,

@@ -225,10 +225,16 @@ fn a_broken_favourite_interrupts_healthy_work_ever_more_rarely_even_across_its_r
 }
 
 #[test]
-fn a_favourite_whose_job_never_passes_its_check_does_not_try_again_soon() {
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn a_favourite_whose_job_never_passes_its_check_tries_once_more_and_then_waits_for_its_repair() {
     let mut site = Site::new(8, &[Workload { health: Health::Hangs, has_job_check: true, ..job() }, job(), job()]);
     site.must_work_on(1, SECOND * 80);
-    assert!(!site.run_until(SECOND * 45, |world| world.worker().is_none()));
+    assert!(!site.run_until(SECOND * 280, |world| world.worker().is_none()));
+    assert_eq!(site.healthy_starts(SECOND * 110), 1);
+    assert!(!site.run_until(SECOND * 620, |world| world.worker().is_none()), "healthy work is stopped a third time");
+    site.change(0, |it| it.health = Health::Well);
+    site.world.leave(site.hosts[0]);
+    site.must_work_on(0, SECOND * 20);
 }
 
 #[test]
