@@ -332,7 +332,7 @@ fn overlaps(model: Leases) -> bool {
     model
         .checker()
         .finish_when(HasDiscoveries::AnyOf([EXCLUSIVE_JOB].into()))
-        .spawn_bfs()
+        .spawn_dfs()
         .join()
         .discovery(EXCLUSIVE_JOB)
         .is_some()

@@ -1,5 +1,6 @@
 //! What a group with fixed voters promises to services.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
@@ -21,6 +22,8 @@ pub struct Services {
     may_restart: bool,
     /// The confirmed entries of the application, by index and history.
     entries: BTreeMap<(u64, Option<Regime<PeerId>>), MessageId>,
+    /// The last fold of those entries, with its index and history, so that the next check goes on from there.
+    last_fold: Cell<(u64, Option<Regime<PeerId>>, u64)>,
     /// The history and the index of the last entry that any member has confirmed.
     frontier: Option<(Regime<PeerId>, u64)>,
     /// That entry, unless its history has lost a majority of the disks.
@@ -168,7 +171,10 @@ impl Services {
 
     /// Notes an entry that some member has reported as confirmed.
     pub fn note_entry(&mut self, lineage: &Lineage<PeerId>, index: u64, id: MessageId) {
-        self.entries.insert((index, lineage.at(index)), id);
+        let is_new = self.entries.insert((index, lineage.at(index)), id) != Some(id);
+        if is_new && index <= self.last_fold.get().0 {
+            self.last_fold.take();
+        }
     }
 
     /// Notes the entries that a sole voter confirms as it starts, for which it has no events.
@@ -189,8 +195,13 @@ impl Services {
     ///
     /// It is not.
     pub fn check_state(&self, lineage: &Lineage<PeerId>, index: u64, state: u64) -> Verdict {
-        let entries = self.entries.range(..(index + 1, None)).filter(|((at, regime), _)| lineage.at(*at) == *regime);
-        if entries.fold(0, |state, ((at, _), id)| fold(state, *at, *id)) != state {
+        let (at, regime, folded) = self.last_fold.get();
+        let (at, folded) = if at <= index && lineage.at(at) == regime { (at, folded) } else { (0, 0) };
+        let entries = self.entries.range((at + 1, None)..(index + 1, None));
+        let entries = entries.filter(|((at, regime), _)| lineage.at(*at) == *regime);
+        let folded = entries.fold(folded, |state, ((at, _), id)| fold(state, *at, *id));
+        self.last_fold.set((index, lineage.at(index), folded));
+        if folded != state {
             return Err(format!("state equivalence: the state at #{index} is not the fold of the log"));
         }
         Ok(())

@@ -67,8 +67,9 @@ pub(crate) struct Contents {
     /// The log's snapshots, at which it can be trimmed.
     snapshots: BTreeMap<u64, Box<Snapshot<PeerId>>>,
     cuts: u64,
-    /// The chat's records, the oldest first.
-    records: Vec<Record>,
+    /// The chat's records by kind and key, each with the number of its write.
+    records: BTreeMap<(String, Vec<u8>), (u64, Record)>,
+    record_writes: u64,
     pool: BTreeMap<MessageId, Say>,
     displaced: BTreeMap<(u64, Session), Say>,
 }
@@ -123,8 +124,8 @@ impl Contents {
                 return Some(Input::Deleted);
             }
             Job::Records(records) => records.into_iter().for_each(|record| {
-                self.records.retain(|other| (&other.kind, &other.key) != (&record.kind, &record.key));
-                self.records.extend(record.value.is_some().then_some(record));
+                self.record_writes += 1;
+                self.records.insert((record.kind.clone(), record.key.clone()), (self.record_writes, record));
             }),
             Job::Keep(lines) => self.pool.extend(lines.lines().map(|say| (say.id, say))),
             Job::Forget(session, numbers) => {
@@ -144,8 +145,10 @@ impl Contents {
         self.displaced.values()
     }
 
+    /// Returns the chat's records, the oldest first.
     pub(crate) fn records(&self) -> Vec<Record> {
-        self.records.clone()
+        let by_age: BTreeMap<_, _> = self.records.values().cloned().collect();
+        by_age.into_values().filter(|record| record.value.is_some()).collect()
     }
 
     pub(crate) fn snapshot_before(&self, index: u64) -> Option<Snapshot<PeerId>> {

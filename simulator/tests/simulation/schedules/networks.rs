@@ -21,14 +21,22 @@ fn is_one_group(world: &World) -> bool {
 }
 
 #[test]
-fn a_group_is_one_within_ten_seconds_after_any_outage() {
-    for length in [3, 20, 260, 3_600] {
-        for verdict in [Verdict::Drop, Verdict::Reset] {
-            let (mut world, hosts) = without_founder(length);
-            world.rules(Rule::around(hosts[2], for_(secs(length)), &verdict));
-            world.run(secs(length));
-            assert!(world.run_until(secs(10), ms(50), is_one_group).is_some(), "{verdict:?} for {length} s");
-        }
+fn a_group_is_one_within_ten_seconds_after_an_outage() {
+    [3, 20, 260].into_iter().for_each(reunite_after);
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn a_group_is_one_within_ten_seconds_after_an_outage_of_an_hour() {
+    reunite_after(3_600);
+}
+
+fn reunite_after(seconds: u64) {
+    for verdict in [Verdict::Drop, Verdict::Reset] {
+        let (mut world, hosts) = without_founder(seconds);
+        world.rules(Rule::around(hosts[2], for_(secs(seconds)), &verdict));
+        world.run(secs(seconds));
+        assert!(world.run_until(secs(10), ms(50), is_one_group).is_some(), "{verdict:?} for {seconds} s");
     }
 }
 

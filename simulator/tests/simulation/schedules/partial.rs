@@ -105,6 +105,7 @@ fn howard_abraham_five_nodes() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn cloudflare_2020_half_dead_switch() {
     for (from, to) in [(0, 1), (1, 0), (1, 2)] {
         let mut world = World::new(1);
