@@ -84,7 +84,7 @@ pub enum Verdict {
     Forged,
 }
 
-/// One row of the table, as a snapshot is_quorum it.
+/// One row of the table, as a snapshot carries it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SessionRow {
     /// The session.

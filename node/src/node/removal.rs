@@ -28,20 +28,6 @@ impl Node {
         self.ask_group(move |group, id, now| group.allow(id, peer, now)).await.map_err(LeaderError::from)?
     }
 
-    /// Like [`remove`](Self::remove), for the member with an id, whoever has its name now.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`remove`](Self::remove). The id is unknown if this member has never heard of that peer, or if a leader of
-    /// version 0.1.1 would take its name for somebody else's.
-    pub async fn remove_by_id(&self, peer: PeerId) -> Result<PeerId, RemoveError> {
-        match self.whom_to_remove(&peer.to_string()).await.map_err(LeaderError::from)? {
-            Some(Removable::Member(peer, name)) => self.remove_member(peer, name).await.transpose(),
-            _ => None,
-        }
-        .unwrap_or(Err(RemoveRefusal::Unknown.into()))
-    }
-
     /// Returns `None` if the leader is too old to tell this member from another of that name.
     pub(crate) async fn remove_member(&self, peer: PeerId, name: Name) -> Result<Option<PeerId>, RemoveError> {
         let asked = self.ask(move |cx, reply| {
