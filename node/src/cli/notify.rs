@@ -1,6 +1,5 @@
 //! `--notify`: a command that gets each new message which calls this member, so that a pager can be attached.
 
-use std::collections::BTreeSet;
 use std::io::{self, Read as _, Write as _};
 use std::process::{Child, Stdio};
 use std::sync::mpsc::{self, Receiver, SyncSender};
@@ -15,9 +14,10 @@ use crate::cli::display::concerns;
 use crate::cli::process::exit::Failure;
 use crate::mention::Callee;
 use crate::settings::extras::EarlyEvents;
+use crate::storage::Seen;
 use crate::text::escape;
 use crate::time::clock::now;
-use crate::{Event, FindingKind, Message, MessageId, Node, Update, Updates, platform, runtime};
+use crate::{Event, FindingKind, Message, Node, Update, Updates, platform, runtime};
 
 /// The most calls that wait for their turn.
 const MAX_WAITING: usize = 1024;
@@ -74,13 +74,7 @@ pub(crate) fn start(
     Ok(())
 }
 
-async fn follow(
-    mut updates: Updates,
-    node: Node,
-    mut callee: Callee,
-    stored: Option<BTreeSet<MessageId>>,
-    calls: SyncSender<String>,
-) {
+async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Option<Seen>, calls: SyncSender<String>) {
     while let Some(update) = updates.next().await {
         match &update {
             Update::Event(Event::Lagged { events }) => report_loss(&format!("missed {events} events in a flood")),
@@ -97,7 +91,7 @@ async fn follow(
 }
 
 /// Returns true for a live or missed message that mentions the member, replies to it, or is for it alone.
-async fn is_call(update: &Update, callee: &Callee, node: &Node, stored: Option<&BTreeSet<MessageId>>) -> bool {
+async fn is_call(update: &Update, callee: &Callee, node: &Node, stored: Option<&Seen>) -> bool {
     let (message, reply_to) = match update {
         Update::Event(Event::Private(private)) => return private.from_id != node.id(),
         Update::Event(Event::Message(message)) => (message, None),
@@ -115,9 +109,9 @@ async fn is_call(update: &Update, callee: &Callee, node: &Node, stored: Option<&
 }
 
 /// Returns true if an earlier message is recent, and not among those that the member's last run has `stored`.
-fn was_missed(message: &Message, stored: Option<&BTreeSet<MessageId>>) -> bool {
+fn was_missed(message: &Message, stored: Option<&Seen>) -> bool {
     let age = Duration::from_millis(now().wall.as_millis().saturating_sub(message.sent_at.as_millis()));
-    age <= MAX_MISSED_AGE && stored.is_some_and(|stored| !stored.contains(&message.id))
+    age <= MAX_MISSED_AGE && stored.is_some_and(|stored| !stored.contains(message.id))
 }
 
 /// Tells `doctor` and the log of a failure.

@@ -1,6 +1,5 @@
 //! The settings beside [`Config`], and the checks that they fit it and the data directory.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -8,7 +7,6 @@ use std::time::Duration;
 
 use async_channel::Sender;
 use group::service::{Charter, Level, MAX_STOPPING, Obstacle, Tag};
-use history::MessageId;
 use member::{Limit, Reading, Setup};
 use store::Keep;
 
@@ -16,10 +14,10 @@ use crate::events::Events;
 use crate::services::checks::Checks;
 use crate::settings::config::Config;
 use crate::settings::error::BuildError;
-use crate::storage::Saved;
+use crate::storage::{Saved, Seen};
 
-/// All events of a run, and the last messages that the previous run has stored, if there was one.
-pub(crate) type EarlyEvents = (Events, Option<BTreeSet<MessageId>>);
+/// All events of a run, and the messages that earlier runs have seen, if there were any.
+pub(crate) type EarlyEvents = (Events, Option<Seen>);
 
 /// The least size and age that may be kept.
 const MIN_KEEP: (u64, Duration) = (1 << 20, Duration::from_secs(1));

@@ -3,8 +3,8 @@
 use std::fs;
 use std::sync::Arc;
 
-use mesh_tests::places::{eventually, place_of};
-use mesh_tests::{Cluster, Process};
+use mesh_tests::places::{eventually, eventually_within, place_of};
+use mesh_tests::{Cluster, PATIENCE, Process};
 use serde_json::{Value, json};
 
 #[test]
@@ -100,6 +100,49 @@ fn a_restarted_member_pages_only_the_calls_that_it_missed() {
     }
     eventually("the missed call is paged", || read().contains("@bob missed"));
     assert_eq!(read().lines().count(), 3, "{}", read());
+}
+
+#[test]
+fn a_restart_repeats_no_page_for_a_call_behind_long_messages() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice", "carol"]));
+    let launch = mesh.through_first("bob").with("--data-dir", home.path().display());
+    let bob = mesh.start(launch);
+    place_of(bob, &bob.say("I am on call"));
+    for text in vec!["x".repeat(60_000); 10].into_iter().chain(["@bob old".to_owned()]) {
+        place_of(mesh.peer("bob"), &mesh.peer("alice").say(&text));
+    }
+    assert_restart_pages_nothing(mesh);
+}
+
+#[test]
+fn a_restart_repeats_no_page_for_a_call_that_keep_has_deleted() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+    for (name, keep) in [("alice", "1h"), ("bob", "1s")] {
+        let launch = mesh.through_first(name).with("--data-dir", home.path().join(name).display());
+        let peer = mesh.start(launch.with("--voters", 1).with("--keep", keep));
+        place_of(peer, &peer.say("I am on call"));
+    }
+    let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
+    let call = place_of(bob, &alice.say("@bob old"));
+    alice.say("filler");
+    eventually_within(3 * PATIENCE, "bob has deleted the call", || {
+        bob.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(call)
+    });
+    assert_restart_pages_nothing(mesh);
+}
+
+/// Restarts bob, who has already heard `@bob old`, with a pager.
+fn assert_restart_pages_nothing(mut mesh: Cluster) {
+    let paged = tempfile::NamedTempFile::new().expect("a file can be made");
+    let read = || fs::read_to_string(paged.path()).unwrap_or_default();
+    let bob = mesh.peer("bob");
+    bob.tell(json!({"do": "leave"}));
+    assert_eq!(bob.process().exit_code(), 0);
+    let launch = bob.launch().clone().with("--notify", r#"cat >>"$PAGED""#).env("PAGED", paged.path().display());
+    mesh.start(launch).hears("@bob old");
+    mesh.peer("alice").say("@bob new");
+    eventually("the live call is paged", || read().contains("@bob new"));
+    assert!(!read().contains("@bob old"), "{}", read());
 }
 
 #[test]

@@ -5,7 +5,6 @@ mod founding;
 mod ports;
 mod seeds;
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
@@ -15,7 +14,6 @@ use async_channel::{Receiver, Sender};
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, Either, OptionFuture, select};
 use group::{Memory, Settings};
-use history::MessageId;
 use member::{Member, Reading, Setup};
 use overlay::{Address, Farewell};
 use store::{OpenError, Shortage, Unusable};
@@ -34,7 +32,7 @@ use crate::services::machine;
 use crate::settings::config::Config;
 use crate::settings::error::{BuildError, StartError};
 use crate::settings::extras::Extras;
-use crate::storage::{Job, Saved, Storage};
+use crate::storage::{Job, Saved, Seen, Storage};
 use crate::time::clock::now;
 use crate::transfer::exchange::Exchange;
 use crate::transfer::files::{BlobStore, Files};
@@ -113,7 +111,7 @@ async fn start_holding(
     let (gateway_reader, gateway_end) = start_gateway(listener, config, &users).map_err(StartError::Gateway)?;
     let subscriber = extras.early_subscriber.as_ref().and_then(|subscriber| {
         let (reader, events) = Reader::subscriber();
-        subscriber.try_send((events, saved.as_ref().and_then(last_messages))).ok().map(|()| reader)
+        subscriber.try_send((events, saved.as_ref().and_then(Seen::of))).ok().map(|()| reader)
     });
     let readers = gateway_reader.into_iter().chain([reader]).chain(subscriber).collect();
 
@@ -154,13 +152,6 @@ async fn open(held: &mut Held, config: &Config, extras: &Extras) -> Result<(Opti
     let no_thread = OpenError { path: path.clone(), why: Unusable::Short(Shortage::Threads) };
     let blobs = runtime::spawn_blocking(move || BlobStore::open(Some(&path), quota)).await.map_err(|_| no_thread)?;
     Ok((Some(saved), blobs))
-}
-
-/// Returns the last messages in a data directory, or `None` if its member has never been in a group.
-fn last_messages(saved: &Saved) -> Option<BTreeSet<MessageId>> {
-    let disk = &saved.restored;
-    let messages = disk.recent.iter().map(|(_, say)| say).chain(&disk.pool);
-    disk.epoch.is_some().then(|| messages.map(|say| say.id).collect())
 }
 
 /// Starts the gateway, if there is one. It answers clients at once, if only to say that nobody can join yet. Returns its
