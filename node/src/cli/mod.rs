@@ -99,6 +99,7 @@ fn run_member(mut options: Options, job: Option<Supervised>) -> Result<u8, Failu
             (None, Mode::Headless) => headless::run(start, options, signals).await.map(|()| 0),
         }
     });
+    notify::finish();
     let ended = ended.map_err(|failure| if is_guest { failure.of_guest() } else { failure });
     platform::process::report_end(&ended.as_ref().map_or_else(Failure::line, |_| "left the group".into()));
     ended

@@ -51,6 +51,7 @@ static UNPAGED: Mutex<Unpaged> = Mutex::new(Unpaged { under_way: 0, lost_at: Non
 
 /// The calls that keep another's success from ending the finding.
 struct Unpaged {
+    /// The calls that wait, run or await another run.
     under_way: usize,
     lost_at: Option<Instant>,
 }
@@ -74,6 +75,14 @@ pub(crate) fn start(
     Ok(())
 }
 
+/// Warns of the calls that are unfinished at the end of the process. The next start skips those that are stored.
+pub(crate) fn finish() {
+    let count = unpaged().under_way;
+    if count > 0 {
+        report(&format!("may miss {count} of its calls, because this member is stopping"));
+    }
+}
+
 async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Option<Seen>, calls: SyncSender<String>) {
     while let Some(update) = updates.next().await {
         match &update {
@@ -83,9 +92,12 @@ async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Op
         }
         if is_call(&update, &callee, &node, stored.as_ref()).await
             && let Some(line) = EventLines::new(0, callee.clone()).of_update(&update).next()
-            && calls.try_send(line + "\n").is_err()
         {
-            report_loss(&format!("is {MAX_WAITING} calls behind, and missed one"));
+            unpaged().under_way += 1;
+            if calls.try_send(line + "\n").is_err() {
+                unpaged().under_way -= 1;
+                report_loss(&format!("is {MAX_WAITING} calls behind, and missed one"));
+            }
         }
     }
 }
@@ -142,6 +154,7 @@ impl Pager {
                 drop(running);
             };
             if let Err(error) = thread::Builder::new().name("notify".into()).spawn(run) {
+                unpaged().under_way -= 1;
                 report_loss(&format!("cannot run: {error}"));
             }
             let _ = ended.recv_timeout(HEAD_START);
@@ -150,7 +163,6 @@ impl Pager {
 
     /// Runs the command until it succeeds, or the call is lost.
     fn page(&self, line: &str) {
-        unpaged().under_way += 1;
         for run in 1..=MAX_RUNS {
             match self.run(line.into()).unwrap_or_else(|error| Some(format!("cannot run: {error}"))) {
                 None => break,

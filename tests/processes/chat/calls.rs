@@ -146,6 +146,18 @@ fn assert_restart_pages_nothing(mut mesh: Cluster) {
 }
 
 #[test]
+fn a_member_that_stops_warns_of_the_calls_that_it_has_not_paged() {
+    let mut mesh = Cluster::of(["alice"]);
+    mesh.start(mesh.through_first("bob").with("--notify", "exit 3")).ready();
+    let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
+    place_of(alice, &bob.say("I am on call"));
+    alice.say("@bob look");
+    bob.process().complaint("the first failure", |line| line.contains("--notify command has failed"));
+    bob.tell(json!({"do": "leave"}));
+    bob.process().complaint("the loss", |line| line.contains("may miss 1 of its calls"));
+}
+
+#[test]
 fn the_status_lists_the_members_at_which_nobody_sits() {
     let mesh = Cluster::of(["alice", "bob"]);
     let mut command = mesh.through_first("host").switch("--headless").command();
