@@ -17,15 +17,15 @@ use crate::settings::extras::EarlyEvents;
 use crate::storage::Seen;
 use crate::text::escape;
 use crate::time::clock::now;
-use crate::{Event, FindingKind, Message, Node, Update, Updates, platform, runtime};
+use crate::{Event, FindingKind, Message, Node, Person, Update, Updates, platform, runtime};
 
-/// The most calls that wait for their turn.
+/// The most calls that wait in each queue.
 const MAX_WAITING: usize = 1024;
 
 /// The age up to which a call is paged after a restart. A member that returns after days must not page for old incidents.
 const MAX_MISSED_AGE: Duration = Duration::from_secs(3600);
 
-/// How long a run holds up the next one. Calls keep their order unless the command is slower than this, or fails.
+/// How long a run holds up its queue. Its calls keep their order unless the command is slower than this, or fails.
 const HEAD_START: Duration = Duration::from_secs(1);
 
 /// The time after which a run is killed. With [`HEAD_START`], it bounds the runs at once.
@@ -56,6 +56,21 @@ struct Unpaged {
     lost_at: Option<Instant>,
 }
 
+/// The calls that wait. Hooks have a queue of their own, so that a storm neither delays nor displaces a person's call.
+struct Queues {
+    people: SyncSender<String>,
+    hooks: SyncSender<String>,
+}
+
+impl Queues {
+    fn of(&self, call: &Update) -> &SyncSender<String> {
+        match call.event().as_deref() {
+            Some(Event::Message(message)) if Person::of(message.from_id) == Person::HOOK => &self.hooks,
+            _ => &self.people,
+        }
+    }
+}
+
 /// Runs a shell command for each call among some events.
 ///
 /// # Errors
@@ -67,11 +82,10 @@ pub(crate) fn start(
     node: &Node,
     callee: Callee,
 ) -> Result<(), Failure> {
-    let (calls, waiting) = mpsc::sync_channel(MAX_WAITING);
     let variables = [("FOLKMOOT_NAME", node.name().to_string()), ("FOLKMOOT_GROUP", node.group().into())];
     let pager = Arc::new(Pager { command, variables });
-    thread::Builder::new().name("notify".into()).spawn(move || pager.serve(&waiting)).map_err(Failure::no_thread)?;
-    runtime::spawn(follow(events.updates(), node.clone(), callee, stored, calls));
+    let queues = Queues { people: pager.clone().start_queue()?, hooks: pager.start_queue()? };
+    runtime::spawn(follow(events.updates(), node.clone(), callee, stored, queues));
     Ok(())
 }
 
@@ -83,7 +97,7 @@ pub(crate) fn finish() {
     }
 }
 
-async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Option<Seen>, calls: SyncSender<String>) {
+async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Option<Seen>, queues: Queues) {
     while let Some(update) = updates.next().await {
         match &update {
             Update::Event(Event::Lagged { events }) => report_loss(&format!("missed {events} events in a flood")),
@@ -94,7 +108,7 @@ async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Op
             && let Some(line) = EventLines::new(0, callee.clone()).of_update(&update).next()
         {
             unpaged().under_way += 1;
-            if calls.try_send(line + "\n").is_err() {
+            if queues.of(&update).try_send(line + "\n").is_err() {
                 unpaged().under_way -= 1;
                 report_loss(&format!("is {MAX_WAITING} calls behind, and missed one"));
             }
@@ -146,6 +160,12 @@ struct Pager {
 }
 
 impl Pager {
+    fn start_queue(self: Arc<Self>) -> Result<SyncSender<String>, Failure> {
+        let (calls, waiting) = mpsc::sync_channel::<String>(MAX_WAITING);
+        thread::Builder::new().name("notify".into()).spawn(move || self.serve(&waiting)).map_err(Failure::no_thread)?;
+        Ok(calls)
+    }
+
     fn serve(self: Arc<Self>, waiting: &Receiver<String>) {
         for line in waiting {
             let (pager, (running, ended)) = (self.clone(), mpsc::channel::<()>());

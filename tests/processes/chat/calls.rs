@@ -3,6 +3,7 @@
 use std::fs;
 use std::sync::Arc;
 
+use mesh_tests::http::Hook;
 use mesh_tests::places::{eventually, eventually_within, place_of};
 use mesh_tests::{Cluster, PATIENCE, Process};
 use serde_json::{Value, json};
@@ -155,6 +156,24 @@ fn a_member_that_stops_warns_of_the_calls_that_it_has_not_paged() {
     bob.process().complaint("the first failure", |line| line.contains("--notify command has failed"));
     bob.tell(json!({"do": "leave"}));
     bob.process().complaint("the loss", |line| line.contains("may miss 1 of its calls"));
+}
+
+#[test]
+fn a_persons_call_does_not_wait_behind_a_storm_of_alerts() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice"]));
+    let paged = home.path().join("paged");
+    let read = || fs::read_to_string(&paged).unwrap_or_default();
+    let launch = mesh.through_first("bob").with("--web", 0).with("--notify", r#"cat >>"$PAGED"; sleep 1"#);
+    mesh.start(launch.env("PAGED", paged.display())).ready();
+    let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
+    place_of(alice, &bob.say("I am on call"));
+    let hook = Hook::create(bob, "kuma");
+    for number in 1..=60 {
+        assert_eq!(hook.post(bob, &format!("@all monitor {number} is down")).status, 200);
+    }
+    alice.say("@bob it is the switch");
+    eventually("alice's call is paged", || read().contains("the switch"));
+    assert!(!read().contains("monitor 60"));
 }
 
 #[test]
