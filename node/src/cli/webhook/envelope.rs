@@ -4,6 +4,30 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 
+/// The bytes 0x80 to 0x9f in Windows-1252. All others equal their code points.
+const WINDOWS_1252: &str = "€\u{fffd}‚ƒ„…†‡ˆ‰Š‹Œ\u{fffd}Ž\u{fffd}\u{fffd}‘’“”•–—˜™š›œ\u{fffd}žŸ";
+
+/// Decodes UTF-8, UTF-16 with a byte order mark, or Windows-1252. Scripts on Windows send the last two undeclared.
+pub(super) fn decode(body: &[u8]) -> Cow<'_, str> {
+    let utf16 = |unit: fn([u8; 2]) -> u16| {
+        let units: Vec<u16> = (1..body.len()).step_by(2).map(|at| unit([body[at - 1], body[at]])).collect();
+        String::from_utf16_lossy(&units)
+    };
+    let windows = |byte: &u8| match *byte {
+        0x80..=0x9f => WINDOWS_1252.chars().nth(usize::from(*byte - 0x80)).expect("the table has 32 characters"),
+        other => char::from(other),
+    };
+    match body {
+        [0xff, 0xfe, ..] => Cow::Owned(utf16(u16::from_le_bytes)),
+        [0xfe, 0xff, ..] => Cow::Owned(utf16(u16::from_be_bytes)),
+        // One valid character beyond ASCII means UTF-8, even if others are damaged.
+        _ if body.is_ascii() || body.utf8_chunks().any(|chunk| !chunk.valid().is_ascii()) => {
+            String::from_utf8_lossy(body)
+        }
+        _ => Cow::Owned(body.iter().map(windows).collect::<String>()),
+    }
+}
+
 /// Returns the content of a body. Slack's senders may put it into the form field `payload`, scripts into `text`, and Uptime
 /// Kuma into the only part of a multipart form.
 pub(super) fn open(body: &str) -> String {

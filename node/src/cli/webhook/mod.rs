@@ -34,7 +34,7 @@ pub(crate) enum Unreadable {
 
 /// Renders a body. `is_json` says that the sender has declared it so.
 pub(crate) fn render(body: &[u8], is_json: bool) -> Result<Rendered, Unreadable> {
-    let content = envelope::open(&String::from_utf8_lossy(body));
+    let content = envelope::open(&envelope::decode(body));
     let mut draft = Draft::default();
     let series = match envelope::parse(&content) {
         Some(Ok(json)) => add_json(&json, &mut draft),

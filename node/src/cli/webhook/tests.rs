@@ -123,7 +123,19 @@ fn what_has_no_known_format_is_shown_as_it_is() {
     assert_eq!(shown(r#"{"text":"\ud83d\ude00 \\ud83d, cut \ud83d"}"#), "😀 \\ud83d, cut \u{fffd}");
     assert_eq!([shown("text=a+b%21&channel=ops"), shown("text=a+b is wrong")], ["a b!", "text=a+b is wrong"]);
     assert_eq!(shown(json!({ "job": 7 })), "```\n{\n  \"job\": 7\n}\n```");
-    assert_eq!(render(b"{oops \xff", false).unwrap().text, "{oops \u{fffd}");
+    assert_eq!(render(b"{oops \xff", false).unwrap().text, "{oops ÿ");
+}
+
+#[test]
+fn the_encodings_of_windows_are_read() {
+    let read = |body: &[u8]| render(body, true).unwrap().text;
+    assert_eq!(read(b"@J\xf6rg \x96 5 \x80 \x9f"), "@Jörg – 5 € Ÿ");
+    for body in ["\u{feff}@Jörg 😀\r\n", "\u{feff}{\"text\":\"@Jörg 😀\"}"] {
+        for bytes in [u16::to_le_bytes, u16::to_be_bytes] {
+            assert_eq!(read(&body.encode_utf16().flat_map(bytes).collect::<Vec<u8>>()), "@Jörg 😀");
+        }
+    }
+    assert_eq!(read(b"@J\xc3\xb6rg, cut \xc3"), "@Jörg, cut \u{fffd}");
 }
 
 #[test]
