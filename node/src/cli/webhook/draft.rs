@@ -27,6 +27,7 @@ impl Draft {
 
     /// Adds a text on a line of its own, unless it is blank.
     pub(super) fn line(&mut self, text: &str) {
+        let text = without_colours(text);
         if !text.trim().is_empty() {
             self.0 += if self.is_empty() { "" } else { "\n" };
             self.0 += text.trim_start_matches(['\r', '\n']).trim_end();
@@ -76,6 +77,22 @@ pub(super) fn lost_calls(whole: &str, kept: &str) -> String {
     let mut lost: Vec<_> = calling_words(whole).difference(&calling_words(kept)).cloned().collect();
     lost.sort_by_key(|word| !["@all", "@here", "<!"].iter().any(|everyone| word.starts_with(everyone)));
     lost.iter().take(MAX_REPEATED_CALLS).map(|word| format!(" {}", word.replace('`', ""))).collect()
+}
+
+/// Removes the escape sequences that colour a program's output. Their last letter would join the next word, and so hide it
+/// from mentions and searches.
+fn without_colours(text: &str) -> String {
+    let mut parts = text.split('\x1b');
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let command =
+            part.strip_prefix(['[', '(']).map(|rest| rest.trim_start_matches(|c: char| matches!(c, '0'..='?')));
+        match command.and_then(|rest| rest.strip_prefix(|c: char| c.is_ascii_alphabetic())) {
+            Some(rest) => plain += rest,
+            None => plain.extend(["\x1b", part]),
+        }
+    }
+    plain
 }
 
 pub(super) fn bold(text: &str) -> String {

@@ -139,6 +139,14 @@ fn the_encodings_of_windows_are_read() {
 }
 
 #[test]
+fn terminal_colours_hide_neither_a_call_nor_a_word() {
+    let coloured = "\x1b[1;31m@all\x1b[0m \x1b[KERROR\x1b(B\x1b[m [1m]";
+    assert_eq!([shown(coloured), shown(json!({ "text": coloured }))], ["@all ERROR [1m]"; 2]);
+    assert_eq!(shown("a\x1b[é\x1b"), "a\x1b[é\x1b");
+    assert_eq!(render(b"\x1b[0m", false), Err(Unreadable::Empty));
+}
+
+#[test]
 fn empty_and_broken_bodies_are_refused() {
     for body in ["", " \n", "{}", "[]", r#"{"text":"","channel":"ops"}"#] {
         assert_eq!(render(body.as_bytes(), true), Err(Unreadable::Empty), "{body}");
