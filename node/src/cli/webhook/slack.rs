@@ -13,7 +13,17 @@ pub(super) const FIELDS: [&str; 9] =
 pub(super) fn add(message: &Value, draft: &mut Draft) {
     draft.line(&mrkdwn(&message["text"]));
     add_blocks(list(&message["blocks"]), draft);
-    list(&message["attachments"]).iter().for_each(|attachment| add_attachment(attachment, draft));
+    match &message["attachments"] {
+        single @ Value::Object(_) => add_attachment(single, draft),
+        several => list(several).iter().for_each(|attachment| add_attachment(attachment, draft)),
+    }
+    // These alone do not identify a format, and unknown JSON is shown whole.
+    if !draft.is_empty() {
+        for name in ["pretext", "body", "description"] {
+            draft.line_once(&mrkdwn(&message[name]));
+        }
+        add_fields(list(&message["fields"]), draft);
+    }
 }
 
 /// Returns the labels of Alertmanager's group from its default fallback, `[FIRING:2] LABELS (OTHERS) | LINK`. A title is often
@@ -37,10 +47,7 @@ fn add_attachment(attachment: &Value, draft: &mut Draft) {
     let before = draft.len();
     draft.heading(&field("title"));
     draft.line(&field("text"));
-    for entry in list(&attachment["fields"]) {
-        let parts = [bold(&mrkdwn(&entry["title"])), mrkdwn(&entry["value"])];
-        draft.line(&parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(": "));
-    }
+    add_fields(list(&attachment["fields"]), draft);
     add_blocks(list(&attachment["blocks"]), draft);
     if draft.len() == before {
         draft.line_once(&field("fallback"));
@@ -49,6 +56,15 @@ fn add_attachment(attachment: &Value, draft: &mut Draft) {
     draft.link("Image", &text(&attachment["image_url"]));
     add_blocks(list(&attachment["actions"]), draft);
     draft.line_once(&field("footer"));
+}
+
+fn add_fields(fields: &[Value], draft: &mut Draft) {
+    for field in fields {
+        let value = &field["value"];
+        let value = if value.is_array() || value.is_object() { value.to_string() } else { mrkdwn(value) };
+        let parts = [bold(&mrkdwn(&field["title"])), value];
+        draft.line(&parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(": "));
+    }
 }
 
 /// Adds blocks, and the elements within them. The message's own text often repeats one.

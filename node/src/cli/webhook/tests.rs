@@ -147,6 +147,19 @@ fn terminal_colours_hide_neither_a_call_nor_a_word() {
 }
 
 #[test]
+fn content_in_unusual_places_is_kept() {
+    let fields = json!([{ "title": "who", "value": ["@bob"] }]);
+    for (body, wanted) in [
+        (json!({ "text": "down", "pretext": "db1", "fields": fields }), "down\ndb1\n**who**: [\"@bob\"]"),
+        (json!({ "text": "down", "attachments": { "text": "db1" } }), "down\ndb1"),
+        (json!({ "title": "Down", "body": "db1", "description": "@bob" }), "**Down**\ndb1\n@bob"),
+        (json!({ "body": "down", "host": "db1" }), "```\n{\n  \"body\": \"down\",\n  \"host\": \"db1\"\n}\n```"),
+    ] {
+        assert_eq!(shown(body), wanted);
+    }
+}
+
+#[test]
 fn empty_and_broken_bodies_are_refused() {
     for body in ["", " \n", "{}", "[]", r#"{"text":"","channel":"ops"}"#] {
         assert_eq!(render(body.as_bytes(), true), Err(Unreadable::Empty), "{body}");
