@@ -107,7 +107,8 @@ pub(super) fn web_url(url: &str) -> Option<String> {
     let rest = &rest[authority.rfind('@').map_or(0, |at| at + 1)..];
     let is_web = ["http", "https"].contains(&&*scheme.to_ascii_lowercase()) && !rest.is_empty();
     let encoded = || {
-        [(' ', "%20"), ('"', "%22"), ('`', "%60")].iter().fold(rest.to_owned(), |url, (c, code)| url.replace(*c, code))
+        let codes = [(' ', "%20"), ('"', "%22"), ('<', "%3C"), ('>', "%3E"), ('`', "%60")];
+        codes.iter().fold(rest.to_owned(), |url, (c, code)| url.replace(*c, code))
     };
     is_web.then(|| format!("{}://{}", scheme.to_ascii_lowercase(), encoded()))
 }

@@ -160,6 +160,12 @@ fn content_in_unusual_places_is_kept() {
 }
 
 #[test]
+fn a_link_has_no_character_that_would_end_it() {
+    let body = json!({ "ruleUrl": "http://[::1]/?expr=\"1 < up > 5\"" });
+    assert_eq!(shown(body), "Rule: http://[::1]/?expr=%221%20%3C%20up%20%3E%205%22");
+}
+
+#[test]
 fn empty_and_broken_bodies_are_refused() {
     for body in ["", " \n", "{}", "[]", r#"{"text":"","channel":"ops"}"#] {
         assert_eq!(render(body.as_bytes(), true), Err(Unreadable::Empty), "{body}");
