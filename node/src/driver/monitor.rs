@@ -189,6 +189,7 @@ pub(super) fn findings(member: &Member, outputs: &Outputs, now: Now) -> Vec<Find
     let mut findings = diagnose(&group.roster().filter_map(host).collect(), missing);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade));
     findings.extend(voters::diagnose(group, now.instant));
+    findings.extend(voters::diagnose_lag(group, now.instant));
     // A member that is catching up may not have come to the beginning of the locks.
     let status = member.lock_status().filter(|status| status.begun || group.readiness(now.instant).is_ok());
     findings.extend(status.and_then(|status| locks::diagnose(status, group.level())));

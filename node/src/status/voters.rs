@@ -1,10 +1,22 @@
-//! Findings about the number of voters.
+//! Findings about a group with fixed voters.
 
 use std::time::Instant;
 
 use group::Group;
+use group::service::Unready;
 
 use super::diagnosis::{Finding, FindingKind};
+
+/// Reports that this member is not ready because it lags.
+pub(crate) fn diagnose_lag(group: &Group, now: Instant) -> Option<Finding> {
+    let (kind, name) = (FindingKind::CatchingUp, group.name());
+    let problem = match group.readiness(now) {
+        Err(Unready::Behind) if group.is_behind(now) => format!("{name} is catching up with the log"),
+        Err(Unready::Restoring) => format!("{name} cannot vote until it has fetched the state from another member"),
+        _ => return None,
+    };
+    Some(Finding { kind, members: vec![name.clone()], problem, remedy: kind.remedy() })
+}
 
 /// Reports a change that cannot finish, or a `--voters` that a finished one has outdated.
 pub(crate) fn diagnose(group: &Group, now: Instant) -> Option<Finding> {

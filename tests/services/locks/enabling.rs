@@ -44,6 +44,26 @@ fn a_group_that_has_deleted_history_gains_locks_and_a_blank_member_gets_the_keys
     assert_eq!(spawn("late", &mut locked(&trio, 2, &[], "exit 9")).exit_code(), 9);
 }
 
+#[test]
+fn doctor_reports_a_member_until_it_has_fetched_the_keys() {
+    let trio = Trio::new();
+    let [_alice, _bob, carol] = trio.found(&["--keep", "1s", "--locks"]);
+    assert_eq!(spawn("holder", &mut locked(&trio, 0, &[], "true")).exit_code(), 0);
+    until_deleted(&trio);
+    carol.signal(Signal::TERM);
+    assert_eq!(carol.exit_code(), 0);
+    // The dangling link keeps her from storing a snapshot.
+    let state = trio.path("carol/state");
+    fs::remove_dir_all(&state).unwrap();
+    std::os::unix::fs::symlink("nowhere", &state).unwrap();
+    let carol = trio.start(2, &["--voters", "3", "--keep", "1s", "--locks"]);
+    carol.complaint("the lack of a snapshot", |line| line.contains("a snapshot must replace them"));
+    let is_reported = || trio.json(2, "doctor").to_string().contains("catching_up");
+    eventually("doctor reports her", is_reported);
+    fs::remove_file(&state).unwrap();
+    eventually_within(RECOVERY, "she has caught up", || !is_reported());
+}
+
 /// Chats until every member has deleted all that is confirmed now.
 fn until_deleted(trio: &Trio) {
     let confirmed = trio.status(0)["confirmed"].as_u64().unwrap();
