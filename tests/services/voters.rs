@@ -61,6 +61,20 @@ fn one_voter_grows_to_three_that_outlive_it() {
 }
 
 #[test]
+fn a_voter_whose_disk_fails_is_never_taken_for_a_new_member() {
+    let trio = Trio::new();
+    let _members = trio.found(&[]);
+    eventually("all can vote", || trio.status(0)["missing"] == json!([]));
+    std::fs::rename(trio.path("bob"), trio.path("moved")).unwrap();
+    eventually("bob's disk is reported", || {
+        trio.ask(0, &["say", "tick"]);
+        let status = trio.ask(0, &["status"]).stdout.concat();
+        assert!(!status.contains("new data directory"), "{status}");
+        status.contains("bob cannot write to disk")
+    });
+}
+
+#[test]
 fn growth_waits_until_an_absent_founder_is_removed() {
     let trio = Trio::new();
     let alice = spawn("alice", &mut alone(&trio).with("--voters", 1).json());

@@ -56,6 +56,13 @@ impl<P: Peer> Log<P> {
         missing
     }
 
+    /// Returns the missing voters that have reported a failed disk, in order.
+    pub fn failed_voters(&self) -> Vec<P> {
+        let mut failed = self.voters();
+        failed.retain(|voter| self.peers.has_failed_disk(*voter));
+        failed
+    }
+
     /// Returns the number of voters in force, if it is [fixed](Self::fix_voters).
     pub fn fixed_voters(&self) -> Option<usize> {
         let founders = self.peers.founders.as_ref()?;

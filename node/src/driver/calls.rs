@@ -97,8 +97,6 @@ impl Context<'_> {
             voters.sort_by_key(|voter| group.name_of(*voter));
             voters.into_iter().map(|voter| group.name_of(voter)).collect()
         };
-        let mut failed = log.missing_voters();
-        failed.retain(|voter| group.conditions().get(voter).is_some_and(|condition| condition.has_slow_disk));
         Details {
             versions,
             disk: self.outputs.storage.as_ref().map(Storage::details),
@@ -106,7 +104,7 @@ impl Context<'_> {
             voter_goal: group.voter_goal().filter(|(_, is_reached)| !is_reached).map(|(goal, _)| goal.get()),
             level: group.charter().map(|_| group.level()),
             voter_names: names(log.voters()),
-            failed_voters: names(failed),
+            failed_voters: names(log.failed_voters()),
             locks: self.member.lock_status(),
         }
     }
