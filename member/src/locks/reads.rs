@@ -27,6 +27,14 @@ struct Read {
     may_have_changed: bool,
 }
 
+impl Read {
+    /// Returns true if the caller lacks the current result. Once the barrier has passed, an index beyond the log can only
+    /// come from before a restore or a takeover.
+    fn is_outdated(&self, cx: &Context<'_>) -> bool {
+        self.known < cx.keyspace.index_of(&self.query) || cx.applied < Some(self.known)
+    }
+}
+
 impl Reads {
     pub(super) fn add(
         &mut self,
@@ -53,7 +61,7 @@ impl Reads {
         self.0.retain_mut(|read| {
             let answer = if !cx.has_passed(&mut read.barrier) {
                 cx.is_due(read.deadline).then(|| Err(cx.obstacle()))
-            } else if std::mem::take(&mut read.may_have_changed) && read.known < cx.keyspace.index_of(&read.query) {
+            } else if std::mem::take(&mut read.may_have_changed) && read.is_outdated(cx) {
                 Some(Ok(Response::Found(cx.keyspace.read(&read.query))))
             } else {
                 cx.is_due(read.blocks_until).then_some(Ok(Response::Unchanged))

@@ -33,6 +33,16 @@ fn keys_are_written_listed_and_watched() {
 }
 
 #[test]
+fn a_watcher_with_an_index_from_before_a_restore_gets_the_current_value() {
+    let trio = Trio::new();
+    let (_alice, api) = solo(&trio, &[]);
+    assert_eq!(api.json("PUT kv/k", "restored"), true);
+    let index = api.call("GET kv/k", "").index;
+    let answer = api.call(&format!("GET kv/k?raw&index={}&wait=10m", index + 1_000), "");
+    assert_eq!((&*answer.body, answer.index), ("restored", index));
+}
+
+#[test]
 fn a_session_lasts_twice_its_ttl_and_its_key_waits_out_the_delay() {
     let trio = Trio::new();
     let (_alice, api) = solo(&trio, &[]);
