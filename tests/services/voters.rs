@@ -84,6 +84,7 @@ fn growth_waits_until_an_absent_founder_is_removed() {
     let dave = spawn("dave", &mut dave.with("--data-dir", trio.path("dave").display()).with("--voters", 1).json());
     event(&dave, "ready");
     refuses(&trio, "3", "alice would found a second group");
+    fails(&spawn("remove", &mut trio.shell(1, &["remove", "alice"])), 1, "if it is the only voter, stop it");
     stop(alice);
     trio.until_leads(1);
 

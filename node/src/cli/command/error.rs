@@ -75,7 +75,8 @@ pub(crate) enum CommandError {
     #[error("a takeover needs a majority of --voters: start {0} more with an empty --data-dir first")]
     TooFewDisks(usize),
     #[error(
-        "nobody was removed: the group would lose its quorum with {0}, so first let a new member replace the missing voter"
+        "nobody was removed: the group would lose its quorum without {0}: first replace any missing voter, or if it is \
+         the only voter, stop it while a spare is running"
     )]
     NeededVoter(Name),
     #[error(transparent)]
