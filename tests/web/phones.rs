@@ -21,6 +21,9 @@ fn the_page_avoids_what_safari_15_lacks() {
         for newer in ["(?<=", "(?<!", ".toReversed(", ".toSorted(", ".toSpliced(", "AbortSignal.", ".requestSubmit("] {
             assert!(!source.contains(newer), "{} has {newer}", path.display());
         }
+        for query in source.lines().filter(|line| line.starts_with("@media")) {
+            assert!(!query.contains(['<', '>']), "{} has the range {query}", path.display());
+        }
     }
 }
 
