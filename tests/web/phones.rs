@@ -9,8 +9,9 @@ use mesh_tests::browser::Browser;
 use mesh_tests::http::Visitor;
 use serde_json::json;
 
-use crate::browsing::PHONE;
+use crate::browsing::{PHONE, join};
 use crate::mesh;
+use crate::working::{click, drop_file};
 
 /// Many iPhones cannot be updated beyond iOS 15, and no such browser runs here.
 #[test]
@@ -70,4 +71,40 @@ fn a_fifth_upload_waits_for_its_turn() {
     expect(&mut fifth, " 100 ");
     fifth.get_mut().write_all(b"b").unwrap();
     expect(&mut fifth, " 200 ");
+}
+
+/// A photo that fills a weak link delays the stream just as this pause does.
+#[test]
+fn an_upload_outlasts_a_silent_stream() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = join(alice, "dora", PHONE) else { return };
+    browser.run(
+        "const { send } = XMLHttpRequest.prototype; window.uploads = 0;
+         XMLHttpRequest.prototype.send = function (body) { window.uploads += 1; send.call(this, body); }",
+    );
+    drop_file(&browser, "essay.txt", "My holidays");
+    alice.stop();
+    click(&browser, "#ask [value=yes]");
+    browser.until("!document.querySelector('#trouble').hidden");
+    alice.resume();
+    browser.until("document.querySelector('.file') && !document.querySelector('#pending li, .answer.wrong')");
+    assert_eq!(browser.run("return window.uploads"), 1);
+}
+
+#[test]
+fn a_file_that_is_sent_before_the_network_is_back_arrives() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = join(alice, "dora", PHONE) else { return };
+    browser.run(
+        "const { send } = XMLHttpRequest.prototype;
+         XMLHttpRequest.prototype.send = function () {
+           XMLHttpRequest.prototype.send = send;
+           this.dispatchEvent(new ProgressEvent('loadend'));
+         }",
+    );
+    drop_file(&browser, "essay.txt", "My holidays");
+    click(&browser, "#ask [value=yes]");
+    assert_eq!(alice.wait("the file", |event| event.is("message"))["file"]["name"], "essay.txt");
 }

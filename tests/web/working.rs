@@ -13,12 +13,12 @@ use crate::mesh;
 /// A picture of one pixel.
 const GIF: &str = "GIF89a\x01\0\x01\0\0\0\0,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
 
-fn click(browser: &Browser, selector: &str) {
+pub(crate) fn click(browser: &Browser, selector: &str) {
     browser.until(&format!("document.querySelector('{selector}')?.checkVisibility()"));
     browser.run(&format!("document.querySelector('{selector}').click()"));
 }
 
-fn drop_file(browser: &Browser, name: &str, content: &str) {
+pub(crate) fn drop_file(browser: &Browser, name: &str, content: &str) {
     browser.run(&format!(
         "const dataTransfer = new DataTransfer(); dataTransfer.items.add(new File([{}], {}));
          document.body.dispatchEvent(new DragEvent('drop', {{dataTransfer, bubbles: true}}))",

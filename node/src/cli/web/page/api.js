@@ -38,6 +38,17 @@ export class Refused extends Error {
   }
 }
 
+/** A transfer that has ended without an answer. */
+export class BrokenOff extends Error {
+  message = 'the transfer broke off';
+}
+
+/**
+ * The times without progress, in ms, after which a transfer ends if the stream has broken too. An upload reports only what
+ * enters the socket's buffer, which a weak link takes minutes to empty.
+ */
+const UPLOAD_STALL = 300_000, DOWNLOAD_STALL = 30_000;
+
 let requests = new AbortController();
 
 /** Gives up on the open requests, which a member that hangs would never answer. */
@@ -96,13 +107,25 @@ export async function act(command, patience = 20_000) {
  */
 const transfer = (path, body, progress) =>
   new Promise((resolve, reject) => {
-    const request = new XMLHttpRequest();
+    const request = new XMLHttpRequest(), { signal } = requests;
+    // On a weak link the transfer itself silences the stream, so that alone must not end it.
+    let hasAdvanced = false;
+    const watchdog = setInterval(() => {
+      if (signal.aborted && !hasAdvanced) request.abort();
+      hasAdvanced = false;
+    }, body ? UPLOAD_STALL : DOWNLOAD_STALL);
     request.open(body ? 'PUT' : 'GET', path);
     request.setRequestHeader('Authorization', authorization().Authorization);
     request.responseType = 'blob';
-    (body ? request.upload : request).addEventListener('progress', event => progress(/** @type {ProgressEvent} */ (event).loaded));
-    request.onloadend = () => (request.status ? resolve(request) : reject(new Error('the transfer broke off')));
-    requests.signal.addEventListener('abort', () => request.abort());
+    (body ? request.upload : request).addEventListener('progress', event => {
+      hasAdvanced = true;
+      progress(/** @type {ProgressEvent} */ (event).loaded);
+    });
+    request.onloadend = () => {
+      clearInterval(watchdog);
+      if (request.status) resolve(request);
+      else reject(new BrokenOff());
+    };
     request.send(body);
   });
 

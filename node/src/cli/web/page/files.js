@@ -1,8 +1,9 @@
 // Sending files: by paste, by drop or with the button.
 
 /** @import { Prepared } from './photo.js' */
-import { newKey, reason, upload } from './api.js';
+import { BrokenOff, newKey, reason, upload } from './api.js';
 import { picture } from './attachment.js';
+import { sleep } from './clock.js';
 import { cancelReply } from './compose.js';
 import { $, ask, find, make } from './dom.js';
 import { answer, toEnd } from './log.js';
@@ -17,6 +18,12 @@ const MAX_PREVIEWS = 6;
 
 /** The time in ms for which a failed upload is remembered. The page may be about to move, and must report it there. */
 const MOVING_TIME = 15_000;
+
+/** The pauses in ms before an upload that broke off begins again. Its key keeps the file from appearing twice. */
+const RETRIES = [1000, 3000, 10_000, 30_000];
+
+/** @param {string} name */
+const interrupted = name => `The upload of ${name} was interrupted. Send it again if it is not in the chat.`;
 
 /** @param {File[]} files */
 async function offer(files) {
@@ -84,15 +91,19 @@ async function send(file, replyTo) {
   const progress = make('progress', { max: file.size || 1, value: 0, ariaLabel: 'Upload' }), stage = make('small', {}, 'sending…');
   const row = make('li', {}, make('span', {}, visible(file.name)), progress, stage);
   $('#pending').append(row);
+  const fields = { key: newKey(), ...(replyTo && { reply_to: replyTo }) };
+  const attempt = () => upload(file, fields, done => {
+    progress.value = done;
+    stage.textContent = done < file.size ? 'sending…' : 'copying to other members…';
+  });
+  let sent = attempt();
+  for (const pause of RETRIES) sent = sent.catch(error => (error instanceof BrokenOff ? sleep(pause).then(attempt) : Promise.reject(error)));
   try {
-    await upload(file, { key: newKey(), ...(replyTo && { reply_to: replyTo }) }, done => {
-      progress.value = done;
-      if (done >= file.size) stage.textContent = 'copying to other members…';
-    });
+    await sent;
     forget(file.name);
   } catch (error) {
     setTimeout(forget, MOVING_TIME, file.name);
-    answer(`${file.name} was not sent: ${reason(error)}`, true);
+    answer(error instanceof BrokenOff ? interrupted(file.name) : `${file.name} was not sent: ${reason(error)}`, true);
   }
   row.remove();
 }
@@ -107,7 +118,7 @@ function take(event, files) {
   offer([...files]);
 }
 
-for (const name of tab.uploads?.splice(0) ?? []) answer(`The upload of ${name} was interrupted. Send it again if it is not in the chat.`, true);
+for (const name of tab.uploads?.splice(0) ?? []) answer(interrupted(name), true);
 save();
 
 const chooser = find(HTMLInputElement, '#chooser');
