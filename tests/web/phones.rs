@@ -108,3 +108,29 @@ fn a_file_that_is_sent_before_the_network_is_back_arrives() {
     click(&browser, "#ask [value=yes]");
     assert_eq!(alice.wait("the file", |event| event.is("message"))["file"]["name"], "essay.txt");
 }
+
+#[test]
+fn a_chosen_file_survives_an_outage_of_the_phone_and_is_reported_after_a_move() {
+    let mesh = mesh(&["alice", "bob"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = join(alice, "dora", PHONE) else { return };
+    alice.say("Send your essays");
+    browser.shows("Send your essays");
+    drop_file(&browser, "essay.txt", "My holidays");
+    browser.shows("Send to everyone?");
+    // The network returns just as the page looks for another member.
+    browser.run(
+        "const ask = fetch, { postMessage } = Worker.prototype;
+         window.fetch = () => Promise.reject(new TypeError('offline'));
+         Worker.prototype.postMessage = function (data) {
+           if (data.length) Object.assign(window, { fetch: ask, isBack: true });
+           postMessage.call(this, data);
+         };
+         dispatchEvent(new Event('online'))",
+    );
+    browser.until_anywhere(
+        "window.isBack && document.querySelector('#trouble').hidden && document.querySelector('#ask').open",
+    );
+    alice.kill();
+    browser.until_anywhere("document.body.innerText.includes('The upload of essay.txt was interrupted')");
+}

@@ -119,16 +119,17 @@ function apply({ state, move, id, event }) {
  * @param {AbortSignal} yielded
  */
 async function hold(yielded) {
-  for (let failures = 0; ; failures++) {
-    const state = await read(yielded, () => (failures = 0));
+  for (let failures = 0, refusals = 0; ; failures++) {
+    const state = await read(yielded, () => (failures = refusals = 0));
     if (yielded.aborted) return;
     publish({ state });
-    if (state === 'gone' && guest && (failures >= MAX_REFUSALS || !(await answers()))) {
-      const move = await another();
-      if (move && !yielded.aborted) await listener.beforeMove(move);
-      if (move && !yielded.aborted) publish({ move });
+    // This member's silence counts only once another has answered. Before that, the device itself may have been offline.
+    const move = state === 'gone' && guest && (await another());
+    if (move && (refusals++ >= MAX_REFUSALS || !(await answers()))) {
+      if (!yielded.aborted) await listener.beforeMove(move);
+      if (!yielded.aborted) publish({ move });
       // A second navigation would cancel this one, so it gets time.
-      if (move) await sleep(SILENCE);
+      await sleep(SILENCE);
     }
     await sleep(state === 'gone' ? Math.min(250 * failures, LONGEST_PAUSE) : LONGEST_PAUSE);
   }

@@ -39,10 +39,11 @@ async function offer(files) {
       return answer(`Nothing was sent: ${file.name} cannot be read. Check that it is a file and still there, and choose it again.`, true);
     }
   }
-  if (!(await ask('Send to everyone?', [await preview(prepared), ...describe(prepared)], 'Send'))) return undefined;
-  cancelReply();
+  // The page may move while the question is open.
   tab.uploads = [...(tab.uploads ?? []), ...files.map(({ name }) => name)];
   save();
+  if (!(await ask('Send to everyone?', [await preview(prepared), ...describe(prepared)], 'Send'))) return files.forEach(({ name }) => forget(name));
+  cancelReply();
   for (const { file } of prepared) await send(file, replyTo);
   return undefined;
 }

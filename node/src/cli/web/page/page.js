@@ -26,7 +26,7 @@ function onState(state) {
   // The first stream resumes the outbox itself, once its history shows what was sent before.
   else if (me.person) outbox.resume();
   if (state === 'here') warn('member');
-  if (state === 'gone') warn('member', `${guest ? 'This' : 'Your'} member is gone. The others chat on, and this page looks for ${guest ? 'one' : 'it'}…`);
+  if (state === 'gone') warn('member', guest ? 'No connection to the chat. Trying again…' : 'Your member is gone. The others chat on, and this page looks for it…');
   if (state === 'nameless') join();
   if (state === 'stranger') turnAway();
 }
