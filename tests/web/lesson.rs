@@ -56,6 +56,8 @@ fn a_class_chats_without_the_internet_as_the_guide_says() {
     let alone = room.types(alone);
     scan(&alone, "Ada").act(r#"{"do":"say","text":"Good morning"}"#);
     alone.line("of Ada", |line| line == "[Ada] Good morning");
+    alone.write(b"@files\n");
+    alone.line("with room for thirty guests' quotas", |line| line.contains("of 300.0 MiB"));
 
     let group = unique_group();
     let laptops = [(); 2].map(|()| Laptop::new(&group));
