@@ -9,7 +9,7 @@ use mesh_tests::browser::Browser;
 use mesh_tests::http::Visitor;
 use serde_json::json;
 
-use crate::browsing::{PHONE, join};
+use crate::browsing::{PHONE, join, lines};
 use crate::mesh;
 use crate::working::{click, drop_file};
 
@@ -133,4 +133,27 @@ fn a_chosen_file_survives_an_outage_of_the_phone_and_is_reported_after_a_move() 
     );
     alice.kill();
     browser.until_anywhere("document.body.innerText.includes('The upload of essay.txt was interrupted')");
+}
+
+#[test]
+fn a_private_message_keeps_its_place_on_a_phone_whose_clock_is_wrong() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = join(alice, "dora", PHONE) else { return };
+    browser.run(
+        "const Right = Date;
+         window.Date = class extends Right {
+           constructor(at = Date.now()) { super(at); }
+           static now() { return Right.now() - 86400000; }
+         }",
+    );
+    alice.say("question");
+    let typo = alice.say("typo");
+    browser.shows("typo");
+    browser.types("#text", "@msg alice answer\n");
+    browser.until("document.querySelector('.line.private')");
+    // A retraction makes the page sort its lines.
+    alice.ask(json!({"do": "retract", "message": typo}));
+    browser.until("!document.body.innerText.includes('typo')");
+    assert_eq!(lines(&browser), ["question", "answer"]);
 }

@@ -84,7 +84,7 @@ function replyOf(status, text) {
 export async function act(command, patience = 20_000) {
   const request = new AbortController(), abort = () => request.abort(), timer = setTimeout(abort, patience);
   requests.signal.addEventListener('abort', abort, { signal: request.signal });
-  const headers = { ...authorization(), 'Content-Type': 'application/json' };
+  const headers = { ...authorization(), 'Content-Type': 'application/json' }, began = Date.now();
   let response, text;
   try {
     response = await fetch('do', { method: 'POST', headers, body: JSON.stringify(command), signal: request.signal });
@@ -95,8 +95,14 @@ export async function act(command, patience = 20_000) {
     clearTimeout(timer);
     abort();
   }
-  return replyOf(response.status, text);
+  const reply = replyOf(response.status, text), at = Date.parse(reply.at);
+  // The member replied at some time during the request. Only what lies outside that is put down to the clocks.
+  if (at) tab.skew = at - Math.min(Math.max(at, began), Date.now());
+  return reply;
 }
+
+/** Converts a time of this device to the member's clock, which dates the messages. */
+export const memberTime = (time = Date.now()) => time + (tab.skew ?? 0);
 
 /**
  * Sends a request whose progress matters, which `fetch` cannot report for uploads.

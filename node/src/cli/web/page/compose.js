@@ -2,7 +2,7 @@
 
 /** @import { Message } from './api.js' */
 /** @import { Draft } from './session.js' */
-import { Unanswered, act, newKey, reason } from './api.js';
+import { Unanswered, act, memberTime, newKey, reason } from './api.js';
 import { completes } from './complete.js';
 import { share } from './connection.js';
 import { $, ask, find, make } from './dom.js';
@@ -62,8 +62,9 @@ async function send({ text: line, command, to, replyTo }) {
  * @param {string} [reader] an id, which takes the place of the name
  */
 async function sendPrivately(line, to, reader) {
-  const sent_at = new Date().toISOString(), to_id = reader ?? memberCalled(to)?.id;
+  const began = Date.now(), to_id = reader ?? memberCalled(to)?.id;
   const { message: id, state } = await act({ do: 'msg', to: reader ?? to, text: line, keep: true });
+  const sent_at = new Date(memberTime(began)).toISOString();
   share({ event: 'whispered', message: { id, from: me.name, to, to_id, text: line, sent_at }, own: true, state });
 }
 

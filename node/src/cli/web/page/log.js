@@ -2,7 +2,7 @@
 
 /** @import { Message, Page } from './api.js' */
 /** @import { Child } from './dom.js' */
-import { act, reason } from './api.js';
+import { act, memberTime, reason } from './api.js';
 import { $, make, show } from './dom.js';
 import { erase, isRetracted, lookUp, place, render } from './message.js';
 import { list, visible } from './text.js';
@@ -123,7 +123,7 @@ export function note(item) {
 }
 
 /** @param {...Child} content */
-export const announce = (...content) => note({ at: Date.now(), element: make('li', { className: 'news' }, ...content) });
+export const announce = (...content) => note({ at: memberTime(), element: make('li', { className: 'news' }, ...content) });
 
 /**
  * Shows the answer to a command, or a complaint.
@@ -131,8 +131,8 @@ export const announce = (...content) => note({ at: Date.now(), element: make('li
  */
 export function answer(text, isWrong = false) {
   const element = make('li', { className: isWrong ? 'answer wrong' : 'answer' }, make('pre', { tabIndex: 0 }, visible(text)));
-  note({ at: Date.now(), element });
-  if (hasLater) append({ at: Date.now(), element });
+  note({ at: memberTime(), element });
+  if (hasLater) append({ at: memberTime(), element });
 }
 
 /**

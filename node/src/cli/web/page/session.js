@@ -14,8 +14,9 @@ import { localStorage, sessionStorage } from './storage.js';
 /** @typedef {'sound' | 'notify'} Setting */
 /**
  * @typedef {{ link: string, draft: Draft, outbox: Outgoing[], whispers: Whisper[], uploads?: string[], guest?: Guest,
- *   reading?: Reading, notifying?: string[] }} Tab
+ *   reading?: Reading, notifying?: string[], skew?: number }} Tab
  *   `reading` has moved here and waits to be taken up. `notifying` lists the origins at which notifications have worked.
+ *   `skew` is the time in ms by which the member's clock is ahead of this device's.
  */
 
 /** @type {Setting[]} */
