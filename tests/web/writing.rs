@@ -73,3 +73,15 @@ fn a_mention_in_italics_is_highlighted() {
     mesh.peer("alice").say("_@bob_, _`db1` is full @all_");
     browser.until("[...document.querySelectorAll('#log p em > :last-child')].map(call => call.textContent).join() === '@bob,@all'");
 }
+
+#[test]
+fn a_formula_keeps_its_asterisks_and_underscores() {
+    let mesh = mesh(&["alice"]);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    for formula in
+        ["|a|*|b|*|c|", "f'*g + f*(g')", "5!*3!*(2)", "50%*2*(3)", "90°*2*(1+x)", "{x}_{2}+{y}_{3}", "-_- ^_^ ^_^"]
+    {
+        mesh.peer("alice").say(formula);
+        browser.shows(formula);
+    }
+}

@@ -9,7 +9,7 @@ const STYLES = new Map([['*', ['em']], ['_', ['em']], ['**', ['strong']], ['***'
 const TOKEN = /(\*+|_+|\n)/;
 
 /** What cannot stand in front of an opening mark, behind one, and behind a closing one. */
-const BEFORE_OPENING = /[\p{L}\p{N}/\\.=)\]]/u, BEHIND_OPENING = /[\s.,/)]/, BEHIND_CLOSING = /[\p{L}\p{N}]/u;
+const BEFORE_OPENING = /[\p{L}\p{N}/\\.=)\]}|!%°'’′^-]/u, BEHIND_OPENING = /[\s.,/)]/, BEHIND_CLOSING = /[\p{L}\p{N}]/u;
 
 /**
  * Turns pairs of marks within one line into elements. Nodes stay as they are, and count as words.
