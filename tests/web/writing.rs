@@ -85,3 +85,17 @@ fn a_formula_keeps_its_asterisks_and_underscores() {
         browser.shows(formula);
     }
 }
+
+#[test]
+fn a_link_includes_the_json_in_its_query_but_not_the_quotes_around_it() {
+    let mesh = mesh(&["alice"]);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    let links =
+        [r#"http://g.example/?left={"queries":[{"expr":"up"}]}&id=1"#, "http://a.example/", "http://b.example/"];
+    mesh.peer("alice").say(&format!(r#"See "{}" and ["{}","{}"]"#, links[0], links[1], links[2]));
+    browser.until("document.querySelector('#log a')");
+    assert_eq!(
+        browser.run("return [...document.querySelectorAll('#log a')].map(a => a.getAttribute('href'))"),
+        json!(links)
+    );
+}

@@ -14,7 +14,9 @@ export const EVERYONE = ['all', 'here'];
 
 const FENCE = '```';
 const INLINE = /`([^`\n]+)`/;
-const LINK = /(https?:\/\/[^\s<>"\p{Cf}]+)/u;
+
+/** A quote ends a link, unless its query holds JSON, as Grafana's does. */
+const LINK = /(https?:\/\/(?:=[[{]+"[^\s<>\p{Cf}]*|[^\s<>"\p{Cf}])+)/u;
 
 /** Slack's calls, which no person's name can shadow. */
 const BROADCAST = /<!(channel|here)>/;
@@ -120,7 +122,7 @@ function links(text) {
  * @param {string} before the character in front of it
  */
 function endOfLink(word, before) {
-  const outside = `.,:;!?)]”’»${'*_\''.includes(before) ? before : ''}`;
+  const outside = `.,:;!?)]"”’»${'*_\''.includes(before) ? before : ''}`;
   let end = 0, open = 0;
   for (let at = 0; at < word.length; at++) {
     if ('(['.includes(word[at])) open += 1;
