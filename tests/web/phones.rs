@@ -157,3 +157,26 @@ fn a_private_message_keeps_its_place_on_a_phone_whose_clock_is_wrong() {
     browser.until("!document.body.innerText.includes('typo')");
     assert_eq!(lines(&browser), ["question", "answer"]);
 }
+
+/// Whether accents stack depends on the fonts that are installed, so a tall box stands in for them.
+#[test]
+fn accents_in_a_name_do_not_cover_other_lines() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = join(alice, "dora", PHONE) else { return };
+    drop_file(&browser, "essay.txt", "My holidays");
+    click(&browser, "#ask [value=yes]");
+    browser.until("document.querySelector('.file')");
+    alice.ask(json!({"do": "nick", "name": "zoe"}));
+    browser.shows("is now called");
+    let covering = browser.run(
+        "return ['.bubble > b bdi', '.file bdi', '.news b'].filter(selector => {
+           const accent = document.querySelector(selector).appendChild(document.createElement('span'));
+           accent.textContent = '^';
+           accent.style.cssText = 'position: relative; top: 60px';
+           const { x, y, width, height } = accent.getBoundingClientRect();
+           return document.elementsFromPoint(x + width / 2, y + height / 2).includes(accent);
+         })",
+    );
+    assert_eq!(covering, json!([]));
+}
