@@ -1,9 +1,11 @@
 //! The format of Alertmanager's webhook receiver, which Grafana sends too.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
-use super::draft::{Draft, MAX_ALERT_BYTES, bold, list, lost_calls, text, web_url};
-use super::slack::replace_calls;
+use super::draft::{Draft, MAX_ALERT_BYTES, bold, labelled, lost_calls, says_more};
+use super::fields::{add_rest, children, discard, list, take, take_link, text};
 
 /// The links of an alert, with their labels.
 const LINKS: [(&str, &str); 4] =
@@ -12,69 +14,134 @@ const LINKS: [(&str, &str); 4] =
 /// The annotations that say what is wrong, and need no label.
 const PROSE: [&str; 3] = ["summary", "description", "message"];
 
+/// The fields of a group and of an alert that only programs read.
+const GROUP_BOOKKEEPING: [&str; 6] = ["receiver", "status", "state", "version", "orgId", "notification_reason"];
+const ALERT_BOOKKEEPING: [&str; 6] = ["status", "startsAt", "endsAt", "fingerprint", "ruleUID", "orgId"];
+
+/// An alert at both of its lengths.
+struct Alert {
+    is_resolved: bool,
+    brief: String,
+    detailed: String,
+}
+
+/// Returns true if there are alerts, and the body says of each whether it is firing or resolved.
+pub(super) fn is_group(json: &Value) -> bool {
+    let (alerts, common) = (list(&json["alerts"]), json["status"].as_str().unwrap_or_default());
+    !alerts.is_empty()
+        && alerts.iter().all(|alert| alert.is_object() && matches!(&*status(alert, common), "FIRING" | "RESOLVED"))
+}
+
 /// Adds a group of alerts, the firing ones first. If they are too many for all details, each gets one line.
-pub(super) fn add(group: &Value, draft: &mut Draft) {
-    let mut alerts: Vec<_> = list(&group["alerts"]).iter().map(|alert| (status(alert, group), alert)).collect();
-    alerts.sort_by_key(|(status, _)| status == "RESOLVED");
-    let resolved = alerts.iter().filter(|(status, _)| status == "RESOLVED").count();
-    // Grafana's own title and message may come from a template.
-    let title = text(&group["title"]);
-    if alerts.len() > 1 {
-        let counts = format!("{} firing, {resolved} resolved", alerts.len() - resolved);
-        draft.heading(&if title.is_empty() { counts } else { format!("{title}: {counts}") });
-    } else if !title.starts_with("[FIRING") && !title.starts_with("[RESOLVED") {
-        draft.heading(&title);
+pub(super) fn add(group: &mut Value, draft: &mut Draft) {
+    let (title, common) = (take(group, "title"), take(group, "status"));
+    let message = custom_lines(&take(group, "message"), list(&group["alerts"]));
+    discard_repeats(group);
+    discard(group, &GROUP_BOOKKEEPING);
+    let mut alerts: Vec<_> = children(group, "alerts").into_iter().map(|alert| read(alert, &common)).collect();
+    alerts.sort_by_key(|alert| alert.is_resolved);
+    if let [only] = alerts.as_slice() {
+        if says_more(&title.replace("[FIRING:1]", "[FIRING]"), &only.brief) {
+            draft.heading(&title);
+        }
+    } else {
+        let resolved = alerts.iter().filter(|alert| alert.is_resolved).count();
+        draft.heading(&labelled(&title, &format!("{} firing, {resolved} resolved", alerts.len() - resolved)));
     }
-    let message = text(&group["message"]);
-    if !message.starts_with("**Firing**") && !message.starts_with("**Resolved**") {
-        draft.line(&replace_calls(&message));
-    }
-    if let Some(count @ 1..) = group["truncatedAlerts"].as_u64() {
+    draft.line(&message);
+    if let Ok(count @ 1..) = take(group, "truncatedAlerts").parse::<u64>() {
         draft.line(&format!("The sender has left out {count} more."));
     }
-    let details: Vec<_> = alerts.iter().filter_map(|(status, alert)| detailed(status, alert)).collect();
-    if draft.len() + details.iter().map(|alert| alert.len() + 1).sum::<usize>() <= MAX_ALERT_BYTES {
-        details.iter().for_each(|alert| draft.line(alert));
-        return draft.link("", &text(&group["externalURL"]));
+    let mut details = Draft::default();
+    alerts.iter().for_each(|alert| details.line(&alert.detailed));
+    if draft.len() + details.len() < MAX_ALERT_BYTES {
+        draft.line(details.as_str());
+        return draft.line(&take_link(group, "externalURL", ""));
     }
-    draft.line(&format!("Shortened to the first line of each alert.{}", lost_calls(&details.join("\n"), "")));
-    draft.link("Details", &text(&group["externalURL"]));
-    for (status, alert) in alerts {
-        let about = PROSE.iter().map(|name| text(&alert["annotations"][name])).find(|about| !about.is_empty());
-        let about = about.unwrap_or_default();
-        draft.line(&format!("{} {}", headline(&status, alert), about.lines().next().unwrap_or_default()));
+    draft.line(&format!("Shortened to the first line of each alert.{}", lost_calls(details.as_str(), "")));
+    draft.line(&take_link(group, "externalURL", "Details"));
+    alerts.iter().for_each(|alert| draft.line(&alert.brief));
+}
+
+fn status(alert: &Value, common: &str) -> String {
+    alert["status"].as_str().unwrap_or(common).to_uppercase()
+}
+
+/// Drops the group's copies of its alerts' labels and annotations.
+fn discard_repeats(group: &mut Value) {
+    let first = group["alerts"][0].clone();
+    for (copy, original) in
+        [("groupLabels", "labels"), ("commonLabels", "labels"), ("commonAnnotations", "annotations")]
+    {
+        if let Some(Value::Object(fields)) = group.get_mut(copy) {
+            fields.retain(|name, value| !name.starts_with("__") && first[original][name.as_str()] != *value);
+        }
     }
 }
 
-fn status(alert: &Value, group: &Value) -> String {
-    alert["status"].as_str().or(group["status"].as_str()).unwrap_or("firing").to_uppercase()
+/// Returns Grafana's message without the lines of its default template, which repeat the alerts.
+fn custom_lines(message: &str, alerts: &[Value]) -> String {
+    if !message.starts_with("**Firing**") && !message.starts_with("**Resolved**") {
+        return message.into();
+    }
+    let mut default = String::from("**Firing**\n**Resolved**\n\nLabels:\nAnnotations:\nValue: [no value]\n");
+    for alert in alerts {
+        for (name, value) in ["labels", "annotations"].iter().filter_map(|field| alert[field].as_object()).flatten() {
+            default += &format!("- {name} = {}\n", text(value));
+        }
+        for (label, field) in LINKS.into_iter().chain([("Value", "valueString")]) {
+            default += &format!("{label}: {}\n", text(&alert[field]));
+        }
+    }
+    let default: BTreeSet<&str> = default.lines().map(str::trim).collect();
+    // The template and the JSON spell numbers differently.
+    let is_number = |pair: &str| pair.split_once('=').is_some_and(|(_, number)| number.parse::<f64>().is_ok());
+    let has_values = alerts.iter().any(|alert| alert["values"].is_object());
+    let repeats_values =
+        |line: &str| has_values && line.strip_prefix("Value: ").is_some_and(|pairs| pairs.split(", ").all(is_number));
+    message
+        .lines()
+        .filter(|line| !default.contains(line.trim()) && !repeats_values(line))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
-/// Returns the status, the name and the other labels.
-fn headline(status: &str, alert: &Value) -> String {
-    let labels: Vec<_> = pairs(&alert["labels"])
-        .filter(|(name, _)| *name != "alertname")
-        .map(|(name, value)| format!("{name}={value}"))
-        .collect();
-    let name = bold(&format!("[{status}] {}", text(&alert["labels"]["alertname"])));
-    if labels.is_empty() { name } else { format!("{name} ({})", labels.join(", ")) }
-}
+/// `alert` must be an object.
+fn read(alert: &mut Value, common: &str) -> Alert {
+    let status = status(alert, common);
+    let name = bold(&format!("[{status}] {}", take(&mut alert["labels"], "alertname")));
+    let labels = take_pairs(&mut alert["labels"], "=");
+    let headline = if labels.is_empty() { name } else { format!("{name} ({})", labels.join(", ")) };
+    let prose = PROSE.map(|name| take(&mut alert["annotations"], name));
+    let brief = format!("{headline} {}", prose.iter().find_map(|about| about.lines().next()).unwrap_or_default());
 
-fn detailed(status: &str, alert: &Value) -> Option<String> {
     let mut draft = Draft::default();
-    draft.line(&headline(status, alert));
-    let annotations = &alert["annotations"];
-    PROSE.iter().for_each(|name| draft.line_once(&replace_calls(&text(&annotations[name]))));
-    for (name, value) in pairs(annotations).filter(|(name, _)| !PROSE.contains(name)).chain(pairs(&alert["values"])) {
-        draft.line(&format!("{name}: {}", replace_calls(&value)));
+    draft.line(&headline);
+    prose.iter().for_each(|about| draft.line_once(about));
+    if alert["values"].is_object() {
+        discard(alert, &["valueString"]);
     }
-    let link = |(label, field): &(&str, &str)| Some(format!("{label}: {}", web_url(&text(&alert[field]))?));
-    draft.line(&LINKS.iter().filter_map(link).collect::<Vec<_>>().join(" · "));
-    draft.finish()
+    for field in ["annotations", "values"] {
+        take_pairs(&mut alert[field], ": ").iter().for_each(|pair| draft.line(pair));
+    }
+    let links = LINKS.map(|(label, field)| take_link(alert, field, label));
+    draft.line(&links.into_iter().filter(|link| !link.is_empty()).collect::<Vec<_>>().join(" · "));
+    discard(alert, &ALERT_BOOKKEEPING);
+    add_rest(alert, &mut draft);
+    Alert { is_resolved: status == "RESOLVED", brief, detailed: draft.finish().unwrap_or_default() }
 }
 
-/// Returns the fields of an object that are not empty, and not internal to Grafana.
-fn pairs(object: &Value) -> impl Iterator<Item = (&str, String)> {
-    let fields = object.as_object().into_iter().flatten().map(|(name, value)| (name.as_str(), text(value)));
-    fields.filter(|(name, value)| !value.is_empty() && !name.starts_with("__"))
+/// Takes out the fields that have a text, and returns those that are not internal to Grafana.
+fn take_pairs(object: &mut Value, separator: &str) -> Vec<String> {
+    let mut pairs = Vec::new();
+    if let Some(fields) = object.as_object_mut() {
+        fields.retain(|name, value| {
+            let value = text(value);
+            if !value.is_empty() && !name.starts_with("__") {
+                pairs.push(format!("{name}{separator}{value}"));
+            }
+            value.is_empty()
+        });
+    }
+    pairs
 }

@@ -1,6 +1,6 @@
-//! The text of an alert while it is put together, and the reading of JSON that may lack anything.
+//! The text of an alert while it is put together.
 
-use serde_json::Value;
+use std::collections::BTreeSet;
 
 use crate::mention::calling_words;
 
@@ -25,9 +25,13 @@ impl Draft {
         self.0.len()
     }
 
+    pub(super) fn as_str(&self) -> &str {
+        &self.0
+    }
+
     /// Adds a text on a line of its own, unless it is blank.
     pub(super) fn line(&mut self, text: &str) {
-        let text = without_colours(text);
+        let text = replace_calls(&without_colours(text));
         if !text.trim().is_empty() {
             self.0 += if self.is_empty() { "" } else { "\n" };
             self.0 += text.trim_start_matches(['\r', '\n']).trim_end();
@@ -43,18 +47,15 @@ impl Draft {
 
     pub(super) fn has(&self, text: &str) -> bool {
         let start = (self.len().saturating_sub(REPEAT_WINDOW + text.len())..).find(|at| self.0.is_char_boundary(*at));
-        self.0[start.unwrap_or_default()..].contains(text.trim())
+        let recent = &self.0[start.unwrap_or_default()..];
+        recent.match_indices(text.trim()).any(|(at, found)| {
+            !recent[..at].ends_with(char::is_alphanumeric)
+                && !recent[at + found.len()..].starts_with(char::is_alphanumeric)
+        })
     }
 
     pub(super) fn heading(&mut self, title: &str) {
         self.line(&bold(title));
-    }
-
-    /// Adds a link on a line of its own, unless it leads to no web page.
-    pub(super) fn link(&mut self, label: &str, url: &str) {
-        if let Some(url) = web_url(url).filter(|url| !self.0.ends_with(url)) {
-            self.line(&if label.is_empty() { url } else { format!("{label}: {url}") });
-        }
     }
 
     /// Returns the text, unless there is none. A long one is cut, says so, and still calls whom it called.
@@ -95,6 +96,24 @@ fn without_colours(text: &str) -> String {
     plain
 }
 
+/// Turns Slack's calls in a plain text into ours.
+fn replace_calls(text: &str) -> String {
+    text.replace("<!channel>", "@all").replace("<!everyone>", "@all").replace("<!here>", "@here")
+}
+
+/// Returns true if a text has a word or a mention that another lacks.
+pub(super) fn says_more(text: &str, other: &str) -> bool {
+    let is_gap = |c: char| c.is_whitespace() || (c.is_ascii_punctuation() && c != '@');
+    let known: BTreeSet<&str> = other.split(is_gap).collect();
+    text.split(is_gap).any(|word| !word.is_empty() && !known.contains(word))
+}
+
+/// Joins a label and a text, either of which may be empty.
+pub(super) fn labelled(label: &str, text: &str) -> String {
+    let colon = if label.is_empty() || text.is_empty() { "" } else { ": " };
+    format!("{label}{colon}{text}")
+}
+
 pub(super) fn bold(text: &str) -> String {
     let text = text.trim();
     if text.is_empty() || text.contains(['*', '\n']) { text.into() } else { format!("**{text}**") }
@@ -111,18 +130,4 @@ pub(super) fn web_url(url: &str) -> Option<String> {
         codes.iter().fold(rest.to_owned(), |url, (c, code)| url.replace(*c, code))
     };
     is_web.then(|| format!("{}://{}", scheme.to_ascii_lowercase(), encoded()))
-}
-
-/// Returns a string, a number or a truth value as text, and nothing for anything else.
-pub(super) fn text(value: &Value) -> String {
-    match value {
-        Value::String(text) => text.clone(),
-        Value::Number(_) | Value::Bool(_) => value.to_string(),
-        _ => String::new(),
-    }
-}
-
-/// Returns the items of an array, and none for anything else.
-pub(super) fn list(value: &Value) -> &[Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
 }

@@ -6,12 +6,14 @@
 mod alertmanager;
 mod draft;
 mod envelope;
+mod fields;
 mod slack;
 
 use serde_json::Value;
 use thiserror::Error;
 
-use self::draft::{Draft, list, text};
+use self::draft::{Draft, labelled};
+use self::fields::{add_rest, children, discard, take, take_link, text};
 
 /// An alert, ready to be posted.
 #[derive(PartialEq, Eq, Debug)]
@@ -37,63 +39,72 @@ pub(crate) fn render(body: &[u8], is_json: bool) -> Result<Rendered, Unreadable>
     let content = envelope::open(&envelope::decode(body));
     let mut draft = Draft::default();
     let series = match envelope::parse(&content) {
-        Some(Ok(json)) => add_json(&json, &mut draft),
+        Some(Ok(json)) => add_json(json, &mut draft),
         Some(Err(error)) if is_json => return Err(Unreadable::Json(error.to_string())),
         _ => {
-            draft.line(&slack::replace_calls(&content));
+            draft.line(&content);
             String::new()
         }
     };
     Ok(Rendered { text: draft.finish().ok_or(Unreadable::Empty)?, series, content })
 }
 
-/// Adds what JSON says, and returns its series.
-fn add_json(json: &Value, draft: &mut Draft) -> String {
-    if !list(&json["alerts"]).is_empty() {
-        alertmanager::add(json, draft);
-        return text(&json["groupKey"]);
-    }
-    if json.get("monitor").is_some() || json.get("heartbeat").is_some() {
-        add_uptime_kuma(json, draft);
-        return text(&json["monitor"]["id"]);
-    }
-    add_plain_fields(json, draft);
-    slack::add(json, draft);
-    let says_more = |fields: &serde_json::Map<_, _>| fields.keys().any(|key| !slack::FIELDS.contains(&key.as_str()));
-    if draft.is_empty() && json.as_object().map_or(!list(json).is_empty(), says_more) {
-        draft.line(&format!("```\n{json:#}\n```"));
-    }
-    slack::series(json)
+/// Adds what JSON says, and returns its series. Each format takes its part, so a body may mix them.
+fn add_json(mut json: Value, draft: &mut Draft) -> String {
+    let series = if alertmanager::is_group(&json) {
+        alertmanager::add(&mut json, draft);
+        take(&mut json, "groupKey")
+    } else if is_uptime_kuma(&json) {
+        add_uptime_kuma(&mut json, draft)
+    } else {
+        slack::series(&json)
+    };
+    add_plain_fields(&mut json, draft);
+    slack::add(&mut json, draft);
+    add_rest(&mut json, draft);
+    series
 }
 
-/// The rest of `monitor` may hold passwords.
-fn add_uptime_kuma(json: &Value, draft: &mut Draft) {
-    let (monitor, heartbeat) = (&json["monitor"], &json["heartbeat"]);
+fn is_uptime_kuma(json: &Value) -> bool {
+    let monitor = &json["monitor"];
+    monitor.get("id").is_some() && (monitor.get("interval").is_some() || json.get("heartbeat").is_some())
+}
+
+/// Returns the series. The rest of `monitor` is dropped, because it may hold passwords.
+fn add_uptime_kuma(json: &mut Value, draft: &mut Draft) -> String {
+    let mut monitor = json["monitor"].take();
+    let heartbeat = if json["heartbeat"]["status"].is_u64() { json["heartbeat"].take() } else { Value::Null };
     let state = match heartbeat["status"].as_u64() {
         Some(0) => "is down",
         Some(1) => "is up",
         _ => "",
     };
-    draft.line(&text(&json["msg"]));
+    draft.line(&take(json, "msg"));
     if draft.is_empty() {
         draft.line(&format!("{} {state} {}", text(&monitor["name"]), text(&heartbeat["msg"])));
     }
     draft.line_once(&text(&monitor["name"]));
-    draft.link("", &text(&monitor["url"]));
+    draft.line_once(&text(&heartbeat["msg"]));
+    draft.line_once(&take_link(&mut monitor, "url", ""));
     draft.line_once(&text(&monitor["hostname"]));
+    text(&monitor["id"])
 }
 
 /// Adds the fields of Grafana's legacy alerts, and those in which other senders put their text.
-fn add_plain_fields(json: &Value, draft: &mut Draft) {
-    draft.heading(&text(&json["title"]));
+fn add_plain_fields(json: &mut Value, draft: &mut Draft) {
+    draft.heading(&take(json, "title"));
     for field in ["message", "msg", "content"] {
-        draft.line(&slack::replace_calls(&text(&json[field])));
+        draft.line(&take(json, field));
     }
-    for found in list(&json["evalMatches"]) {
-        draft.line(&format!("{}: {}", text(&found["metric"]), text(&found["value"])));
+    if json.get("evalMatches").is_some() {
+        discard(json, &["ruleId", "orgId", "dashboardId", "panelId"]);
     }
-    draft.link("Rule", &text(&json["ruleUrl"]));
-    draft.link("Graph", &text(&json["imageUrl"]));
+    for found in children(json, "evalMatches") {
+        draft.line(&labelled(&take(found, "metric"), &take(found, "value")));
+        add_rest(found, draft);
+    }
+    draft.line(&take_link(json, "ruleUrl", "Rule"));
+    draft.line(&take_link(json, "imageUrl", "Graph"));
 }
 
 /// Reads any bytes as the body of an alert.

@@ -4,26 +4,48 @@
 
 use serde_json::Value;
 
-use super::draft::{Draft, bold, list, text, web_url};
+use super::draft::{Draft, bold, labelled, says_more, web_url};
+use super::fields::{add_rest, children, describe, discard, take, take_link, text};
 
-/// The fields of a message. Nobody may choose the name or the place under which an alert appears, so most are ignored.
-pub(super) const FIELDS: [&str; 9] =
-    ["text", "blocks", "attachments", "channel", "username", "icon_emoji", "icon_url", "link_names", "mrkdwn"];
+/// The fields that say how a message looks, also at Discord. Nobody may choose the name or the place under which an alert
+/// appears.
+const MESSAGE_STYLE: [&str; 12] = [
+    "channel",
+    "username",
+    "icon_emoji",
+    "icon_url",
+    "avatar_url",
+    "link_names",
+    "mrkdwn",
+    "parse",
+    "unfurl_links",
+    "unfurl_media",
+    "thread_ts",
+    "tts",
+];
 
-pub(super) fn add(message: &Value, draft: &mut Draft) {
-    draft.line(&mrkdwn(&message["text"]));
-    add_blocks(list(&message["blocks"]), draft);
-    match &message["attachments"] {
-        single @ Value::Object(_) => add_attachment(single, draft),
-        several => list(several).iter().for_each(|attachment| add_attachment(attachment, draft)),
+/// The same for an attachment.
+const ATTACHMENT_STYLE: [&str; 7] =
+    ["color", "mrkdwn_in", "callback_id", "ts", "author_icon", "footer_icon", "thumb_url"];
+
+/// The same for a block or an element.
+const BLOCK_STYLE: [&str; 9] =
+    ["type", "block_id", "action_id", "style", "emoji", "verbatim", "indent", "border", "unicode"];
+
+pub(super) fn add(message: &mut Value, draft: &mut Draft) {
+    // In other JSON, a `username` may be what the alert is about.
+    if ["text", "blocks", "attachments", "content", "embeds"].iter().any(|name| message.get(name).is_some()) {
+        discard(message, &MESSAGE_STYLE);
     }
-    // These alone do not identify a format, and unknown JSON is shown whole.
-    if !draft.is_empty() {
-        for name in ["pretext", "body", "description"] {
-            draft.line_once(&mrkdwn(&message[name]));
-        }
-        add_fields(list(&message["fields"]), draft);
+    draft.line(&take_mrkdwn(message, "text"));
+    add_blocks(message, "blocks", draft);
+    for attachment in children(message, "attachments") {
+        add_attachment(attachment, draft);
     }
+    for name in ["pretext", "body", "description"] {
+        draft.line(&take_mrkdwn(message, name));
+    }
+    add_fields(message, draft);
 }
 
 /// Returns the labels of Alertmanager's group from its default fallback, `[FIRING:2] LABELS (OTHERS) | LINK`. A title is often
@@ -36,72 +58,78 @@ pub(super) fn series(message: &Value) -> String {
     labels.and_then(|(_, labels)| labels.split('(').next()).unwrap_or_default().trim().into()
 }
 
-/// Turns Slack's calls in a plain text into ours.
-pub(super) fn replace_calls(text: &str) -> String {
-    text.replace("<!channel>", "@all").replace("<!everyone>", "@all").replace("<!here>", "@here")
-}
-
-fn add_attachment(attachment: &Value, draft: &mut Draft) {
-    let field = |name: &str| mrkdwn(&attachment[name]);
-    draft.line(&field("pretext"));
-    let before = draft.len();
-    draft.heading(&field("title"));
-    draft.line(&field("text"));
-    add_fields(list(&attachment["fields"]), draft);
-    add_blocks(list(&attachment["blocks"]), draft);
-    if draft.len() == before {
-        draft.line_once(&field("fallback"));
+fn add_attachment(attachment: &mut Value, draft: &mut Draft) {
+    let start = draft.len();
+    draft.line(&take_mrkdwn(attachment, "pretext"));
+    draft.line(&take_mrkdwn(attachment, "author_name"));
+    draft.heading(&take_mrkdwn(attachment, "title"));
+    draft.line(&take_mrkdwn(attachment, "text"));
+    add_fields(attachment, draft);
+    add_blocks(attachment, "blocks", draft);
+    let (fallback, link) = (take_mrkdwn(attachment, "fallback"), take_link(attachment, "title_link", ""));
+    // Alertmanager's default ends in the title's link.
+    let fallback = fallback.strip_suffix(format!(" | {link}").as_str()).unwrap_or(&fallback);
+    if fallback != draft.as_str() && says_more(fallback, &draft.as_str()[start..]) {
+        draft.line(fallback);
     }
-    draft.link("", &text(&attachment["title_link"]));
-    draft.link("Image", &text(&attachment["image_url"]));
-    add_blocks(list(&attachment["actions"]), draft);
-    draft.line_once(&field("footer"));
+    draft.line(&link);
+    draft.line(&take_link(attachment, "image_url", "Image"));
+    add_blocks(attachment, "actions", draft);
+    draft.line(&take_mrkdwn(attachment, "footer"));
+    discard(attachment, &ATTACHMENT_STYLE);
+    add_rest(attachment, draft);
 }
 
-fn add_fields(fields: &[Value], draft: &mut Draft) {
-    for field in fields {
-        let value = &field["value"];
-        let value = if value.is_array() || value.is_object() { value.to_string() } else { mrkdwn(value) };
-        let parts = [bold(&mrkdwn(&field["title"])), value];
-        draft.line(&parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(": "));
+fn add_fields(parent: &mut Value, draft: &mut Draft) {
+    for field in children(parent, "fields") {
+        let value = take_mrkdwn(field, "value") + &describe(&field["value"]);
+        draft.line(&labelled(&bold(&take_mrkdwn(field, "title")), &value));
+        discard(field, &["value", "short"]);
+        add_rest(field, draft);
     }
 }
 
-/// Adds blocks, and the elements within them. The message's own text often repeats one.
-fn add_blocks(blocks: &[Value], draft: &mut Draft) {
-    for block in blocks {
-        let written = mrkdwn(if block["text"].is_object() { &block["text"]["text"] } else { &block["text"] });
-        match block["type"].as_str().unwrap_or_default() {
-            "header" => draft.line(&bold(if draft.has(&written) { "" } else { &written })),
-            "button" => draft.link(&written, &text(&block["url"])),
-            "image" => draft.link(&text(&block["alt_text"]), &text(&block["image_url"])),
-            "rich_text_section" | "rich_text_preformatted" | "rich_text_quote" => {
-                draft.line(&list(&block["elements"]).iter().map(rich_text).collect::<String>());
-            }
-            _ => {
-                // Uptime Kuma repeats its sentence below a label.
-                let sentence = written.split_once('\n').map(|(_, rest)| rest).filter(|rest| rest.contains("] ["));
-                draft.line_once(sentence.filter(|sentence| draft.has(sentence)).unwrap_or(&written));
-                add_blocks(list(&block["fields"]), draft);
-                add_blocks(list(&block["elements"]), draft);
-                add_blocks(block.get("accessory").map_or(&[], std::slice::from_ref), draft);
-            }
+/// Adds the blocks in a field, and the elements within them.
+fn add_blocks(parent: &mut Value, name: &str, draft: &mut Draft) {
+    for block in children(parent, name) {
+        let kind = take(block, "type");
+        let written = take_mrkdwn(block, "text") + &take_mrkdwn(&mut block["text"], "text");
+        if kind == "button" {
+            draft.line(&labelled(&written, &take_link(block, "url", "")));
+            discard(block, &["name", "value"]);
+        } else if !repeats_the_text(&written, draft) {
+            draft.line(&if kind == "header" { bold(&written) } else { written });
         }
+        if matches!(&*kind, "rich_text_section" | "rich_text_preformatted" | "rich_text_quote") {
+            draft.line(&children(block, "elements").into_iter().map(rich_text).collect::<String>());
+        }
+        draft.line(&labelled(&take(block, "alt_text"), &take_link(block, "image_url", "")));
+        for inner in ["text", "title", "fields", "elements", "accessory"] {
+            add_blocks(block, inner, draft);
+        }
+        discard(block, &BLOCK_STYLE);
+        add_rest(block, draft);
     }
 }
 
-fn rich_text(element: &Value) -> String {
-    match element["type"].as_str().unwrap_or_default() {
-        "broadcast" => replace_calls(&format!("<!{}>", text(&element["range"]))),
-        "link" => link(&text(&element["url"]), &text(&element["text"])),
-        "emoji" => format!(":{}:", text(&element["name"])),
-        _ => text(&element["text"]),
+/// The first block often repeats the message's own text, and Uptime Kuma repeats it below a label.
+fn repeats_the_text(written: &str, draft: &Draft) -> bool {
+    let sentence = written.strip_prefix("**Message**\n").filter(|sentence| sentence.contains("] ["));
+    written == draft.as_str() || sentence.is_some_and(|sentence| draft.has(sentence))
+}
+
+fn rich_text(element: &mut Value) -> String {
+    match take(element, "type").as_str() {
+        "broadcast" => format!("<!{}>", take(element, "range")),
+        "link" => link(&take(element, "url"), &take(element, "text")),
+        "emoji" => format!(":{}:", take(element, "name")),
+        _ => take(element, "text"),
     }
 }
 
-/// Translates links, calls and entities. Templates do not escape, so any other `<` stays as it is.
-fn mrkdwn(value: &Value) -> String {
-    let source = text(value);
+/// Translates a field's links, calls and entities. Templates do not escape, so any other `<` stays as it is.
+fn take_mrkdwn(object: &mut Value, name: &str) -> String {
+    let source = take(object, name);
     let mut parts = source.split('<');
     let first = unescape(parts.next().unwrap_or_default());
     let translate = |part: &str| match part.split_once('>').and_then(|(tag, rest)| Some((translate_tag(tag)?, rest))) {

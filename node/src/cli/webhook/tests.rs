@@ -53,13 +53,16 @@ fn a_long_text_is_cut_outside_code_and_still_calls() {
 
 #[test]
 fn a_slack_attachment_needs_no_text_and_names_its_series() {
-    let body = |title| json!({ "attachments": [{ "title": title, "title_link": "http://am:9093/#/alerts", "fallback": "x" }] });
+    let body = |title: &str| json!({ "attachments": [{ "title": title, "title_link": "http://am:9093/#/alerts", "fallback": title }] });
     assert_eq!(shown(body("[FIRING:2] DiskFull (db)")), "**[FIRING:2] DiskFull (db)**\nhttp://am:9093/#/alerts");
     let series = |fallback: String| slack::series(&json!({ "attachments": [{ "fallback": fallback }] }));
     let default = |title| series(format!("{title} | http://am:9093/#/alerts?receiver=crew"));
     assert_eq!(["[FIRING:2] DiskFull (db)", "[RESOLVED] DiskFull (db db1)"].map(default), ["DiskFull"; 2]);
     assert_eq!([default("[OK] DiskFull"), series("[FIRING:1] DiskFull - 1 host".into())], [""; 2]);
-    assert_eq!(shown(json!({ "attachments": [{ "fallback": "down", "title": null, "fields": 7 }] })), "down");
+    assert_eq!(
+        shown(json!({ "attachments": [{ "fallback": "down", "title": null, "fields": 7 }] })),
+        "down\nfields: 7"
+    );
 }
 
 #[test]
@@ -98,9 +101,8 @@ fn uptime_kuma_shows_its_address_and_no_password() {
 
 #[test]
 fn grafanas_own_words_are_kept_unless_they_repeat_the_alerts() {
-    let body =
-        |title, message| json!({ "title": title, "message": message, "alerts": [{ "labels": { "alertname": "Up" } }] });
-    assert_eq!(shown(body("[FIRING:1] Up", "**Firing**\n\nLabels")), "**[FIRING] Up**");
+    let body = |title, message| json!({ "title": title, "message": message, "status": "firing", "alerts": [{ "labels": { "alertname": "Up" } }] });
+    assert_eq!(shown(body("[FIRING:1] Up", "**Firing**\n\nLabels:")), "**[FIRING] Up**");
     assert_eq!(shown(body("Shop", "call Ann")), "**Shop**\ncall Ann\n**[FIRING] Up**");
     let legacy = json!({ "title": "[Alerting] Queue", "evalMatches": [{ "metric": "mail", "value": 5120 }] });
     assert_eq!(shown(legacy), "**[Alerting] Queue**\nmail: 5120");
@@ -122,7 +124,7 @@ fn what_has_no_known_format_is_shown_as_it_is() {
     assert_eq!(shown("{\"text\":\"one\ntwo\"}"), "one\ntwo");
     assert_eq!(shown(r#"{"text":"\ud83d\ude00 \\ud83d, cut \ud83d"}"#), "😀 \\ud83d, cut \u{fffd}");
     assert_eq!([shown("text=a+b%21&channel=ops"), shown("text=a+b is wrong")], ["a b!", "text=a+b is wrong"]);
-    assert_eq!(shown(json!({ "job": 7 })), "```\n{\n  \"job\": 7\n}\n```");
+    assert_eq!(shown(json!({ "job": 7 })), "job: 7");
     assert_eq!(render(b"{oops \xff", false).unwrap().text, "{oops ÿ");
 }
 
@@ -150,10 +152,10 @@ fn terminal_colours_hide_neither_a_call_nor_a_word() {
 fn content_in_unusual_places_is_kept() {
     let fields = json!([{ "title": "who", "value": ["@bob"] }]);
     for (body, wanted) in [
-        (json!({ "text": "down", "pretext": "db1", "fields": fields }), "down\ndb1\n**who**: [\"@bob\"]"),
+        (json!({ "text": "down", "pretext": "db1", "fields": fields }), "down\ndb1\n**who**: @bob"),
         (json!({ "text": "down", "attachments": { "text": "db1" } }), "down\ndb1"),
         (json!({ "title": "Down", "body": "db1", "description": "@bob" }), "**Down**\ndb1\n@bob"),
-        (json!({ "body": "down", "host": "db1" }), "```\n{\n  \"body\": \"down\",\n  \"host\": \"db1\"\n}\n```"),
+        (json!({ "body": "down", "host": "db1" }), "down\nhost: db1"),
     ] {
         assert_eq!(shown(body), wanted);
     }
@@ -163,6 +165,98 @@ fn content_in_unusual_places_is_kept() {
 fn a_link_has_no_character_that_would_end_it() {
     let body = json!({ "ruleUrl": "http://[::1]/?expr=\"1 < up > 5\"" });
     assert_eq!(shown(body), "Rule: http://[::1]/?expr=%221%20%3C%20up%20%3E%205%22");
+}
+
+fn sample(name: &str) -> Value {
+    let path = format!("{}/../fuzz/corpus/webhook/{name}.json", env!("CARGO_MANIFEST_DIR"));
+    serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
+}
+
+/// Returns the JSON pointers of all objects, except a style and Uptime Kuma's own records.
+fn objects(value: &Value, path: &str) -> Vec<String> {
+    match value {
+        Value::Array(items) => {
+            items.iter().enumerate().flat_map(|(at, item)| objects(item, &format!("{path}/{at}"))).collect()
+        }
+        Value::Object(fields) => fields
+            .iter()
+            .filter(|(name, _)| !["style", "monitor", "heartbeat"].contains(&name.as_str()))
+            .flat_map(|(name, field)| objects(field, &format!("{path}/{name}")))
+            .chain([path.to_owned()])
+            .collect(),
+        _ => Vec::new(),
+    }
+}
+
+#[test]
+fn text_of_any_shape_anywhere_in_any_format_is_shown_and_calls() {
+    let names = "note text title message summary fallback url fields blocks elements attachments alerts labels monitor heartbeat";
+    let call = "ask @zoe now";
+    let shapes = [json!(call), json!([call]), json!({ "text": call }), json!([{ "note": { "deep": call } }])];
+    for original in
+        ["grafana-unified", "grafana-legacy", "alertmanager-slack-templated", "slack-blocks", "kuma-down"].map(sample)
+    {
+        for path in objects(&original, "") {
+            for name in names.split(' ') {
+                for shape in &shapes {
+                    let mut body = original.clone();
+                    body.pointer_mut(&path).unwrap()[name] = shape.clone();
+                    let text = shown(body);
+                    assert!(crate::mention::calling_words(&text).contains("@zoe"), "{path}/{name} = {shape}: {text}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn default_bodies_show_no_bookkeeping() {
+    for (name, lines) in [
+        ("alertmanager-firing", 6),
+        ("grafana-unified", 8),
+        ("alertmanager-slack-default", 2),
+        ("kuma-ping-old", 2),
+        ("kuma-slack", 5),
+        ("slack-blocks", 8),
+    ] {
+        let text = shown(sample(name));
+        assert_eq!(text.lines().count(), lines, "{name}: {text}");
+    }
+}
+
+#[test]
+fn a_block_is_shown_although_an_earlier_one_has_its_words() {
+    let texts = ["db10", "DOWN", "db2", "UP", "db1", "DOWN"];
+    let blocks = texts.map(|text| json!({ "type": "section", "text": { "text": text } }));
+    assert_eq!(shown(json!({ "blocks": blocks })), texts.join("\n"));
+    let attachments = ["db1", "db2"].map(|host| json!({ "author_name": host, "footer": "prod" }));
+    assert_eq!(shown(json!({ "attachments": attachments })), "db1\nprod\ndb2\nprod");
+}
+
+#[test]
+fn additions_to_grafanas_templates_are_shown() {
+    let mut body = sample("grafana-unified");
+    let plain = shown(&body);
+    body["title"] = json!("[FIRING:1] DiskFull @all");
+    body["message"] = json!(format!("{}@bob call the DBA", body["message"].as_str().unwrap()));
+    assert_eq!(shown(body), format!("**[FIRING:1] DiskFull @all**\n@bob call the DBA\n{plain}"));
+}
+
+#[test]
+fn a_custom_body_is_not_mistaken_for_a_format() {
+    for (body, wanted) in [
+        (json!({ "monitor": "db1", "text": "down" }), "down\nmonitor: db1"),
+        (
+            json!({ "text": "clear", "alerts": [{ "name": "db1", "state": "ok" }] }),
+            "clear\nalerts: (name: db1, state: ok)",
+        ),
+        (
+            json!({ "message": "login", "username": "root", "apiToken": "hunter2" }),
+            "login\napiToken: (hidden)\nusername: root",
+        ),
+    ] {
+        assert_eq!(shown(body), wanted);
+    }
 }
 
 #[test]
