@@ -1,8 +1,9 @@
 //! The forms in which senders wrap an alert.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 /// The bytes 0x80 to 0x9f in Windows-1252. All others equal their code points.
 const WINDOWS_1252: &str = "€\u{fffd}‚ƒ„…†‡ˆ‰Š‹Œ\u{fffd}Ž\u{fffd}\u{fffd}‘’“”•–—˜™š›œ\u{fffd}žŸ";
@@ -29,27 +30,62 @@ pub(super) fn decode(body: &[u8]) -> Cow<'_, str> {
 }
 
 /// Returns the content of a body. Slack's senders may put it into the form field `payload`, scripts into `text`, and Uptime
-/// Kuma into the only part of a multipart form.
+/// Kuma into the only part of a multipart form. A form with several fields becomes a JSON object.
 pub(super) fn open(body: &str) -> String {
     let body = body.trim_start_matches('\u{feff}').trim_matches(['\r', '\n']);
     // `curl -d` encodes nothing.
     let unencoded =
         body.strip_prefix("payload=").filter(|json| json.starts_with('{') && matches!(parse(json), Some(Ok(_))));
-    let encoded = || {
-        let is_form = !body.starts_with('{') && !body.contains(char::is_whitespace);
-        let is_content = |(field, value): &(Cow<'_, str>, Cow<'_, str>)| {
-            field == "payload" && value.starts_with('{') || field == "text" && body.starts_with("text=")
-        };
-        Some(form_urlencoded::parse(body.as_bytes()).find(is_content).filter(|_| is_form)?.1.into_owned())
-    };
-    unencoded.or_else(|| first_part(body)).map(str::to_owned).or_else(encoded).unwrap_or_else(|| body.into())
+    let form = || multipart(body).or_else(|| urlencoded(body)).map(content_of);
+    unencoded.map(str::to_owned).or_else(form).unwrap_or_else(|| body.into())
 }
 
-fn first_part(body: &str) -> Option<&str> {
+/// `curl` declares any text as a form, so only the shape and a known field tell them apart.
+fn urlencoded(body: &str) -> Option<Vec<(String, String)>> {
+    let is_name = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.%".contains(c));
+    let is_field = |field: &str| field.split_once('=').is_some_and(|(name, _)| is_name(name));
+    if body.contains(char::is_whitespace) || !body.split_terminator('&').all(is_field) {
+        return None;
+    }
+    let fields: Vec<(String, String)> = form_urlencoded::parse(body.as_bytes()).into_owned().collect();
+    let is_known = fields.iter().any(|(name, _)| {
+        matches!(name.as_str(), "payload" | "text" | "title" | "message" | "msg" | "content" | "body")
+    });
+    is_known.then_some(fields)
+}
+
+fn multipart(body: &str) -> Option<Vec<(String, String)>> {
     let (boundary, rest) = body.split_once("\r\n").filter(|(boundary, _)| boundary.starts_with("--"))?;
-    let (head, rest) = rest.split_once("\r\n\r\n")?;
-    let part = rest.strip_suffix("--")?.strip_suffix(boundary)?.strip_suffix("\r\n")?;
-    head.to_ascii_lowercase().contains("content-disposition: form-data").then_some(part)
+    let parts = rest.strip_suffix("--")?.strip_suffix(boundary)?.strip_suffix("\r\n")?;
+    let field = |part: &str| {
+        let (head, value) = part.split_once("\r\n\r\n")?;
+        let name = head.split_once(" name=").and_then(|(_, rest)| rest.split([';', '\r']).next()).unwrap_or_default();
+        let is_field = head.to_ascii_lowercase().contains("content-disposition: form-data");
+        is_field.then(|| (name.trim_matches('"').to_owned(), value.to_owned()))
+    };
+    let separator = format!("\r\n{boundary}\r\n");
+    parts.split(separator.as_str()).map(field).collect()
+}
+
+fn content_of(form: Vec<(String, String)>) -> String {
+    if let [(_, only)] = form.as_slice() {
+        return only.clone();
+    }
+    let (mut object, mut texts) = (Map::new(), BTreeMap::<String, Vec<String>>::new());
+    for (name, value) in form {
+        match parse(&value) {
+            Some(Ok(Value::Object(payload))) if object.is_empty() => object = payload,
+            _ => texts.entry(name).or_default().push(value),
+        }
+    }
+    for (name, lines) in texts {
+        let mut value = Value::String(lines.join("\n"));
+        if let Some(other) = object.remove(&name) {
+            value = Value::Array(vec![other, value]);
+        }
+        object.insert(name, value);
+    }
+    Value::Object(object).to_string()
 }
 
 /// Parses content that begins like JSON; `[FIRING] disk` does not. Like Slack, it accepts the line breaks and tabs that

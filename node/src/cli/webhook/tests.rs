@@ -260,6 +260,25 @@ fn a_custom_body_is_not_mistaken_for_a_format() {
 }
 
 #[test]
+fn every_field_of_a_form_is_shown() {
+    let part =
+        |name: &str, value: &str| format!("--1\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n");
+    let multipart = format!("{}{}{}--1--\r\n", part("title", "db1"), part("message", "full"), part("x", "@all"));
+    for body in [
+        multipart.as_str(),
+        "title=db1&message=full&x=%40all",
+        "text=full&title=db1&x=@all",
+        "title=db1&payload=%7B%22text%22:%22full%22%7D&x=@all",
+    ] {
+        assert_eq!(shown(body), "**db1**\nfull\nx: @all", "{body}");
+    }
+    assert_eq!(shown("text=a&text=b"), "a\nb");
+    for body in ["text=R&D", "http://a.example/?a=1&text=b", "load=1+2"] {
+        assert_eq!(shown(body), body);
+    }
+}
+
+#[test]
 fn empty_and_broken_bodies_are_refused() {
     for body in ["", " \n", "{}", "[]", r#"{"text":"","channel":"ops"}"#] {
         assert_eq!(render(body.as_bytes(), true), Err(Unreadable::Empty), "{body}");
