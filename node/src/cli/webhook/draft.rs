@@ -14,28 +14,41 @@ const MAX_REPEATED_CALLS: usize = 32;
 const REPEAT_WINDOW: usize = 2000;
 
 #[derive(Default)]
-pub(super) struct Draft(String);
+pub(super) struct Draft {
+    text: String,
+    /// The offset of a fence that its part of the alert has not closed.
+    open_fence: Option<usize>,
+}
 
 impl Draft {
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.text.is_empty()
     }
 
     pub(super) fn len(&self) -> usize {
-        self.0.len()
+        self.text.len()
     }
 
     pub(super) fn as_str(&self) -> &str {
-        &self.0
+        &self.text
     }
 
     /// Adds a text on a line of its own, unless it is blank.
     pub(super) fn line(&mut self, text: &str) {
         let text = replace_calls(&without_colours(text));
-        if !text.trim().is_empty() {
-            self.0 += if self.is_empty() { "" } else { "\n" };
-            self.0 += text.trim_start_matches(['\r', '\n']).trim_end();
+        let text = text.trim_start_matches(['\r', '\n']).trim_end();
+        if text.is_empty() {
+            return;
         }
+        self.text += if self.is_empty() { "" } else { "\n" };
+        if let Some((number, (last, _))) = text.match_indices("```").enumerate().last() {
+            // Fences of two parts would turn all between them into code, which calls nobody.
+            if let Some(at) = self.open_fence {
+                self.text.replace_range(at..at + 3, "'''");
+            }
+            self.open_fence = number.is_multiple_of(2).then_some(self.len() + last);
+        }
+        self.text += text;
     }
 
     /// Adds a line unless the text has just said the same.
@@ -46,8 +59,9 @@ impl Draft {
     }
 
     pub(super) fn has(&self, text: &str) -> bool {
-        let start = (self.len().saturating_sub(REPEAT_WINDOW + text.len())..).find(|at| self.0.is_char_boundary(*at));
-        let recent = &self.0[start.unwrap_or_default()..];
+        let start =
+            (self.len().saturating_sub(REPEAT_WINDOW + text.len())..).find(|at| self.text.is_char_boundary(*at));
+        let recent = &self.text[start.unwrap_or_default()..];
         recent.match_indices(text.trim()).any(|(at, found)| {
             !recent[..at].ends_with(char::is_alphanumeric)
                 && !recent[at + found.len()..].starts_with(char::is_alphanumeric)
@@ -60,7 +74,7 @@ impl Draft {
 
     /// Returns the text, unless there is none. A long one is cut, says so, and still calls whom it called.
     pub(super) fn finish(self) -> Option<String> {
-        let Self(whole) = self;
+        let whole = self.text;
         if whole.len() <= MAX_ALERT_BYTES {
             return Some(whole).filter(|whole| !whole.is_empty());
         }

@@ -279,6 +279,16 @@ fn every_field_of_a_form_is_shown() {
 }
 
 #[test]
+fn code_that_was_cut_off_hides_no_later_call() {
+    let mut alerts = [alert("firing", "db1"), alert("firing", "db2")];
+    for alert in &mut alerts {
+        alert["annotations"]["description"] = json!("```\ncut");
+    }
+    alerts[0]["annotations"]["who"] = json!("@all");
+    assert!(crate::mention::calling_words(&shown(json!({ "alerts": alerts }))).contains("@all"));
+}
+
+#[test]
 fn empty_and_broken_bodies_are_refused() {
     for body in ["", " \n", "{}", "[]", r#"{"text":"","channel":"ops"}"#] {
         assert_eq!(render(body.as_bytes(), true), Err(Unreadable::Empty), "{body}");
