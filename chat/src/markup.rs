@@ -1,4 +1,4 @@
-//! Code within a message. The page has the same rules, in `syntax.js`.
+//! Code and colours within a message. The page has the same rules, in `syntax.js`.
 
 /// The marks around a block of code.
 const FENCE: &str = "```";
@@ -28,6 +28,22 @@ pub fn spans(mut text: &str) -> Vec<Span<'_>> {
     add_inline(text, &mut spans);
     spans.retain(|span| *span != Span::Prose(""));
     spans
+}
+
+/// Removes the escape sequences that colour a program's output. Their last letter would join the next word, and so hide it
+/// from mentions and searches.
+pub fn without_colours(text: &str) -> String {
+    let mut parts = text.split('\x1b');
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let command =
+            part.strip_prefix(['[', '(']).map(|rest| rest.trim_start_matches(|c: char| matches!(c, '0'..='?')));
+        match command.and_then(|rest| rest.strip_prefix(|c: char| c.is_ascii_alphabetic())) {
+            Some(rest) => plain += rest,
+            None => plain.extend(["\x1b", part]),
+        }
+    }
+    plain
 }
 
 fn add_inline<'a>(text: &'a str, spans: &mut Vec<Span<'a>>) {

@@ -6,13 +6,19 @@ use group::{Event, Message, Name};
 use overlay::PeerId;
 
 use crate::id::Person;
-use crate::markup::{Span, spans};
+use crate::markup::{Span, spans, without_colours};
 
 /// The words that call everyone after an `@`, unless somebody here has that name.
 pub const EVERYONE: [&str; 2] = ["all", "here"];
 
 /// Slack's marks that call everyone. No name can be mistaken for them.
 pub const BROADCASTS: [&str; 2] = ["<!channel>", "<!here>"];
+
+/// Slack's further words for everyone, which count in a hook's message.
+const EVERYONE_AT_SLACK: [&str; 2] = ["channel", "everyone"];
+
+/// Punctuation that no space follows. In front of an `@`, it ends a link.
+const WIDE_PUNCTUATION: [char; 7] = ['，', '。', '、', '；', '：', '！', '？'];
 
 /// Somebody whom messages may call.
 #[derive(Clone, Debug)]
@@ -52,7 +58,7 @@ impl Callee {
         &self.name
     }
 
-    /// Returns true if somebody else's message [`mentions`] the reader or calls everyone, outside code and links.
+    /// Returns true if somebody else's message mentions the reader or calls everyone, outside code and links.
     pub fn is_mentioned(&self, message: &Message) -> bool {
         if message.from_id == self.id || !message.text.contains(['@', '<']) {
             return false;
@@ -60,11 +66,15 @@ impl Callee {
         // Nobody can silence the alerts by choosing a name.
         let is_hook = Person::of(message.from_id) == Person::HOOK;
         let prose = prose(&message.text);
-        let mut free = EVERYONE.into_iter().filter(|word| is_hook || !self.namesakes.contains(word));
+        let mut free = EVERYONE
+            .into_iter()
+            .filter(|word| is_hook || !self.namesakes.contains(word))
+            .chain(EVERYONE_AT_SLACK.into_iter().filter(|_| is_hook));
+        // `@john.citizen` is not `@john`.
+        let is_longer_name = |rest: &str| goes_on_behind('.', rest);
         // A package such as `@here/maps` and a host such as `@all.example.org` call nobody.
-        let is_path =
-            |rest: &str| rest.strip_prefix(['/', '.']).is_some_and(|rest| rest.starts_with(char::is_alphanumeric));
-        mentions(&prose, &self.name)
+        let is_path = |rest: &str| goes_on_behind('/', rest) || is_longer_name(rest);
+        has_word_unless(&prose, &format!("@{}", self.name.key()), is_longer_name)
             || BROADCASTS.iter().any(|mark| prose.contains(mark))
             || free.any(|word| has_word_unless(&prose, &format!("@{word}"), is_path))
     }
@@ -78,16 +88,24 @@ impl Callee {
 /// Returns the words of a text that may call somebody, such as `@all` and `@bob,`, for a summary that must call them too.
 pub fn calling_words(text: &str) -> BTreeSet<String> {
     let prose = prose(text);
-    let starts = prose.match_indices('@').map(|(at, _)| at).filter(|at| !prose[..*at].ends_with(is_part_of_a_name));
+    let starts =
+        prose.match_indices('@').map(|(at, _)| at).filter(|at| !prose[..*at].ends_with(|c: char| joins('@', c)));
     let word = |at: usize| prose[at..].chars().take(Name::MAX_CHARS + 2).take_while(|c| *c != ' ').collect();
     starts.map(word).chain(BROADCASTS.into_iter().filter(|mark| prose.contains(mark)).map(String::from)).collect()
 }
 
-/// Returns a text without its code and its links.
+/// Returns a text without its colours, its code and its links.
 ///
 /// If it has italics, a copy without their marks follows, since `_@bob_` calls `bob` while `bob_` is a name too.
 fn prose(text: &str) -> String {
-    let parts = spans(text).into_iter().filter_map(|span| if let Span::Prose(part) = span { Some(part) } else { None });
+    let mut text = without_colours(text);
+    if text.contains(WIDE_PUNCTUATION) {
+        for mark in WIDE_PUNCTUATION {
+            text = text.replace(&format!("{mark}@"), &format!("{mark} @"));
+        }
+    }
+    let parts =
+        spans(&text).into_iter().filter_map(|span| if let Span::Prose(part) = span { Some(part) } else { None });
     let words = parts.flat_map(str::split_whitespace).filter_map(|word| word.split("://").next());
     let prose = words.collect::<Vec<_>>().join(" ");
     if !text.match_indices('_').any(|(at, _)| !text[..at].ends_with(is_part_of_a_name)) {
@@ -113,17 +131,36 @@ pub fn calls(text: &str, name: &Name) -> bool {
 }
 
 fn has_word(text: &str, word: &str) -> bool {
-    has_word_unless(text, word, |_| false)
+    let text = Name::key_of(text);
+    text.match_indices(word).any(|(start, word)| {
+        !text[..start].ends_with(is_part_of_a_name) && !text[start + word.len()..].starts_with(is_part_of_a_name)
+    })
 }
 
-/// `goes_on` gets the text behind the word.
+/// Unlike [`has_word`], this also ends a word where an unspaced script begins. `goes_on` gets the text behind the word.
 fn has_word_unless(text: &str, word: &str, goes_on: impl Fn(&str) -> bool) -> bool {
     let text = Name::key_of(text);
     text.match_indices(word).any(|(start, word)| {
-        let before = text[..start].chars().next_back();
-        let behind = text[start + word.len()..].chars().next();
-        !before.into_iter().chain(behind).any(is_part_of_a_name) && !goes_on(&text[start + word.len()..])
+        let rest = &text[start + word.len()..];
+        let before = word.chars().next().zip(text[..start].chars().next_back());
+        let behind = word.chars().next_back().zip(rest.chars().next());
+        !before.into_iter().chain(behind).any(|(edge, neighbour)| joins(edge, neighbour)) && !goes_on(rest)
     })
+}
+
+fn goes_on_behind(mark: char, rest: &str) -> bool {
+    rest.strip_prefix(mark).is_some_and(|rest| rest.starts_with(|c: char| c.is_alphanumeric() && !is_unspaced(c)))
+}
+
+/// Returns true if a neighbour continues a word's first or last character. In `请@bob看`, neither does.
+fn joins(edge: char, neighbour: char) -> bool {
+    is_part_of_a_name(neighbour) && (is_unspaced(edge) || !is_unspaced(neighbour))
+}
+
+/// Returns true for the scripts that put no space beside a name: Thai, Lao, Burmese, Khmer, Japanese, Chinese and Korean.
+fn is_unspaced(c: char) -> bool {
+    matches!(c, '\u{e00}'..='\u{eff}' | '\u{1000}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{3005}'..='\u{9fff}'
+        | '\u{ac00}'..='\u{d7af}' | '\u{f900}'..='\u{faff}' | '\u{20000}'..='\u{3ffff}')
 }
 
 /// Returns true if a character beside a name makes it another name: `Bob-2` is not `Bob`.
@@ -173,6 +210,49 @@ mod tests {
             "`<!here>`",
         ] {
             assert!(!is_called(&bob(""), Person([1; 6]), text), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_mention_ends_where_its_reader_sees_it_end() {
+        for text in [
+            "@bobさん確認して",
+            "请@bob看一下",
+            "磁盘已满@all",
+            "@bob님",
+            "@all.请看",
+            "http://g.example/x，@bob",
+            "@bob.",
+            "@bob/@ann",
+            "\x1b[1;31m@all\x1b[0m",
+            "\x1b[31m@bob\x1b(B\x1b[m",
+            "_@bob_",
+        ] {
+            let summary = calling_words(text).into_iter().collect::<Vec<_>>().join(" ");
+            assert!(
+                is_called(&bob(""), Person([1; 6]), text) && is_called(&bob(""), Person::HOOK, &summary),
+                "{text:?}"
+            );
+        }
+        for text in [
+            "@bob.citizen",
+            "张三@bob.example",
+            "@bobé",
+            "@bob-2",
+            "http://g.example/x,@bob",
+            "`@channel`",
+            "@channels",
+            "@channel/maps",
+        ] {
+            assert!(!is_called(&bob(""), Person::HOOK, text), "{text}");
+        }
+        assert!(!has_word_unless("@王小明", "@王小", |_| false));
+    }
+
+    #[test]
+    fn a_hook_calls_everyone_with_slacks_words() {
+        for text in ["@channel down", "down @Everyone!"] {
+            assert!(is_called(&bob(""), Person::HOOK, text) && !is_called(&bob(""), Person([1; 6]), text), "{text}");
         }
     }
 

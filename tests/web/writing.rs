@@ -1,5 +1,6 @@
 //! On the page, text arrives whole and reaches only the chosen readers.
 
+use mesh_tests::http::Hook;
 use mesh_tests::places::place_of;
 use mesh_tests::{Cluster, ports};
 use serde_json::json;
@@ -98,4 +99,23 @@ fn a_link_includes_the_json_in_its_query_but_not_the_quotes_around_it() {
         browser.run("return [...document.querySelectorAll('#log a')].map(a => a.getAttribute('href'))"),
         json!(links)
     );
+}
+
+#[test]
+fn the_page_highlights_the_mentions_that_the_member_reports() {
+    let mesh = mesh(&["alice", "bob"]);
+    let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
+    let Some(browser) = open(bob, DESK) else { return };
+    for (text, calls) in [
+        ("ask @bob.citizen or @channel", false),
+        ("请@bob看", true),
+        ("http://127.0.0.1/，@here", true),
+        ("\x1b[31m@all\x1b[0m", true),
+    ] {
+        place_of(bob, &alice.say(text));
+        assert_eq!(bob.hears(text)["mention"] == true, calls, "{text:?}");
+    }
+    assert_eq!(Hook::create(alice, "prom").post(alice, "@everyone").status, 200);
+    assert_eq!(bob.hears("@everyone")["mention"], true);
+    browser.until("[...document.querySelectorAll('#log mark.me')].map(call => call.textContent).join() === '@bob,@here,@all,@everyone'");
 }

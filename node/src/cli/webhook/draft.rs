@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use chat::markup::without_colours;
+
 use crate::mention::calling_words;
 
 /// The most bytes that are kept of an alert. What is added to a shortened one fits into the rest of a message.
@@ -90,29 +92,25 @@ impl Draft {
 /// Returns the calls of a text that a shorter one lacks, each after a blank. Those of everyone come first.
 pub(super) fn lost_calls(whole: &str, kept: &str) -> String {
     let mut lost: Vec<_> = calling_words(whole).difference(&calling_words(kept)).cloned().collect();
-    lost.sort_by_key(|word| !["@all", "@here", "<!"].iter().any(|everyone| word.starts_with(everyone)));
+    lost.sort_by_key(|word| {
+        !["@all", "@here", "@channel", "@everyone", "<!"].iter().any(|everyone| word.starts_with(everyone))
+    });
     lost.iter().take(MAX_REPEATED_CALLS).map(|word| format!(" {}", word.replace('`', ""))).collect()
-}
-
-/// Removes the escape sequences that colour a program's output. Their last letter would join the next word, and so hide it
-/// from mentions and searches.
-fn without_colours(text: &str) -> String {
-    let mut parts = text.split('\x1b');
-    let mut plain = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let command =
-            part.strip_prefix(['[', '(']).map(|rest| rest.trim_start_matches(|c: char| matches!(c, '0'..='?')));
-        match command.and_then(|rest| rest.strip_prefix(|c: char| c.is_ascii_alphabetic())) {
-            Some(rest) => plain += rest,
-            None => plain.extend(["\x1b", part]),
-        }
-    }
-    plain
 }
 
 /// Turns Slack's calls in a plain text into ours.
 fn replace_calls(text: &str) -> String {
-    text.replace("<!channel>", "@all").replace("<!everyone>", "@all").replace("<!here>", "@here")
+    let mut parts = text.split("<!");
+    let mut replaced = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let (tag, rest) = part.split_once('>').unwrap_or_default();
+        match tag.split('|').next() {
+            Some("channel" | "everyone") => replaced.extend(["@all", rest]),
+            Some("here") => replaced.extend(["@here", rest]),
+            _ => replaced.extend(["<!", part]),
+        }
+    }
+    replaced
 }
 
 /// Returns true if a text has a word or a mention that another lacks.

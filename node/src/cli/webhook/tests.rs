@@ -289,6 +289,11 @@ fn code_that_was_cut_off_hides_no_later_call() {
 }
 
 #[test]
+fn slacks_labelled_calls_work_in_plain_text() {
+    assert_eq!(shown("<!here|here> <!channel|@channel> <!everyone> <!x>"), "@here @all @all <!x>");
+}
+
+#[test]
 fn empty_and_broken_bodies_are_refused() {
     for body in ["", " \n", "{}", "[]", r#"{"text":"","channel":"ops"}"#] {
         assert_eq!(render(body.as_bytes(), true), Err(Unreadable::Empty), "{body}");

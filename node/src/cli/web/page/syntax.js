@@ -1,6 +1,6 @@
 // The pieces of a message: code, links, mentions and the prose between them. Every step takes linear time.
 //
-// What counts as code must agree with `chat/src/markup.rs`, so that the page and the member call the same people.
+// The rules must agree with `markup.rs` and `mention.rs` in `chat/src`, so that the page and the member call the same people.
 
 import { visible } from './text.js';
 
@@ -12,17 +12,28 @@ import { visible } from './text.js';
 /** The words that call everyone behind an `@`. */
 export const EVERYONE = ['all', 'here'];
 
+/** A hook may also use Slack's. */
+const EVERYONE_FOR_HOOKS = [...EVERYONE, 'channel', 'everyone'];
+
+// eslint-disable-next-line no-control-regex -- A terminal's colours begin with an escape.
+const COLOUR = /\x1b[[(][0-?]*[A-Za-z]/g;
 const FENCE = '```';
 const INLINE = /`([^`\n]+)`/;
 
 /** A quote ends a link, unless its query holds JSON, as Grafana's does. */
-const LINK = /(https?:\/\/(?:=[[{]+"[^\s<>\p{Cf}]*|[^\s<>"\p{Cf}])+)/u;
+const LINK = /(https?:\/\/(?:=[[{]+"[^\s<>\p{Cf}]*|(?![，。、；：！？]@)[^\s<>"\p{Cf}])+)/u;
 
 /** Slack's calls, which no person's name can shadow. */
 const BROADCAST = /<!(channel|here)>/;
 
-/** A package such as `@here/maps` and a host such as `@all.example.org` call nobody. */
-const GOES_ON = /^[/.][\p{L}\p{N}]/u;
+/** The scripts that put no space beside a name. The surrogates stand for the rarer Chinese characters. */
+const UNSPACED = /[\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3005-\u9fff\uac00-\ud7af\uf900-\ufaff\ud840-\ud8bf]/;
+
+/**
+ * Returns true if a word continues behind a mark at an offset, as in `@john.citizen` and `@here/maps`.
+ * @type {(mark: string, text: string, at: number) => boolean}
+ */
+const goesOnBehind = (mark, text, at) => text[at] === mark && /^[\p{L}\p{N}]/u.test(text.slice(at + 1, at + 3)) && !UNSPACED.test(text[at + 1]);
 
 /** Only these words name a language behind a fence. Any other is the first word of the code. */
 const LANGUAGE = new RegExp(`^(${[
@@ -45,11 +56,12 @@ const ITALICS = /(^|[^\p{L}\p{N}_-])_/u;
  * @returns {Piece[]}
  */
 export function parse(text, names, isHook = false) {
-  const people = isHook ? names.filter(name => !EVERYONE.includes(name.toLowerCase())) : names;
-  const hasItalics = ITALICS.test(text);
-  return [inlineCode, links, broadcasts, (/** @type {string} */ prose) => mentions(prose, people, hasItalics)].reduce(
+  const everyone = isHook ? EVERYONE_FOR_HOOKS : EVERYONE;
+  const people = isHook ? names.filter(name => !everyone.includes(name.toLowerCase())) : names;
+  const plain = text.replace(COLOUR, ''), hasItalics = ITALICS.test(plain);
+  return [inlineCode, links, broadcasts, (/** @type {string} */ prose) => mentions(prose, people, everyone, hasItalics)].reduce(
     (pieces, refine) => pieces.flatMap(piece => (piece.kind === 'prose' ? refine(piece.text) : piece)),
-    blocks(visible(text)));
+    blocks(visible(plain)));
 }
 
 /**
@@ -61,10 +73,14 @@ export function parse(text, names, isHook = false) {
  */
 export function mentionAt(text, at, names, hasItalics = false) {
   /** @type {(edge: number, outwards: 1 | -1) => boolean} */
-  const goesOn = (edge, outwards) => NAME_PART.test(text[hasItalics && text[edge] === '_' ? edge + outwards : edge] ?? '');
+  const goesOn = (edge, outwards) => (hasItalics && text[edge] === '_'
+    ? NAME_PART.test(text[edge + outwards] ?? '')
+    : NAME_PART.test(text[edge] ?? '') && (UNSPACED.test(text[edge - outwards]) || !UNSPACED.test(text[edge])));
   if (text[at] !== '@' || goesOn(at - 1, -1)) return undefined;
-  return names.find(name =>
-    !goesOn(at + 1 + name.length, 1) && text.slice(at + 1, at + 1 + name.length).toLowerCase() === name.toLowerCase());
+  return names.find(name => {
+    const end = at + 1 + name.length;
+    return !goesOn(end, 1) && !goesOnBehind('.', text, end) && text.slice(at + 1, end).toLowerCase() === name.toLowerCase();
+  });
 }
 
 /**
@@ -137,18 +153,19 @@ function endOfLink(word, before) {
 /**
  * @param {string} text
  * @param {string[]} people
+ * @param {string[]} everyone
  * @param {boolean} hasItalics
  */
-function mentions(text, people, hasItalics) {
+function mentions(text, people, everyone, hasItalics) {
   /** @type {Piece[]} */
   const pieces = [];
   let done = 0;
   for (const { index } of text.matchAll(/@(?=[^\s@])/g)) {
     if (index < done) continue;
-    const name = mentionAt(text, index, people, hasItalics), word = name ?? mentionAt(text, index, EVERYONE, hasItalics);
+    const name = mentionAt(text, index, people, hasItalics), word = name ?? mentionAt(text, index, everyone, hasItalics);
     if (!word) continue;
     const end = index + 1 + word.length;
-    if (!name && GOES_ON.test(text.slice(end, end + 3))) continue;
+    if (!name && goesOnBehind('/', text, end)) continue;
     pieces.push(prose(text.slice(done, index)), { kind: name ? 'person' : 'everyone', text: text.slice(index, end), name });
     done = end;
   }
