@@ -17,7 +17,9 @@ use crate::settings::extras::EarlyEvents;
 use crate::storage::Seen;
 use crate::text::escape;
 use crate::time::clock::now;
-use crate::{Event, FindingKind, Message, Node, Person, Update, Updates, platform, runtime};
+use crate::{
+    Event, FindingKind, HistoryError, Message, MessageId, Node, Person, Query, Update, Updates, platform, runtime,
+};
 
 /// The most calls that wait in each queue.
 const MAX_WAITING: usize = 1024;
@@ -40,7 +42,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(2);
 /// The least time for which `doctor` reports a lost call, however well later ones go.
 const LOSS_MEMORY: Duration = Duration::from_secs(3600);
 
-/// The time between two looks at a run.
+/// The time between two looks at a run, or at a history that catches up.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The most bytes of a run's stderr that go to the log.
@@ -98,9 +100,20 @@ pub(crate) fn finish() {
 }
 
 async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Option<Seen>, queues: Queues) {
+    let mut unchecked = stored.clone();
     while let Some(update) = updates.next().await {
+        if let Update::Event(Event::Message(oldest)) | Update::Annotated(oldest, _) = &update
+            && oldest.earlier
+            && let Some(stored) = unchecked.take()
+            && was_missed(oldest, Some(&stored))
+        {
+            runtime::spawn(report_gap(node.clone(), oldest.id, stored));
+        }
         match &update {
             Update::Event(Event::Lagged { events }) => report_loss(&format!("missed {events} events in a flood")),
+            Update::Event(Event::Skipped { lines }) | Update::Omitted(lines) => {
+                report_loss(&format!("may have missed calls among {lines} messages that this member has not shown"));
+            }
             Update::Event(event) | Update::Moving(event) => callee.handle_event(event),
             _ => {}
         }
@@ -138,6 +151,22 @@ async fn is_call(update: &Update, callee: &Callee, node: &Node, stored: Option<&
 fn was_missed(message: &Message, stored: Option<&Seen>) -> bool {
     let age = Duration::from_millis(now().wall.as_millis().saturating_sub(message.sent_at.as_millis()));
     age <= MAX_MISSED_AGE && stored.is_some_and(|stored| !stored.contains(message.id))
+}
+
+/// Reports a loss if the missed messages begin before the `oldest` that a restarted member shows.
+async fn report_gap(node: Node, oldest: MessageId, stored: Seen) {
+    while node.archive().is_catching_up().await {
+        runtime::sleep(LOOK_INTERVAL).await;
+    }
+    if follows_missed(&node, oldest, &stored).await.unwrap_or(true) {
+        report_loss("may have missed calls, because too many messages arrived while this member was away");
+    }
+}
+
+async fn follows_missed(node: &Node, id: MessageId, stored: &Seen) -> Result<bool, HistoryError> {
+    let Some(index) = node.archive().find(id).await?.and_then(|post| post.line.index) else { return Ok(false) };
+    let before = node.archive().posts(Query::Before(index, 1)).await?;
+    Ok(before.posts.iter().any(|post| was_missed(&post.line.message, Some(stored))))
 }
 
 /// Tells `doctor` and the log of a failure.

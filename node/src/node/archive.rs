@@ -192,6 +192,12 @@ impl Archive<'_> {
         self.0.shared.files.has(file).then(|| self.0.shared.files.expire(file)).is_some()
     }
 
+    /// Returns true while the history lacks messages from before this member joined or returned.
+    #[cfg(feature = "cli")]
+    pub(crate) async fn is_catching_up(self) -> bool {
+        self.0.call(|cx| cx.member.group().is_catching_up()).await.unwrap_or(false)
+    }
+
     pub(super) async fn find_any(self, id: MessageId) -> Result<Option<Found>, HistoryError> {
         let Some((line, is_by_user)) = self.0.call(move |cx| cx.find(id)).await?.await? else { return Ok(None) };
         Ok(self.reveal(vec![line]).await?.pop().map(|(post, hidden)| Found { post, hidden, is_by_user }))

@@ -61,7 +61,7 @@ impl Saved {
 
 /// The messages that earlier runs have stored, even if `--keep` has deleted them since. A session's messages arrive in
 /// order, so its next number stands for them all.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Seen(BTreeMap<Session, u64>);
 
 impl Seen {

@@ -177,6 +177,23 @@ fn a_persons_call_does_not_wait_behind_a_storm_of_alerts() {
 }
 
 #[test]
+fn a_restarted_member_warns_if_it_missed_more_messages_than_it_checks_for_calls() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice", "carol"]));
+    let launch = mesh.through_first("bob").with("--data-dir", home.path().display()).with("--notify", "true");
+    let bob = mesh.start(launch.clone());
+    place_of(bob, &bob.say("I am on call"));
+    bob.tell(json!({"do": "leave"}));
+    assert_eq!(bob.process().exit_code(), 0);
+    let alice = mesh.peer("alice");
+    alice.say("@bob buried");
+    for number in 0..110 {
+        alice.say(&format!("filler {number}"));
+    }
+    place_of(alice, &alice.say("the last"));
+    mesh.start(launch).process().complaint("the gap", |line| line.contains("may have missed calls"));
+}
+
+#[test]
 fn the_status_lists_the_members_at_which_nobody_sits() {
     let mesh = Cluster::of(["alice", "bob"]);
     let mut command = mesh.through_first("host").switch("--headless").command();
