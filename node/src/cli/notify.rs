@@ -1,7 +1,9 @@
 //! `--notify`: a command that gets each new message which calls this member, so that a pager can be attached.
 
+use std::collections::BTreeMap;
 use std::io::{self, Read as _, Write as _};
 use std::process::{Child, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
@@ -58,14 +60,20 @@ struct Unpaged {
     lost_at: Option<Instant>,
 }
 
+struct Call {
+    /// The command's input.
+    line: String,
+    is_retracted: Arc<AtomicBool>,
+}
+
 /// The calls that wait. Hooks have a queue of their own, so that a storm neither delays nor displaces a person's call.
 struct Queues {
-    people: SyncSender<String>,
-    hooks: SyncSender<String>,
+    people: SyncSender<Call>,
+    hooks: SyncSender<Call>,
 }
 
 impl Queues {
-    fn of(&self, call: &Update) -> &SyncSender<String> {
+    fn of(&self, call: &Update) -> &SyncSender<Call> {
         match call.event().as_deref() {
             Some(Event::Message(message)) if Person::of(message.from_id) == Person::HOOK => &self.hooks,
             _ => &self.people,
@@ -100,6 +108,7 @@ pub(crate) fn finish() {
 }
 
 async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Option<Seen>, queues: Queues) {
+    let mut unfinished = BTreeMap::<MessageId, Arc<AtomicBool>>::new();
     let mut unchecked = stored.clone();
     while let Some(update) = updates.next().await {
         if let Update::Event(Event::Message(oldest)) | Update::Annotated(oldest, _) = &update
@@ -114,14 +123,24 @@ async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Op
             Update::Event(Event::Skipped { lines }) | Update::Omitted(lines) => {
                 report_loss(&format!("may have missed calls among {lines} messages that this member has not shown"));
             }
+            Update::Retracted(id) => {
+                if let Some(is_retracted) = unfinished.get(id) {
+                    is_retracted.store(true, Ordering::Relaxed);
+                }
+            }
             Update::Event(event) | Update::Moving(event) => callee.handle_event(event),
             _ => {}
         }
         if is_call(&update, &callee, &node, stored.as_ref()).await
             && let Some(line) = EventLines::new(0, callee.clone()).of_update(&update).next()
         {
+            let call = Call { line: line + "\n", is_retracted: Arc::default() };
+            if let Update::Event(Event::Message(message)) | Update::Annotated(message, _) = &update {
+                unfinished.retain(|_, flag| Arc::strong_count(flag) > 1);
+                unfinished.insert(message.id, call.is_retracted.clone());
+            }
             unpaged().under_way += 1;
-            if queues.of(&update).try_send(line + "\n").is_err() {
+            if queues.of(&update).try_send(call).is_err() {
                 unpaged().under_way -= 1;
                 report_loss(&format!("is {MAX_WAITING} calls behind, and missed one"));
             }
@@ -189,17 +208,17 @@ struct Pager {
 }
 
 impl Pager {
-    fn start_queue(self: Arc<Self>) -> Result<SyncSender<String>, Failure> {
-        let (calls, waiting) = mpsc::sync_channel::<String>(MAX_WAITING);
+    fn start_queue(self: Arc<Self>) -> Result<SyncSender<Call>, Failure> {
+        let (calls, waiting) = mpsc::sync_channel::<Call>(MAX_WAITING);
         thread::Builder::new().name("notify".into()).spawn(move || self.serve(&waiting)).map_err(Failure::no_thread)?;
         Ok(calls)
     }
 
-    fn serve(self: Arc<Self>, waiting: &Receiver<String>) {
-        for line in waiting {
+    fn serve(self: Arc<Self>, waiting: &Receiver<Call>) {
+        for call in waiting {
             let (pager, (running, ended)) = (self.clone(), mpsc::channel::<()>());
             let run = move || {
-                pager.page(&line);
+                pager.page(&call);
                 drop(running);
             };
             if let Err(error) = thread::Builder::new().name("notify".into()).spawn(run) {
@@ -210,10 +229,15 @@ impl Pager {
         }
     }
 
-    /// Runs the command until it succeeds, or the call is lost.
-    fn page(&self, line: &str) {
+    /// Runs the command until it succeeds, or the call is lost or retracted.
+    fn page(&self, call: &Call) {
         for run in 1..=MAX_RUNS {
-            match self.run(line.into()).unwrap_or_else(|error| Some(format!("cannot run: {error}"))) {
+            if call.is_retracted.load(Ordering::Relaxed) {
+                // Only a success shows that the command works again.
+                unpaged().under_way -= 1;
+                return;
+            }
+            match self.run(call.line.clone()).unwrap_or_else(|error| Some(format!("cannot run: {error}"))) {
                 None => break,
                 Some(failure) if run == MAX_RUNS => report_loss(&format!("{failure}, and missed a call")),
                 Some(failure) => {

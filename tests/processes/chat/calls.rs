@@ -194,6 +194,25 @@ fn a_restarted_member_warns_if_it_missed_more_messages_than_it_checks_for_calls(
 }
 
 #[test]
+fn a_retracted_call_is_not_tried_again() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice"]));
+    let read = || fs::read_to_string(home.path().join("paged")).unwrap_or_default();
+    let pager = r#"cd "$PAGER_HOME"; cat >>paged; while test -e paged -a ! -e go; do sleep 0.1; done; false"#;
+    mesh.start(mesh.through_first("bob").with("--notify", pager).env("PAGER_HOME", home.path().display())).ready();
+    let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
+    place_of(alice, &bob.say("I am on call"));
+    let call = alice.say("@bob hunter2");
+    eventually("the first run has begun", || read().contains("hunter2"));
+    alice.ask(json!({"do": "retract", "message": call}));
+    bob.wait("the retraction", |event| event.is("retracted"));
+    fs::write(home.path().join("go"), "").unwrap();
+    bob.process().complaint("the first failure", |line| line.contains("--notify command has failed"));
+    alice.say("@bob later");
+    eventually("a later call is tried again", || read().matches("@bob later").count() >= 2);
+    assert_eq!(read().matches("hunter2").count(), 1);
+}
+
+#[test]
 fn the_status_lists_the_members_at_which_nobody_sits() {
     let mesh = Cluster::of(["alice", "bob"]);
     let mut command = mesh.through_first("host").switch("--headless").command();
