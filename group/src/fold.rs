@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use history::{Entry, Index, MessageId, Piece};
+use history::{Entry, Index, MessageId, Piece, Snapshot};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 use tracing::error;
@@ -250,6 +250,15 @@ impl Fold {
             error!(%error, "the state is longer than its bounds allow");
             Bytes::new()
         })
+    }
+}
+
+impl Machine {
+    /// Returns the state machine that the entries covered by a snapshot of the log have named, if any.
+    pub fn named_in(snapshot: &Snapshot<PeerId>) -> Option<Self> {
+        let mut fold = Fold::default();
+        fold.restore(snapshot.index, &snapshot.state);
+        fold.machine().map(|(machine, _)| machine)
     }
 }
 

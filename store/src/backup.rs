@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use group::service::Level;
+use group::service::{Level, Machine};
 use rusqlite::types::Value;
 use rusqlite::{Connection, params_from_iter};
 use thiserror::Error;
@@ -32,7 +32,7 @@ pub enum BackupError {
     /// The file cannot be created.
     #[error("cannot write {path}: {1}", path = .0.display())]
     Write(PathBuf, #[source] io::Error),
-    /// The history cannot be read, is damaged, or does not fit on the disk.
+    /// The history cannot be read, is damaged or incomplete, or does not fit on the disk.
     #[error("cannot copy {path} into the backup: {1}", path = .0.display())]
     Copy(PathBuf, String),
 }
@@ -61,7 +61,10 @@ pub fn write(directory: &Path, path: &Path, progress: impl FnMut(u64, u64)) -> R
             let mut target = schema::connect(partial)?;
             target.pragma_update(None, "journal_mode", "MEMORY")?;
             schema::migrate(&mut target, schema::STEPS, |target| {
-                state.into_iter().try_for_each(|state| copy_state(state, source, target))?;
+                match state {
+                    Some(state) => copy_state(state, source, target)?,
+                    None => check_needs_no_state(source)?,
+                }
                 copy(source, target, progress)
             })
         })
@@ -186,6 +189,17 @@ fn copy_state(mut state: StateFile, source: &Connection, target: &Connection) ->
     target.execute_batch("CREATE TABLE backup_state (piece BLOB NOT NULL) STRICT")?;
     for offset in (0..state.size()).step_by(PIECE_BYTES) {
         target.execute("INSERT INTO backup_state VALUES (?)", [state.piece(offset, PIECE_BYTES).map_err(as_sql)?])?;
+    }
+    Ok(())
+}
+
+/// Fails if the log no longer has all entries of the group's state machine.
+fn check_needs_no_state(source: &Connection) -> columns::Result<()> {
+    let log = columns::log(source)?;
+    let snapshots = columns::snapshots(source, log.regime)?;
+    if snapshots.iter().any(|snapshot| snapshot.index <= log.bounds.base && Machine::named_in(snapshot).is_some()) {
+        let why = "this member lacks the group's keys or replicated state: let it catch up, or back up another";
+        return Err(as_sql(io::Error::other(why)).into());
     }
     Ok(())
 }

@@ -64,6 +64,21 @@ fn doctor_reports_a_member_until_it_has_fetched_the_keys() {
     eventually_within(RECOVERY, "she has caught up", || !is_reported());
 }
 
+#[test]
+fn a_directory_that_lacks_the_keys_yields_no_backup() {
+    let trio = Trio::new();
+    let [_alice, _bob, carol] = trio.found(&["--keep", "1s", "--locks"]);
+    assert_eq!(spawn("holder", &mut locked(&trio, 0, &[], "true")).exit_code(), 0);
+    until_deleted(&trio);
+    carol.signal(Signal::TERM);
+    assert_eq!(carol.exit_code(), 0);
+    let back_up = |name: &str| node::backup::write(&trio.path("carol"), &trio.path(name), |_, _| ());
+    back_up("whole.db").unwrap();
+    fs::remove_dir_all(trio.path("carol/state")).unwrap();
+    let error = back_up("keyless.db").unwrap_err().to_string();
+    assert!(error.contains("lacks the group's keys") && !trio.path("keyless.db").exists(), "{error}");
+}
+
 /// Chats until every member has deleted all that is confirmed now.
 fn until_deleted(trio: &Trio) {
     let confirmed = trio.status(0)["confirmed"].as_u64().unwrap();
