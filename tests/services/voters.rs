@@ -2,6 +2,7 @@
 
 use mesh_tests::places::eventually;
 use mesh_tests::{Launch, Process};
+use rustix::process::Signal;
 use serde_json::json;
 
 use crate::trio::{Trio, event, fails, spawn};
@@ -72,6 +73,19 @@ fn a_voter_whose_disk_fails_is_never_taken_for_a_new_member() {
         assert!(!status.contains("new data directory"), "{status}");
         status.contains("bob cannot write to disk")
     });
+}
+
+#[test]
+fn a_backup_without_a_quorum_is_written_with_a_warning() {
+    let trio = Trio::new();
+    let [_alice, others @ ..] = trio.found(&[]);
+    eventually("a current member does not warn", || {
+        let _ = std::fs::remove_file(trio.path("current.db"));
+        trio.ask(0, &["backup", "current.db"]).stderr.is_empty()
+    });
+    assert!(others.iter().all(|member| member.signal(Signal::KILL)));
+    eventually("the quorum is lost", || trio.status(0)["quorum"] == false);
+    fails(&spawn("backup", &mut trio.shell(0, &["backup", "alone.db"])), 0, "may lack the latest");
 }
 
 #[test]

@@ -83,6 +83,7 @@ async fn download(node: &Node, file: FileId, offset: u64, pieces: &Sender<Piece>
 
 async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<Value, CommandError> {
     let directory = node.details().await?.disk.ok_or(CommandError::NoDisk)?.path;
+    let is_unready = node.unready().await?.is_some();
     let wanted = node.status().await?.confirmed;
     let work = move || -> Result<_, Box<dyn std::error::Error + Send + Sync>> {
         let mut reported = Instant::now();
@@ -96,7 +97,8 @@ async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<Value, CommandErr
         loop {
             let mut chunk = Vec::with_capacity(CHUNK_BYTES);
             if made.file.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut chunk)? == 0 {
-                return Ok(json!({ "size": size, "confirmed": made.confirmed, "behind": made.confirmed < wanted }));
+                let behind = is_unready || made.confirmed < wanted;
+                return Ok(json!({ "size": size, "confirmed": made.confirmed, "behind": behind }));
             }
             pieces.send_blocking(Piece::Chunk(chunk.into(), size)).map_err(|_| "the client has gone")?;
         }

@@ -44,13 +44,16 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
     let none = || Failure::Arguments("this member reports no --data-dir: name a data directory with --from".into());
     let directory = Path::new(status["disk"]["path"].as_str().ok_or_else(none)?);
     let wanted = status["confirmed"].as_u64().unwrap_or_default();
+    let mut may_be_behind = status["quorum"] == false;
     let mut has_begun = false;
     let mut stream = |write: &mut dyn FnMut(&[u8]) -> Result<(), Failure>| {
         let answer = streams::receive(member, json!({ "do": "backup" }), ("copied", 0), |bytes| {
             has_begun = true;
             write(bytes)
         });
-        Ok(answer?.reply()?["confirmed"].as_u64().unwrap_or_default())
+        let reply = answer?.reply()?;
+        may_be_behind |= reply["behind"] == true;
+        Ok(reply["confirmed"].as_u64().unwrap_or_default())
     };
     let streamed = match file {
         Some(path) => backup::create(path, |mut file: &File, _| {
@@ -68,6 +71,8 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
     };
     if index < wanted {
         stderr::write("the member's disk is behind, so the backup lacks the latest messages");
+    } else if may_be_behind {
+        stderr::write("the member is not ready, so the backup may lack the latest changes: see `folkmoot doctor`");
     }
     Ok(index)
 }
