@@ -86,7 +86,10 @@ pub(super) fn open(directory: &Path) -> Result<Unlocked, Unusable> {
 /// Returns true if there is a database. Deletes an empty file, which SQLite would take for a new one.
 fn has_history(files: &Files) -> io::Result<bool> {
     match fs::metadata(files.history()) {
-        Ok(found) if found.len() == 0 => fs::remove_file(files.history()).map(|()| false),
+        Ok(found) if found.len() == 0 => {
+            warn!("{} is empty, so this member starts without a history", files.history().display());
+            fs::remove_file(files.history()).map(|()| false)
+        }
         Ok(_) => Ok(true),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
         Err(error) => Err(error),

@@ -101,6 +101,14 @@ fn the_guide_restores_a_group_that_lost_every_disk() {
 }
 
 #[test]
+fn restoring_an_empty_file_is_reported() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+    fs::write(home.path().join("history.db"), "").unwrap();
+    let alice = mesh.start(mesh.launch("alice").with("--data-dir", home.path().display()));
+    alice.process().complaint("the empty file", |line| line.contains("history.db is empty"));
+}
+
+#[test]
 fn members_remember_each_other_after_a_time_alone_and_do_not_wait_out_the_join_timeout() {
     let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
     let [alice, bob] = ["alice", "bob"].map(|name| {
