@@ -3,7 +3,7 @@
 use std::fs;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{PATIENCE, Process};
+use mesh_tests::{PATIENCE, Process, program};
 use rustix::process::Signal;
 
 use crate::trio::{Trio, fails, spawn};
@@ -63,6 +63,15 @@ fn a_caller_that_is_interrupted_without_a_quorum_leaves_the_key_free() {
     assert!(others.iter().all(|member| member.signal(Signal::CONT)));
     eventually("the quorum is back", || (0..3).all(|at| trio.status(at)["quorum"] == true));
     assert_eq!(once(&trio, 1, "backup", "exit 5").exit_code(), 5);
+}
+
+#[test]
+fn a_run_under_nohup_survives_a_hangup() {
+    let trio = Trio::new();
+    let _alice = solo(&trio);
+    let mut command = program::clean("nohup");
+    command.current_dir(&trio.home).arg(program::node()).args(["run", "--once", "key", "--control", "alice.sock"]);
+    assert_eq!(spawn("runner", command.args(["--", "sh", "-c", "kill -HUP $PPID $$; exit 5"])).exit_code(), 5);
 }
 
 #[test]

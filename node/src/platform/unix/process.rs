@@ -125,7 +125,7 @@ pub(crate) fn hangups() -> io::Result<Fuse<BoxStream<'static, ()>>> {
 }
 
 /// Returns true if this process should outlive its terminal, as under `nohup`.
-fn ignores_hangup() -> bool {
+pub(super) fn ignores_hangup() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     // Without /proc only unsafe code can ask the system, but a child inherits an ignored signal.
     let child_survives =

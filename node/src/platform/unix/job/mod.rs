@@ -25,7 +25,7 @@ use transport::runtime::block_on;
 pub(crate) use self::check::run_check;
 use self::family::Family;
 pub(crate) use self::program::find;
-use super::process::heed_children;
+use super::process::{heed_children, ignores_hangup};
 
 /// The name by which the program knows that it is the supervisor. `pkill folkmoot` does not match it.
 const SUPERVISOR: &CStr = c"job-supervisor";
@@ -63,7 +63,9 @@ pub(crate) fn kill_group(head: u32) {
 /// Runs a command in the foreground, and returns its exit code.
 pub(crate) fn run_to_end(program: &OsStr, arguments: &[OsString]) -> io::Result<u8> {
     heed_children()?;
-    let signals = Signals::new([Signal::Child, Signal::Hup, Signal::Int, Signal::Quit, Signal::Term])?;
+    // A handler would keep the command from inheriting an ignored SIGHUP.
+    let hangup = (!ignores_hangup()).then_some(Signal::Hup);
+    let signals = Signals::new([Signal::Child, Signal::Int, Signal::Quit, Signal::Term].into_iter().chain(hangup))?;
     block_on(wait(program::spawn(program, arguments, |_| {})?, signals))
 }
 
