@@ -64,17 +64,26 @@ impl Uploads {
         guest: Person,
         (size, key): (u64, Option<MessageKey>),
         hidden: &Hidden,
+        has_expired: impl Fn(FileId) -> bool,
         now: Now,
     ) -> Result<(), Full> {
         let is_same = |sent: &Sent| sent.size == size && key.is_some_and(|key| sent.key == Some((guest, key)));
         let coming = self.open.values().filter(|upload| upload.author == guest).map(|upload| upload.size);
-        self.check_fit(size, hidden.files_of(guest).filter(|sent| !is_same(sent)), coming, now)
+        let others = hidden.files_of(guest).filter(|sent| !is_same(sent) && !has_expired(sent.file));
+        self.check_fit(size, others, coming, now)
     }
 
     /// Checks the quota again for a stored upload, since its guest may have sent files through other members meanwhile.
-    pub(crate) fn check_stored(&self, number: u64, file: FileId, hidden: &Hidden, now: Now) -> Result<(), Full> {
+    pub(crate) fn check_stored(
+        &self,
+        number: u64,
+        file: FileId,
+        hidden: &Hidden,
+        has_expired: impl Fn(FileId) -> bool,
+        now: Now,
+    ) -> Result<(), Full> {
         let Some(upload) = self.open.get(&number) else { return Ok(()) };
-        let others = hidden.files_of(upload.author).filter(|sent| sent.file != file);
+        let others = hidden.files_of(upload.author).filter(|sent| sent.file != file && !has_expired(sent.file));
         self.check_fit(upload.size, others, std::iter::empty(), now)
     }
 

@@ -64,7 +64,7 @@ impl Chat {
     }
 
     /// Reserves room for an author's file with the `key` of its message, under a random number.
-    /// [`end_upload`](Self::end_upload) must follow.
+    /// [`end_upload`](Self::end_upload) must follow. An earlier file that `has_expired` at this member does not count.
     ///
     /// # Errors
     ///
@@ -75,10 +75,11 @@ impl Chat {
         author: Person,
         size: u64,
         key: Option<MessageKey>,
+        has_expired: impl Fn(FileId) -> bool,
         now: Now,
     ) -> Result<(), Full> {
         if self.is_guest(author) {
-            self.uploads.check_quota(author, (size, key), self.facts.hidden(), now)?;
+            self.uploads.check_quota(author, (size, key), self.facts.hidden(), has_expired, now)?;
         }
         self.charge(author, now.instant).map(|()| self.uploads.begin(number, author, size))
     }
@@ -93,9 +94,15 @@ impl Chat {
     /// # Errors
     ///
     /// Its author is a guest who has used up their quota through other members meanwhile.
-    pub fn check_upload(&self, number: u64, file: FileId, now: Now) -> Result<(), Full> {
+    pub fn check_upload(
+        &self,
+        number: u64,
+        file: FileId,
+        has_expired: impl Fn(FileId) -> bool,
+        now: Now,
+    ) -> Result<(), Full> {
         let is_guest = self.uploads.author(number).is_some_and(|author| self.is_guest(author));
-        if is_guest { self.uploads.check_stored(number, file, self.facts.hidden(), now) } else { Ok(()) }
+        if is_guest { self.uploads.check_stored(number, file, self.facts.hidden(), has_expired, now) } else { Ok(()) }
     }
 
     /// Ends an upload. Unless a message has announced it, all members delete their copies.

@@ -64,15 +64,18 @@ fn a_guest_quota_counts_uploads_under_way_and_is_freed_by_retraction_and_expiry(
     manifest.push(&[0; 60_000]);
     annotation.file = Some(Attachment::new(&manifest, "a".to_owned().into(), &[]));
     let full = Err(Full::GuestQuota { free: 40_000, quota: 100_000 });
-    assert_eq!([1, 2].map(|number| alice.chat.begin_upload(number, guest, 60_000, None, now)), [Ok(()), full]);
+    assert_eq!(
+        [1, 2].map(|number| alice.chat.begin_upload(number, guest, 60_000, None, |_| false, now)),
+        [Ok(()), full]
+    );
     alice.chat.attach_for(dora, message(1), &annotation, now);
     alice.chat.end_upload(1, true, now.instant);
     let mut alice = alice.restart();
     alice.chat.set_file_limits(limits);
-    assert_eq!(alice.chat.begin_upload(2, guest, 60_000, None, now), full);
-    assert_eq!(alice.chat.clone().begin_upload(2, guest, 60_000, None, after(DAY)), Ok(()));
+    assert_eq!(alice.chat.begin_upload(2, guest, 60_000, None, |_| false, now), full);
+    assert_eq!(alice.chat.clone().begin_upload(2, guest, 60_000, None, |_| false, after(DAY)), Ok(()));
     alice.chat.retract(message(1), &annotation, now.instant).unwrap();
-    assert_eq!(alice.chat.begin_upload(2, guest, 60_000, None, now), Ok(()));
+    assert_eq!(alice.chat.begin_upload(2, guest, 60_000, None, |_| false, now), Ok(()));
 }
 
 #[test]
@@ -85,12 +88,12 @@ fn a_repeated_upload_fits_and_one_that_another_has_overtaken_does_not() {
     let key = chat::MessageKey([1; 16]);
     (annotation.file, annotation.key) =
         (Some(Attachment::new(&manifest, "a".to_owned().into(), &[])), Some((guest, key)));
-    alice.chat.begin_upload(1, guest, 60_000, None, now).unwrap();
+    alice.chat.begin_upload(1, guest, 60_000, None, |_| false, now).unwrap();
     alice.chat.attach_for(dora, message(1), &annotation, now);
-    assert!(alice.chat.check_upload(1, FileId([1; 32]), now).is_err());
+    assert!(alice.chat.check_upload(1, FileId([1; 32]), |_| false, now).is_err());
     alice.chat.end_upload(1, false, now.instant);
-    assert_eq!(alice.chat.begin_upload(2, guest, 60_000, Some(key), now), Ok(()));
-    assert_eq!(alice.chat.check_upload(2, manifest.id(), now), Ok(()));
+    assert_eq!(alice.chat.begin_upload(2, guest, 60_000, Some(key), |_| false, now), Ok(()));
+    assert_eq!(alice.chat.check_upload(2, manifest.id(), |_| false, now), Ok(()));
 }
 
 #[test]
@@ -98,7 +101,7 @@ fn an_upload_that_a_crash_interrupts_is_withdrawn_unless_a_message_brings_it() {
     let ([mut alice, mut bob], now) = ([0, 1].map(|at| Stored::start(at, Vec::new())), after(Duration::ZERO));
     let files = [FileId([1; 32]), FileId([2; 32])];
     for (number, file) in (0..).zip(files) {
-        alice.chat.begin_upload(number, Person::of(peer(0)), 1, None, now).unwrap();
+        alice.chat.begin_upload(number, Person::of(peer(0)), 1, None, |_| false, now).unwrap();
         alice.chat.handle_uploaded(number, file);
     }
     alice.chat.attach(files[1], message(1), &Annotation::default(), now.instant);
@@ -110,7 +113,7 @@ fn an_upload_that_a_crash_interrupts_is_withdrawn_unless_a_message_brings_it() {
 fn a_failed_upload_spares_the_same_file_while_another_upload_needs_it() {
     let (mut alice, now, file) = (Stored::start(0, Vec::new()), after(Duration::ZERO), FileId([1; 32]));
     for number in [1, 2] {
-        alice.chat.begin_upload(number, Person::of(peer(0)), 1, None, now).unwrap();
+        alice.chat.begin_upload(number, Person::of(peer(0)), 1, None, |_| false, now).unwrap();
         alice.chat.handle_uploaded(number, file);
     }
     let withdrawn = [1, 2].map(|number| {

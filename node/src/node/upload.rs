@@ -3,7 +3,7 @@
 use std::io::Read;
 
 use chat::file::{Attachment, FileName};
-use chat::{MessageKey, Person};
+use chat::{FileId, MessageKey, Person};
 use history::MessageId;
 
 use super::Node;
@@ -51,9 +51,14 @@ impl Stored {
         if let Some(id) = reply_to {
             node.archive().find_any(id).await.ok().flatten().ok_or(FileError::UnknownReply(id))?;
         }
+        let has_expired = || {
+            let files = files.clone();
+            move |id: FileId| files.has_expired(id)
+        };
+        let expired = has_expired();
         let reserve = node.call(move |cx| {
             let number = rand::random();
-            let reserved = cx.member.chat_mut().begin_upload(number, author, size, key, cx.now);
+            let reserved = cx.member.chat_mut().begin_upload(number, author, size, key, expired, cx.now);
             reserved.map(|()| Reservation { number, is_announced: false, notices })
         });
         let reservation = reserve.await??;
@@ -68,8 +73,8 @@ impl Stored {
         };
         let mut stored = files.import((name, size), source, report(Stage::Reading), stored).await?;
         stored.copies = files.spread(&stored.file, report(Stage::Copying)).await;
-        let (number, file) = (stored.reservation.number, stored.file.id);
-        node.call(move |cx| cx.member.chat().check_upload(number, file, cx.now)).await??;
+        let (number, file, expired) = (stored.reservation.number, stored.file.id, has_expired());
+        node.call(move |cx| cx.member.chat().check_upload(number, file, expired, cx.now)).await??;
         Ok(stored)
     }
 

@@ -35,6 +35,23 @@ fn each_guest_has_a_quota_of_their_own_which_a_retraction_frees() {
 }
 
 #[test]
+fn a_file_that_keep_has_deleted_frees_the_quota_of_its_guest_even_after_a_restart() {
+    let (mut crew, options) = (Crew::of(&[]), ["--guest-quota=40KiB", "--voters=1", "--keep=1s"]);
+    crew.start_with("alice", &options);
+    let dora = crew.guest("alice", "dora");
+    let first = upload(&dora, "name=first", &kib("a", 24));
+    let marker = crew.path("alice").join("files").join(format!("{}.expired", file_of(&first)));
+    eventually_within(3 * PATIENCE, "the file is deleted", || {
+        crew.mesh.peer("alice").say("filler");
+        marker.exists()
+    });
+    crew.leave("alice");
+    let alice = crew.start_with("alice", &options);
+    place_of(alice, &alice.say("back again"));
+    file_of(&upload(&dora.at(alice), "name=second", &kib("b", 24)));
+}
+
+#[test]
 fn an_upload_that_gets_no_message_frees_its_space_at_all_members() {
     let crew = Crew::of_hosts(&["alice", "bob", "carol"]);
     let (alice, dora) = (crew.mesh.peer("alice"), crew.guest("carol", "dora"));

@@ -84,6 +84,10 @@ impl Files {
         self.blobs.older_than(age).into_iter().for_each(|id| self.expire(id));
     }
 
+    pub(crate) fn has_expired(&self, id: FileId) -> bool {
+        self.blobs.has_expired(id)
+    }
+
     pub(crate) fn has(&self, id: FileId) -> bool {
         self.blobs.has(id)
     }
