@@ -15,6 +15,7 @@ mod lesson;
 mod measuring;
 mod moderation;
 mod moving;
+mod outages;
 mod phones;
 mod privacy;
 mod probing;

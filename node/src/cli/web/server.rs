@@ -57,6 +57,7 @@ const OPENING: [&str; 6] = [
 /// The header with which a client promises to acknowledge each private message.
 const RECEIPTS: &str = "folkmoot-receipts";
 
+/// The page recognises this refusal and those about names by their texts: see `refusalOf` in `page/api.js`.
 const NO_TOKEN: Refusal =
     Refusal(StatusCode::UNAUTHORIZED, "this needs the token of a link: open the page by its link");
 const NO_NAME: Refusal = Refusal(StatusCode::FORBIDDEN, "say first who you are: join");

@@ -156,12 +156,23 @@ export async function download(id, progress) {
 }
 
 /**
+ * Returns why the member turns a request away, or null if the answer is anything else. A proxy uses the same statuses and
+ * may rewrite headers, so the text decides.
+ * @param {Response} response
+ */
+export async function refusalOf(response) {
+  const text = (await response.text()).trim();
+  if (response.status === 401 && text.startsWith('this needs the token')) return 'stranger';
+  return response.status === 403 && text.endsWith(': join') ? 'nameless' : null;
+}
+
+/**
  * Returns true if the member says that a token is not valid.
  * @param {string} token
  */
 export const isRevoked = token =>
   fetch('do', { method: 'POST', headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' }, body: '{"do":"leader"}' })
-    .then(({ status }) => status === 401, () => false);
+    .then(refusalOf).then(refusal => refusal === 'stranger', () => false);
 
 /** Returns a key by which readers recognise a message that is sent again. */
 export const newKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), byte => byte.toString(16).padStart(2, '0')).join('');

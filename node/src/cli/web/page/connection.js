@@ -3,11 +3,14 @@
 // Browsers allow six connections to a host, so only one tab holds the stream and relays it. A tab claims the stream when
 // it opens, comes into view or stops hearing from the holder, and the latest claim wins.
 
-import { abandonRequests, authorization } from './api.js';
+import { abandonRequests, authorization, refusalOf } from './api.js';
 import { after, sleep } from './clock.js';
 import { guest, tab } from './session.js';
 
-/** @typedef {'here' | 'gone' | 'nameless' | 'stranger'} State `nameless` has to join, and `stranger` has no valid token. */
+/**
+ * @typedef {'here' | 'gone' | 'blocked' | 'nameless' | 'stranger'} State
+ *   `blocked` is held up by a proxy, `nameless` has to join, and `stranger` has no valid token.
+ */
 /** @typedef {{ event: string } & Record<string, any>} ChatEvent */
 /** @typedef {{ claim?: number, release?: true, state?: State, move?: string, id?: string, event?: ChatEvent }} Signal */
 
@@ -149,7 +152,9 @@ async function read(yielded, opened) {
     yielded.throwIfAborted();
     const headers = { ...authorization(), 'Last-Event-ID': lastId, 'Folkmoot-Receipts': '1' };
     const response = await fetch('events', { headers, signal: broken.signal, cache: 'no-store' });
-    if (!response.ok || !response.body) return response.status === 403 ? 'nameless' : response.status === 401 ? 'stranger' : 'gone';
+    if ([401, 403].includes(response.status)) return (await refusalOf(response)) ?? 'blocked';
+    if (!response.ok || !response.body) return 'gone';
+    if (!response.headers.get('Content-Type')?.startsWith('text/event-stream')) return 'blocked';
     opened();
     publish({ state: 'here' });
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();

@@ -27,6 +27,7 @@ function onState(state) {
   else if (me.person) outbox.resume();
   if (state === 'here') warn('member');
   if (state === 'gone') warn('member', guest ? 'No connection to the chat. Trying again…' : 'Your member is gone. The others chat on, and this page looks for it…');
+  if (state === 'blocked') warn('member', 'A proxy answers instead of the chat. Reload if you need to sign in there. Trying again…');
   if (state === 'nameless') join();
   if (state === 'stranger') turnAway();
 }

@@ -1,0 +1,39 @@
+//! What the page says and shows during and after a time without its member.
+
+use mesh_tests::browser::Browser;
+use serde_json::json;
+
+use crate::browsing::{PHONE, join};
+use crate::mesh;
+
+/// Breaks the stream, and answers every request from now on with the value of an expression.
+fn intercept(browser: &Browser, response: &str) {
+    browser.run(&format!(
+        "window.direct ??= fetch; window.fetch = async (path, options) => {response}; dispatchEvent(new Event('online'))"
+    ));
+}
+
+fn disconnect(browser: &Browser) {
+    intercept(browser, "Promise.reject(new TypeError('offline'))");
+    browser.shows("No connection");
+}
+
+/// Opens a stream that cannot resume, as after a long gap or a restart of the member.
+fn reconnect(browser: &Browser) {
+    intercept(browser, "direct(path, { ...options, headers: { ...options.headers, 'Last-Event-ID': '' } })");
+}
+
+#[test]
+fn a_refusal_by_a_proxy_costs_a_guest_neither_their_name_nor_their_message() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = join(alice, "dora", PHONE) else { return };
+    for status in [401, 403, 200] {
+        disconnect(&browser);
+        browser.types("#text", &format!("despite {status}\n"));
+        intercept(&browser, &format!("new Response('Please sign in', {})", json!({"status": status})));
+        browser.shows("A proxy");
+        reconnect(&browser);
+        assert_eq!(alice.hears(&format!("despite {status}"))["from"], "dora");
+    }
+}
