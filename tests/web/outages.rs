@@ -1,10 +1,12 @@
 //! What the page says and shows during and after a time without its member.
 
 use mesh_tests::browser::Browser;
+use mesh_tests::places::place_of;
 use serde_json::json;
 
 use crate::browsing::{PHONE, join};
 use crate::mesh;
+use crate::working::{GIF, click, drop_file};
 
 /// Breaks the stream, and answers every request from now on with the value of an expression.
 fn intercept(browser: &Browser, response: &str) {
@@ -36,4 +38,24 @@ fn a_refusal_by_a_proxy_costs_a_guest_neither_their_name_nor_their_message() {
         reconnect(&browser);
         assert_eq!(alice.hears(&format!("despite {status}"))["from"], "dora");
     }
+}
+
+#[test]
+fn a_takedown_during_an_outage_clears_quotes_search_results_and_the_enlarged_picture() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = join(alice, "dora", PHONE) else { return };
+    drop_file(&browser, "insult.gif", GIF);
+    click(&browser, "#ask [value=yes]");
+    let id = alice.wait("the file", |event| event.is("message")).text("id");
+    place_of(alice, &alice.ask(json!({"do": "say", "text": "stop it", "reply_to": id})).text("message"));
+    browser.until("document.querySelector('#log .quote')?.textContent.includes('insult')");
+    click(&browser, ".thumbnail");
+    browser.run("const form = document.querySelector('#search'); form[0].value = 'from:dora'; form.requestSubmit()");
+    browser.until("document.querySelector('#found li') && document.querySelector('#viewer').open");
+    disconnect(&browser);
+    alice.ask(json!({"do": "retract", "message": id}));
+    reconnect(&browser);
+    browser
+        .until("!document.body.textContent.includes('dora insult') && !document.querySelector('.file, #viewer[open]')");
 }

@@ -11,7 +11,7 @@ use crate::browsing::{DESK, PHONE, join, lines, open};
 use crate::mesh;
 
 /// A picture of one pixel.
-const GIF: &str = "GIF89a\x01\0\x01\0\0\0\0,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
+pub(crate) const GIF: &str = "GIF89a\x01\0\x01\0\0\0\0,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
 
 pub(crate) fn click(browser: &Browser, selector: &str) {
     browser.until(&format!("document.querySelector('{selector}')?.checkVisibility()"));

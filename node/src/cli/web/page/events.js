@@ -12,7 +12,7 @@ import {
   arrive, away, crown, endVisit, hostOf, isMe, leader, look, me, members, personOf, recall, reset, see, showPeople, visits,
 } from './group.js';
 import { announce, answer, attempt, catchUp, confirm, hear, lineIds, lineOf, retract } from './log.js';
-import { isRetracted, offerTakedown } from './message.js';
+import { citedIds, isRetracted, offerTakedown, recheck } from './message.js';
 import { withdraw } from './notifications.js';
 import * as outbox from './outbox.js';
 import { progress, travel } from './picture.js';
@@ -51,7 +51,10 @@ const bold = name => make('b', {}, name);
  */
 async function begin(page, known) {
   outbox.resume(page.entries);
+  const cited = citedIds();
   await catchUp(page, known);
+  // No event tells of what was retracted during the break.
+  for (const id of cited) if (!lineOf(id)) recheck(id);
   // The tab may have kept unread private lines through a reload or a move.
   for (const { message, own } of tab.whispers) if (!own) notice(message);
   await recover(page);

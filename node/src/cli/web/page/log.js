@@ -3,6 +3,7 @@
 /** @import { Message, Page } from './api.js' */
 /** @import { Child } from './dom.js' */
 import { act, memberTime, reason } from './api.js';
+import { discardPictures } from './attachment.js';
 import { $, make, show } from './dom.js';
 import { erase, isRetracted, lookUp, place, render } from './message.js';
 import { list, visible } from './text.js';
@@ -269,7 +270,12 @@ const later = () => inTurn(async () => {
  */
 function replace({ entries, more }, known) {
   const ids = new Set(entries.map(({ id }) => id));
-  for (const id of known) if (!ids.has(id)) lines.delete(id);
+  for (const id of known) {
+    const line = lines.get(id);
+    if (!line || ids.has(id)) continue;
+    discardPictures(line.element);
+    lines.delete(id);
+  }
   hasEarlier = more;
   merge(entries, 'end');
 }

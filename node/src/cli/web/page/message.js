@@ -1,7 +1,7 @@
 // One message as an element, with its quote, its file and its buttons.
 
 /** @import { Message } from './api.js' */
-import { act } from './api.js';
+import { Refused, act } from './api.js';
 import { attachment, discardPictures } from './attachment.js';
 import { authorOf, isOwn, mentionsMe, piecesOf } from './calls.js';
 import { button, coloured, face, make } from './dom.js';
@@ -165,6 +165,26 @@ function absence(id) {
 export function erase(id, by) {
   retracted.set(id, by ?? retracted.get(id));
   if (retracted.size > 10_000) retracted.delete(retracted.keys().next().value ?? '');
+  remove(id);
+}
+
+/** Returns the messages that quotes and search results show. */
+export const citedIds = () =>
+  new Set([...document.querySelectorAll('[data-quote], #found .line')].flatMap(each => each.getAttribute('data-quote') ?? shown.get(each)?.id ?? []));
+
+/**
+ * Removes a message from the page if the member does not have it any more.
+ * @param {string} id
+ */
+export function recheck(id) {
+  lookups = lookups.then(async () => {
+    const outcome = await act({ do: 'history', message: id }).catch(error => error);
+    if (outcome instanceof Refused && outcome.code === 'unknown_message') remove(id);
+  });
+}
+
+/** @param {string} id */
+function remove(id) {
   for (const line of elementsOf(id)) {
     discardPictures(line);
     line.remove();
