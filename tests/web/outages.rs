@@ -1,7 +1,8 @@
 //! What the page says and shows during and after a time without its member.
 
 use mesh_tests::browser::Browser;
-use mesh_tests::places::place_of;
+use mesh_tests::places::{eventually_within, place_of};
+use mesh_tests::{Cluster, PATIENCE};
 use serde_json::json;
 
 use crate::browsing::{PHONE, join};
@@ -58,4 +59,23 @@ fn a_takedown_during_an_outage_clears_quotes_search_results_and_the_enlarged_pic
     reconnect(&browser);
     browser
         .until("!document.body.textContent.includes('dora insult') && !document.querySelector('.file, #viewer[open]')");
+}
+
+#[test]
+fn the_page_says_that_keep_has_deleted_what_it_missed() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+    let launch = mesh.launch("alice").with("--web", 0).with("--data-dir", home.path().display());
+    let alice = mesh.start(launch.with("--voters", 1).with("--keep", "1s"));
+    alice.ready();
+    place_of(alice, &alice.say("welcome"));
+    let Some(browser) = join(alice, "dora", PHONE) else { return };
+    browser.until("Object.keys(localStorage).some(key => key.startsWith('reading:'))");
+    disconnect(&browser);
+    let missed = place_of(alice, &alice.say("@dora look"));
+    eventually_within(3 * PATIENCE, "the log is cut", || {
+        alice.say("filler");
+        alice.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(missed)
+    });
+    reconnect(&browser);
+    browser.shows("you may have missed messages");
 }

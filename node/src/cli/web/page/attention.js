@@ -6,7 +6,7 @@ import { act } from './api.js';
 import { isOwn, mentionsMe, piecesOf } from './calls.js';
 import { sleep } from './clock.js';
 import { holdsStream } from './connection.js';
-import { isWatched } from './log.js';
+import { announce, isWatched } from './log.js';
 import { isRetracted, lookUp } from './message.js';
 import { isPresent } from './presence.js';
 import { MAX_CALLS, isRead, reading, record } from './reading.js';
@@ -24,6 +24,9 @@ const SETTLING = 200, RETRY = 2000;
 
 /** The number of the latest search for a backlog. It supersedes the others. */
 let searches = 0;
+
+/** The read position behind which a gap has been reported. */
+let reported = -1;
 
 /** @param {Message} message */
 const isNews = message => !isOwn(message) && !isRetracted(message.id) && !isRead(message);
@@ -67,7 +70,8 @@ export async function recover(latest) {
 async function countBacklog(latest) {
   const newest = latest.entries.findLast(({ index }) => index);
   // Nothing is unread on a first visit.
-  if (!reading.at) record({ index: newest?.index ?? 0, at: Date.now(), seen: latest.entries.map(({ id }) => id) });
+  if (reading.at) reportGap(latest);
+  else record({ index: newest?.index ?? 0, at: Date.now(), seen: latest.entries.map(({ id }) => id) });
   const entries = await backToPosition(latest), news = entries.filter(isNews), calls = [];
   const known = new Map(entries.map(entry => [entry.id, entry]));
   for (const message of [...news].reverse()) {
@@ -76,6 +80,19 @@ async function countBacklog(latest) {
   for (const message of news.filter(isNews)) count(message, false);
   if (newest?.index) placed(newest.id, newest.index);
   await tell(calls);
+}
+
+/**
+ * Says so if the member's history begins behind the read position, as it may under `--keep`.
+ * @param {Page} latest
+ */
+async function reportGap({ entries }) {
+  const position = reading.index;
+  if (entries.some(({ index }) => index && index <= position + 1)) return;
+  const page = await act({ do: 'history', from: position + 1, limit: 1 }).catch(() => null);
+  if (!page?.first || reported === position) return;
+  reported = position;
+  announce(`The history here begins at #${page.first}, so you may have missed messages`);
 }
 
 /**
