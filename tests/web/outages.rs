@@ -79,3 +79,14 @@ fn the_page_says_that_keep_has_deleted_what_it_missed() {
     reconnect(&browser);
     browser.shows("you may have missed messages");
 }
+
+#[test]
+fn a_guest_who_leaves_during_an_outage_is_warned_and_can_still_sign_out() {
+    let mesh = mesh(&["alice"]);
+    let Some(browser) = join(mesh.peer("alice"), "dora", PHONE) else { return };
+    disconnect(&browser);
+    browser.types("#text", "/exit\n");
+    browser.until_anywhere("document.body.innerText.includes('may still be valid')");
+    click(&browser, "#ask [value=yes]");
+    browser.until_anywhere("document.querySelector('#join').open");
+}

@@ -73,10 +73,15 @@ async function leave() {
   const what = make('p', {}, 'Your member ends, and its page too. The others chat on.');
   if (me.isOwner && !(await ask('Leave the chat?', [what], 'Leave'))) return;
   // Leaving ends the stream, often before the reply arrives.
-  await act({ do: 'leave' }).catch(error => {
+  const reply = await act({ do: 'leave' }).catch(error => {
     if (!(error instanceof Unanswered)) throw error;
   });
   if (me.isOwner) return;
+  // The member refuses a second request if the first has revoked the token.
+  if (!reply && (await act({ do: 'leave' }).catch(error => error)) instanceof Unanswered) {
+    const risk = 'The chat does not answer, so your sign-in may still be valid. To end it, type /exit again once the chat is back.';
+    if (!(await ask('Sign out on this page only?', [make('p', {}, risk)], 'Sign out'))) return;
+  }
   signOut();
   location.reload();
 }
