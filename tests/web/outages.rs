@@ -90,3 +90,18 @@ fn a_guest_who_leaves_during_an_outage_is_warned_and_can_still_sign_out() {
     click(&browser, "#ask [value=yes]");
     browser.until_anywhere("document.querySelector('#join').open");
 }
+
+#[test]
+fn unsent_messages_are_shown_after_joining_by_a_new_link() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = join(alice, "dora", PHONE) else { return };
+    disconnect(&browser);
+    browser.types("#text", "my answer\n");
+    let link = alice.ask(json!({"do": "web", "new": true})).text("link");
+    browser.run(&format!("location.href = '{link}'"));
+    browser.until_anywhere("document.querySelector('#join').open");
+    browser.types("#join input", "dorothy\n");
+    browser.shows("my answer");
+    assert_eq!(alice.count(|event| event.is("message")), 0);
+}

@@ -9,12 +9,12 @@ import { $, ask, draw, find, make, modal, show, warn } from './dom.js';
 import { handle } from './events.js';
 import './files.js';
 import { look, me, showRecipient } from './group.js';
-import { attempt } from './log.js';
+import { answer, attempt } from './log.js';
 import * as outbox from './outbox.js';
 import { squares } from './picture.js';
 import { reading } from './reading.js';
 import './search.js';
-import { guest, moveTo, setGuest, signOut, storedGuest, tab } from './session.js';
+import { guest, moveTo, save, setGuest, signOut, storedGuest, tab, unsentOf } from './session.js';
 import { recount } from './unread.js';
 import { restoreWhispers } from './whispers.js';
 
@@ -26,6 +26,10 @@ function onState(state) {
   // The first stream resumes the outbox itself, once its history shows what was sent before.
   else if (me.person) outbox.resume();
   if (state === 'here') warn('member');
+  if (state === 'here' && tab.unsent?.length) {
+    answer(`This may not have been sent:\n${tab.unsent.splice(0).join('\n')}`, true);
+    save();
+  }
   if (state === 'gone') warn('member', guest ? 'No connection to the chat. Trying again…' : 'Your member is gone. The others chat on, and this page looks for it…');
   if (state === 'blocked') warn('member', 'A proxy answers instead of the chat. Reload if you need to sign in there. Trying again…');
   if (state === 'nameless') join();
@@ -36,7 +40,7 @@ function onState(state) {
 function turnAway() {
   if (!guest) return warn('member', tab.link ? 'This link is not valid any more: open the new one' : 'Open this page by its link: @web shows one');
   const onclick = () => {
-    signOut();
+    signOut(unsentOf(tab));
     location.reload();
   };
   return warn('member', 'You were removed, or this link is not valid any more', make('button', { onclick }, 'Join again'));

@@ -14,7 +14,8 @@ import { localStorage, sessionStorage } from './storage.js';
 /** @typedef {'sound' | 'notify'} Setting */
 /**
  * @typedef {{ link: string, draft: Draft, outbox: Outgoing[], whispers: Whisper[], uploads?: string[], guest?: Guest,
- *   reading?: Reading, notifying?: string[], skew?: number }} Tab
+ *   reading?: Reading, notifying?: string[], skew?: number, unsent?: string[] }} Tab
+ *   `unsent` has the public messages that waited under a former link or token. They are shown once, and never sent.
  *   `reading` has moved here and waits to be taken up. `notifying` lists the origins at which notifications have worked.
  *   `skew` is the time in ms by which the member's clock is ahead of this device's.
  */
@@ -46,6 +47,9 @@ export const storedGuest = () => parseJson(localStorage.getItem('guest'));
  */
 const blank = link => ({ link, draft: { text: '', command: false, to: null, replyTo: null }, outbox: [], whispers: [] });
 
+/** @param {Tab | null} former */
+export const unsentOf = former => [...(former?.unsent ?? []), ...(former?.outbox ?? []).map(({ line }) => line)];
+
 /** True if this page has just moved here from another member. */
 export const hasArrived = location.hash.startsWith('#moved=');
 
@@ -66,7 +70,7 @@ function restore() {
   const kept = parseJson(sessionStorage.getItem('tab'));
   // Version 0.1.0 kept the link under a key of its own.
   const link = given || kept?.link || sessionStorage.getItem('link') || storedGuest()?.link || '';
-  return kept?.link === link ? kept : blank(link);
+  return kept?.link === link ? kept : { ...blank(link), unsent: unsentOf(kept) };
 }
 
 /** The state of this tab. Call `save` after changing it. */
@@ -97,10 +101,13 @@ export function setGuest(next) {
   save();
 }
 
-/** Forgets the guest and all that was theirs. The link stays, so that somebody else can join. */
-export function signOut() {
+/**
+ * Forgets the guest and all that was theirs. The link stays, so that somebody else can join.
+ * @param {string[]} [unsent] what to show after the next join
+ */
+export function signOut(unsent) {
   setGuest(null);
-  Object.assign(tab, blank(tab.link), { uploads: [], reading: undefined });
+  Object.assign(tab, blank(tab.link), { uploads: [], reading: undefined, unsent });
   save();
 }
 
