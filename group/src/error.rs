@@ -43,7 +43,8 @@ pub enum UserRefusal {
 pub enum RemoveRefusal {
     /// Nobody has the name, and the group knows nobody who had it and could come back.
     #[error(
-        "nobody has that name, and no former member could return with it: copy it from the list of members, or give an id"
+        "nobody has that name, and no former member could return with it: copy it from the list of members, or give \
+         the whole id, which `folkmoot members --json` shows"
     )]
     Unknown,
     /// A member asked for its own removal.
