@@ -293,8 +293,8 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
 }
 
 /// The notice below a link to a page that only this machine reaches.
-const LOCAL_PAGE: &str =
-    "\n**it works on this machine only: with --web-bind and --web-cert or --insecure-web, phones can use it too**";
+const LOCAL_PAGE: &str = "\n**it works on this machine only: for phones, connect to their network, then restart with \
+     --web-bind and --web-cert or --insecure-web**";
 
 /// Returns true if a link leads each machine to itself.
 fn is_local(link: &str) -> bool {

@@ -74,7 +74,7 @@ async function invite() {
   const code = draw('svg', { viewBox: `-2 -2 ${size} ${size}`, class: 'code', role: 'img', 'aria-label': 'QR code of the link' }, dark);
   const link = make('input', { readOnly: true, value: reply.link, ariaLabel: 'Link', onfocus: () => link.select() });
   const where = /\/\/(localhost|127\.|\[::1\])/.test(reply.link)
-    ? 'It works on this machine only. With --web-bind and --insecure-web, phones can use it too.'
+    ? 'It works on this machine only. For phones, connect to their network, then restart with --web-bind and --insecure-web.'
     : 'Scan it with a phone in the same network.';
   await ask('Others join with this link', [code, link, make('p', {}, where)]);
 }
