@@ -110,6 +110,8 @@ pub(crate) fn finish() {
 async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Option<Seen>, queues: Queues) {
     let mut unfinished = BTreeMap::<MessageId, Arc<AtomicBool>>::new();
     let mut unchecked = stored.clone();
+    // Alert rules go on naming `bob` after a clash has made him `bob-2`. Only `callee` knows what `@all` means.
+    let original = Callee::new(node.id(), callee.name().clone(), |_| true);
     while let Some(update) = updates.next().await {
         if let Update::Event(Event::Message(oldest)) | Update::Annotated(oldest, _) = &update
             && oldest.earlier
@@ -131,7 +133,7 @@ async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Op
             Update::Event(event) | Update::Moving(event) => callee.handle_event(event),
             _ => {}
         }
-        if is_call(&update, &callee, &node, stored.as_ref()).await
+        if is_call(&update, [&callee, &original], &node, stored.as_ref()).await
             && let Some(line) = EventLines::new(0, callee.clone()).of_update(&update).next()
         {
             let call = Call { line: line + "\n", is_retracted: Arc::default() };
@@ -149,7 +151,7 @@ async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Op
 }
 
 /// Returns true for a live or missed message that mentions the member, replies to it, or is for it alone.
-async fn is_call(update: &Update, callee: &Callee, node: &Node, stored: Option<&Seen>) -> bool {
+async fn is_call(update: &Update, callees: [&Callee; 2], node: &Node, stored: Option<&Seen>) -> bool {
     let (message, reply_to) = match update {
         Update::Event(Event::Private(private)) => return private.from_id != node.id(),
         Update::Event(Event::Message(message)) => (message, None),
@@ -160,7 +162,7 @@ async fn is_call(update: &Update, callee: &Callee, node: &Node, stored: Option<&
         return false;
     }
     match reply_to {
-        _ if callee.is_mentioned(message) => true,
+        _ if callees.iter().any(|callee| callee.is_mentioned(message)) => true,
         Some(id) => matches!(node.archive().find(id).await, Ok(Some(post)) if post.line.message.from_id == node.id()),
         None => false,
     }

@@ -222,3 +222,17 @@ fn the_status_lists_the_members_at_which_nobody_sits() {
         eventually("only the host is headless", || peer.ask(json!({"do": "status"}))["headless"] == json!([id]));
     }
 }
+
+#[test]
+fn a_renamed_member_is_paged_under_its_original_name_too() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice"]));
+    let paged = home.path().join("paged");
+    let read = || fs::read_to_string(&paged).unwrap_or_default();
+    mesh.start(mesh.through_first("bob").with("--notify", r#"cat >>"$PAGED""#).env("PAGED", paged.display())).ready();
+    let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
+    place_of(alice, &bob.say("I am on call"));
+    assert_eq!(bob.ask(json!({"do": "nick", "name": "bob-2"}))["name"], "bob-2");
+    alice.say("@bob the disk");
+    alice.say("@bob-2 the switch");
+    eventually("both calls are paged", || read().contains("the disk") && read().contains("the switch"));
+}
