@@ -85,9 +85,28 @@ fn add_uptime_kuma(json: &mut Value, draft: &mut Draft) -> String {
     }
     draft.line_once(&text(&monitor["name"]));
     draft.line_once(&text(&heartbeat["msg"]));
-    draft.line_once(&take_link(&mut monitor, "url", ""));
-    draft.line_once(&text(&monitor["hostname"]));
+    draft.line_once(&monitored_address(&mut monitor));
     text(&monitor["id"])
+}
+
+/// A monitor that was cloned or edited keeps the fields of its former type, so only the type says which one counts.
+fn monitored_address(monitor: &mut Value) -> String {
+    let (url, host, port) = (take_link(monitor, "url", ""), take(monitor, "hostname"), take(monitor, "port"));
+    match take(monitor, "type").as_str() {
+        "" if url.is_empty() => host,
+        "" | "http" | "keyword" | "json-query" | "real-browser" => url,
+        "ping" | "tailscale-ping" | "dns" => host,
+        "port" | "steam" | "gamedig" | "radius" | "smtp" | "snmp" => {
+            if port.is_empty() {
+                host
+            } else if host.contains(':') {
+                format!("[{host}]:{port}")
+            } else {
+                format!("{host}:{port}")
+            }
+        }
+        _ => String::new(),
+    }
 }
 
 /// Adds the fields of Grafana's legacy alerts, and those in which other senders put their text.

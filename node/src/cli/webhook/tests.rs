@@ -294,6 +294,16 @@ fn slacks_labelled_calls_work_in_plain_text() {
 }
 
 #[test]
+fn uptime_kuma_shows_no_address_that_is_left_from_another_type() {
+    for (kind, wanted) in
+        [("http", "db\nhttp://shop.example"), ("ping", "db\nhost1"), ("port", "db\nhost1:5432"), ("docker", "db")]
+    {
+        let monitor = json!({ "id": 4, "type": kind, "url": "http://shop.example", "hostname": "host1", "port": 5432 });
+        assert_eq!(shown(json!({ "msg": "db", "monitor": monitor, "heartbeat": { "status": 0 } })), wanted);
+    }
+}
+
+#[test]
 fn empty_and_broken_bodies_are_refused() {
     for body in ["", " \n", "{}", "[]", r#"{"text":"","channel":"ops"}"#] {
         assert_eq!(render(body.as_bytes(), true), Err(Unreadable::Empty), "{body}");
