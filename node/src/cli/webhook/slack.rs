@@ -25,8 +25,7 @@ const MESSAGE_STYLE: [&str; 12] = [
 ];
 
 /// The same for an attachment.
-const ATTACHMENT_STYLE: [&str; 7] =
-    ["color", "mrkdwn_in", "callback_id", "ts", "author_icon", "footer_icon", "thumb_url"];
+const ATTACHMENT_STYLE: [&str; 6] = ["mrkdwn_in", "callback_id", "ts", "author_icon", "footer_icon", "thumb_url"];
 
 /// The same for a block or an element.
 const BLOCK_STYLE: [&str; 9] =
@@ -41,6 +40,11 @@ pub(super) fn add(message: &mut Value, draft: &mut Draft) {
     add_blocks(message, "blocks", draft);
     for attachment in children(message, "attachments") {
         add_attachment(attachment, draft);
+    }
+    for embed in children(message, "embeds") {
+        if let Some(rgb) = embed["color"].as_u64() {
+            embed["color"] = Value::from(hue(rgb));
+        }
     }
     for name in ["pretext", "body", "description"] {
         draft.line(&take_mrkdwn(message, name));
@@ -76,8 +80,46 @@ fn add_attachment(attachment: &mut Value, draft: &mut Draft) {
     draft.line(&take_link(attachment, "image_url", "Image"));
     add_blocks(attachment, "actions", draft);
     draft.line(&take_mrkdwn(attachment, "footer"));
+    // A template may word an alarm and its recovery alike.
+    let colour = take(attachment, "color");
+    match colour_name(&colour) {
+        "red" if draft.as_str()[start..].contains("[FIRING") => {}
+        "green" if draft.as_str()[start..].contains("[RESOLVED") => {}
+        name if name.is_empty() || draft.is_empty() => {}
+        name => draft.line(&labelled("color", name)),
+    }
     discard(attachment, &ATTACHMENT_STYLE);
     add_rest(attachment, draft);
+}
+
+fn colour_name(colour: &str) -> &str {
+    match colour.trim_start_matches('#') {
+        "danger" => "red",
+        "warning" => "yellow",
+        "good" => "green",
+        hex => match u64::from_str_radix(hex, 16) {
+            Ok(rgb) if hex.len() == 6 => hue(rgb),
+            _ => colour,
+        },
+    }
+}
+
+/// Returns the nearest of the colours that senders use for a status.
+fn hue(rgb: u64) -> &'static str {
+    let [.., red, green, blue] = rgb.to_be_bytes();
+    let (least, most) = (red.min(green).min(blue), red.max(green).max(blue));
+    let spread = most - least;
+    if spread < 32 {
+        "grey"
+    } else if most == blue {
+        "blue"
+    } else if most != red {
+        "green"
+    } else if green - least < spread / 3 {
+        "red"
+    } else {
+        "yellow"
+    }
 }
 
 fn add_fields(parent: &mut Value, draft: &mut Draft) {

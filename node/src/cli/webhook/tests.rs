@@ -216,7 +216,7 @@ fn default_bodies_show_no_bookkeeping() {
         ("grafana-unified", 8),
         ("alertmanager-slack-default", 2),
         ("kuma-ping-old", 2),
-        ("kuma-slack", 5),
+        ("kuma-slack", 6),
         ("slack-blocks", 8),
     ] {
         let text = shown(sample(name));
@@ -301,6 +301,28 @@ fn uptime_kuma_shows_no_address_that_is_left_from_another_type() {
         let monitor = json!({ "id": 4, "type": kind, "url": "http://shop.example", "hostname": "host1", "port": 5432 });
         assert_eq!(shown(json!({ "msg": "db", "monitor": monitor, "heartbeat": { "status": 0 } })), wanted);
     }
+}
+
+#[test]
+fn a_recovery_that_differs_only_in_colour_reads_differently() {
+    for (colour, name) in [
+        ("danger", "red"),
+        ("#e01e5a", "red"),
+        ("good", "green"),
+        ("2EB886", "green"),
+        ("#daa038", "yellow"),
+        ("#439fe0", "blue"),
+        ("#cccccc", "grey"),
+        ("teal", "teal"),
+    ] {
+        let body = json!({ "attachments": [{ "text": "Disk", "color": colour }] });
+        assert_eq!(shown(body), format!("Disk\ncolor: {name}"));
+    }
+    assert_eq!(
+        shown(json!({ "embeds": [{ "color": 0x2e_cc71, "title": "Disk" }] })),
+        "embeds: (color: green, title: Disk)"
+    );
+    assert_eq!(shown(json!({ "attachments": [{ "text": "[RESOLVED] Disk", "color": "good" }] })), "[RESOLVED] Disk");
 }
 
 #[test]
