@@ -19,7 +19,12 @@ fn a_hook_posts_at_every_member_is_no_person_and_gives_no_command() {
     let hook = Hook::create(alice, "prom");
     for (receiver, content_type, body, text) in [
         ("alice", "text/plain", "@exit", "@exit"),
-        ("bob", "application/x-www-form-urlencoded", r#"{"text":"/topic mine","username":"bob"}"#, "/topic mine"),
+        (
+            "bob",
+            "application/x-www-form-urlencoded",
+            r#"{"text":"/topic mine","username":"bob"}"#,
+            "/topic mine\nusername: bob",
+        ),
         ("carol", "application/json", r#"{"text":"<!channel> the disk is full"}"#, "@all the disk is full"),
     ] {
         assert_ok(&hook.post_as(mesh.peer(receiver), content_type, body));

@@ -7,11 +7,8 @@ use serde_json::Value;
 use super::draft::{Draft, bold, labelled, says_more, web_url};
 use super::fields::{add_rest, children, describe, discard, take, take_link, text};
 
-/// The fields that say how a message looks, also at Discord. Nobody may choose the name or the place under which an alert
-/// appears.
-const MESSAGE_STYLE: [&str; 12] = [
-    "channel",
-    "username",
+/// The fields that say how a message looks, also at Discord.
+const MESSAGE_STYLE: [&str; 10] = [
     "icon_emoji",
     "icon_url",
     "avatar_url",
@@ -32,10 +29,6 @@ const BLOCK_STYLE: [&str; 9] =
     ["type", "block_id", "action_id", "style", "emoji", "verbatim", "indent", "border", "unicode"];
 
 pub(super) fn add(message: &mut Value, draft: &mut Draft) {
-    // In other JSON, a `username` may be what the alert is about.
-    if ["text", "blocks", "attachments", "content", "embeds"].iter().any(|name| message.get(name).is_some()) {
-        discard(message, &MESSAGE_STYLE);
-    }
     draft.line(&take_mrkdwn(message, "text"));
     add_blocks(message, "blocks", draft);
     for attachment in children(message, "attachments") {
@@ -50,6 +43,22 @@ pub(super) fn add(message: &mut Value, draft: &mut Draft) {
         draft.line(&take_mrkdwn(message, name));
     }
     add_fields(message, draft);
+    // In other JSON, a `channel` may be what the alert is about.
+    if ["text", "blocks", "attachments", "content", "embeds"].iter().any(|name| message.get(name).is_some()) {
+        discard_style(message, draft);
+    }
+}
+
+/// No sender chooses an alert's author or readers. But `username` may name the host, and `channel` somebody to call.
+fn discard_style(message: &mut Value, draft: &Draft) {
+    discard(message, &MESSAGE_STYLE);
+    let is_blank = draft.is_empty() && message.get("embeds").is_none();
+    if is_blank || !text(&message["channel"]).starts_with('@') {
+        discard(message, &["channel"]);
+    }
+    if is_blank || matches!(text(&message["username"]).to_lowercase().as_str(), "alertmanager" | "grafana") {
+        discard(message, &["username"]);
+    }
 }
 
 /// Returns the labels of Alertmanager's group from its default fallback, `[FIRING:2] LABELS (OTHERS) | LINK`. A title is often

@@ -216,7 +216,7 @@ fn default_bodies_show_no_bookkeeping() {
         ("grafana-unified", 8),
         ("alertmanager-slack-default", 2),
         ("kuma-ping-old", 2),
-        ("kuma-slack", 6),
+        ("kuma-slack", 7),
         ("slack-blocks", 8),
     ] {
         let text = shown(sample(name));
@@ -323,6 +323,14 @@ fn a_recovery_that_differs_only_in_colour_reads_differently() {
         "embeds: (color: green, title: Disk)"
     );
     assert_eq!(shown(json!({ "attachments": [{ "text": "[RESOLVED] Disk", "color": "good" }] })), "[RESOLVED] Disk");
+}
+
+#[test]
+fn slacks_recipient_is_called_and_its_sender_is_named() {
+    let text = shown(json!({ "channel": "@bob", "text": "down", "username": "db1" }));
+    assert_eq!(text, "down\nchannel: @bob\nusername: db1");
+    assert_eq!(shown(json!({ "channel": "#ops", "text": "down", "username": "Grafana" })), "down");
+    assert_eq!(render(br#"{"channel":"@bob","text":"","username":"db1"}"#, true), Err(Unreadable::Empty));
 }
 
 #[test]
