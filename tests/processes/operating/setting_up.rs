@@ -178,3 +178,20 @@ fn a_command_finds_the_service_and_never_guesses_between_two() {
     assert!(stdout[0].ends_with(" one") && stdout[1] == "2", "{stdout:?} {stderr:?}");
     assert!(stderr[0].contains("systemctl status") && stderr.concat().contains("services of one, two"), "{stderr:?}");
 }
+
+#[test]
+fn check_warns_of_a_pager_or_a_check_that_cannot_run() {
+    for option in ["NOTIFY", "HOST_CHECK", "JOB_CHECK"] {
+        for (command, words) in [
+            ("/nonexistent --loud", "cannot run"),
+            ("/etc/passwd", "cannot run"),
+            ("/home/al/page", "does not see /home"),
+        ] {
+            let (_, said) = check(format!("FOLKMOOT_VOTERS=1\nFOLKMOOT_{option}={command}"), "");
+            assert!(said.iter().any(|line| line.contains(":2: warning") && line.contains(words)), "{said:?}");
+        }
+    }
+    for command in ["/bin/sh -c true", "/bin/true;true", "cd /srv && ./page", "/opt/$TEAM/page"] {
+        assert_eq!(check(format!("FOLKMOOT_NOTIFY={command}"), ""), (0, vec![]));
+    }
+}

@@ -67,7 +67,7 @@ fn doubt(option: &str, value: &str) -> Option<String> {
     let hidden = HIDDEN.iter().find(|directory| is_path && Path::new(value).starts_with(directory));
     let why = match hidden {
         _ if option == "JOB" => return doubt_job(value),
-        _ if COMMANDS.contains(&option) => return None,
+        _ if COMMANDS.contains(&option) => return doubt_shell_command(value),
         _ if is_path && !value.starts_with('/') => {
             "systemd expands no ~, and starts the service in /: write the whole path"
         }
@@ -94,6 +94,18 @@ fn doubt_job(command: &str) -> Option<String> {
     }
     let program = command.split_whitespace().next()?;
     platform::job::find(program.as_ref()).err().map(|error| format!("the job's program {program} cannot run: {error}"))
+}
+
+/// Judges only a command that begins with a plain, absolute path. Anything else is for the shell to interpret.
+fn doubt_shell_command(command: &str) -> Option<String> {
+    let program = command.split_whitespace().next()?;
+    if !program.starts_with('/') || !program.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c)) {
+        return None;
+    }
+    match HIDDEN.iter().find(|directory| Path::new(program).starts_with(directory)) {
+        Some(hidden) => Some(format!("the service does not see {hidden}: move {program} to /usr/local/bin")),
+        None => platform::job::find(program.as_ref()).err().map(|error| format!("{program} cannot run: {error}")),
+    }
 }
 
 fn check_fit(Wanted { builder, page, consul, .. }: &Wanted, has_job: bool, check_tls: CheckTls) -> Result<(), String> {
