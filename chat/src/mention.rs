@@ -94,6 +94,14 @@ pub fn calling_words(text: &str) -> BTreeSet<String> {
     starts.map(word).chain(BROADCASTS.into_iter().filter(|mark| prose.contains(mark)).map(String::from)).collect()
 }
 
+/// Returns the start of a word that runs on into a script without spaces, such as `bob` in `bobさん` or `bob，看`.
+pub fn before_unspaced(word: &str) -> Option<&str> {
+    let mut pairs = word.chars().zip(word.char_indices().skip(1));
+    let (_, (end, _)) = pairs
+        .find(|&(last, (_, next))| WIDE_PUNCTUATION.contains(&next) || (is_unspaced(next) && !is_unspaced(last)))?;
+    Some(&word[..end])
+}
+
 /// Returns a text without its colours, its code and its links.
 ///
 /// If it has italics, a copy without their marks follows, since `_@bob_` calls `bob` while `bob_` is a name too.

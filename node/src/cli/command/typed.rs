@@ -94,7 +94,11 @@ pub(crate) fn parse_among(draft: &str, began_command: bool, names: &[Name]) -> R
     let (word, rest) = first_word(draft);
     let is_command =
         |word: &str| forms().any(|form| form.name.eq_ignore_ascii_case(word) && !ALSO_NAMES.contains(&form.name));
-    let mentions = word.strip_prefix('@').is_some_and(|word| is_name(word) && !is_command(word));
+    let is_person = |word: &str| is_name(word) && !is_command(word);
+    let is_call = |start: &str| is_person(start) || call_of(&format!("@{start}")).is_some();
+    let mentions = word
+        .strip_prefix('@')
+        .is_some_and(|word| is_person(word) || mention::before_unspaced(word).is_some_and(is_call));
     // Readers would take `@all` for that person.
     if let Some((_, mark)) =
         call_of(word).filter(|(name, _)| word.starts_with('/') && is_name(name) && !rest.is_empty())

@@ -223,3 +223,14 @@ fn after_an_at_sign_a_known_person_wins_and_after_a_slash_the_command_does() {
         assert!(parse_among(line, false, &[]).is_err(), "{line}");
     }
 }
+
+#[test]
+fn a_leading_mention_needs_no_space_in_scripts_that_have_none() {
+    let names = ["bob", "Jörg", "田中", "msg"].map(|name| name.parse::<Name>().unwrap());
+    for draft in ["@bobさん確認して", "@Jörg님 hi", "@田中、見て", "@bob，look", "@all请看"] {
+        assert_eq!(parse_among(draft, true, &names), Ok(say(draft)));
+    }
+    for draft in ["@eveさん", "@bobé", "@田中山", "/bobさん", "@msg田中 hunter2"] {
+        assert!(parse_among(draft, true, &names).is_err(), "{draft}");
+    }
+}
