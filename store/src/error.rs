@@ -87,9 +87,14 @@ impl From<rusqlite::Error> for Unusable {
 pub enum Aside {
     /// The store is now in this directory.
     Moved(PathBuf),
-    /// The move failed.
+    /// The move failed, or the store is a backup, which stays in place.
     Stuck(io::Error),
 }
+
+/// The reason why a damaged backup is not moved aside.
+#[derive(Debug, Error)]
+#[error("move all its files away, then restore a sound backup, or join a member that has the history")]
+pub(super) struct NeverUsed;
 
 impl fmt::Display for Aside {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -99,6 +104,7 @@ impl fmt::Display for Aside {
                 "it was moved to {}; start again as a new member, which gets the history from the others",
                 to.display()
             ),
+            Self::Stuck(error) if error.get_ref().is_some_and(|why| why.is::<NeverUsed>()) => write!(f, "{error}"),
             Self::Stuck(error) => write!(f, "move it away, for that failed ({error}), or choose another --data-dir"),
         }
     }

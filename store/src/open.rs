@@ -18,7 +18,7 @@ use tracing::warn;
 use super::columns::{self, ENTRY, Log, Unread};
 use super::commit::Database;
 use super::displaced::Ledger;
-use super::error::{Aside, Unusable};
+use super::error::{Aside, NeverUsed, Unusable};
 use super::files::Files;
 use super::high_water::{HighWater, HighWaterFile};
 use super::log_bounds::LogBounds;
@@ -152,6 +152,10 @@ fn unwritable(error: io::Error) -> Trouble {
 impl Trouble {
     fn explain(self, files: &Files) -> Unusable {
         match self {
+            // No member has run here, so this is a restore. Without the file, the next start could found an empty group.
+            Self::Damaged(what) if !files.mark().exists() => {
+                Unusable::Damaged { what, aside: Aside::Stuck(io::Error::other(NeverUsed)) }
+            }
             Self::Damaged(what) => {
                 let moved = quarantine::move_aside(files);
                 let moved = moved.map(|moved| moved.unwrap_or_else(|| files.directory.clone()));

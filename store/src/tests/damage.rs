@@ -90,6 +90,18 @@ fn a_history_that_is_cut_off_emptied_or_overwritten_is_damaged() {
 }
 
 #[test]
+fn a_damaged_backup_never_becomes_an_empty_history() {
+    let (directory, restored) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    filled(directory.path());
+    let history = restored.path().join("history.db");
+    backup::write(directory.path(), &history, |_, _| ()).unwrap();
+    let whole = fs::read(&history).unwrap();
+    fs::write(&history, &whole[..whole.len() / 2]).unwrap();
+    let errors = [(); 2].map(|()| Store::open(restored.path()).unwrap_err().to_string());
+    assert!(errors.iter().all(|error| error.contains("restore a sound backup")), "{errors:?}");
+}
+
+#[test]
 fn a_history_that_is_lost_makes_a_new_peer() {
     for emptied in [false, true] {
         let directory = tempfile::tempdir().unwrap();

@@ -26,9 +26,7 @@ fn a_migration_whose_checks_fail_changes_nothing() {
     database.execute("UPDATE entries SET checksum = 0", []).unwrap();
     drop(database);
     Store::open(directory.path()).unwrap_err();
-    let mut paths = fs::read_dir(directory.path()).unwrap().map(|file| file.unwrap().path());
-    let aside = paths.find(|path| path.is_dir()).unwrap().join("history.db");
-    assert_eq!(schema::version(&Connection::open(aside).unwrap()).unwrap(), 2);
+    assert_eq!(schema::version(&Connection::open(directory.path().join("history.db")).unwrap()).unwrap(), 2);
 }
 
 #[test]
