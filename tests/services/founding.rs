@@ -24,6 +24,17 @@ fn has_line(trio: &Trio, at: usize, text: &str) -> bool {
 }
 
 #[test]
+fn the_directory_of_a_waiting_founder_yields_no_backup() {
+    let trio = Trio::new();
+    let alice = trio.start(0, &["--voters", "3"]);
+    alice.complaint("that it waits", |line| line.contains("waiting for"));
+    let mut backup = program::clean(program::node());
+    backup.arg("backup").arg("--from").arg(trio.path("alice")).arg(trio.path("blank.db"));
+    fails(&spawn("backup", &mut backup), 1, "no confirmed history");
+    assert!(!trio.path("blank.db").exists());
+}
+
+#[test]
 fn founders_wait_for_all_and_say_for_whom() {
     let (trio, web) = (Trio::new(), ports::free());
     let alice = trio.start(0, &["--voters", "3", "--join-timeout", "0.1", "--web", &web.to_string()]);

@@ -26,6 +26,10 @@ pub(super) fn run(target: &Target, from: Option<&Path>, path: &Path, json: bool)
         file.map_or_else(|| env::temp_dir().join(format!("folkmoot-{}", uuid::Uuid::new_v4())), backup::partial);
     remove_at_signal(scratch.clone())?;
     let index = match from {
+        Some(directory) if backup::decided(directory)? == 0 => {
+            let why = "it has no confirmed history: back up another member";
+            return Err(BackupError::Copy(directory.into(), why.into()).into());
+        }
         Some(directory) => copy(directory, file, &scratch)?,
         None => of_member(&mut find(target)?.for_transfer()?, file, &scratch)?,
     };
