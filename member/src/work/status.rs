@@ -6,7 +6,7 @@ use std::time::Duration;
 use group::{Name, Timestamp};
 use serde::{Serialize, Serializer};
 
-use super::candidacy::{Candidacy, Tier};
+use super::candidacy::{Activity, Candidacy, Tier};
 
 /// The time without running work after which every member reports a stall. An ordinary failover is shorter.
 pub const STALL_AFTER: Duration = Duration::from_secs(15);
@@ -49,7 +49,8 @@ pub struct MemberWork {
     pub restarts: u32,
     /// The file name of its job.
     pub program: Option<String>,
-    /// True if it is barred or resting for a reason that will not pass by itself, unlike catching up or leaving.
+    /// True if it is barred or resting for a reason that will not pass by itself, unlike catching up or leaving,
+    /// or if it has stopped retrying its work.
     #[serde(skip)]
     pub is_faulty: bool,
 }
@@ -85,14 +86,15 @@ impl WorkState {
 }
 
 impl From<&Candidacy> for MemberWork {
-    fn from(Candidacy { name, tier, reason, record, program, .. }: &Candidacy) -> Self {
+    fn from(Candidacy { name, tier, reason, activity, record, program, .. }: &Candidacy) -> Self {
         let state = match tier {
             Tier::Idle => WorkState::Idle,
             Tier::Checked | Tier::Ready => WorkState::Eligible,
             Tier::Barred | Tier::Unfit => WorkState::Barred,
             Tier::Resting | Tier::Due => WorkState::Resting,
         };
-        let is_faulty = matches!(tier, Tier::Barred | Tier::Resting | Tier::Due);
+        let has_given_up = *tier == Tier::Ready && *activity == Activity::None && record.is_exhausted();
+        let is_faulty = has_given_up || matches!(tier, Tier::Barred | Tier::Resting | Tier::Due);
         Self {
             name: name.clone(),
             state,
@@ -114,4 +116,36 @@ impl fmt::Display for MemberWork {
 
 fn text_or_null<S: Serializer>(time: &Option<Timestamp>, serializer: S) -> Result<S::Ok, S::Error> {
     time.map(|time| time.to_string()).serialize(serializer)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::candidacy::{Activity, Candidacy, Tier};
+    use super::super::record::{Failure, Record};
+    use super::{MemberWork, Timestamp};
+
+    #[test]
+    fn a_member_that_has_stopped_retrying_is_faulty_until_it_works() {
+        let is_faulty = |rests: u8, activity: Activity| {
+            let mut record = Record::default();
+            (0..rests).for_each(|_| record.fail(Failure::Fatal(String::new())));
+            record.is_resting = false;
+            let candidacy = Candidacy {
+                name: "a".parse().unwrap(),
+                run: 1,
+                tier: Tier::Ready,
+                reason: Some("its work kept failing".into()),
+                activity,
+                expects_work: true,
+                program: None,
+                record,
+                machine: None,
+                is_releasing: false,
+            };
+            MemberWork::from(&candidacy).is_faulty
+        };
+        assert!(!is_faulty(6, Activity::None));
+        assert!(is_faulty(7, Activity::None));
+        assert!(!is_faulty(7, Activity::Running(Timestamp::from_millis(1))));
+    }
 }

@@ -105,7 +105,9 @@ impl FindingKind {
             Self::Barred => {
                 "repair that host, or raise --check-interval if its check is only slow; it then takes its turn again"
             }
-            Self::Resting => "repair its work; it tries again by itself, or at once after `step-down` with its name",
+            Self::Resting => {
+                "repair its work, then run `step-down` with its name; it displaces healthy work only a few times by itself"
+            }
             Self::MixedCommands => "give all members the same command, or run each job in a --group of its own",
             Self::OldLevel => "run `folkmoot upgrade`, once you no longer need a way back to version 0.1.1",
             Self::OutdatedVoters => {
