@@ -146,6 +146,18 @@ fn check_passes_the_example_and_finds_settings_that_do_not_fit_each_other() {
 }
 
 #[test]
+fn check_warns_of_a_job_that_needs_a_shell() {
+    let of = |job: &str| check(format!("FOLKMOOT_VOTERS=1\nFOLKMOOT_JOB=/bin/sh {job}"), "");
+    for job in ["prepare && work", "'a b' | work", "work >>log", "work 2>&1", "prepare; work", "work &"] {
+        let (code, said) = of(job);
+        assert!(code == 1 && said.concat().contains("without a shell"), "{job}: {said:?}");
+    }
+    for job in ["-c 'prepare && work >log'", "work \"Bob's > Ann's\"", "work a=1&b=2"] {
+        assert_eq!(of(job), (0, vec![]), "{job}");
+    }
+}
+
+#[test]
 fn every_command_may_follow_the_options_that_choose_a_member() {
     let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
     run(&home, "secret new secret");

@@ -92,6 +92,9 @@ fn doubt_job(command: &str) -> Option<String> {
     if command.replace("\\\"", "").matches('"').count() % 2 == 1 && !command.contains('\'') {
         return Some("the job's command has a \" that is not closed".into());
     }
+    if let Some(word) = shell_syntax(command) {
+        return Some(format!("the job runs without a shell, so `{word}` is only an argument: use /bin/sh -c '...'"));
+    }
     let program = command.split_whitespace().next()?;
     platform::job::find(program.as_ref()).err().map(|error| format!("the job's program {program} cannot run: {error}"))
 }
@@ -106,6 +109,20 @@ fn doubt_shell_command(command: &str) -> Option<String> {
         Some(hidden) => Some(format!("the service does not see {hidden}: move {program} to /usr/local/bin")),
         None => platform::job::find(program.as_ref()).err().map(|error| format!("{program} cannot run: {error}")),
     }
+}
+
+/// Returns the first unquoted word with which a shell would join commands or redirect one.
+fn shell_syntax(command: &str) -> Option<&str> {
+    let mut quote: Option<char> = None;
+    let mut words = command.split(|character: char| {
+        match quote {
+            None if matches!(character, '"' | '\'') => quote = Some(character),
+            Some(open) if open == character => quote = None,
+            _ => {}
+        }
+        quote.is_none() && character.is_whitespace()
+    });
+    words.find(|word| word.starts_with(['&', '|', '<', '>']) || word.starts_with("2>") || word.ends_with(';'))
 }
 
 fn check_fit(Wanted { builder, page, consul, .. }: &Wanted, has_job: bool, check_tls: CheckTls) -> Result<(), String> {
