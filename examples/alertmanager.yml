@@ -34,8 +34,9 @@ receivers:
         send_resolved: true
         # `<!channel>` calls everyone.
         text: |-
-          {{ if and (eq .Status "firing") (eq .CommonLabels.severity "critical") }}<!channel> {{ end -}}
-          {{ range .Alerts }}{{ .Annotations.summary }}
+          {{ range .Alerts -}}
+          {{ if eq .Status "resolved" }}Resolved: {{ else if eq .Labels.severity "critical" }}<!channel> {{ end -}}
+          {{ .Annotations.summary }}
           {{ end }}
       - <<: *slack
         api_url: http://192.168.1.12:8080/hooks/SLACK_TOKEN

@@ -27,7 +27,7 @@ fn each_of_100_alerts_appears_once_although_the_member_that_posts_them_is_killed
     }
     let (home, port, mesh) = (tempfile::tempdir().unwrap(), ports::free(), mesh(&["alice", "bob", "carol"]));
     until_voters(&mesh, 3);
-    let _alertmanager = start(&mesh, home.path(), port);
+    let _alertmanager = start(&mesh, home.path(), port, "5m");
     // The others pass their copies to the member with the lowest id.
     let poster = mesh.peers().iter().min_by_key(|peer| peer.id()).unwrap();
     fire(port, 0..50);
@@ -54,10 +54,31 @@ fn each_of_100_alerts_appears_once_although_the_member_that_posts_them_is_killed
     }
 }
 
+#[test]
+fn each_alert_of_a_slack_group_has_its_own_severity_and_status() {
+    if !has(PROGRAM, PROGRAM) {
+        return;
+    }
+    let (home, port, mesh) = (tempfile::tempdir().unwrap(), ports::free(), mesh(&["alice", "bob", "carol"]));
+    until_voters(&mesh, 3);
+    let _alertmanager = start(&mesh, home.path(), port, "1s");
+    let [warning, mut critical] = ["warning", "critical"].map(|severity| {
+json!({"labels": {"alertname": "DiskFull", "severity": severity}, "annotations": {"summary": severity}})
+});
+    let is_shown = |line: &str| alerts(mesh.peer("bob"), "alerts-slack").concat().contains(line);
+    report(port, &json!([warning, critical]));
+    eventually("the critical alert calls", || is_shown("@all critical"));
+    critical["endsAt"] = json!("2020-01-01T00:00:00Z");
+    report(port, &json!([critical]));
+    eventually("its end is shown", || is_shown("Resolved: critical"));
+}
+
 /// Starts Alertmanager with a new hook for each receiver.
-fn start(mesh: &Cluster, home: &Path, port: u16) -> Process {
+fn start(mesh: &Cluster, home: &Path, port: u16, group_interval: &str) -> Process {
     let example = fs::read_to_string(program::root().join("examples/alertmanager.yml")).unwrap();
-    let mut config = example.replace("group_wait: 10s", "group_wait: 0s");
+    let mut config = example
+        .replace("group_wait: 10s", "group_wait: 0s")
+        .replace("group_interval: 5m", &format!("group_interval: {group_interval}"));
     for (name, placeholder) in HOOKS {
         config = config.replace(placeholder, &format!("/{}", Hook::create(mesh.peer("alice"), name).token()));
     }
@@ -85,7 +106,11 @@ fn fire(port: u16, disks: Range<u32>) {
             "generatorURL": format!("http://graph.example/{disk}"),
         })
     };
-    let body = disks.map(alert).collect::<Value>().to_string();
+    report(port, &disks.map(alert).collect::<Value>());
+}
+
+fn report(port: u16, alerts: &Value) {
+    let body = alerts.to_string();
     let head = "POST /api/v2/alerts HTTP/1.0\r\nHost: localhost\r\nContent-Type: application/json\r\n";
     let answer = exchange(port, format!("{head}Content-Length: {}\r\n\r\n{body}", body.len()).as_bytes());
     assert_eq!(answer.status, 200, "{answer:?}");
