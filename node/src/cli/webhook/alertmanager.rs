@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::draft::{Draft, MAX_ALERT_BYTES, bold, labelled, lost_calls, says_more};
-use super::fields::{add_rest, children, discard, list, take, take_link, text};
+use super::fields::{HIDDEN, add_rest, children, discard, hide_query_secrets, is_secret, list, take, take_link, text};
 
 /// The links of an alert, with their labels.
 const LINKS: [(&str, &str); 4] =
@@ -110,7 +110,7 @@ fn custom_lines(message: &str, alerts: &[Value]) -> String {
 fn read(alert: &mut Value, common: &str) -> Alert {
     let status = status(alert, common);
     let name = bold(&format!("[{status}] {}", take(&mut alert["labels"], "alertname")));
-    let labels = take_pairs(&mut alert["labels"], "=");
+    let labels: Vec<_> = take_pairs(&mut alert["labels"], "=").iter().map(|label| hide_query_secrets(label)).collect();
     let headline = if labels.is_empty() { name } else { format!("{name} ({})", labels.join(", ")) };
     let prose = PROSE.map(|name| take(&mut alert["annotations"], name));
     let brief = format!("{headline} {}", prose.iter().find_map(|about| about.lines().next()).unwrap_or_default());
@@ -138,7 +138,9 @@ fn take_pairs(object: &mut Value, separator: &str) -> Vec<String> {
         fields.retain(|name, value| {
             let value = text(value);
             if !value.is_empty() && !name.starts_with("__") {
-                pairs.push(format!("{name}{separator}{value}"));
+                // In Kubernetes, the label `secret` names the object that the alert is about.
+                let shown = if name.as_str() != "secret" && is_secret(name) { HIDDEN } else { value.as_str() };
+                pairs.push(format!("{name}{separator}{shown}"));
             }
             value.is_empty()
         });

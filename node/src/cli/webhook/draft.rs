@@ -37,7 +37,7 @@ impl Draft {
 
     /// Adds a text on a line of its own, unless it is blank.
     pub(super) fn line(&mut self, text: &str) {
-        let text = replace_calls(&without_colours(text));
+        let text = replace_calls(&without_logins(&without_colours(text)));
         let text = text.trim_start_matches(['\r', '\n']).trim_end();
         if text.is_empty() {
             return;
@@ -96,6 +96,19 @@ pub(super) fn lost_calls(whole: &str, kept: &str) -> String {
         !["@all", "@here", "@channel", "@everyone", "<!"].iter().any(|everyone| word.starts_with(everyone))
     });
     lost.iter().take(MAX_REPEATED_CALLS).map(|word| format!(" {}", word.replace('`', ""))).collect()
+}
+
+/// Removes `user:password@` from URLs of any scheme, which templates and error messages copy into prose.
+fn without_logins(text: &str) -> String {
+    let ends_authority = |c: char| !c.is_ascii_alphanumeric() && !"-._~%!$&*+=^:@".contains(c);
+    let mut parts = text.split("://");
+    let mut kept = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let authority = part.split(ends_authority).next().unwrap_or_default();
+        let host = authority.rfind('@').filter(|at| authority[..*at].contains(':')).map_or(0, |at| at + 1);
+        kept.extend(["://", &part[host..]]);
+    }
+    kept
 }
 
 /// Turns Slack's calls in a plain text into ours.

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
+use super::fields::is_secret;
+
 /// The bytes 0x80 to 0x9f in Windows-1252. All others equal their code points.
 const WINDOWS_1252: &str = "€\u{fffd}‚ƒ„…†‡ˆ‰Š‹Œ\u{fffd}Ž\u{fffd}\u{fffd}‘’“”•–—˜™š›œ\u{fffd}žŸ";
 
@@ -44,14 +46,27 @@ pub(super) fn open(body: &str) -> String {
 fn urlencoded(body: &str) -> Option<Vec<(String, String)>> {
     let is_name = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.%".contains(c));
     let is_field = |field: &str| field.split_once('=').is_some_and(|(name, _)| is_name(name));
-    if body.contains(char::is_whitespace) || !body.split_terminator('&').all(is_field) {
+    if !body.split_terminator('&').all(is_field) {
         return None;
     }
-    let fields: Vec<(String, String)> = form_urlencoded::parse(body.as_bytes()).into_owned().collect();
+    let fields: Vec<(String, String)> = body.split_terminator('&').filter_map(decode_field).collect();
+    // A blank suggests prose, but showing the body as it is must not reveal a credential.
+    if body.contains(char::is_whitespace) && !fields.iter().any(|(name, _)| is_secret(name)) {
+        return None;
+    }
     let is_known = fields.iter().any(|(name, _)| {
         matches!(name.as_str(), "payload" | "text" | "title" | "message" | "msg" | "content" | "body")
     });
     is_known.then_some(fields)
+}
+
+/// A field with a blank was not encoded.
+fn decode_field(field: &str) -> Option<(String, String)> {
+    if field.contains(char::is_whitespace) {
+        field.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned()))
+    } else {
+        form_urlencoded::parse(field.as_bytes()).into_owned().next()
+    }
 }
 
 fn multipart(body: &str) -> Option<Vec<(String, String)>> {

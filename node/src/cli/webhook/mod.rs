@@ -13,7 +13,7 @@ use serde_json::Value;
 use thiserror::Error;
 
 use self::draft::{Draft, labelled};
-use self::fields::{add_rest, children, discard, take, take_link, text};
+use self::fields::{add_rest, children, discard, hide_query_secrets, take, take_link, text};
 
 /// An alert, ready to be posted.
 #[derive(PartialEq, Eq, Debug)]
@@ -85,7 +85,7 @@ fn add_uptime_kuma(json: &mut Value, draft: &mut Draft) -> String {
     }
     draft.line_once(&text(&monitor["name"]));
     draft.line_once(&text(&heartbeat["msg"]));
-    draft.line_once(&monitored_address(&mut monitor));
+    draft.line_once(&hide_query_secrets(&monitored_address(&mut monitor)));
     text(&monitor["id"])
 }
 

@@ -334,6 +334,25 @@ fn slacks_recipient_is_called_and_its_sender_is_named() {
 }
 
 #[test]
+fn credentials_are_hidden_in_labels_urls_and_unencoded_forms() {
+    let url = "https://db/?a=1&token=hunter2&b=2";
+    let kuma = json!({ "monitor": { "id": 4, "interval": 60, "url": url } });
+    assert_eq!(shown(kuma), "https://db/?a=1&token=(hidden)&b=2");
+    let mut probe = alert("firing", "https://al:hunter2@db1");
+    for (name, value) in [("password", "hunter2"), ("target", url), ("secret", "shop-tls")] {
+        probe["labels"][name] = json!(value);
+    }
+    let text = shown(json!({ "alerts": [probe] }));
+    assert!(!text.contains("hunter2") && text.contains("https://db1 is") && text.contains("shop-tls"), "{text}");
+    let custom = json!({ "dsn": "postgres://al:hunter2@db", "privateKey": "hunter2", "secret_key": "hunter2" });
+    assert_eq!(shown(custom), "dsn: postgres://db\nprivateKey: (hidden)\nsecret_key: (hidden)");
+    assert_eq!(shown("token=hunter2&message=c++ is 100% full"), "c++ is 100% full\ntoken: (hidden)");
+    for body in ["ssh://git@db:22/a:b@c", "tcp://db:5432,@bob", "msg=no answer from /?a=1&b=2"] {
+        assert_eq!(shown(body), body);
+    }
+}
+
+#[test]
 fn empty_and_broken_bodies_are_refused() {
     for body in ["", " \n", "{}", "[]", r#"{"text":"","channel":"ops"}"#] {
         assert_eq!(render(body.as_bytes(), true), Err(Unreadable::Empty), "{body}");
