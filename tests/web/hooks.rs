@@ -88,6 +88,19 @@ fn a_hook_outlasts_the_guest_url_and_a_restart_until_a_member_revokes_it() {
 }
 
 #[test]
+fn alerts_that_differ_only_in_a_title_beside_the_body_are_no_copies() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let route = format!("POST /hooks/{}", Hook::create(alice, "cron").token());
+    let sender = Visitor::owner(alice);
+    assert_ok(&sender.request(&route, &["Title: db1"], "full"));
+    assert_ok(&sender.request(&route, &["X-Title: db2"], "full"));
+    assert_ok(&sender.request(&format!("{route}?title=db3"), &[], "full"));
+    place_of(alice, &alice.say("end"));
+    assert_eq!(texts(alice), ["**db1**\nfull", "**db2**\nfull", "**db3**\nfull", "end"]);
+}
+
+#[test]
 fn any_member_takes_an_alert_down() {
     let mesh = mesh(&["alice", "bob"]);
     let hook = Hook::create(mesh.peer("alice"), "prom");

@@ -65,8 +65,9 @@ async fn post(node: &Node, pending: &Tally, token: &str, head: &Parts, body: Inc
     let read = runtime::timeout(BODY_TIMEOUT, read(body, pending)).await;
     let (body, share) = read.ok_or_else(|| busy("the body did not arrive in time"))??;
     let (is_large, is_json) = (body.len() > LARGE_BODY_BYTES, guard::declares_json(&head.headers));
+    let title = title_of(head);
     let alert = move || {
-        let Rendered { text, series, content } = webhook::render(&body, is_json)?;
+        let Rendered { text, series, content } = webhook::render(&title, &body, is_json)?;
         Ok(Alert::new(token.hook(), text, (&series, content.as_bytes()), rand::random()))
     };
     let alert: Result<_, webhook::Unreadable> = if is_large {
@@ -77,6 +78,15 @@ async fn post(node: &Node, pending: &Tally, token: &str, head: &Parts, body: Inc
     drop(share);
     let alert = alert.map_err(|unreadable| Refused(StatusCode::BAD_REQUEST, unreadable.to_string()))?;
     Ok(node.hooks().post(alert).await?)
+}
+
+/// Returns the title that a script written for ntfy sends beside the body. It may be all that tells two alerts apart.
+fn title_of(head: &Parts) -> String {
+    if let Some(title) = ["title", "x-title"].into_iter().find_map(|name| head.headers.get(name)) {
+        return String::from_utf8_lossy(title.as_bytes()).into_owned();
+    }
+    let mut query = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes());
+    query.find(|(name, _)| name == "title").map(|(_, title)| title.into_owned()).unwrap_or_default()
 }
 
 async fn read(mut incoming: Incoming, pending: &Tally) -> Result<(Vec<u8>, Share), Refused> {

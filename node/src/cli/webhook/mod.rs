@@ -21,7 +21,7 @@ pub(crate) struct Rendered {
     pub(crate) text: String,
     /// What alerts share that supersede each other, if the sender says.
     pub(crate) series: String,
-    /// The body without its envelope, which is the same in each copy.
+    /// The title and the body without its envelope, which are the same in each copy.
     pub(crate) content: String,
 }
 
@@ -34,10 +34,11 @@ pub(crate) enum Unreadable {
     Json(String),
 }
 
-/// Renders a body. `is_json` says that the sender has declared it so.
-pub(crate) fn render(body: &[u8], is_json: bool) -> Result<Rendered, Unreadable> {
+/// Renders a body under a title, which may be empty. `is_json` says that the sender has declared the body so.
+pub(crate) fn render(title: &str, body: &[u8], is_json: bool) -> Result<Rendered, Unreadable> {
     let content = envelope::open(&envelope::decode(body));
     let mut draft = Draft::default();
+    draft.heading(title);
     let series = match envelope::parse(&content) {
         Some(Ok(json)) => add_json(json, &mut draft),
         Some(Err(error)) if is_json => return Err(Unreadable::Json(error.to_string())),
@@ -46,6 +47,7 @@ pub(crate) fn render(body: &[u8], is_json: bool) -> Result<Rendered, Unreadable>
             String::new()
         }
     };
+    let content = labelled(title, &content);
     Ok(Rendered { text: draft.finish().ok_or(Unreadable::Empty)?, series, content })
 }
 
@@ -79,8 +81,9 @@ fn add_uptime_kuma(json: &mut Value, draft: &mut Draft) -> String {
         Some(1) => "is up",
         _ => "",
     };
+    let start = draft.len();
     draft.line(&take(json, "msg"));
-    if draft.is_empty() {
+    if draft.len() == start {
         draft.line(&format!("{} {state} {}", text(&monitor["name"]), text(&heartbeat["msg"])));
     }
     draft.line_once(&text(&monitor["name"]));
@@ -133,7 +136,7 @@ fn add_plain_fields(json: &mut Value, draft: &mut Draft) {
 /// The result could not be sent.
 #[cfg(any(test, fuzzing))]
 pub fn fuzz(body: &[u8]) {
-    if let Ok(rendered) = render(body, false) {
+    if let Ok(rendered) = render("", body, false) {
         assert_eq!(crate::text::check(&rendered.text), Ok(()));
     }
 }
