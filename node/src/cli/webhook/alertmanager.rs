@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::credentials::{HIDDEN, hide_query_secrets, is_secret};
 use super::draft::{Draft, MAX_ALERT_BYTES, bold, labelled, lost_calls, says_more};
-use super::fields::{HIDDEN, add_rest, children, discard, hide_query_secrets, is_secret, list, take, take_link, text};
+use super::fields::{add_rest, children, discard, list, take, take_link, text};
 
 /// The links of an alert, with their labels.
 const LINKS: [(&str, &str); 4] =

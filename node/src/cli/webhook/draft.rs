@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use chat::markup::without_colours;
 
+use super::credentials::without_logins;
 use crate::mention::calling_words;
 
 /// The most bytes that are kept of an alert. What is added to a shortened one fits into the rest of a message.
@@ -96,19 +97,6 @@ pub(super) fn lost_calls(whole: &str, kept: &str) -> String {
         !["@all", "@here", "@channel", "@everyone", "<!"].iter().any(|everyone| word.starts_with(everyone))
     });
     lost.iter().take(MAX_REPEATED_CALLS).map(|word| format!(" {}", word.replace('`', ""))).collect()
-}
-
-/// Removes `user:password@` from URLs of any scheme, which templates and error messages copy into prose.
-fn without_logins(text: &str) -> String {
-    let ends_authority = |c: char| !c.is_ascii_alphanumeric() && !"-._~%!$&*+=^:@".contains(c);
-    let mut parts = text.split("://");
-    let mut kept = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let authority = part.split(ends_authority).next().unwrap_or_default();
-        let host = authority.rfind('@').filter(|at| authority[..*at].contains(':')).map_or(0, |at| at + 1);
-        kept.extend(["://", &part[host..]]);
-    }
-    kept
 }
 
 /// Turns Slack's calls in a plain text into ours.

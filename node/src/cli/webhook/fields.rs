@@ -2,47 +2,8 @@
 
 use serde_json::Value;
 
+use super::credentials::{HIDDEN, is_secret};
 use super::draft::{Draft, labelled, web_url};
-
-/// The endings of the names of fields that hold credentials, which must stay out of the history.
-const SECRETS: [&str; 15] = [
-    "password",
-    "passwd",
-    "_pass",
-    "secret",
-    "token",
-    "apikey",
-    "api_key",
-    "routing_key",
-    "authorization",
-    "secretkey",
-    "secret_key",
-    "privatekey",
-    "private_key",
-    "accesskey",
-    "access_key",
-];
-
-/// What is shown in the place of a credential.
-pub(super) const HIDDEN: &str = "(hidden)";
-
-/// Returns true if a name suggests a credential.
-pub(super) fn is_secret(name: &str) -> bool {
-    let name = name.to_ascii_lowercase().replace('-', "_");
-    SECRETS.iter().any(|ending| name.ends_with(ending))
-}
-
-/// Hides the credentials in the query of a monitored address. A link that is meant for readers may need its own.
-pub(super) fn hide_query_secrets(address: &str) -> String {
-    let Some((path, query)) = address.split_once('?').filter(|_| !address.contains(char::is_whitespace)) else {
-        return address.into();
-    };
-    let hide = |pair: &str| match pair.split_once('=') {
-        Some((name, _)) if name == "key" || is_secret(name) => format!("{name}={HIDDEN}"),
-        _ => pair.to_owned(),
-    };
-    format!("{path}?{}", query.split('&').map(hide).collect::<Vec<_>>().join("&"))
-}
 
 /// Returns a string, a number or a truth value as text, and nothing for anything else.
 pub(super) fn text(value: &Value) -> String {

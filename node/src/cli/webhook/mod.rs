@@ -4,6 +4,7 @@
 //! alert with an odd field must still arrive. `docs/guide/alerts.md` shows what each format becomes.
 
 mod alertmanager;
+mod credentials;
 mod draft;
 mod envelope;
 mod fields;
@@ -12,8 +13,9 @@ mod slack;
 use serde_json::Value;
 use thiserror::Error;
 
+use self::credentials::hide_query_secrets;
 use self::draft::{Draft, labelled};
-use self::fields::{add_rest, children, discard, hide_query_secrets, take, take_link, text};
+use self::fields::{add_rest, children, discard, take, take_link, text};
 
 /// An alert, ready to be posted.
 #[derive(PartialEq, Eq, Debug)]
