@@ -147,3 +147,24 @@ fn a_message_that_a_load_balancer_passes_to_a_member_that_hangs_is_sent_again() 
     mesh.peer("alice").hears("second");
     assert_eq!(mesh.peer("alice").times_heard("first"), 1);
 }
+
+#[test]
+fn the_address_of_a_move_shows_nothing_private_once_its_guest_has_left() {
+    let mesh = mesh(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
+    let Some(browser) = join(alice, "dora", DESK) else { return };
+    alice.ask(json!({"do": "msg", "to": "dora", "text": "psst"}));
+    browser.shows("psst");
+    browser.types("#text", "/msg alice secret");
+    let port = Visitor::owner(bob).port();
+    alice.kill();
+    browser.until_anywhere(&format!("location.port === '{port}' && document.querySelector('#people li')"));
+    let address = browser.run("return performance.getEntriesByType('navigation')[0].name");
+    browser.run("document.querySelector('#text').value = ''");
+    browser.types("#text", "/exit\n");
+    browser.until_anywhere("document.querySelector('#join').open");
+    browser.new_tab(address.as_str().unwrap());
+    browser.shows("Join again");
+    assert_eq!(lines(&browser), [""; 0]);
+    assert_eq!(browser.run("return document.querySelector('#text').value"), "");
+}

@@ -23,6 +23,8 @@ const text = find(HTMLTextAreaElement, '#text');
 
 /** @param {Partial<Draft>} change */
 function edit(change) {
+  text.readOnly = Boolean(tab.unverified);
+  if (tab.unverified) return;
   Object.assign(tab.draft, change);
   save();
   if (text.value !== tab.draft.text) text.value = tab.draft.text;

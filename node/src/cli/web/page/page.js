@@ -20,8 +20,20 @@ import { restoreWhispers } from './whispers.js';
 
 let isJoining = false;
 
+/** Shows what the tab has kept. The browser's history may repeat a move after its guest has left, so that needs a valid token. */
+function restore() {
+  restoreDraft();
+  if (tab.unverified) return;
+  showRecipient();
+  restoreWhispers();
+}
+
 /** @param {State} state */
 function onState(state) {
+  if (state === 'here' && tab.unverified) {
+    delete tab.unverified;
+    restore();
+  }
   if (state !== 'here') outbox.pause();
   // The first stream resumes the outbox itself, once its history shows what was sent before.
   else if (me.person) outbox.resume();
@@ -89,9 +101,7 @@ for (const button of $('nav').getElementsByTagName('button')) {
 }
 document.addEventListener('visibilitychange', look);
 
-restoreDraft();
-showRecipient();
-restoreWhispers();
+restore();
 follow({ onEvent: handle, onState, beforeMove: warnOfMove, onMove: url => moveTo(url, reading) });
 look();
 // A guest who has moved here takes the place of a revoked one, so that new tabs find them.

@@ -14,7 +14,8 @@ import { localStorage, sessionStorage } from './storage.js';
 /** @typedef {'sound' | 'notify'} Setting */
 /**
  * @typedef {{ link: string, draft: Draft, outbox: Outgoing[], whispers: Whisper[], uploads?: string[], guest?: Guest,
- *   reading?: Reading, notifying?: string[], skew?: number, unsent?: string[] }} Tab
+ *   reading?: Reading, notifying?: string[], skew?: number, unsent?: string[], unverified?: string }} Tab
+ *   `unverified` is the token with which this state has moved here, until the member accepts it.
  *   `unsent` has the public messages that waited under a former link or token. They are shown once, and never sent.
  *   `reading` has moved here and waits to be taken up. `notifying` lists the origins at which notifications have worked.
  *   `skew` is the time in ms by which the member's clock is ahead of this device's.
@@ -65,7 +66,7 @@ function restore() {
     for (const setting of SETTINGS) {
       if (moved[setting] || (isSame && setting in moved)) localStorage.setItem(setting, moved[setting] ? 'on' : '');
     }
-    return { ...blank(''), ...moved.tab, guest: isSame ? undefined : moved.guest };
+    return { ...blank(''), ...moved.tab, unverified: moved.guest.token, guest: isSame ? undefined : moved.guest };
   }
   const kept = parseJson(sessionStorage.getItem('tab'));
   // Version 0.1.0 kept the link under a key of its own.
@@ -107,7 +108,7 @@ export function setGuest(next) {
  */
 export function signOut(unsent) {
   setGuest(null);
-  Object.assign(tab, blank(tab.link), { uploads: [], reading: undefined, unsent });
+  Object.assign(tab, blank(tab.link), { uploads: [], reading: undefined, unverified: undefined, unsent });
   save();
 }
 
@@ -127,6 +128,8 @@ export function moveTo(url, reading) {
   location.replace(`${url}#${new URLSearchParams({ moved })}`);
 }
 
+// Somebody else has joined in another tab.
+if (tab.unverified && tab.unverified !== guest?.token) Object.assign(tab, blank(tab.link), { unverified: undefined });
 save();
 // Somebody opens a new link in this tab.
 addEventListener('hashchange', () => location.reload());

@@ -17,6 +17,9 @@ let unseen = '';
 
 let isAcknowledging = false;
 
+/** The lines from before this page loaded. */
+const restored = [...tab.whispers];
+
 /** @type {Map<string, string>} The last states, which may arrive before the reply that names their message. */
 const early = new Map();
 
@@ -77,6 +80,6 @@ export async function acknowledge(id = unseen) {
   acknowledge();
 }
 
-export const restoreWhispers = () => tab.whispers.forEach(display);
+export const restoreWhispers = () => restored.forEach(display);
 
 document.addEventListener('visibilitychange', () => acknowledge());
