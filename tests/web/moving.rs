@@ -168,3 +168,23 @@ fn the_address_of_a_move_shows_nothing_private_once_its_guest_has_left() {
     assert_eq!(lines(&browser), [""; 0]);
     assert_eq!(browser.run("return document.querySelector('#text').value"), "");
 }
+
+#[test]
+fn a_guest_moves_although_their_member_was_cut_off_before_it_died() {
+    let mesh = mesh(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
+    let Some(browser) = join(alice, "dora", DESK) else { return };
+    let port = Visitor::owner(bob).port();
+    let mut events = Visitor::owner(alice).follow("");
+    bob.stop();
+    events.until("alice's page alone", |event| event["pages"].as_array().is_some_and(|pages| pages.len() == 1));
+    alice.say("cut off");
+    browser.shows("cut off");
+    browser.types("#text", "/help\n");
+    browser.shows("@members");
+    alice.kill();
+    bob.resume();
+    browser.until_anywhere(&format!("location.port === '{port}' && document.querySelector('#people li')"));
+    browser.types("#text", "still here\n");
+    assert_eq!(bob.hears("still here")["from"], "dora");
+}

@@ -3,7 +3,7 @@
 // Browsers allow six connections to a host, so only one tab holds the stream and relays it. A tab claims the stream when
 // it opens, comes into view or stops hearing from the holder, and the latest claim wins.
 
-import { abandonRequests, authorization, refusalOf } from './api.js';
+import { abandonRequests, act, authorization, refusalOf } from './api.js';
 import { after, sleep } from './clock.js';
 import { guest, tab } from './session.js';
 
@@ -11,6 +11,7 @@ import { guest, tab } from './session.js';
  * @typedef {'here' | 'gone' | 'blocked' | 'nameless' | 'stranger'} State
  *   `blocked` is held up by a proxy, `nameless` has to join, and `stranger` has no valid token.
  */
+/** @typedef {{ id: string, url: string, isLost?: boolean }} Listed */
 /** @typedef {{ event: string } & Record<string, any>} ChatEvent */
 /** @typedef {{ claim?: number, release?: true, state?: State, move?: string, id?: string, event?: ChatEvent }} Signal */
 
@@ -31,8 +32,14 @@ const channel = new BroadcastChannel(tab.guest?.token ?? tab.link);
 // The worker must be loaded while the member still serves it.
 const prober = new Worker('probe.js', { type: 'module' });
 
-/** @type {{ id: string, url: string }[]} */
+/** @type {Listed[]} */
 let pages = [];
+
+/** @type {Map<string, Listed>} Every page that was listed, by URL, unless its member has said goodbye or is known to be removed. */
+const known = new Map();
+
+/** @type {Listed[]} Where to move while the member is cut off and lists only itself. */
+let fallbacks = [];
 
 /**
  * `beforeMove` is called in one tab, and `onMove` in all.
@@ -104,7 +111,8 @@ function apply({ state, move, id, event }) {
   if (state) listener.onState(state);
   if (move) listener.onMove(move);
   if (id) lastId = id;
-  if (event?.event === 'pages') pages = event.pages;
+  if (event?.event === 'pages') notePages(event.pages);
+  if (event?.event === 'left' && event.reason === 'left') forget(event.id);
   if (event?.event === 'moved') {
     // Another member serves this guest now. Only a page in use takes them back, or two pages would take turns for ever.
     isDisplaced = true;
@@ -114,6 +122,29 @@ function apply({ state, move, id, event }) {
     if (event) listener.onEvent(event, id);
   } catch (error) {
     reportError(error);
+  }
+}
+
+/** @param {string} member */
+function forget(member) {
+  for (const { id, url } of known.values()) if (id === member) known.delete(url);
+}
+
+/**
+ * Takes a list of pages, and keeps the fallbacks up to date until the next. A removed member must get no token, and only the
+ * status tells it from one that is out of reach.
+ * @param {Listed[]} listed
+ */
+async function notePages(listed) {
+  [pages, fallbacks] = [listed, []];
+  for (const page of listed) known.set(page.url, page);
+  while (guest && pages === listed && listed.length === 1 && known.size > 1) {
+    const status = await act({ do: 'status' }).catch(() => null);
+    if (status?.barred && pages === listed) {
+      for (const { id } of status.barred) forget(id);
+      fallbacks = [...known.values()].filter(({ url }) => url !== listed[0].url).map(page => ({ ...page, isLost: true }));
+    }
+    await sleep(LONGEST_PAUSE);
   }
 }
 
@@ -190,7 +221,8 @@ function answers() {
  */
 function another() {
   const here = new URL('./', location.href).href;
-  const allowed = pages.filter(({ url }) => url !== here && ['https:', location.protocol].some(scheme => url.startsWith(scheme)));
+  const allowed = [...pages, ...fallbacks.filter(({ url }) => known.has(url))]
+    .filter(({ url }) => url !== here && ['https:', location.protocol].some(scheme => url.startsWith(scheme)));
   return new Promise(resolve => {
     prober.onmessage = ({ data }) => resolve(data);
     prober.postMessage(allowed);
