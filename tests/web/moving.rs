@@ -188,3 +188,30 @@ fn a_guest_moves_although_their_member_was_cut_off_before_it_died() {
     browser.types("#text", "still here\n");
     assert_eq!(bob.hears("still here")["from"], "dora");
 }
+
+#[test]
+fn a_guest_keeps_their_identity_while_another_group_uses_the_same_address() {
+    let (home, port) = (tempfile::tempdir().unwrap(), mesh_tests::ports::free());
+    let [mut maths, mut physics] = [(); 2].map(|()| mesh_tests::Cluster::empty());
+    let launch = maths.launch("alice").with("--web", port).with("--data-dir", home.path().display());
+    let alice = maths.start(launch.clone());
+    alice.ready();
+    let Some(browser) = join(alice, "dora", DESK) else { return };
+    browser.run("location.href = 'about:blank'");
+    alice.leave();
+    alice.process().exit_code();
+    let other = physics.launch("bob").with("--web", port);
+    let bob = physics.start(other);
+    bob.ready();
+    browser.new_tab(&bob.ask(json!({"do": "web"})).text("link"));
+    browser.until("document.querySelector('#join').open");
+    browser.types("#join input", "dorothy\n");
+    browser.until("document.querySelector('#people li')");
+    bob.leave();
+    bob.process().exit_code();
+    let alice = maths.start(launch);
+    alice.ready();
+    open_tab(&browser, &alice.ask(json!({"do": "web"})).text("link"));
+    browser.types("#text", "still me\n");
+    assert_eq!(alice.hears("still me")["from"], "dora");
+}

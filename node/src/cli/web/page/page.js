@@ -14,7 +14,7 @@ import * as outbox from './outbox.js';
 import { squares } from './picture.js';
 import { reading } from './reading.js';
 import './search.js';
-import { guest, moveTo, save, setGuest, signOut, storedGuest, tab, unsentOf } from './session.js';
+import { guest, guestOf, moveTo, save, setGuest, signOut, storedGuest, tab, unsentOf } from './session.js';
 import { recount } from './unread.js';
 import { restoreWhispers } from './whispers.js';
 
@@ -105,4 +105,4 @@ restore();
 follow({ onEvent: handle, onState, beforeMove: warnOfMove, onMove: url => moveTo(url, reading) });
 look();
 // A guest who has moved here takes the place of a revoked one, so that new tabs find them.
-if (tab.guest && (await isRevoked(storedGuest()?.token ?? ''))) setGuest(guest);
+if (tab.guest && (await isRevoked((guestOf(tab.guest.link) ?? storedGuest())?.token ?? ''))) setGuest(guest);

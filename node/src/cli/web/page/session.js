@@ -39,8 +39,15 @@ export function parseJson(json) {
   }
 }
 
-/** @returns {Guest | null} */
+/** @returns {Guest | null} the last to have joined */
 export const storedGuest = () => parseJson(localStorage.getItem('guest'));
+
+/**
+ * Returns the guest who joined by a link. Several groups may take turns at one address.
+ * @param {string} link
+ * @returns {Guest | null}
+ */
+export const guestOf = link => (storedGuest()?.link === link ? storedGuest() : parseJson(localStorage.getItem(`guest:${link}`)));
 
 /**
  * @param {string} link
@@ -60,9 +67,9 @@ function restore() {
   // The address bar and screenshots need no token.
   history.replaceState(null, '', location.pathname);
   if (moved?.guest?.token && moved.tab) {
-    if (!storedGuest()) localStorage.setItem('guest', JSON.stringify(moved.guest));
+    if (!storedGuest() && !guestOf(moved.guest.link)) localStorage.setItem('guest', JSON.stringify(moved.guest));
     // Any guest can write such a link, so it neither replaces the guest that this browser has nor turns their alerts off.
-    const isSame = storedGuest()?.token === moved.guest.token;
+    const isSame = guestOf(moved.guest.link)?.token === moved.guest.token;
     for (const setting of SETTINGS) {
       if (moved[setting] || (isSame && setting in moved)) localStorage.setItem(setting, moved[setting] ? 'on' : '');
     }
@@ -78,7 +85,7 @@ function restore() {
 export const tab = restore();
 
 /** This tab's guest. The owner has none, and neither has somebody who has yet to join. */
-export let guest = tab.guest ?? (storedGuest()?.link === tab.link ? storedGuest() : null);
+export let guest = tab.guest ?? guestOf(tab.link);
 
 /** True once this page is on its way to another member. */
 export let hasLeft = false;
@@ -95,9 +102,12 @@ export function save() {
 
 /** @param {Guest | null} next */
 export function setGuest(next) {
+  const last = storedGuest();
   guest = next;
+  if (next && last && last.link !== next.link) localStorage.setItem(`guest:${last.link}`, JSON.stringify(last));
   if (next) localStorage.setItem('guest', JSON.stringify(next));
-  else if (!tab.guest) localStorage.removeItem('guest');
+  else if (!tab.guest && last?.link === tab.link) localStorage.removeItem('guest');
+  if (next || !tab.guest) localStorage.removeItem(`guest:${next?.link ?? tab.link}`);
   delete tab.guest;
   save();
 }
@@ -135,8 +145,8 @@ save();
 addEventListener('hashchange', () => location.reload());
 // Another tab has joined or left with this link.
 addEventListener('storage', ({ key }) => {
-  const stored = storedGuest();
-  if (key !== 'guest' || tab.guest || (stored ?? guest)?.link !== tab.link || stored?.token === guest?.token) return;
+  const stored = guestOf(tab.link);
+  if (!key?.startsWith('guest') || tab.guest || stored?.token === guest?.token) return;
   if (!stored) signOut();
   location.reload();
 });
