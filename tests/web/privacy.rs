@@ -150,3 +150,16 @@ fn the_owner_acknowledges_private_messages_only_in_a_visible_tab() {
     whisper("third");
     browser.until(only_the_last);
 }
+
+#[test]
+fn a_private_command_as_a_phone_types_it_stays_private() {
+    let mesh = mesh(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
+    let Some(browser) = open(alice, DESK) else { return };
+    for start in ["／msg bob", "＠msg bob", "/ msg bob", "/msg @bob"] {
+        let text = format!("by {start}");
+        browser.run(&format!("const text = document.querySelector('#text'); text.value = '{start} {text}'"));
+        browser.run("document.querySelector('#compose').requestSubmit()");
+        bob.wait(&text, |event| event.is("private") && event["text"] == text);
+    }
+}

@@ -36,7 +36,8 @@ function edit(change) {
 async function send({ text: line, command, to, replyTo }) {
   // A text of several lines keeps its indentation. With a chosen reader, none of its lines is a command.
   const isBlock = line.trimEnd().includes('\n');
-  const [, name, rest] = line.match(/^\s*[@/]msg\s+(\S+)\s([^]*\S\s*)$/i) ?? [];
+  // Keyboards write full-width signs or add a space, and completion puts `@` before a name.
+  const [, name, rest] = line.match(/^\s*[@/＠／] ?msg\s+@?(\S+)\s([^]*\S\s*)$/i) ?? [];
   if (name && (!to || !isBlock || command)) return sendPrivately(isBlock ? rest : rest.trimStart(), name);
   if (name && name.toLowerCase() !== to?.name.toLowerCase()) throw new Error(`Nothing was sent: this names ${name}, but you chose ${to?.name}.`);
   if (/^[@/]exit\s*$/i.test(line)) return leave();

@@ -29,7 +29,7 @@ const interrupted = name => `The upload of ${name} was interrupted. Send it agai
 async function offer(files) {
   const large = files.find(({ size }) => size > MAX_BYTES), { to, text, replyTo } = tab.draft;
   toEnd();
-  if (to || /^\s*[@/]msg\s/i.test(text)) return answer('Nothing was sent: a file goes to everyone, and you are writing to one person.', true);
+  if (to || /^\s*[@/＠／] ?msg\s/i.test(text)) return answer('Nothing was sent: a file goes to everyone, and you are writing to one person.', true);
   if (large) return answer(`Nothing was sent: ${large.name} has ${bytes(large.size)}, and a file has at most ${bytes(MAX_BYTES)}.`, true);
   const prepared = [];
   for (const file of files) {
