@@ -163,3 +163,20 @@ fn a_private_command_as_a_phone_types_it_stays_private() {
         bob.wait(&text, |event| event.is("private") && event["text"] == text);
     }
 }
+
+#[test]
+fn a_flood_of_private_lines_does_not_displace_the_line_of_somebody_else() {
+    let mesh = mesh(&["alice", "bob", "carol"]);
+    let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| mesh.peer(name));
+    let Some(browser) = open(alice, DESK) else { return };
+    bob.ask(json!({"do": "msg", "to": "alice", "text": "my answer"}));
+    browser.shows("my answer");
+    for number in 1..=210 {
+        carol.ask(json!({"do": "msg", "to": "alice", "text": format!("flood {number}")}));
+    }
+    browser.shows("flood 210");
+    browser.shows("my answer");
+    browser.run("window.isOld = true; location.reload()");
+    browser.until_anywhere("!window.isOld && document.querySelector('#people li')");
+    browser.shows("my answer");
+}

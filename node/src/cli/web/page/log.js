@@ -111,6 +111,17 @@ export function hear(message) {
 }
 
 /**
+ * Returns the index of the first line of whoever has the most. That one gives way, so that a flood displaces only itself.
+ * @param {unknown[]} authors
+ */
+export function surplus(authors) {
+  const counts = new Map();
+  for (const author of authors) counts.set(author, (counts.get(author) ?? 0) + 1);
+  const most = Math.max(...counts.values());
+  return authors.findIndex(author => counts.get(author) === most);
+}
+
+/**
  * Adds something that is not in the history.
  * @param {Item} item
  */
@@ -118,7 +129,8 @@ export function note(item) {
   notes.push(item);
   if (notes.length > MAX_NOTES) {
     // Comings and goings give way before private lines do.
-    notes.splice(Math.max(notes.findIndex(({ author }) => !author), 0), 1)[0].element.remove();
+    const authors = notes.map(({ author }) => author), at = authors.findIndex(author => !author);
+    notes.splice(at < 0 ? surplus(authors) : at, 1)[0].element.remove();
   }
   if (!hasLater) append(item);
 }

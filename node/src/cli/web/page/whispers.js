@@ -2,7 +2,7 @@
 
 /** @import { Whisper } from './session.js' */
 import { Unanswered, act } from './api.js';
-import { note } from './log.js';
+import { note, surplus } from './log.js';
 import { place, render } from './message.js';
 import { save, tab } from './session.js';
 
@@ -36,10 +36,12 @@ function display({ message, own, state }) {
  * @param {Whisper} whisper
  */
 export function addWhisper({ message, own, state }, isNew = true) {
-  const known = tab.whispers, isTooOld = !isNew && known.length === MAX_WHISPERS && message.sent_at < known[0].message.sent_at;
+  const known = tab.whispers;
+  const dropped = known.length < MAX_WHISPERS ? null : known[surplus(known.map(other => other.message.from_id))];
+  const isTooOld = !isNew && dropped && message.sent_at < dropped.message.sent_at;
   if (isTooOld || known.some(other => other.message.id === message.id)) return null;
   const whisper = { message, own, state: early.get(message.id) ?? state };
-  tab.whispers = [...known, whisper].slice(-MAX_WHISPERS);
+  tab.whispers = [...known.filter(other => other !== dropped), whisper];
   save();
   return display(whisper);
 }
