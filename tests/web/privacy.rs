@@ -180,3 +180,14 @@ fn a_flood_of_private_lines_does_not_displace_the_line_of_somebody_else() {
     browser.until_anywhere("!window.isOld && document.querySelector('#people li')");
     browser.shows("my answer");
 }
+
+#[test]
+fn the_question_before_a_retraction_quotes_the_message() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = open(alice, DESK) else { return };
+    alice.say("this very line");
+    browser.until("document.querySelector('[name=retract]')");
+    browser.run("document.querySelector('[name=retract]').click()");
+    browser.until("document.querySelector('#ask').innerText.includes('this very line')");
+}

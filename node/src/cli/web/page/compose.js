@@ -118,7 +118,7 @@ function submit() {
 async function retract(id, question, yes) {
   const what = 'It leaves the page, the history, search and export at every current member. Disks, log files, terminals and ' +
     'members of version 0.1.0 keep the text, so change any password in it.';
-  if (!(await ask(question, [make('p', {}, what)], yes))) return;
+  if (!(await ask(question, [quote(make('p', { className: 'quote' }), id), make('p', {}, what)], yes))) return;
   const unreached = (await attempt({ do: 'retract', message: id }))?.unreached ?? [];
   if (unreached.length) answer(`The retraction has not reached ${list(unreached)} yet.`);
 }
