@@ -81,6 +81,9 @@ pub enum KeepError {
     /// The author has left.
     #[error(transparent)]
     Ended(#[from] Ended),
+    /// The recipient is a guest whose token is revoked.
+    #[error("that guest has left for good, and whoever joins as {0} is a new one: nothing was sent")]
+    Revoked(Name),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -215,3 +215,19 @@ fn a_guest_keeps_their_identity_while_another_group_uses_the_same_address() {
     browser.types("#text", "still me\n");
     assert_eq!(alice.hears("still me")["from"], "dora");
 }
+
+#[test]
+fn no_private_message_waits_for_a_guest_who_cannot_return() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    for (name, revocation) in
+        [("dora", json!({"do": "remove", "name": "dora"})), ("emil", json!({"do": "web", "new": true}))]
+    {
+        Visitor::owner(alice).user(name);
+        alice.meets(name);
+        alice.ask(revocation);
+        alice.wait(name, |event| event.is("left") && event["name"] == name);
+        let reply = alice.ask(json!({"do": "msg", "to": name, "text": "psst", "keep": true}));
+        assert_eq!(reply["code"], "unknown_member");
+    }
+}

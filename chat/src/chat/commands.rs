@@ -140,6 +140,9 @@ impl Chat {
         let author = self.people.get(from).filter(|_| !self.facts.is_removed(Person::of(from)));
         let from = (from, author.ok_or(group::Ended)?.name.clone());
         let to = self.people.find(to).ok_or_else(|| KeepError::Unknown(to.into()))?.clone();
+        if to.role == Role::Guest && self.people.here(&to).is_none() && self.guests().get(Person::of(to.id)).is_none() {
+            return Err(KeepError::Revoked(to.name));
+        }
         let letter = Letter { id, from, to, text, sent_at: now.wall, sent_as: Some(id), attempt: Attempt::Due };
         self.mailbox.check_room(&letter, self.me, self.people.here(&letter.to).is_some())?;
         let kept = letter.kept(KeptState::Waiting);

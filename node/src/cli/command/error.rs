@@ -182,7 +182,7 @@ impl CommandError {
             Self::NoPage | Self::NoReceiver => "no_page",
             Self::NoMessage(_) | Self::Post(PostError::Unknown(_)) => "unknown_message",
             Self::Post(PostError::NotAuthor(_)) => "not_author",
-            Self::Keep(KeepError::Unknown(_)) => "unknown_member",
+            Self::Keep(KeepError::Unknown(_) | KeepError::Revoked(_)) => "unknown_member",
             Self::Keep(KeepError::Ended(_)) => "left",
             Self::Post(_) | Self::Keep(_) | Self::Full(_) => "quota",
             Self::Propose(ProposeError::TooMany) => "too_many_proposals",

@@ -46,7 +46,7 @@ async function send({ text: line, command, to, replyTo }) {
   if (to?.person && !memberCalled(to.name)) {
     // The next attempt is for somebody who is known to be away.
     to.person = '';
-    throw new Error(`${to.name} is gone, so nothing was sent. Send it again, and it waits until ${to.name} is back.`);
+    throw new Error(`${to.name} is gone, so nothing was sent. Send it again, and it waits if ${to.name} can return.`);
   }
   if (to) return sendPrivately(line, to.name);
   const typed = { line, command, key: newKey(), reply_to: replyTo ?? undefined };
