@@ -119,3 +119,36 @@ fn the_page_highlights_the_mentions_that_the_member_reports() {
     assert_eq!(bob.hears("@everyone")["mention"], true);
     browser.until("[...document.querySelectorAll('#log mark.me')].map(call => call.textContent).join() === '@bob,@here,@all,@everyone'");
 }
+
+#[test]
+fn a_slow_request_is_not_overtaken_by_what_is_typed_next() {
+    let mesh = mesh(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
+    let Some(browser) = open(alice, DESK) else { return };
+    let submit = |lines: &[&str]| {
+        browser.run(&format!(
+            "const ask = fetch;
+             window.fetch = async (...request) => {{
+               window.fetch = ask;
+               await new Promise(resolve => setTimeout(resolve, 500));
+               return ask(...request);
+             }};
+             for (const line of {}) {{
+               document.querySelector('#text').value = line;
+               document.querySelector('#compose').requestSubmit();
+             }}",
+            json!(lines)
+        ));
+    };
+    browser.types("#text", "keep this\n");
+    bob.hears("keep this");
+    browser.until("!document.querySelector('#pending li')");
+    submit(&["oops", "/retract", "and this"]);
+    let retracted = alice.wait("the retraction", |event| event.is("retracted"));
+    for text in ["keep this", "and this"] {
+        assert_ne!(retracted["id"], bob.hears(text)["id"], "{text}");
+    }
+    submit(&["/msg bob stop", "/msg bob start"]);
+    bob.wait("the second line", |event| event.is("private") && event["text"] == "start");
+    assert_eq!(bob.count(|event| event.is("private")), 2);
+}

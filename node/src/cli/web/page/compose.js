@@ -9,7 +9,7 @@ import { $, ask, find, make } from './dom.js';
 import { me, memberCalled, members, names, personOf, writeTo } from './group.js';
 import { answer, attempt, toEnd } from './log.js';
 import { onAction, quote } from './message.js';
-import { post, whenRefused } from './outbox.js';
+import { post, runInTurn, whenRefused } from './outbox.js';
 import { progress } from './picture.js';
 import { save, signOut, tab } from './session.js';
 import { EVERYONE, mentionAt } from './syntax.js';
@@ -20,6 +20,9 @@ import { clearMarker } from './unread.js';
 const COMPOSING = 229;
 
 const text = find(HTMLTextAreaElement, '#text');
+
+/** @type {Map<string, Promise<unknown>>} The last private line on its way to each reader. A slow reader delays no other. */
+const underWay = new Map();
 
 /** @param {Partial<Draft>} change */
 function edit(change) {
@@ -50,9 +53,8 @@ async function send({ text: line, command, to, replyTo }) {
   }
   if (to) return sendPrivately(line, to.name);
   const typed = { line, command, key: newKey(), reply_to: replyTo ?? undefined };
-  // A command must not run twice, so it does not go through the outbox.
   if (/^\s*[@/](?![@/])/.test(line) && (command || !isBlock) && !mentionAt(line, 0, [...names(), ...EVERYONE])) {
-    const { shown } = await act({ do: 'type', ...typed });
+    const { shown } = await runInTurn(typed);
     return shown && answer(shown);
   }
   progress(1);
@@ -66,7 +68,11 @@ async function send({ text: line, command, to, replyTo }) {
  */
 async function sendPrivately(line, to, reader) {
   const began = Date.now(), to_id = reader ?? memberCalled(to)?.id;
-  const { message: id, state } = await act({ do: 'msg', to: reader ?? to, text: line, keep: true });
+  const name = to.toLowerCase(), request = () => act({ do: 'msg', to: reader ?? to, text: line, keep: true });
+  const refuse = () => Promise.reject(new Error(`Nothing was sent: your previous line may not have reached ${to}.`));
+  const sent = underWay.get(name)?.then(request, refuse) ?? request();
+  underWay.set(name, sent);
+  const { message: id, state } = await sent.finally(() => underWay.get(name) === sent && underWay.delete(name));
   const sent_at = new Date(memberTime(began)).toISOString();
   share({ event: 'whispered', message: { id, from: me.name, to, to_id, text: line, sent_at }, own: true, state });
 }

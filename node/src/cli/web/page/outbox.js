@@ -17,6 +17,12 @@ const RETRY = 250;
 /** The first wait for a reply, in ms. It doubles with each try, since the link may only be slow. */
 const PATIENCE = 2000;
 
+/** The unanswered tries after which commands stop waiting for a message. */
+const MAX_TRIES_AHEAD = 3;
+
+/** @type {{ earlier: Outgoing[], run: () => Promise<unknown>, reject: (error: Error) => void }[]} */
+const commands = [];
+
 /** @type {Map<string, string>} The ids of the messages that this member has taken, by their keys. */
 const taken = new Map();
 
@@ -39,6 +45,21 @@ export function post(message) {
   tab.outbox.push(message);
   save();
   flush();
+}
+
+/**
+ * Carries out a command between the messages that were typed before and after it. It is never repeated.
+ * @param {Outgoing} command
+ * @returns {Promise<{ shown?: string }>}
+ */
+export const runInTurn = command => new Promise((resolve, reject) => {
+  commands.push({ earlier: [...tab.outbox], run: () => act({ do: 'type', ...command }).then(resolve, reject), reject });
+  flush();
+});
+
+/** Without the message before it, a command such as `/retract` would mean something else. */
+function cancelCommands() {
+  for (const { reject } of commands.splice(0)) reject(new Error('Nothing was done: an earlier message has not been sent.'));
 }
 
 /** Holds messages back until `resume`. */
@@ -74,12 +95,23 @@ function remove(key) {
   save();
 }
 
-/** Sends one message after the other, so that they keep their order. */
+/** Sends one message or command after the other, so that they keep their order. */
 async function flush() {
   display();
   const next = tab.outbox.find(({ key }) => !taken.has(key));
-  if (!next || !isOpen || isSending) return;
+  if (isSending) return;
+  const isBehind = next && commands[0]?.earlier.includes(next), command = isBehind ? undefined : commands.shift();
+  if (isBehind && (!isOpen || tries >= MAX_TRIES_AHEAD)) cancelCommands();
+  const sending = command?.run() ?? (isOpen && next && send(next));
+  if (!sending) return;
   isSending = true;
+  await sending;
+  isSending = false;
+  flush();
+}
+
+/** @param {Outgoing} next */
+async function send(next) {
   try {
     const reply = await act({ do: 'type', ...next }, PATIENCE * 2 ** Math.min(tries++, 4));
     tries = 0;
@@ -92,10 +124,9 @@ async function flush() {
     } else {
       remove(next.key);
       onRefusal(next, error);
+      cancelCommands();
     }
   }
-  isSending = false;
-  flush();
 }
 
 function display() {
