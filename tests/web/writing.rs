@@ -152,3 +152,25 @@ fn a_slow_request_is_not_overtaken_by_what_is_typed_next() {
     bob.wait("the second line", |event| event.is("private") && event["text"] == "start");
     assert_eq!(bob.count(|event| event.is("private")), 2);
 }
+
+#[test]
+fn a_huge_paste_stays_in_the_draft_and_holds_up_nothing() {
+    let mesh = mesh(&["alice", "bob"]);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    // The field is hidden because laying out so much text is slow.
+    browser.run(
+        "const text = document.querySelector('#text');
+         text.style.display = 'none';
+         text.value = 'x'.repeat(6e6);
+         text.dispatchEvent(new Event('input'));
+         document.querySelector('#compose').requestSubmit()",
+    );
+    browser.shows("Nothing was sent");
+    browser.until("document.querySelector('#text').value.length === 6e6");
+    browser.run(
+        "Storage.prototype.setItem = () => { throw new Error('full'); };
+         document.querySelector('#text').value = 'hello';
+         document.querySelector('#compose').requestSubmit()",
+    );
+    mesh.peer("bob").hears("hello");
+}

@@ -19,6 +19,9 @@ import { clearMarker } from './unread.js';
 /** The key code of a key that an input method has taken. Safari reports it after the composition has ended. */
 const COMPOSING = 229;
 
+/** The longest text that a member accepts, in bytes. */
+const MAX_TEXT_BYTES = 65_535;
+
 const text = find(HTMLTextAreaElement, '#text');
 
 /** @type {Map<string, Promise<unknown>>} The last private line on its way to each reader. A slow reader delays no other. */
@@ -110,10 +113,12 @@ function giveBack(draft, error) {
 function submit() {
   const draft = { ...tab.draft, text: text.value };
   if (!draft.text.trim()) return;
+  toEnd();
+  const { size } = new Blob([draft.text]);
+  if (size > MAX_TEXT_BYTES) return answer(`Nothing was sent: this has ${size} bytes, and a message has at most ${MAX_TEXT_BYTES}.`, true);
   edit({ text: '', replyTo: null });
   clearMarker();
-  toEnd();
-  send(draft).catch(error => giveBack(draft, error));
+  return send(draft).catch(error => giveBack(draft, error));
 }
 
 /**

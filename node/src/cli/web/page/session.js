@@ -27,6 +27,9 @@ const SETTINGS = ['sound', 'notify'];
 /** The most characters of private lines that move along. Browsers limit the length of a URL. */
 const MAX_MOVED_WHISPERS = 300_000;
 
+/** The most characters of a draft that outlive a reload or a move. No message is that long. */
+const MAX_KEPT_DRAFT = 100_000;
+
 /**
  * @param {string | null} json
  * @returns {any} null if it is damaged
@@ -90,13 +93,18 @@ export let guest = tab.guest ?? guestOf(tab.link);
 /** True once this page is on its way to another member. */
 export let hasLeft = false;
 
+const keptState = () => ({ ...tab, draft: { ...tab.draft, text: tab.draft.text.slice(0, MAX_KEPT_DRAFT) } });
+
 export function save() {
   if (hasLeft) return;
-  try {
-    sessionStorage.setItem('tab', JSON.stringify(tab));
-  } catch {
-    // A tab has a few megabytes, and only private lines come near that.
-    sessionStorage.setItem('tab', JSON.stringify({ ...tab, whispers: [] }));
+  // A tab has a few megabytes, and private lines give way first.
+  for (const whispers of [tab.whispers, []]) {
+    try {
+      sessionStorage.setItem('tab', JSON.stringify({ ...keptState(), whispers }));
+      return;
+    } catch {
+      // With a full storage, the state lasts as long as the page.
+    }
   }
 }
 
@@ -131,7 +139,7 @@ export function signOut(unsent) {
 export function moveTo(url, reading) {
   const whispers = [...tab.whispers], settings = Object.fromEntries(SETTINGS.map(setting => [setting, localStorage.getItem(setting)]));
   while (JSON.stringify(whispers).length > MAX_MOVED_WHISPERS) whispers.shift();
-  const moved = JSON.stringify({ guest, ...settings, tab: { reading, ...tab, whispers } });
+  const moved = JSON.stringify({ guest, ...settings, tab: { reading, ...keptState(), whispers } });
   // A later visit to this origin must not find what has moved on.
   sessionStorage.removeItem('tab');
   hasLeft = true;
