@@ -191,3 +191,24 @@ fn the_question_before_a_retraction_quotes_the_message() {
     browser.run("document.querySelector('[name=retract]').click()");
     browser.until("document.querySelector('#ask').innerText.includes('this very line')");
 }
+
+#[test]
+fn a_private_message_behind_a_dialog_is_acknowledged_only_once_that_closes() {
+    let mesh = mesh(&["alice", "bob"]);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    browser.run(
+        "const ask = fetch;
+         window.isSeen = false;
+         window.fetch = (path, options) => {
+           isSeen ||= JSON.parse(options?.body ?? '{}').do === 'seen';
+           return ask(path, options);
+         };
+         document.querySelector('#invite').click()",
+    );
+    browser.until("document.querySelector('#ask').open");
+    mesh.peer("bob").tell(json!({"do": "msg", "to": "alice", "text": "psst", "keep": true}));
+    browser.until("document.querySelector('.line.private')");
+    assert_eq!(browser.run("return isSeen"), false);
+    browser.run("document.querySelector('#ask').close()");
+    browser.until("isSeen");
+}

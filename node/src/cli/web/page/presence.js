@@ -8,7 +8,10 @@ const IDLE = 2 * 60 * 1000;
 /** A person opens a page, but a page moves by itself. */
 let lastInput = hasArrived ? 0 : Date.now();
 
-export const isPresent = () => !document.hidden && document.hasFocus() && Date.now() - lastInput < IDLE;
+/** Returns true if the page is uncovered and was used lately. It may stand beside the window that has the focus. */
+export const isInSight = () => !document.hidden && !document.querySelector('dialog[open]') && Date.now() - lastInput < IDLE;
+
+export const isPresent = () => isInSight() && document.hasFocus();
 
 /** @param {() => void} listener is called when the person may have come back */
 export function onReturn(listener) {
@@ -20,5 +23,6 @@ export function onReturn(listener) {
     }, { capture: true, passive: true });
   }
   addEventListener('focus', listener);
+  addEventListener('close', listener, { capture: true });
   document.addEventListener('visibilitychange', listener);
 }

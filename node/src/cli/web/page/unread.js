@@ -7,6 +7,7 @@ import { $, entitle } from './dom.js';
 import { isOnScreen, isWatched, jumpTo, toEnd } from './log.js';
 import { isPresent, onReturn } from './presence.js';
 import { closeCalls, isRead, onReadElsewhere, reading, record } from './reading.js';
+import { acknowledge } from './whispers.js';
 
 /** The most unread messages that are counted. */
 export const MAX_UNREAD = 5000;
@@ -81,6 +82,7 @@ export function recount() {
   queueMicrotask(() => {
     isDue = false;
     if (isPresent()) read();
+    acknowledge();
     display();
   });
 }

@@ -2,8 +2,9 @@
 
 /** @import { Whisper } from './session.js' */
 import { Unanswered, act } from './api.js';
-import { note, surplus } from './log.js';
+import { isWatched, note, surplus } from './log.js';
 import { place, render } from './message.js';
+import { isInSight } from './presence.js';
 import { save, tab } from './session.js';
 
 /** The most private lines that outlive a reload. */
@@ -68,12 +69,12 @@ export function settleAll({ messages }) {
 }
 
 /**
- * Tells the member that its owner has seen a private line, once this tab is visible. The member keeps the line until then.
+ * Tells the member that its owner has seen a private line, once it is in sight. The member keeps the line until then.
  * @param {string} [id]
  */
 export async function acknowledge(id = unseen) {
   unseen = id;
-  if (!id || document.hidden || isAcknowledging) return;
+  if (!id || !isInSight() || !isWatched() || isAcknowledging) return;
   isAcknowledging = true;
   const outcome = await act({ do: 'seen', message: id }).catch(error => error);
   if (outcome instanceof Unanswered) await new Promise(resolve => setTimeout(resolve, RETRY));
@@ -83,5 +84,3 @@ export async function acknowledge(id = unseen) {
 }
 
 export const restoreWhispers = () => restored.forEach(display);
-
-document.addEventListener('visibilitychange', () => acknowledge());
