@@ -31,7 +31,7 @@ pub(crate) fn read(line: &str, began_command: Option<bool>, names: &[Name]) -> R
 
 /// Returns the names that a draft could begin by mentioning: those of everybody who is or was here.
 pub(crate) async fn known_names(draft: &str, node: &Node) -> Vec<Name> {
-    if !draft.starts_with(['@', '/']) {
+    if !draft.starts_with(['@', '/', '＠']) {
         return Vec::new();
     }
     let present = node.present().await.unwrap_or_default().into_iter().map(|member| member.name);

@@ -63,6 +63,9 @@ pub(crate) fn usage(form: &Form) -> String {
 /// The names that other chats have for `@msg`.
 const PRIVATE_ELSEWHERE: [&str; 9] = ["dm", "pm", "w", "whisper", "tell", "query", "privmsg", "private", "message"];
 
+/// The signs as East Asian input methods write them. They begin no command but a private message.
+const FULL_WIDTH: [char; 2] = ['＠', '／'];
+
 /// Parses a draft, which may span several lines. Such a draft is one message, unchanged, unless it looks private or the
 /// person `began_command` before adding the other lines.
 ///
@@ -97,7 +100,7 @@ pub(crate) fn parse_among(draft: &str, began_command: bool, names: &[Name]) -> R
     let is_person = |word: &str| is_name(word) && !is_command(word);
     let is_call = |start: &str| is_person(start) || call_of(&format!("@{start}")).is_some();
     let mentions = word
-        .strip_prefix('@')
+        .strip_prefix(['@', '＠'])
         .is_some_and(|word| is_person(word) || mention::before_unspaced(word).is_some_and(is_call));
     // Readers would take `@all` for that person.
     if let Some((_, mark)) =
@@ -122,6 +125,7 @@ pub(crate) fn parse_among(draft: &str, began_command: bool, names: &[Name]) -> R
 /// See [`parse`].
 pub(crate) fn parse_piped(line: &str, names: &[Name]) -> Result<Typed, String> {
     match private_start(line) {
+        Some(start) if start.starts_with(FULL_WIDTH) => Ok(Typed::Command(Command::Say { text: line.into() })),
         Some(start) if start != line && !["@msg", "/msg"].contains(&first_word(start).0) => {
             Ok(Typed::Command(Command::Say { text: line.into() }))
         }
@@ -138,7 +142,9 @@ fn call_of(word: &str) -> Option<(&'static str, &'static str)> {
 /// Returns the text from its first word on, if that word is `@msg` or was probably meant to be.
 fn private_start(text: &str) -> Option<&str> {
     let start = text.trim_start_matches(|c| text::is_blank(c) || text::is_unseen(c));
-    let name = first_word(start).0.strip_prefix(['@', '/']).filter(|name| !name.contains(['@', '/']))?.to_lowercase();
+    let word = first_word(start).0;
+    let signs = if word.starts_with(FULL_WIDTH) { FULL_WIDTH } else { ['@', '/'] };
+    let name = word.strip_prefix(signs).filter(|name| !name.contains(signs))?.to_lowercase();
     let letters: Vec<_> = name.chars().take(MAX_COMPARED).collect();
     let is_typo = edits(&letters, "msg") <= 1 || ["mgs", "smg"].contains(&&*name);
     (name.starts_with("msg") || is_typo || PRIVATE_ELSEWHERE.contains(&&*name)).then_some(start)
@@ -153,7 +159,11 @@ pub(crate) fn parse(line: &str) -> Result<Typed, String> {
     if line.trim().is_empty() {
         return Ok(Typed::Nothing);
     }
-    let line = private_start(line).unwrap_or(line);
+    let private = private_start(line);
+    if let Some(rest) = private.and_then(|start| start.strip_prefix(FULL_WIDTH)) {
+        return parse(&format!("@{rest}"));
+    }
+    let line = private.unwrap_or(line);
     let say = |text: &str| Ok(Typed::Command(Command::Say { text: text.into() }));
     let Some(sign) = line.chars().next().filter(|first| matches!(first, '@' | '/')) else { return say(line) };
     if line[1..].starts_with(sign) {

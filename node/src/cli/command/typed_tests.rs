@@ -234,3 +234,17 @@ fn a_leading_mention_needs_no_space_in_scripts_that_have_none() {
         assert!(parse_among(draft, true, &names).is_err(), "{draft}");
     }
 }
+
+#[test]
+fn a_private_command_may_be_typed_with_a_full_width_sign() {
+    for line in ["／msg Ann psst", "＠msg Ann psst", " ＠MSG\u{3000}Ann psst"] {
+        assert_eq!(parse_among(line, false, &[]), Ok(msg("Ann", "psst")), "{line}");
+        assert_eq!(parse_piped(line, &[]), Ok(say(line)));
+    }
+    assert_eq!(parse_draft("／msg Ann one\ntwo", false), Ok(msg("Ann", "one\ntwo")));
+    assert!(parse("／dm Ann psst").is_err());
+    let names = ["Ann", "Meg"].map(|name| name.parse::<Name>().unwrap());
+    for line in ["＠Ann hello", "＠Meg hello", "／exit", "／／msg Ann hello"] {
+        assert_eq!(parse_among(line, false, &names), Ok(say(line)));
+    }
+}
