@@ -231,3 +231,25 @@ fn no_private_message_waits_for_a_guest_who_cannot_return() {
         assert_eq!(reply["code"], "unknown_member");
     }
 }
+
+#[test]
+fn a_guest_moves_although_the_prober_failed_to_load_at_first() {
+    let mesh = mesh(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
+    let Some(browser) = join(alice, "dora", DESK) else { return };
+    let port = Visitor::owner(bob).port();
+    let fail_once = "let tries = 0;
+        window.Worker = class extends Worker {
+          constructor(url, options) {
+            super(url === 'probe.js' && tries++ === 0 ? 'missing.js' : url, options);
+            if (url !== 'probe.js') return;
+            this.addEventListener('message', () => (window.canProbe = true));
+            this.postMessage([]);
+          }
+        }";
+    browser.develop("Page.addScriptToEvaluateOnNewDocument", &json!({"source": fail_once}));
+    browser.run("location.reload()");
+    browser.until_anywhere("window.canProbe && document.querySelector('#people li')");
+    alice.kill();
+    browser.until_anywhere(&format!("location.port === '{port}' && document.querySelector('#people li')"));
+}

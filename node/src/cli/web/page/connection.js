@@ -30,7 +30,7 @@ const MAX_REFUSALS = 4;
 const channel = new BroadcastChannel(tab.guest?.token ?? tab.link);
 
 // The worker must be loaded while the member still serves it.
-const prober = new Worker('probe.js', { type: 'module' });
+let prober = loadProber();
 
 /** @type {Listed[]} */
 let pages = [];
@@ -206,6 +206,12 @@ async function read(yielded, opened) {
     yielded.removeEventListener('abort', abort);
   }
   return 'gone';
+}
+
+function loadProber() {
+  const worker = new Worker('probe.js', { type: 'module' });
+  worker.onerror = () => void after(LONGEST_PAUSE, () => (prober = loadProber()));
+  return worker;
 }
 
 /** Returns true if this page's address still answers, as it does behind a load balancer. */
