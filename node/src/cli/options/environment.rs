@@ -3,9 +3,10 @@
 use std::ffi::{OsStr, OsString};
 
 use structopt::StructOpt;
-use structopt::clap::{Error, ErrorKind};
+use structopt::clap::{ArgMatches, Error, ErrorKind};
 
 use super::values::boolean;
+use crate::Name;
 use crate::text::quote;
 
 /// The beginning of the variables' names.
@@ -39,6 +40,11 @@ pub(super) fn complete<C: StructOpt>(
     environment: impl IntoIterator<Item = (OsString, OsString)>,
 ) -> Result<Vec<OsString>, Error> {
     let typed = C::clap().get_matches_from_safe(&arguments)?;
+    let mut environment: Vec<_> = environment.into_iter().collect();
+    // Only the commands that ask a running member have --member.
+    if environment.iter().any(|variable| names_another(&typed, variable)) && kind::<C>("member").is_some() {
+        environment.retain(|(variable, _)| variable != "FOLKMOOT_CONTROL");
+    }
     let mut added = Vec::new();
     for (variable, value) in environment {
         let Some(variable) = variable.to_str().filter(|_| !value.is_empty()) else { continue };
@@ -66,6 +72,19 @@ pub(super) fn warning<C: StructOpt>((variable, value): &(OsString, OsString)) ->
     let is_known = OTHERS.contains(&name) || kind::<C>(&name.to_lowercase().replace('_', "-")).is_some();
     (!value.is_empty() && !is_of_a_service && !is_known)
         .then(|| format!("{PREFIX}{} is ignored, because no option has that name: see --help", quote(name)))
+}
+
+/// Returns true if the command line names another group or member than this variable does. The socket in the environment,
+/// which every job inherits, then belongs to the wrong member.
+fn names_another(typed: &ArgMatches<'_>, (variable, value): &(OsString, OsString)) -> bool {
+    let value = value.to_string_lossy();
+    match variable.to_str().filter(|_| !value.is_empty()) {
+        Some("FOLKMOOT_GROUP") => typed.value_of_lossy("group").is_some_and(|group| group != value),
+        Some("FOLKMOOT_NAME") => {
+            typed.value_of_lossy("member").is_some_and(|name| Name::key_of(&name) != Name::key_of(&value))
+        }
+        _ => false,
+    }
 }
 
 /// Returns true for a port such as `tcp://10.96.0.7:8000`. Kubernetes sets `FOLKMOOT_PORT` to that in every container

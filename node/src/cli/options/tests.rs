@@ -305,3 +305,34 @@ fn discovery_takes_a_truth_value_or_an_interface() {
         |value| options(&format!("--name al --discover={value}")).wanted.discovery.map(|found| found.interface);
     assert_eq!(["false", "true", "eth0"].map(interface), [None, Some(None), Some(Some("eth0".into()))]);
 }
+
+#[test]
+fn a_command_in_a_job_reaches_the_group_or_member_that_it_names() {
+    let socket = |line: &str| {
+        let of_job = [("FOLKMOOT_CONTROL", "a.sock"), ("FOLKMOOT_GROUP", "ops"), ("FOLKMOOT_NAME", "alice")];
+        let arguments = ["node"].into_iter().chain(line.split_whitespace()).map(OsString::from);
+        match parse(arguments, of_job.map(|(name, value)| (name.into(), value.into()))).unwrap() {
+            Parsed::Ask(Asking { target, .. })
+            | Parsed::Lock(Locked { target, .. })
+            | Parsed::Once(Once { target, .. }) => target.control,
+            Parsed::Run(options) => options.wanted().unwrap().control,
+            _ => panic!("{line}"),
+        }
+    };
+    for line in [
+        "say --group crew hi",
+        "--member bob status",
+        "lock x --group crew -- true",
+        "run --once x --group crew -- true",
+    ] {
+        assert_eq!(socket(line), Place::Usual, "{line}");
+    }
+    for line in [
+        "status",
+        "status --group ops --member ALICE",
+        "status --group crew --control a.sock",
+        "--headless --group crew",
+    ] {
+        assert_eq!(socket(line), Place::At("a.sock".into()), "{line}");
+    }
+}
