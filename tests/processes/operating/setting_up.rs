@@ -207,3 +207,11 @@ fn check_warns_of_a_pager_or_a_check_that_cannot_run() {
         assert_eq!(check(format!("FOLKMOOT_NOTIFY={command}"), ""), (0, vec![]));
     }
 }
+
+#[test]
+fn check_warns_that_a_bare_m_keeps_only_minutes_of_history() {
+    for (limit, warns) in [("100m", true), ("100min", false), ("1h30m", false), ("100mb", false)] {
+        let (_, said) = check(format!("FOLKMOOT_VOTERS=1\nFOLKMOOT_KEEP={limit}"), "");
+        assert_eq!(said.iter().any(|line| line.contains(":2: warning") && line.contains("minutes")), warns, "{said:?}");
+    }
+}

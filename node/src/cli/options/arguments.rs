@@ -167,7 +167,7 @@ impl Arguments {
             .file_quota(self.file_quota)
             .guest_quota(self.guest_quota)
             .file_expiry(self.file_expiry.flatten());
-        let checks = self.service.checks();
+        let (checks, warning) = (self.service.checks(), self.service.warning());
         let (mut builder, control) = (self.service.apply(builder), self.control.unwrap_or_default());
         let mut wanted = Wanted {
             consul: self.consul.apply(tls, &mut builder)?,
@@ -185,7 +185,7 @@ impl Arguments {
             wanted.leave_unattended();
         }
         let (invitation, new_secret_file) = self.admission.apply(pasted, &mut wanted)?;
-        let warnings = self.gateway.apply(&mut wanted.builder.config)?.into_iter().collect();
+        let warnings = self.gateway.apply(&mut wanted.builder.config)?.into_iter().chain(warning).collect();
         let Self { log_dir, log_mode, name, no_color, verbose: verbosity, .. } = self;
         Ok(Options {
             mode,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use structopt::StructOpt;
 
-use super::values::{check_command, keep, seconds, stopping_time, voters};
+use super::values::{check_command, doubt_keep, keep, seconds, stopping_time, voters};
 use crate::cli::settings::CheckCommands;
 use crate::{Builder, Keep, Tag};
 
@@ -22,8 +22,8 @@ pub(super) struct ServiceOptions {
 
     /// Delete the oldest history beyond a size or an age, such as 100MiB or 30d. It needs --voters [default: keep
     /// everything]
-    #[structopt(long, value_name = "SIZE|AGE", parse(try_from_str = keep))]
-    keep: Option<Keep>,
+    #[structopt(long, value_name = "SIZE|AGE", parse(try_from_str = retention))]
+    keep: Option<Retention>,
 
     /// The time that the leader's work gets to stop after its lease has ended, in seconds. It needs --voters [default:
     /// 2 for `folkmoot run`, otherwise 0]
@@ -49,14 +49,25 @@ pub(super) struct ServiceOptions {
     tags: Vec<Tag>,
 }
 
+/// The value of `--keep`, with a warning if its unit is ambiguous.
+struct Retention {
+    limit: Keep,
+    warning: Option<String>,
+}
+
 impl ServiceOptions {
+    pub(super) fn warning(&self) -> Option<String> {
+        self.keep.as_ref()?.warning.clone()
+    }
+
     pub(super) fn checks(&self) -> CheckCommands {
         CheckCommands { host: self.host_check.clone(), job: self.job_check.clone() }
     }
 
     pub(super) fn apply(self, builder: Builder) -> Builder {
+        let limit = self.keep.map(|kept| kept.limit);
         let mut builder =
-            self.tags.into_iter().fold(builder.voters(self.voters).keep(self.keep).locks(self.locks), Builder::tag);
+            self.tags.into_iter().fold(builder.voters(self.voters).keep(limit).locks(self.locks), Builder::tag);
         (builder.extras.stopping, builder.extras.check_interval) =
             (self.stop_after.unwrap_or_default(), self.check_interval);
         let needing_voters = [
@@ -68,4 +79,8 @@ impl ServiceOptions {
         builder.extras.needs_voters = needing_voters.into_iter().flatten().next().or(builder.extras.needs_voters);
         builder
     }
+}
+
+fn retention(text: &str) -> Result<Retention, String> {
+    Ok(Retention { limit: keep(text)?, warning: doubt_keep(text) })
 }

@@ -75,12 +75,25 @@ pub(super) fn keep(text: &str) -> Result<Keep, String> {
     keep.ok_or_else(|| format!("`{text}` is neither a size nor an age: write it like 100MiB, 2GB, 12h or 30d"))
 }
 
-/// Parses the age at which files expire. A bare `M` could be either months or minutes, and a wrong guess deletes data.
+/// Returns a warning about a limit such as `100m`. It stays valid, because 0.1.1 accepts it.
+pub(crate) fn doubt_keep(text: &str) -> Option<String> {
+    let count = bare_minutes(text)?;
+    Some(format!(
+        "--keep {count}m deletes history after {count} minutes: write {count}min for that, {count}MiB for a size, or days for months"
+    ))
+}
+
+/// Returns the number in a text such as `6m`, whose author may mean months or megabytes.
+fn bare_minutes(text: &str) -> Option<f64> {
+    text.trim().strip_suffix('m')?.trim().parse().ok()
+}
+
+/// Parses the age at which files expire. A bare `m` or `M` could be either months or minutes, and a wrong guess deletes data.
 pub(super) fn age(text: &str) -> Result<Age, String> {
-    let age = duration(text).filter(|_| !text.trim().ends_with('M')).map(Some);
+    let age = duration(text).filter(|_| !text.trim().ends_with('M') && bare_minutes(text).is_none()).map(Some);
     let age = age.or(text.trim().eq_ignore_ascii_case("never").then_some(None));
     age.ok_or_else(|| {
-        format!("`{text}` is not an age: write minutes, hours or days, such as 30m, 12h or 30d, or never")
+        format!("`{text}` is not an age: write minutes, hours or days, such as 30min, 12h or 30d, or never")
     })
 }
 

@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use super::environment::{self, PREFIX};
 use super::help::one_line;
 use super::run::JobArguments;
+pub(crate) use super::values::doubt_keep;
 use super::{Parsed, parse, tells_a_secret};
 use crate::cli::process::exit::Failure;
 use crate::cli::settings::Wanted;
