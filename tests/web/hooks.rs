@@ -101,6 +101,19 @@ fn alerts_that_differ_only_in_a_title_beside_the_body_are_no_copies() {
 }
 
 #[test]
+fn titles_and_forms_in_windows_1252_keep_their_accents() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let route = format!("POST /hooks/{}", Hook::create(alice, "cron").token());
+    let sender = Visitor::owner(alice);
+    assert_ok(&sender.request(&format!("{route}?title=p%E5"), &[], "full"));
+    assert_ok(&sender.request(&format!("{route}?title=p%F6"), &[], "full"));
+    assert_ok(&sender.request(&route, &[], "text=%40J%F6rg+1%2B1"));
+    place_of(alice, &alice.say("end"));
+    assert_eq!(texts(alice), ["**på**\nfull", "**pö**\nfull", "@Jörg 1+1", "end"]);
+}
+
+#[test]
 fn any_member_takes_an_alert_down() {
     let mesh = mesh(&["alice", "bob"]);
     let hook = Hook::create(mesh.peer("alice"), "prom");

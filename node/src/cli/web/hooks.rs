@@ -83,10 +83,10 @@ async fn post(node: &Node, pending: &Tally, token: &str, head: &Parts, body: Inc
 /// Returns the title that a script written for ntfy sends beside the body. It may be all that tells two alerts apart.
 fn title_of(head: &Parts) -> String {
     if let Some(title) = ["title", "x-title"].into_iter().find_map(|name| head.headers.get(name)) {
-        return String::from_utf8_lossy(title.as_bytes()).into_owned();
+        return webhook::decode(title.as_bytes()).into_owned();
     }
-    let mut query = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes());
-    query.find(|(name, _)| name == "title").map(|(_, title)| title.into_owned()).unwrap_or_default()
+    let mut query = head.uri.query().unwrap_or_default().split('&').filter_map(webhook::decode_field);
+    query.find(|(name, _)| name == "title").map(|(_, title)| title).unwrap_or_default()
 }
 
 async fn read(mut incoming: Incoming, pending: &Tally) -> Result<(Vec<u8>, Share), Refused> {

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value};
 
 use super::credentials::is_secret;
@@ -11,7 +12,7 @@ use super::credentials::is_secret;
 const WINDOWS_1252: &str = "€\u{fffd}‚ƒ„…†‡ˆ‰Š‹Œ\u{fffd}Ž\u{fffd}\u{fffd}‘’“”•–—˜™š›œ\u{fffd}žŸ";
 
 /// Decodes UTF-8, UTF-16 with a byte order mark, or Windows-1252. Scripts on Windows send the last two undeclared.
-pub(super) fn decode(body: &[u8]) -> Cow<'_, str> {
+pub(crate) fn decode(body: &[u8]) -> Cow<'_, str> {
     let utf16 = |unit: fn([u8; 2]) -> u16| {
         let units: Vec<u16> = (1..body.len()).step_by(2).map(|at| unit([body[at - 1], body[at]])).collect();
         String::from_utf16_lossy(&units)
@@ -60,13 +61,17 @@ fn urlencoded(body: &str) -> Option<Vec<(String, String)>> {
     is_known.then_some(fields)
 }
 
-/// A field with a blank was not encoded.
-fn decode_field(field: &str) -> Option<(String, String)> {
+/// Decodes one `name=value` of a form or a query. A field with a blank was not encoded.
+pub(crate) fn decode_field(field: &str) -> Option<(String, String)> {
+    let (name, value) = field.split_once('=')?;
     if field.contains(char::is_whitespace) {
-        field.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned()))
-    } else {
-        form_urlencoded::parse(field.as_bytes()).into_owned().next()
+        return Some((name.to_owned(), value.to_owned()));
     }
+    let unescape = |text: &str| {
+        let bytes: Vec<u8> = percent_decode_str(&text.replace('+', " ")).collect();
+        decode(&bytes).into_owned()
+    };
+    Some((unescape(name), unescape(value)))
 }
 
 fn multipart(body: &str) -> Option<Vec<(String, String)>> {

@@ -15,6 +15,7 @@ use thiserror::Error;
 
 use self::credentials::hide_query_secrets;
 use self::draft::{Draft, labelled};
+pub(crate) use self::envelope::{decode, decode_field};
 use self::fields::{add_rest, children, discard, take, take_link, text};
 
 /// An alert, ready to be posted.
