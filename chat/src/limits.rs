@@ -54,6 +54,8 @@ pub enum Capacity {
     Keys,
     /// The sessions of `--locks`, including the holders and waiters of named locks.
     Sessions,
+    /// The keys that `run --once` has claimed within the last hour.
+    OnceKeys,
 }
 
 /// Returns the part of a limit that is used.

@@ -19,6 +19,7 @@ use crate::service::machine::{self, Machine};
 use crate::service::once::{self, Keys, Run, RunKey, Runs};
 use crate::service::resize::{self, Resizes};
 use crate::text;
+use crate::timestamp::Timestamp;
 
 /// The state at some place of the log, with enough of it to go back as far as the log can.
 #[derive(Clone, Debug, Default)]
@@ -146,6 +147,10 @@ impl Fold {
 
     pub(crate) fn run(&self, key: RunKey) -> Option<&Run> {
         self.state.keys.as_ref().map_or_else(|| self.state.runs.get(key), |keys| keys.get(key))
+    }
+
+    pub(crate) fn run_key_usage(&self, now: Timestamp) -> f64 {
+        self.state.keys.as_ref().map_or_else(|| self.state.runs.usage(now), |keys| keys.usage(now))
     }
 
     /// Returns true if the run of a key is known to have begun, or `None` if it was claimed at level 1.

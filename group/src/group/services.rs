@@ -266,6 +266,11 @@ impl Group {
         self.put(Step::Begin { key, claim }.to_body(), now)
     }
 
+    /// Returns the used part of the limit on new keys within an hour. At 1, further keys are refused.
+    pub fn run_key_usage(&self, now: Now) -> f64 {
+        self.engine.voting.fold().run_key_usage(now.wall)
+    }
+
     /// Returns true if the run of a key is known to have begun, or `None` if it was claimed at level 1, which does not
     /// record that.
     pub fn has_begun(&self, key: RunKey) -> Option<bool> {

@@ -78,7 +78,7 @@ impl Context<'_> {
     }
 
     pub(crate) fn usage(&self) -> Vec<(Capacity, f64)> {
-        monitor::usage(self.member, self.outputs)
+        monitor::usage(self.member, self.outputs, self.now)
     }
 
     /// Looks up a message, hidden or not. Also returns true if a user wrote it.

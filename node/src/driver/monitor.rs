@@ -193,18 +193,20 @@ pub(super) fn findings(member: &Member, outputs: &Outputs, now: Now) -> Vec<Find
     // A member that is catching up may not have come to the beginning of the locks.
     let status = member.lock_status().filter(|status| status.begun || group.readiness(now.instant).is_ok());
     findings.extend(status.and_then(|status| locks::diagnose(status, group.level())));
-    findings.extend(capacity::diagnose(group.name(), usage(member, outputs)));
+    findings.extend(capacity::diagnose(group.name(), usage(member, outputs, now)));
     findings.sort_by_key(|finding| finding.kind.urgency());
     findings
 }
 
 /// Returns the used part of each lasting limit.
-pub(super) fn usage(member: &Member, outputs: &Outputs) -> Vec<(Capacity, f64)> {
+pub(super) fn usage(member: &Member, outputs: &Outputs, now: Now) -> Vec<(Capacity, f64)> {
     let (used, quota) = outputs.layers.shared.files.usage();
     // A member with a quota of nothing is meant to hold no files.
     let files = (Capacity::Files, used as f64 / quota.max(1) as f64);
     let of_locks = member.keyspace().into_iter().flat_map(|image| locks::usage(image.keyspace.usage())).collect();
-    [vec![files, (Capacity::Removals, member.group().register().usage())], member.chat().usage(), of_locks].concat()
+    let once_keys = (Capacity::OnceKeys, member.group().run_key_usage(now));
+    [vec![files, once_keys, (Capacity::Removals, member.group().register().usage())], member.chat().usage(), of_locks]
+        .concat()
 }
 
 #[cfg(test)]

@@ -113,7 +113,7 @@ impl Node {
         self.call(|cx| cx.findings()).await
     }
 
-    /// Returns the used part of each limit that does not free itself, where 1 is all of it.
+    /// Returns the used part of each lasting limit, where 1 is all of it.
     ///
     /// # Errors
     ///

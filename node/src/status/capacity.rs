@@ -47,6 +47,11 @@ pub(crate) fn describe(capacity: Capacity) -> (&'static str, &'static str, &'sta
             "sessions and named locks",
             "stop the waiters that `folkmoot locks` lists, or destroy unused sessions from /v1/session/list",
         ),
+        Capacity::OnceKeys => (
+            "once_keys",
+            "the group's once-keys of one hour",
+            "claim fewer keys, or run frequent work as a job; at the limit, `run --once` refuses new keys",
+        ),
         _ => ("other", "something else", "see the limits in the manual"),
     }
 }

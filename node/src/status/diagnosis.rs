@@ -62,7 +62,7 @@ pub enum FindingKind {
     MixedCommands,
     /// The group could be raised to a higher level.
     OldLevel,
-    /// This member has used most of a limit that does not free itself.
+    /// This member has used most of a lasting limit.
     NearLimit,
     /// The certificate of this member's page has expired or soon will, or its files cannot be used.
     Certificate,

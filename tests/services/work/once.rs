@@ -5,6 +5,7 @@ use std::fs;
 use mesh_tests::places::eventually;
 use mesh_tests::{PATIENCE, Process, program};
 use rustix::process::Signal;
+use serde_json::json;
 
 use crate::trio::{Trio, fails, spawn};
 
@@ -88,4 +89,25 @@ fn many_running_jobs_leave_room_for_questions() {
     assert_eq!(check.code, 0, "{check:?}");
     runners.iter().for_each(Process::close_stdin);
     assert!(runners.iter().all(|runner| runner.exit_code() == 0));
+}
+
+#[test]
+fn doctor_warns_before_new_keys_are_refused() {
+    let trio = Trio::new();
+    let _alice = solo(&trio);
+    let warns = || trio.ask(0, &["doctor"]).stdout.concat().contains("once-keys");
+    assert!(!warns());
+    // Claims that run side by side share their writes to disk.
+    let mut callers = [(); 16].map(|()| trio.connect(0));
+    for round in 0..50 {
+        for (at, caller) in callers.iter_mut().enumerate() {
+            caller.send(&json!({"do": "once", "key": format!("{round}-{at}")})).unwrap();
+        }
+        for caller in &mut callers {
+            assert_eq!(caller.answer().unwrap()["won"], true);
+            caller.send(&json!({"do": "finish", "code": 0})).unwrap();
+        }
+        assert!(callers.iter_mut().all(|caller| caller.answer().is_ok()));
+    }
+    assert!(warns());
 }

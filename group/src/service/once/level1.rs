@@ -61,12 +61,24 @@ impl Runs {
         self.runs.get(&key).map(|(_, run)| run)
     }
 
+    /// Returns the part of the record that is too young to make room for a claim made at `wall`.
+    pub(crate) fn usage(&self, wall: Timestamp) -> f64 {
+        let (now, _) = self.clock_at(wall);
+        let young = self.runs.values().filter(|(since, _)| Duration::from_millis(now.saturating_sub(*since)) < MIN_AGE);
+        young.count() as f64 / MAX_KEYS as f64
+    }
+
     /// Returns the group's time after a claim made at `wall`. It never goes back.
     fn advance(&mut self, wall: Timestamp) -> u64 {
+        let clock = self.clock_at(wall);
+        self.clock = Some(clock);
+        clock.0
+    }
+
+    fn clock_at(&self, wall: Timestamp) -> (u64, Timestamp) {
         let (time, last) = self.clock.unwrap_or((0, wall));
         let step = wall.as_millis().saturating_sub(last.as_millis()).min(MAX_STEP.as_millis() as u64);
-        self.clock = Some((time + step, Timestamp::from_millis(last.as_millis() + step)));
-        time + step
+        (time + step, Timestamp::from_millis(last.as_millis() + step))
     }
 }
 
@@ -90,6 +102,8 @@ mod tests {
         let mut runs = Runs::default();
         assert!((0..MAX_KEYS as u64).all(|n| claim(&mut runs, &n.to_string(), n, Duration::from_millis(n))));
         assert!(overlay::encode(&runs).unwrap().len() < 210 * 1024, "it fits a snapshot beside the proposals");
+        let percent = |at: Duration| (100.0 * runs.usage(Timestamp::from_millis(at.as_millis() as u64))) as u64;
+        assert_eq!([MIN_AGE / 2, MIN_AGE * 2].map(percent), [100, 0]);
         assert!(!claim(&mut runs, "late", 2000, MIN_AGE / 2));
         assert!(claim(&mut runs, "late", 2001, MIN_AGE));
         assert!(!claim(&mut runs, "1", 2002, MIN_AGE), "only the oldest made room");

@@ -48,6 +48,11 @@ impl Key {
         Duration::from_millis(now.as_millis().saturating_sub(self.born.as_millis()))
     }
 
+    /// Returns true if it counts towards the limit for one hour.
+    fn is_young(&self, now: Timestamp) -> bool {
+        !self.is_reborn && self.age(now) < MIN_AGE
+    }
+
     fn bytes(&self) -> usize {
         KEY_BYTES + self.run.runner.as_str().len()
     }
@@ -95,6 +100,12 @@ impl Keys {
         self.0.get(&key).map_or(Some(false), |key| key.has_begun)
     }
 
+    /// Returns the part of the record that the hour before `now` has filled. Later keys do not count, so that a slow clock
+    /// raises no false alarm.
+    pub(crate) fn usage(&self, now: Timestamp) -> f64 {
+        self.0.values().filter(|key| key.born <= now && key.is_young(now)).count() as f64 / MAX_KEYS as f64
+    }
+
     /// Dates the keys that seem to come from the future, and forgets the expired ones. A claim can land long after its
     /// clocks were asked, so it says nothing about the keys that were claimed meanwhile.
     fn pass_time(&mut self, ClaimTime { early, late, asked_at }: ClaimTime) {
@@ -112,7 +123,7 @@ impl Keys {
             let Some((&oldest, _)) = oldest.filter(|(_, key)| MIN_AGE <= key.age(early)) else { break };
             self.0.remove(&oldest);
         }
-        self.0.values().filter(|key| !key.is_reborn && key.age(late) < MIN_AGE).count() < MAX_KEYS
+        self.0.values().filter(|key| key.is_young(late)).count() < MAX_KEYS
     }
 
     fn insert(&mut self, name: RunKey, key: Key) {
@@ -193,6 +204,8 @@ mod tests {
     fn a_full_record_refuses_new_keys_until_its_oldest_is_an_hour_old() {
         let mut record = Record(Keys::default(), 0, "😀".repeat(32));
         assert!((0..MAX_KEYS).all(|key| record.claim(key, &[NOW])));
+        let percent = |time| (100.0 * record.0.usage(at(time))) as u64;
+        assert_eq!([Duration::ZERO, NOW, NOW + MIN_AGE].map(percent), [0, 100, 0]);
         assert!(!record.claim("late", &[NOW + MIN_AGE / 2]));
         assert!(record.claim("late", &[NOW + MIN_AGE]));
         assert!(!record.claim(1, &[NOW + MIN_AGE]), "only the oldest made room");

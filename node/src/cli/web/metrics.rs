@@ -201,7 +201,7 @@ impl Scrape<'_> {
         several(registry, "info", "This member", [(info, 1.0)]);
         let usage =
             self.usage.iter().map(|(limit, used)| (vec![("limit", capacity::describe(*limit).0.to_owned())], *used));
-        several(registry, "limit_used_ratio", "The used part of each limit that does not free itself", usage);
+        several(registry, "limit_used_ratio", "The used part of each lasting limit", usage);
         let of_kind = |via: &str| members.iter().filter(|member| member.via.as_str() == via).count() as f64;
         let kinds = ["peer", "gateway"].map(|via| (vec![("via", via.to_owned())], of_kind(via)));
         several(registry, "members", "Members in reach, by the way in which they take part", kinds);
