@@ -1,7 +1,7 @@
 //! `folkmoot voters N`, as an operator uses it.
 
 use mesh_tests::places::eventually;
-use mesh_tests::{Launch, Process};
+use mesh_tests::{Launch, Process, program};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -129,4 +129,26 @@ fn a_group_without_fixed_voters_is_refused() {
     let _alice = spawn("alice", &mut alone(&trio).json());
     trio.until_leads(0);
     refuses(&trio, "3", "only a group with --voters");
+}
+
+#[test]
+fn doctor_names_an_outdated_secret_instead_of_offering_a_takeover() {
+    let trio = Trio::new();
+    for file in ["current", "outdated"] {
+        let mut command = program::clean(program::node());
+        assert_eq!(spawn("secret", command.args(["secret", "new"]).arg(trio.path(file))).exit_code(), 0);
+    }
+    let [alice, bob, carol] = trio.found(&["--secret-file", "current"]);
+    // A confirmed claim shows that carol has the history.
+    assert_eq!(spawn("once", trio.shell(2, &["run", "--once", "key"]).args(["--", "true"])).exit_code(), 0);
+    stop(carol);
+    let _carol = trio.start(2, &["--voters", "3", "--secret-file", "outdated"]);
+    let advice = || {
+        let said = trio.ask(2, &["doctor"]).stdout.join(" ");
+        ["no quorum", "another secret", "@takeover"].map(|words| said.contains(words))
+    };
+    eventually("doctor names the secret", || advice() == [true, true, false]);
+    stop(alice);
+    stop(bob);
+    eventually("doctor offers a takeover once the others are gone", || advice() == [true, false, true]);
 }

@@ -74,7 +74,7 @@ impl Context<'_> {
     }
 
     pub(crate) fn findings(&self) -> Vec<Finding> {
-        monitor::findings(self.member, self.outputs, self.now)
+        monitor::findings(self.monitor, self.member, self.outputs, self.now)
     }
 
     pub(crate) fn usage(&self) -> Vec<(Capacity, f64)> {

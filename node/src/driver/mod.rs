@@ -223,7 +223,10 @@ impl Driver {
     fn handle_mesh(&mut self, event: transport::Event, now: Now) {
         let group = self.member.group_mut();
         match event {
-            transport::Event::Reachable { peer, direct } => group.handle_reachable(peer, direct, now),
+            transport::Event::Reachable { peer, direct } => {
+                self.monitor.handle_reachable();
+                group.handle_reachable(peer, direct, now);
+            }
             transport::Event::Path { peer, direct } => group.handle_path(peer, direct, now),
             transport::Event::Unreachable { peer, reason } => group.handle_unreachable(peer, reason, now),
             transport::Event::Frames { from, frames } => group.handle_frames(from, frames, now),

@@ -14,7 +14,7 @@ use tracing::warn;
 use transport::Mesh;
 
 use super::outputs::Outputs;
-use crate::status::diagnosis::{Finding, Host, black_hole_to_group, diagnose};
+use crate::status::diagnosis::{Finding, Host, black_hole_to_group, blame_secrets, diagnose};
 use crate::status::{capacity, locks, voters, work};
 
 /// The least time between two samples. They happen when the driver wakes anyway.
@@ -53,6 +53,8 @@ pub(crate) struct Monitor {
     own_addresses: BTreeSet<Address>,
     /// The last error of each seed address, from before this peer was a member.
     seed_errors: BTreeMap<Address, DialError>,
+    /// The addresses of seeds and remembered members whose last dial met another secret or group.
+    other_secrets: BTreeSet<Address>,
 }
 
 impl Monitor {
@@ -80,7 +82,7 @@ impl Monitor {
         }
         if self.next_diagnosis <= Some(now.instant) {
             self.next_diagnosis = Some(now.instant + WARN_INTERVAL);
-            let (mut findings, me) = (findings(member, outputs, now), member.group().name());
+            let (mut findings, me) = (findings(self, member, outputs, now), member.group().name());
             // A newcomer has no roster, and so no links to diagnose.
             if !member.group().is_member() && mesh.health().values().any(|link| link.has_black_hole) {
                 findings.push(black_hole_to_group(me));
@@ -99,6 +101,11 @@ impl Monitor {
         if !is_member {
             self.seed_errors.insert(address.clone(), error.clone());
         }
+        if *error == DialError::NotLetIn {
+            self.other_secrets.insert(address.clone());
+        } else {
+            self.other_secrets.remove(address);
+        }
         match error {
             DialError::Refused(Refusal::Oneself) | DialError::OnlyOneself => {
                 _ = self.own_addresses.insert(address.clone())
@@ -108,6 +115,11 @@ impl Monitor {
             }
             _ => {}
         }
+    }
+
+    /// Forgets who had another secret, because it may have been this peer. The others refuse again within seconds.
+    pub(super) fn handle_reachable(&mut self) {
+        self.other_secrets.clear();
     }
 
     pub(crate) fn is_own(&self, address: &Address) -> bool {
@@ -170,7 +182,7 @@ fn condition(group: &Group, mesh: &Mesh, timeout: Duration) -> Condition {
 }
 
 /// Diagnoses the part of the group that this member reaches.
-pub(super) fn findings(member: &Member, outputs: &Outputs, now: Now) -> Vec<Finding> {
+pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, now: Now) -> Vec<Finding> {
     let (group, mesh) = (member.group(), outputs.mesh());
     let (mut edges, indispensable) = (mesh.edges(), group.history().log().indispensable_voters());
     let host = |Listed { rank, name, address, .. }: Listed<'_>| {
@@ -187,6 +199,7 @@ pub(super) fn findings(member: &Member, outputs: &Outputs, now: Now) -> Vec<Find
     let missing = (!group.has_quorum()).then(|| group.missing_voters());
     let can_upgrade = group.level() < Level::LATEST && group.check_upgrade(now.instant).is_ok();
     let mut findings = diagnose(&group.roster().filter_map(host).collect(), missing);
+    blame_secrets(&mut findings, &monitor.other_secrets);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade));
     findings.extend(voters::diagnose(group, now.instant));
     findings.extend(voters::diagnose_lag(group, now.instant));

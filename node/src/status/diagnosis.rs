@@ -219,6 +219,17 @@ fn no_quorum(voters: Vec<Name>, hosts: &Hosts) -> Finding {
     finding(FindingKind::NoQuorum, voters, problem)
 }
 
+/// Adds the addresses that have another secret to a finding of missing voters, who may well be running there.
+pub(crate) fn blame_secrets(findings: &mut [Finding], refusing: &BTreeSet<Address>) {
+    let found = findings.iter_mut().find(|found| found.kind == FindingKind::NoQuorum && !found.members.is_empty());
+    if let Some(found) = found.filter(|_| !refusing.is_empty()) {
+        let addresses: Vec<_> = refusing.iter().map(Address::as_str).collect();
+        found.problem += &format!("; another secret or group is in use at {}", addresses.join(", "));
+        found.remedy =
+            "check that every member has the group's current secret; never take over from voters that still run";
+    }
+}
+
 /// Returns the finding of a newcomer whose link to its group drops large packets.
 pub(crate) fn black_hole_to_group(me: &Name) -> Finding {
     finding(FindingKind::MtuBlackHole, vec![me.clone()], format!("the link to the group {DROPS_LARGE_PACKETS}"))
