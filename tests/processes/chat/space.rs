@@ -166,7 +166,7 @@ fn a_voter_that_returns_by_snapshot_deletes_the_files_of_the_history_that_it_has
 #[test]
 fn a_bad_guest_quota_or_file_expiry_ends_with_2_and_names_the_option() {
     let quotas = ["", "much", "-1", "5d"].map(|value| ("--guest-quota", value));
-    let ages = ["", "soon", "0s", "500ms", "1M", "6m", "5MiB"].map(|value| ("--file-expiry", value));
+    let ages = ["", "soon", "0s", "500ms", "1M", "5MiB"].map(|value| ("--file-expiry", value));
     for (option, value) in quotas.into_iter().chain(ages) {
         let outcome = Launch::new("alice", &unique_group()).switch(&format!("{option}={value}")).run();
         assert!(outcome.code == 2 && outcome.stderr.concat().contains(option), "{option}={value}: {outcome:?}");

@@ -209,9 +209,15 @@ fn check_warns_of_a_pager_or_a_check_that_cannot_run() {
 }
 
 #[test]
-fn check_warns_that_a_bare_m_keeps_only_minutes_of_history() {
-    for (limit, warns) in [("100m", true), ("100min", false), ("1h30m", false), ("100mb", false)] {
-        let (_, said) = check(format!("FOLKMOOT_VOTERS=1\nFOLKMOOT_KEEP={limit}"), "");
+fn check_warns_that_a_bare_m_keeps_data_for_only_minutes() {
+    for (limit, warns) in [
+        ("KEEP=100m", true),
+        ("KEEP=100min", false),
+        ("KEEP=1h30m", false),
+        ("KEEP=100mb", false),
+        ("FILE_EXPIRY=30m", true),
+    ] {
+        let (_, said) = check(format!("FOLKMOOT_VOTERS=1\nFOLKMOOT_{limit}"), "");
         assert_eq!(said.iter().any(|line| line.contains(":2: warning") && line.contains("minutes")), warns, "{said:?}");
     }
 }

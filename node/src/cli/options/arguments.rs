@@ -12,7 +12,7 @@ use super::help::{HELP_WIDTH, SETTINGS};
 use super::network::NetworkOptions;
 use super::page::PageOptions;
 use super::service::ServiceOptions;
-use super::values::{Age, age, command, mode, path, size};
+use super::values::{Age, Retention, age, command, mode, path, size};
 use super::{Mode, Options};
 use crate::cli::admission::invitation::InvitationAt;
 use crate::cli::process::exit::Failure;
@@ -98,7 +98,7 @@ pub(super) struct Arguments {
 
     /// Delete this member's copy of each file at this age, such as 12h or 30d [default: never]
     #[structopt(long, value_name = "AGE", parse(try_from_str = age))]
-    file_expiry: Option<Age>,
+    file_expiry: Option<Retention<Age>>,
 
     /// The directory for connections.log and chat.log, a file per day each. The program creates it [default: none]
     #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
@@ -166,8 +166,9 @@ impl Arguments {
         let builder = Node::builder(config)
             .file_quota(self.file_quota)
             .guest_quota(self.guest_quota)
-            .file_expiry(self.file_expiry.flatten());
-        let (checks, warning) = (self.service.checks(), self.service.warning());
+            .file_expiry(self.file_expiry.as_ref().and_then(|expiry| expiry.limit));
+        let doubts = self.service.warning().into_iter().chain(self.file_expiry.and_then(|expiry| expiry.warning));
+        let checks = self.service.checks();
         let (mut builder, control) = (self.service.apply(builder), self.control.unwrap_or_default());
         let mut wanted = Wanted {
             consul: self.consul.apply(tls, &mut builder)?,
@@ -185,7 +186,7 @@ impl Arguments {
             wanted.leave_unattended();
         }
         let (invitation, new_secret_file) = self.admission.apply(pasted, &mut wanted)?;
-        let warnings = self.gateway.apply(&mut wanted.builder.config)?.into_iter().chain(warning).collect();
+        let warnings = self.gateway.apply(&mut wanted.builder.config)?.into_iter().chain(doubts).collect();
         let Self { log_dir, log_mode, name, no_color, verbose: verbosity, .. } = self;
         Ok(Options {
             mode,

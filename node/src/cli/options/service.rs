@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use structopt::StructOpt;
 
-use super::values::{check_command, doubt_keep, keep, seconds, stopping_time, voters};
+use super::values::{Retention, check_command, keep, seconds, stopping_time, voters};
 use crate::cli::settings::CheckCommands;
 use crate::{Builder, Keep, Tag};
 
@@ -22,8 +22,8 @@ pub(super) struct ServiceOptions {
 
     /// Delete the oldest history beyond a size or an age, such as 100MiB or 30d. It needs --voters [default: keep
     /// everything]
-    #[structopt(long, value_name = "SIZE|AGE", parse(try_from_str = retention))]
-    keep: Option<Retention>,
+    #[structopt(long, value_name = "SIZE|AGE", parse(try_from_str = keep))]
+    keep: Option<Retention<Keep>>,
 
     /// The time that the leader's work gets to stop after its lease has ended, in seconds. It needs --voters [default:
     /// 2 for `folkmoot run`, otherwise 0]
@@ -47,12 +47,6 @@ pub(super) struct ServiceOptions {
     /// Something that `members` and `leader` show about this member, such as http=10.0.0.5:80; may be repeated
     #[structopt(name = "tag", long, value_name = "KEY=VALUE", number_of_values = 1)]
     tags: Vec<Tag>,
-}
-
-/// The value of `--keep`, with a warning if its unit is ambiguous.
-struct Retention {
-    limit: Keep,
-    warning: Option<String>,
 }
 
 impl ServiceOptions {
@@ -79,8 +73,4 @@ impl ServiceOptions {
         builder.extras.needs_voters = needing_voters.into_iter().flatten().next().or(builder.extras.needs_voters);
         builder
     }
-}
-
-fn retention(text: &str) -> Result<Retention, String> {
-    Ok(Retention { limit: keep(text)?, warning: doubt_keep(text) })
 }

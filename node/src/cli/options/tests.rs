@@ -338,9 +338,11 @@ fn a_command_in_a_job_reaches_the_group_or_member_that_it_names() {
 }
 
 #[test]
-fn a_member_warns_that_a_bare_m_keeps_only_minutes_of_history() {
-    let warnings =
-        |limit: &str| options(&format!("--name al --voters 1 --data-dir al --keep {limit}")).warnings.concat();
-    assert!(warnings("6m").contains("6 minutes"));
-    assert_eq!(warnings("6min"), "");
+fn a_member_warns_that_a_bare_m_keeps_data_for_only_minutes() {
+    for option in ["--keep", "--file-expiry"] {
+        let warnings =
+            |limit: &str| options(&format!("--name al --voters 1 --data-dir al {option} {limit}")).warnings.concat();
+        assert!(warnings("6m").starts_with(option) && warnings("6m").contains("6 minutes"));
+        assert_eq!(warnings("6min"), "");
+    }
 }

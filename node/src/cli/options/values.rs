@@ -20,6 +20,12 @@ const MAX_MILLISECONDS: u64 = 3_600_000;
 /// An age, or `None` for never.
 pub(super) type Age = Option<Duration>;
 
+/// A limit beyond which data is deleted, with a warning if its unit is ambiguous.
+pub(super) struct Retention<T> {
+    pub(super) limit: T,
+    pub(super) warning: Option<String>,
+}
+
 pub(super) fn port(text: &str) -> Result<u16, String> {
     text.parse().map_err(|_| format!("`{text}` is not a port: it is a number from 0 to 65535"))
 }
@@ -66,33 +72,29 @@ pub(super) fn size(text: &str) -> Result<u64, String> {
 }
 
 /// Parses a limit of the history. A bare `M` could be either megabytes or minutes, and a wrong guess deletes data.
-pub(super) fn keep(text: &str) -> Result<Keep, String> {
+pub(super) fn keep(text: &str) -> Result<Retention<Keep>, String> {
     let keep = match text.trim().chars().next_back() {
         Some('B' | 'b') => size(text).ok().map(Keep::Bytes),
         Some('M') => None,
         _ => duration(text).map(Keep::Age),
     };
-    keep.ok_or_else(|| format!("`{text}` is neither a size nor an age: write it like 100MiB, 2GB, 12h or 30d"))
+    keep.map(|limit| Retention { limit, warning: doubt_minutes("--keep", text) })
+        .ok_or_else(|| format!("`{text}` is neither a size nor an age: write it like 100MiB, 2GB, 12h or 30d"))
 }
 
-/// Returns a warning about a limit such as `100m`. It stays valid, because 0.1.1 accepts it.
-pub(crate) fn doubt_keep(text: &str) -> Option<String> {
-    let count = bare_minutes(text)?;
+/// Returns a warning about a retention such as `6m`, whose author may mean months or megabytes.
+pub(super) fn doubt_minutes(option: &str, text: &str) -> Option<String> {
+    let count: f64 = text.trim().strip_suffix('m')?.trim().parse().ok()?;
     Some(format!(
-        "--keep {count}m deletes history after {count} minutes: write {count}min for that, {count}MiB for a size, or days for months"
+        "{option} {count}m deletes data after {count} minutes (m is neither months nor megabytes): write {count}min if you mean that"
     ))
 }
 
-/// Returns the number in a text such as `6m`, whose author may mean months or megabytes.
-fn bare_minutes(text: &str) -> Option<f64> {
-    text.trim().strip_suffix('m')?.trim().parse().ok()
-}
-
-/// Parses the age at which files expire. A bare `m` or `M` could be either months or minutes, and a wrong guess deletes data.
-pub(super) fn age(text: &str) -> Result<Age, String> {
-    let age = duration(text).filter(|_| !text.trim().ends_with('M') && bare_minutes(text).is_none()).map(Some);
+/// Parses the age at which files expire. A bare `M` could be either months or minutes, and a wrong guess deletes data.
+pub(super) fn age(text: &str) -> Result<Retention<Age>, String> {
+    let age = duration(text).filter(|_| !text.trim().ends_with('M')).map(Some);
     let age = age.or(text.trim().eq_ignore_ascii_case("never").then_some(None));
-    age.ok_or_else(|| {
+    age.map(|limit| Retention { limit, warning: doubt_minutes("--file-expiry", text) }).ok_or_else(|| {
         format!("`{text}` is not an age: write minutes, hours or days, such as 30min, 12h or 30d, or never")
     })
 }

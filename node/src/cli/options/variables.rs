@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use super::environment::{self, PREFIX};
 use super::help::one_line;
 use super::run::JobArguments;
-pub(crate) use super::values::doubt_keep;
+use super::values::doubt_minutes;
 use super::{Parsed, parse, tells_a_secret};
 use crate::cli::process::exit::Failure;
 use crate::cli::settings::Wanted;
@@ -19,6 +19,15 @@ pub(crate) fn doubt(name: &str) -> Option<String> {
     let meant = format!("{PREFIX}{option}");
     unknown(name)
         .or_else(|| (meant != name && unknown(&meant).is_none()).then(|| format!("{name} is ignored: write {meant}")))
+}
+
+/// Returns a warning about a value that is valid, but easily misunderstood.
+pub(crate) fn doubt_value(name: &str, value: &str) -> Option<String> {
+    match name.strip_prefix(PREFIX)? {
+        "KEEP" => doubt_minutes("--keep", value),
+        "FILE_EXPIRY" => doubt_minutes("--file-expiry", value),
+        _ => None,
+    }
 }
 
 /// Checks one variable by itself.

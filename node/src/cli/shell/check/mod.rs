@@ -38,7 +38,7 @@ pub(crate) fn run(CheckOptions { file, syntax }: CheckOptions, check_tls: CheckT
             last.insert(name, assignment).map(|earlier| format!("{name} replaces that of line {}", earlier.line)),
         );
         note(false, variables::doubt(name));
-        note(false, variables::doubt_keep(value).filter(|_| name == "FOLKMOOT_KEEP"));
+        note(false, variables::doubt_value(name, value));
     }
     if !syntax {
         platform::process::become_if_root(SERVICE_USER)
