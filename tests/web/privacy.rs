@@ -4,7 +4,7 @@ use mesh_tests::browser::Browser;
 use mesh_tests::{Peer, Seed};
 use serde_json::{Value, json};
 
-use crate::browsing::{DESK, open};
+use crate::browsing::{DESK, join, open};
 use crate::mesh;
 
 /// Opens a page that has the functions of `photos.js`.
@@ -211,4 +211,26 @@ fn a_private_message_behind_a_dialog_is_acknowledged_only_once_that_closes() {
     assert_eq!(browser.run("return isSeen"), false);
     browser.run("document.querySelector('#ask').close()");
     browser.until("isSeen");
+}
+
+#[test]
+fn a_tab_that_missed_a_sign_out_gives_the_next_guest_nothing_of_the_last() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = join(alice, "dora", DESK) else { return };
+    alice.ask(json!({"do": "msg", "to": "dora", "text": "your mark"}));
+    browser.shows("your mark");
+    browser.types("#text", "my excuse");
+    // This is all that remains of a second tab that the browser has unloaded.
+    let kept = browser.run("return sessionStorage.getItem('tab')");
+    browser.run("document.querySelector('#text').value = '/exit'; document.querySelector('#compose').requestSubmit()");
+    browser.until_anywhere("document.querySelector('#join')?.open");
+    browser.types("#join input", "emil\n");
+    browser.until("document.querySelector('#people li')");
+    let source = format!("sessionStorage.setItem('tab', {kept})");
+    browser.develop("Page.addScriptToEvaluateOnNewDocument", &json!({"source": source}));
+    browser.run("window.isOld = true; location.reload()");
+    browser.until_anywhere("!window.isOld && document.querySelector('#people li')");
+    assert_eq!(browser.run("return document.body.textContent.includes('your mark')"), false);
+    assert_eq!(draft(&browser), json!(["Everyone", ""]));
 }

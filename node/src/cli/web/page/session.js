@@ -58,8 +58,8 @@ export const guestOf = link => (storedGuest()?.link === link ? storedGuest() : p
  */
 const blank = link => ({ link, draft: { text: '', command: false, to: null, replyTo: null }, outbox: [], whispers: [] });
 
-/** @param {Tab | null} former */
-export const unsentOf = former => [...(former?.unsent ?? []), ...(former?.outbox ?? []).map(({ line }) => line)];
+/** @param {Partial<Tab>} former */
+export const unsentOf = former => [...(former.unsent ?? []), ...(former.outbox ?? []).map(({ line }) => line)];
 
 /** True if this page has just moved here from another member. */
 export const hasArrived = location.hash.startsWith('#moved=');
@@ -78,10 +78,12 @@ function restore() {
     }
     return { ...blank(''), ...moved.tab, unverified: moved.guest.token, guest: isSame ? undefined : moved.guest };
   }
-  const kept = parseJson(sessionStorage.getItem('tab'));
+  const { savedBy, ...kept } = parseJson(sessionStorage.getItem('tab')) ?? {};
   // Version 0.1.0 kept the link under a key of its own.
-  const link = given || kept?.link || sessionStorage.getItem('link') || storedGuest()?.link || '';
-  return kept?.link === link ? kept : { ...blank(link), unsent: unsentOf(kept) };
+  const link = given || kept.link || sessionStorage.getItem('link') || storedGuest()?.link || '';
+  if (kept.link !== link) return { ...blank(link), unsent: unsentOf(kept) };
+  // The guest may have left in another tab while this one was asleep or closed.
+  return savedBy && savedBy !== (kept.guest ?? guestOf(link))?.token ? blank(link) : kept;
 }
 
 /** The state of this tab. Call `save` after changing it. */
@@ -100,7 +102,7 @@ export function save() {
   // A tab has a few megabytes, and private lines give way first.
   for (const whispers of [tab.whispers, []]) {
     try {
-      sessionStorage.setItem('tab', JSON.stringify({ ...keptState(), whispers }));
+      sessionStorage.setItem('tab', JSON.stringify({ ...keptState(), whispers, savedBy: guest?.token }));
       return;
     } catch {
       // With a full storage, the state lasts as long as the page.
