@@ -234,3 +234,33 @@ fn a_tab_that_missed_a_sign_out_gives_the_next_guest_nothing_of_the_last() {
     assert_eq!(browser.run("return document.body.textContent.includes('your mark')"), false);
     assert_eq!(draft(&browser), json!(["Everyone", ""]));
 }
+
+#[test]
+fn a_private_draft_does_not_pass_to_the_next_holder_of_the_name() {
+    let mesh = mesh(&["alice", "bob", "carol"]);
+    let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| mesh.peer(name));
+    let Some(browser) = open(alice, DESK) else { return };
+    // The request is held back until the name has changed hands.
+    browser.run(
+        "const ask = fetch, held = new Promise(resolve => (window.release = resolve));
+         window.fetch = (...request) => held.then(() => ask(...request));
+         document.querySelector('.person:enabled').click()",
+    );
+    browser.types("#text", "first\n");
+    bob.ask(json!({"do": "nick", "name": "robert"}));
+    carol.wait("the free name", |event| event.is("renamed") && event["to"] == "robert");
+    carol.ask(json!({"do": "nick", "name": "bob"}));
+    browser.shows("carol is now called bob");
+    browser.run("release()");
+    bob.wait("the message", |event| event.is("private"));
+    browser.shows("first");
+    bob.kill();
+    browser.shows("robert is gone");
+    carol.wait("the departure", |event| event.is("left"));
+    carol.ask(json!({"do": "nick", "name": "robert"}));
+    browser.until("document.querySelector('#people').textContent.includes('robert')");
+    browser.types("#text", "second\n");
+    browser.shows("robert may not be the person you chose");
+    assert_eq!(draft(&browser), json!(["Only robert", "second"]));
+    assert_eq!(carol.count(|event| event.is("private")), 0);
+}

@@ -1,7 +1,7 @@
 // The draft, and what becomes of it: a message, a reply, a private line or a command.
 
 /** @import { Message } from './api.js' */
-/** @import { Draft } from './session.js' */
+/** @import { Draft, Recipient } from './session.js' */
 import { Unanswered, act, memberTime, newKey, reason } from './api.js';
 import { completes } from './complete.js';
 import { share } from './connection.js';
@@ -47,14 +47,7 @@ async function send({ text: line, command, to, replyTo }) {
   if (name && (!to || !isBlock || command)) return sendPrivately(isBlock ? rest : rest.trimStart(), name);
   if (name && name.toLowerCase() !== to?.name.toLowerCase()) throw new Error(`Nothing was sent: this names ${name}, but you chose ${to?.name}.`);
   if (/^[@/]exit\s*$/i.test(line)) return leave();
-  // A guest who has moved to another member has another id.
-  if (to?.id) return sendPrivately(line, to.name, members.get(to.person)?.id ?? to.id);
-  if (to?.person && !memberCalled(to.name)) {
-    // The next attempt is for somebody who is known to be away.
-    to.person = '';
-    throw new Error(`${to.name} is gone, so nothing was sent. Send it again, and it waits if ${to.name} can return.`);
-  }
-  if (to) return sendPrivately(line, to.name);
+  if (to) return sendPrivately(line, to.name, idOf(to));
   const typed = { line, command, key: newKey(), reply_to: replyTo ?? undefined };
   if (/^\s*[@/](?![@/])/.test(line) && (command || !isBlock) && !mentionAt(line, 0, [...names(), ...EVERYONE])) {
     const { shown } = await runInTurn(typed);
@@ -62,6 +55,21 @@ async function send({ text: line, command, to, replyTo }) {
   }
   progress(1);
   return post(typed);
+}
+
+/**
+ * Returns the id of a chosen reader, or undefined for one who is known to be away. Throws once if they have come or gone
+ * since the choice, because the name may have changed hands.
+ * @param {Recipient} to
+ */
+function idOf(to) {
+  // A guest who has moved to another member has another id.
+  const id = members.get(to.person)?.id ?? to.id, holder = memberCalled(to.name);
+  if (id || (!to.person && !holder)) return id;
+  to.person = personOf(holder?.id);
+  throw new Error(holder
+    ? `${to.name} may not be the person you chose, so nothing was sent. Send it again, and it goes to whoever has that name now.`
+    : `${to.name} is gone, so nothing was sent. Send it again, and it waits if ${to.name} can return.`);
 }
 
 /**
