@@ -174,3 +174,22 @@ fn a_huge_paste_stays_in_the_draft_and_holds_up_nothing() {
     );
     mesh.peer("bob").hears("hello");
 }
+
+#[test]
+fn completion_leaves_another_name_alone_after_the_caret_has_moved() {
+    let mesh = mesh(&["alice", "bob"]);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    for accept in ["text.dispatchEvent(new KeyboardEvent('keydown', { key: 'Enter' }))", "choice.click()"] {
+        let draft = browser.run(&format!(
+            "const text = document.querySelector('#text');
+             text.value = '@alice and @b';
+             text.setSelectionRange(13, 13);
+             text.dispatchEvent(new Event('input'));
+             const choice = document.querySelector('#names li');
+             text.setSelectionRange(6, 6);
+             {accept};
+             return text.value"
+        ));
+        assert_eq!(draft, "@alice and @b", "{accept}");
+    }
+}

@@ -23,6 +23,9 @@ let choices = [];
 
 let chosen = 0;
 
+/** Where the caret stood when the choices were found. They fit nowhere else. */
+let caret = 0;
+
 /** Returns the part of a word that stands before the caret, with its sign, or undefined. */
 const begun = () => text.value.slice(0, text.selectionStart).match(/^(\/\w*)$|(?:^|[\s(])(@[^\s@]*)$/)?.slice(1).join('');
 
@@ -54,6 +57,7 @@ function offer(next, number = 0) {
 
 /** @param {string} word */
 function accept(word) {
+  if (text.selectionStart !== caret) return void offer([]);
   text.setRangeText(`${word} `, text.selectionStart - (begun()?.length ?? 0), text.selectionStart, 'end');
   text.dispatchEvent(new Event('input'));
 }
@@ -73,6 +77,7 @@ export function completes(key) {
 }
 
 text.addEventListener('input', () => {
+  caret = text.selectionStart;
   const start = begun()?.toLowerCase();
   const fitting = start === undefined ? [] : candidates().filter(({ word }) => word.toLowerCase().startsWith(start));
   offer(fitting.some(({ word }) => word.toLowerCase() === start) ? [] : fitting.slice(0, MAX_CHOICES));
