@@ -1,6 +1,7 @@
 //! Who is called by a message, and the command that pages them.
 
 use std::fs;
+use std::path::Path;
 use std::sync::Arc;
 
 use mesh_tests::http::Hook;
@@ -94,13 +95,47 @@ fn a_restarted_member_pages_only_the_calls_that_it_missed() {
         place_of(mesh.peer("alice"), &mesh.peer("alice").say(while_away));
         mesh.start(launch.clone()).hears(while_away);
         let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
-        place_of(bob, &alice.say(live));
+        let call = alice.say(live);
+        place_of(bob, &call);
         eventually("the live call is paged", || read().contains(live));
+        await_record(&home.path().join("bob"), &call, true);
         bob.tell(json!({"do": "leave"}));
         eventually("bob has ended", || !bob.is_live());
     }
     eventually("the missed call is paged", || read().contains("@bob missed"));
     assert_eq!(read().lines().count(), 3, "{}", read());
+}
+
+#[test]
+fn a_restart_pages_the_calls_that_a_stop_or_a_kill_left_unfinished() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice", "carol"]));
+    let paged = home.path().join("paged");
+    let read = || fs::read_to_string(&paged).unwrap_or_default();
+    let launch = mesh.through_first("bob").with("--data-dir", home.path().join("bob").display());
+    for (call, is_killed) in [("@bob stopped", false), ("@bob killed", true)] {
+        mesh.start(launch.clone().with("--notify", "exit 3")).ready();
+        let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
+        place_of(alice, &bob.say("I am on call"));
+        place_of(bob, &alice.say(call));
+        if is_killed {
+            bob.kill();
+        } else {
+            bob.tell(json!({"do": "leave"}));
+            assert_eq!(bob.process().exit_code(), 0);
+        }
+    }
+    mesh.start(launch.with("--notify", r#"cat >>"$PAGED""#).env("PAGED", paged.display()));
+    eventually("both calls are paged", || read().contains("@bob stopped") && read().contains("@bob killed"));
+}
+
+#[test]
+fn a_damaged_record_of_calls_repeats_no_page() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice", "carol"]));
+    let bob = mesh.start(mesh.through_first("bob").with("--data-dir", home.path().display()));
+    place_of(bob, &bob.say("I am on call"));
+    place_of(mesh.peer("bob"), &mesh.peer("alice").say("@bob old"));
+    fs::write(home.path().join("calls"), r#"{"since":0,"calls":{"#).unwrap();
+    assert_restart_pages_nothing(mesh);
 }
 
 #[test]
@@ -130,6 +165,14 @@ fn a_restart_repeats_no_page_for_a_call_that_keep_has_deleted() {
         bob.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(call)
     });
     assert_restart_pages_nothing(mesh);
+}
+
+/// Waits until the state of a call is on the disk.
+fn await_record(data_dir: &Path, call: &str, is_settled: bool) {
+    eventually("the call is recorded", || {
+        let record = serde_json::from_slice::<Value>(&fs::read(data_dir.join("calls")).unwrap_or_default());
+        record.is_ok_and(|record| record["calls"][call]["is_settled"] == is_settled)
+    });
 }
 
 /// Restarts bob, who has already heard `@bob old`, with a pager.
@@ -190,6 +233,24 @@ fn a_restarted_member_warns_if_it_missed_more_messages_than_it_checks_for_calls(
         alice.say(&format!("filler {number}"));
     }
     place_of(alice, &alice.say("the last"));
+    mesh.start(launch).process().complaint("the gap", |line| line.contains("may have missed calls"));
+}
+
+#[test]
+fn a_restarted_member_warns_of_an_unfinished_call_that_later_messages_have_buried() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice", "carol"]));
+    let launch = mesh.through_first("bob").with("--data-dir", home.path().display()).with("--notify", "exit 3");
+    mesh.start(launch.clone()).ready();
+    let (alice, bob) = (mesh.peer("alice"), mesh.peer("bob"));
+    place_of(alice, &bob.say("I am on call"));
+    let call = alice.say("@bob buried");
+    for number in 0..110 {
+        alice.say(&format!("filler {number}"));
+    }
+    await_record(home.path(), &call, false);
+    place_of(bob, &alice.say("the last"));
+    bob.tell(json!({"do": "leave"}));
+    assert_eq!(bob.process().exit_code(), 0);
     mesh.start(launch).process().complaint("the gap", |line| line.contains("may have missed calls"));
 }
 

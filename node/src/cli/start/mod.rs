@@ -67,7 +67,8 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     }
     let callee = node.callee().await.map_err(|_| Failure::Fault)?;
     if let Some(command) = notify {
-        notify::start(command, calls.try_recv().map_err(|_| Failure::Fault)?, &node, callee.clone())?;
+        let events = calls.try_recv().map_err(|_| Failure::Fault)?;
+        notify::start(command, events, &node, callee.clone(), config.data_dir.as_deref())?;
     }
     let file = match admission {
         Admission::Open => None,

@@ -1,7 +1,10 @@
 //! `--notify`: a command that gets each new message which calls this member, so that a pager can be attached.
 
+mod record;
+
 use std::collections::BTreeMap;
 use std::io::{self, Read as _, Write as _};
+use std::path::Path;
 use std::process::{Child, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, SyncSender};
@@ -11,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt as _;
 
+use self::record::{Record, is_recent};
 use crate::cli::command::json::EventLines;
 use crate::cli::display::concerns;
 use crate::cli::process::exit::Failure;
@@ -18,16 +22,12 @@ use crate::mention::Callee;
 use crate::settings::extras::EarlyEvents;
 use crate::storage::Seen;
 use crate::text::escape;
-use crate::time::clock::now;
 use crate::{
     Event, FindingKind, HistoryError, Message, MessageId, Node, Person, Query, Update, Updates, platform, runtime,
 };
 
 /// The most calls that wait in each queue.
 const MAX_WAITING: usize = 1024;
-
-/// The age up to which a call is paged after a restart. A member that returns after days must not page for old incidents.
-const MAX_MISSED_AGE: Duration = Duration::from_secs(3600);
 
 /// How long a run holds up its queue. Its calls keep their order unless the command is slower than this, or fails.
 const HEAD_START: Duration = Duration::from_secs(1);
@@ -61,6 +61,8 @@ struct Unpaged {
 }
 
 struct Call {
+    /// `None` for a private message, which no restart shows again.
+    id: Option<MessageId>,
     /// The command's input.
     line: String,
     is_retracted: Arc<AtomicBool>,
@@ -91,15 +93,17 @@ pub(crate) fn start(
     (events, stored): EarlyEvents,
     node: &Node,
     callee: Callee,
+    data_dir: Option<&Path>,
 ) -> Result<(), Failure> {
     let variables = [("FOLKMOOT_NAME", node.name().to_string()), ("FOLKMOOT_GROUP", node.group().into())];
-    let pager = Arc::new(Pager { command, variables });
+    let record = Record::open(data_dir).map_err(Failure::no_thread)?;
+    let pager = Arc::new(Pager { command, variables, record: record.clone() });
     let queues = Queues { people: pager.clone().start_queue()?, hooks: pager.start_queue()? };
-    runtime::spawn(follow(events.updates(), node.clone(), callee, stored, queues));
+    runtime::spawn(follow(events.updates(), node.clone(), callee, stored, record, queues));
     Ok(())
 }
 
-/// Warns of the calls that are unfinished at the end of the process. The next start skips those that are stored.
+/// Warns of the calls that are unfinished at the end of the process.
 pub(crate) fn finish() {
     let count = unpaged().under_way;
     if count > 0 {
@@ -107,18 +111,25 @@ pub(crate) fn finish() {
     }
 }
 
-async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Option<Seen>, queues: Queues) {
+async fn follow(
+    mut updates: Updates,
+    node: Node,
+    mut callee: Callee,
+    stored: Option<Seen>,
+    record: Record,
+    queues: Queues,
+) {
     let mut unfinished = BTreeMap::<MessageId, Arc<AtomicBool>>::new();
-    let mut unchecked = stored.clone();
+    let mut unchecked = stored.clone().map(|stored| (stored, record.unsettled()));
     // Alert rules go on naming `bob` after a clash has made him `bob-2`. Only `callee` knows what `@all` means.
     let original = Callee::new(node.id(), callee.name().clone(), |_| true);
     while let Some(update) = updates.next().await {
         if let Update::Event(Event::Message(oldest)) | Update::Annotated(oldest, _) = &update
             && oldest.earlier
-            && let Some(stored) = unchecked.take()
-            && was_missed(oldest, Some(&stored))
+            && let Some((stored, unsettled)) = unchecked.take()
+            && (was_missed(oldest, &stored) || !unsettled.is_empty())
         {
-            runtime::spawn(report_gap(node.clone(), oldest.id, stored));
+            runtime::spawn(report_gap(node.clone(), oldest.id, stored, unsettled));
         }
         match &update {
             Update::Event(Event::Lagged { events }) => report_loss(&format!("missed {events} events in a flood")),
@@ -126,6 +137,7 @@ async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Op
                 report_loss(&format!("may have missed calls among {lines} messages that this member has not shown"));
             }
             Update::Retracted(id) => {
+                record.settle(*id);
                 if let Some(is_retracted) = unfinished.get(id) {
                     is_retracted.store(true, Ordering::Relaxed);
                 }
@@ -133,11 +145,13 @@ async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Op
             Update::Event(event) | Update::Moving(event) => callee.handle_event(event),
             _ => {}
         }
-        if is_call(&update, [&callee, &original], &node, stored.as_ref()).await
+        if is_call(&update, [&callee, &original], &node, stored.as_ref(), &record).await
             && let Some(line) = EventLines::new(0, callee.clone()).of_update(&update).next()
         {
-            let call = Call { line: line + "\n", is_retracted: Arc::default() };
+            let mut call = Call { id: None, line: line + "\n", is_retracted: Arc::default() };
             if let Update::Event(Event::Message(message)) | Update::Annotated(message, _) = &update {
+                call.id = Some(message.id);
+                record.add(message);
                 unfinished.retain(|_, flag| Arc::strong_count(flag) > 1);
                 unfinished.insert(message.id, call.is_retracted.clone());
             }
@@ -150,15 +164,16 @@ async fn follow(mut updates: Updates, node: Node, mut callee: Callee, stored: Op
     }
 }
 
-/// Returns true for a live or missed message that mentions the member, replies to it, or is for it alone.
-async fn is_call(update: &Update, callees: [&Callee; 2], node: &Node, stored: Option<&Seen>) -> bool {
+/// Returns true for a live or unpaged message that mentions the member, replies to it, or is for it alone.
+async fn is_call(update: &Update, callees: [&Callee; 2], node: &Node, stored: Option<&Seen>, record: &Record) -> bool {
     let (message, reply_to) = match update {
         Update::Event(Event::Private(private)) => return private.from_id != node.id(),
         Update::Event(Event::Message(message)) => (message, None),
         Update::Annotated(message, annotation) => (message, annotation.reply_to),
         _ => return false,
     };
-    if (message.earlier && !was_missed(message, stored)) || message.from_id == node.id() {
+    let is_due = |stored: &Seen| record.is_due(message).unwrap_or_else(|| was_missed(message, stored));
+    if (message.earlier && !stored.is_some_and(is_due)) || message.from_id == node.id() {
         return false;
     }
     match reply_to {
@@ -169,25 +184,34 @@ async fn is_call(update: &Update, callees: [&Callee; 2], node: &Node, stored: Op
 }
 
 /// Returns true if an earlier message is recent, and not among those that the member's last run has `stored`.
-fn was_missed(message: &Message, stored: Option<&Seen>) -> bool {
-    let age = Duration::from_millis(now().wall.as_millis().saturating_sub(message.sent_at.as_millis()));
-    age <= MAX_MISSED_AGE && stored.is_some_and(|stored| !stored.contains(message.id))
+fn was_missed(message: &Message, stored: &Seen) -> bool {
+    is_recent(message.sent_at.as_millis()) && !stored.contains(message.id)
 }
 
-/// Reports a loss if the missed messages begin before the `oldest` that a restarted member shows.
-async fn report_gap(node: Node, oldest: MessageId, stored: Seen) {
+/// Reports a loss if missed messages or `unsettled` calls precede the `oldest` that a restarted member shows.
+async fn report_gap(node: Node, oldest: MessageId, stored: Seen, unsettled: Vec<MessageId>) {
     while node.archive().is_catching_up().await {
         runtime::sleep(LOOK_INTERVAL).await;
     }
-    if follows_missed(&node, oldest, &stored).await.unwrap_or(true) {
-        report_loss("may have missed calls, because too many messages arrived while this member was away");
+    if follows_missed(&node, oldest, &stored, unsettled).await.unwrap_or(true) {
+        report_loss("may have missed calls, because too many messages arrived before this member restarted");
     }
 }
 
-async fn follows_missed(node: &Node, id: MessageId, stored: &Seen) -> Result<bool, HistoryError> {
+async fn follows_missed(
+    node: &Node,
+    id: MessageId,
+    stored: &Seen,
+    unsettled: Vec<MessageId>,
+) -> Result<bool, HistoryError> {
     let Some(index) = node.archive().find(id).await?.and_then(|post| post.line.index) else { return Ok(false) };
+    for call in unsettled {
+        if node.archive().find(call).await?.and_then(|post| post.line.index).is_some_and(|at| at < index) {
+            return Ok(true);
+        }
+    }
     let before = node.archive().posts(Query::Before(index, 1)).await?;
-    Ok(before.posts.iter().any(|post| was_missed(&post.line.message, Some(stored))))
+    Ok(before.posts.iter().any(|post| was_missed(&post.line.message, stored)))
 }
 
 /// Tells `doctor` and the log of a failure.
@@ -207,6 +231,7 @@ fn unpaged() -> MutexGuard<'static, Unpaged> {
 struct Pager {
     command: String,
     variables: [(&'static str, String); 2],
+    record: Record,
 }
 
 impl Pager {
@@ -240,7 +265,12 @@ impl Pager {
                 return;
             }
             match self.run(call.line.clone()).unwrap_or_else(|error| Some(format!("cannot run: {error}"))) {
-                None => break,
+                None => {
+                    if let Some(id) = call.id {
+                        self.record.settle(id);
+                    }
+                    break;
+                }
                 Some(failure) if run == MAX_RUNS => report_loss(&format!("{failure}, and missed a call")),
                 Some(failure) => {
                     report(&failure);
