@@ -63,7 +63,7 @@ pub(crate) fn usage(form: &Form) -> String {
 /// The names that other chats have for `@msg`.
 const PRIVATE_ELSEWHERE: [&str; 9] = ["dm", "pm", "w", "whisper", "tell", "query", "privmsg", "private", "message"];
 
-/// The signs as East Asian input methods write them. They begin no command but a private message.
+/// The signs as East Asian input methods write them. They begin no command but those that may be private.
 const FULL_WIDTH: [char; 2] = ['＠', '／'];
 
 /// Parses a draft, which may span several lines. Such a draft is one message, unchanged, unless it looks private or the
@@ -126,7 +126,7 @@ pub(crate) fn parse_among(draft: &str, began_command: bool, names: &[Name]) -> R
 pub(crate) fn parse_piped(line: &str, names: &[Name]) -> Result<Typed, String> {
     match private_start(line) {
         Some(start) if start.starts_with(FULL_WIDTH) => Ok(Typed::Command(Command::Say { text: line.into() })),
-        Some(start) if start != line && !["@msg", "/msg"].contains(&first_word(start).0) => {
+        Some(start) if start != line && !["@msg", "/msg", "@reply", "/reply"].contains(&first_word(start).0) => {
             Ok(Typed::Command(Command::Say { text: line.into() }))
         }
         _ => parse_among(line, false, names),
@@ -139,7 +139,8 @@ fn call_of(word: &str) -> Option<(&'static str, &'static str)> {
     mention::EVERYONE.into_iter().zip(mention::BROADCASTS).find(|(known, _)| known.eq_ignore_ascii_case(name))
 }
 
-/// Returns the text from its first word on, if that word is `@msg` or was probably meant to be.
+/// Returns the text from its first word on, if that word is `@msg`, was probably meant to be, or is `@reply`, which is
+/// private if its message is.
 fn private_start(text: &str) -> Option<&str> {
     let start = text.trim_start_matches(|c| text::is_blank(c) || text::is_unseen(c));
     let word = first_word(start).0;
@@ -147,7 +148,7 @@ fn private_start(text: &str) -> Option<&str> {
     let name = word.strip_prefix(signs).filter(|name| !name.contains(signs))?.to_lowercase();
     let letters: Vec<_> = name.chars().take(MAX_COMPARED).collect();
     let is_typo = edits(&letters, "msg") <= 1 || ["mgs", "smg"].contains(&&*name);
-    (name.starts_with("msg") || is_typo || PRIVATE_ELSEWHERE.contains(&&*name)).then_some(start)
+    (name.starts_with("msg") || name == "reply" || is_typo || PRIVATE_ELSEWHERE.contains(&&*name)).then_some(start)
 }
 
 /// Parses one line.

@@ -91,6 +91,17 @@ fn nothing_that_looks_private_is_said_to_everyone() {
 }
 
 #[test]
+fn a_pasted_reply_is_a_reply_because_it_may_be_private() {
+    let (id, text) = ("67e55044-10b1-426f-9247-bb680e5fe0c8:3", "  key:\n\tvalue\n");
+    for start in ["@reply", "/REPLY", " @reply", "\n@reply", "＠reply"] {
+        let reply = Command::Post { text: text.into(), reply_to: Some(id.parse().unwrap()), key: None };
+        assert_eq!(parse_among(&format!("{start} {id} {text}"), false, &[]), Ok(Typed::Command(reply)));
+        parse_among(&format!("{start} {} {text}", &id[1..]), false, &[]).unwrap_err();
+    }
+    assert_eq!(parse_piped(&format!(" @reply {id} key"), &[]), parse(&format!("@reply {id} key")));
+}
+
+#[test]
 fn each_command_is_known() {
     for (line, command) in [
         ("@members", Command::Members),
