@@ -1,10 +1,11 @@
 //! `folkmoot voters N`, as an operator uses it.
 
-use mesh_tests::places::eventually;
+use mesh_tests::places::{eventually, eventually_within};
 use mesh_tests::{Launch, Process, program};
 use rustix::process::Signal;
 use serde_json::json;
 
+use crate::faults::RECOVERY;
 use crate::trio::{Trio, event, fails, spawn};
 
 fn start(trio: &Trio, at: usize, voters: &str) -> Process {
@@ -151,4 +152,31 @@ fn doctor_names_an_outdated_secret_instead_of_offering_a_takeover() {
     stop(alice);
     stop(bob);
     eventually("doctor offers a takeover once the others are gone", || advice() == [true, false, true]);
+}
+
+#[test]
+fn a_voter_that_returns_by_snapshot_says_where_its_older_messages_are() {
+    let trio = Trio::new();
+    let _others = [0, 1].map(|at| trio.start(at, &["--voters", "3", "--keep", "1s"]));
+    let carol = start(&trio, 2, "3");
+    trio.until_leads(0);
+    let is_found = |word: &str| trio.ask(2, &["search", word]).stdout.concat().contains(word);
+    // The second write records on disk that the first message is confirmed.
+    for word in ["needle", "second"] {
+        trio.ask(2, &["say", word]);
+        eventually("carol has the message", || is_found(word));
+    }
+    stop(carol);
+    let missed = trio.status(0)["confirmed"].as_u64().unwrap() + 2;
+    let first = |at| trio.connect(at).ask(&json!({ "do": "history", "from": 1 })).unwrap()["first"].as_u64();
+    eventually_within(RECOVERY, "the others have cut their logs", || {
+        trio.ask(0, &["say", "tick"]);
+        (0..2).all(|at| first(at) > Some(missed))
+    });
+    let _carol = start(&trio, 2, "3");
+    eventually_within(RECOVERY, "the message is stranded", || trio.status(2)["disk"]["stranded"].as_u64() > Some(0));
+    let (status, advice) = (trio.ask(2, &["status"]).stdout.concat(), trio.ask(2, &["export"]).stderr.concat());
+    assert!(status.contains("snapshot") && status.contains("search") && !status.contains("merged"), "{status}");
+    assert!(advice.contains("snapshot") && advice.contains("`folkmoot search`"), "{advice}");
+    assert!(is_found("needle"));
 }

@@ -15,7 +15,7 @@ use store::Displaced;
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Report {
-    /// This member's history gave way to another, and the group has taken what it can from this member's disk.
+    /// This member's history gave way to another or to a snapshot, and the group has taken what it can from its disk.
     Merged(Displaced),
     /// This member got a snapshot in place of entries up to this index, and has no events for them. State built from
     /// [`Event::Entry`](crate::Event::Entry) is incomplete.
@@ -26,7 +26,11 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Merged(Displaced { moved, stranded, withheld, .. }) => {
-                write!(f, "this member's history was merged into another; messages moved: {moved}")?;
+                // The disk does not record what displaced its entries, but only a merge moves any.
+                match moved {
+                    0 => f.write_str("a snapshot or another history replaced part of this member's history")?,
+                    _ => write!(f, "this member's history was merged into another; messages moved: {moved}")?,
+                }
                 if *stranded > 0 {
                     write!(f, "; messages that only this member's search finds: {stranded}")?;
                 }

@@ -34,6 +34,12 @@ pub(super) fn run(
     let status = member.ask(&json!({ "do": "status" }))?.reply()?;
     let mut attachments = files.as_deref().map(Attachments::create).transpose()?;
     let mut text = render::head(format, status["group"].as_str().unwrap_or_default());
+    if let Some(stranded @ 1..) = status["disk"]["stranded"].as_u64() {
+        stderr::write(&format!(
+            "the export omits messages that a snapshot or a merge displaced ({stranded}): `folkmoot search` finds them \
+             on this member, and the view former_lines in its history.db lists them"
+        ));
+    }
     let mut next = Some(1);
     while let Some(from) = next {
         question["from"] = json!(from);
@@ -42,7 +48,8 @@ pub(super) fn run(
         let page: Page<&RawValue> = serde_json::from_str(&answer.line).map_err(unreadable)?;
         if let Some(first) = page.first {
             stderr::write(&format!(
-                "this member lacks the history before #{first}: export from one with a --data-dir and no --keep"
+                "this member lacks the history before #{first}: only a member with a --data-dir and no --keep that \
+                 never caught up from a snapshot is sure to have it"
             ));
         }
         next = None;
