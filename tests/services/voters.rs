@@ -180,3 +180,24 @@ fn a_voter_that_returns_by_snapshot_says_where_its_older_messages_are() {
     assert!(advice.contains("snapshot") && advice.contains("`folkmoot search`"), "{advice}");
     assert!(is_found("needle"));
 }
+
+#[test]
+fn a_member_that_lacks_the_promoted_secret_is_not_told_to_open_its_port() {
+    let trio = Trio::new();
+    let secret = |verb: &str| {
+        let mut command = program::clean(program::node());
+        assert_eq!(spawn("secret", command.args(["secret", verb]).arg(trio.path("current"))).exit_code(), 0);
+    };
+    secret("new");
+    std::fs::copy(trio.path("current"), trio.path("outdated")).unwrap();
+    secret("add");
+    secret("promote");
+    let files = ["current", "current", "outdated"];
+    let _members = [0, 1, 2].map(|at| trio.start(at, &["--voters", "3", "--secret-file", files[at]]));
+    for at in [2, 0] {
+        eventually_within(RECOVERY, "doctor names the secret", || {
+            let said = trio.ask(at, &["doctor"]).stdout.concat();
+            said.contains("dial carol") && said.contains("secret file") && !said.contains("TCP port")
+        });
+    }
+}

@@ -185,12 +185,15 @@ fn condition(group: &Group, mesh: &Mesh, timeout: Duration) -> Condition {
 pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, now: Now) -> Vec<Finding> {
     let (group, mesh) = (member.group(), outputs.mesh());
     let (mut edges, indispensable) = (mesh.edges(), group.history().log().indispensable_voters());
+    let mut secrets: BTreeMap<_, _> = mesh.links().into_iter().map(|link| (link.peer.id, link.accepts)).collect();
+    secrets.insert(group.me().id, mesh.secrets().iter().map(|secret| secret.id()).collect());
     let host = |Listed { rank, name, address, .. }: Listed<'_>| {
         let host = Host {
             name: name.clone(),
             address: address.clone(),
             version: group.version_of(rank.peer)?.to_owned(),
             neighbours: edges.remove(&rank.peer)?,
+            secrets: secrets.remove(&rank.peer).unwrap_or_default(),
             condition: group.conditions().get(&rank.peer).cloned(),
             is_indispensable: indispensable.contains(&rank.peer),
         };

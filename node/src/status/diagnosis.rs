@@ -5,6 +5,7 @@ use std::fmt;
 
 use group::{Condition, Name};
 use overlay::{Address, PeerId};
+use secure::SecretId;
 use serde::Serialize;
 
 /// A fault or a risk, with its remedy.
@@ -156,6 +157,8 @@ pub(crate) struct Host {
     pub(crate) address: Address,
     pub(crate) version: String,
     pub(crate) neighbours: BTreeSet<PeerId>,
+    /// The secrets that it accepts, of which it dials with the first. Empty if they are unknown.
+    pub(crate) secrets: Vec<SecretId>,
     /// `None` for version 0.1.0.
     pub(crate) condition: Option<Condition>,
     /// True if the quorum would not survive its death.
@@ -258,14 +261,22 @@ fn is_cut_vertex(id: PeerId, hosts: &Hosts) -> bool {
 }
 
 fn dial_failures(id: PeerId, hosts: &Hosts) -> Option<Finding> {
-    let Host { name, address, .. } = &hosts[&id];
-    let callers = names(hosts.values().filter(|host| host.condition.iter().any(|own| own.undialable.contains(&id))));
+    let Host { name, address, secrets, .. } = &hosts[&id];
+    let failing: Vec<_> =
+        hosts.values().filter(|host| host.condition.iter().any(|own| own.undialable.contains(&id))).collect();
+    let callers = names(failing.iter().copied());
     let (kind, problem) = match callers.len() {
         0 => return None,
         count if count + 1 == hosts.len() => (FindingKind::Undialable, format!("nobody can dial {name} at {address}")),
         _ => (FindingKind::CannotDial, format!("{} cannot dial {name} at {address}", list(&callers))),
     };
-    Some(finding(kind, [vec![name.clone()], callers].concat(), problem))
+    let mut found = finding(kind, [vec![name.clone()], callers].concat(), problem);
+    if !secrets.is_empty() && failing.iter().filter_map(|host| host.secrets.first()).any(|used| !secrets.contains(used))
+    {
+        found.problem += ", which lacks a secret that is in use";
+        found.remedy = "give every member the group's current secret file, or a new invitation";
+    }
+    Some(found)
 }
 
 /// Returns a finding for each link that one of its ends lists.
@@ -302,6 +313,7 @@ mod tests {
             address: "h:1".parse().unwrap(),
             version: "2".into(),
             neighbours: links.split(' ').filter(|link| link.contains(name)).flat_map(str::chars).map(id).collect(),
+            secrets: Vec::new(),
             condition: Some(Condition::default()),
             is_indispensable: false,
         };
