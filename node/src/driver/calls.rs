@@ -97,6 +97,9 @@ impl Context<'_> {
             voters.sort_by_key(|voter| group.name_of(*voter));
             voters.into_iter().map(|voter| group.name_of(voter)).collect()
         };
+        let (members, mut replaced) = (group.members(), log.missing_voters());
+        replaced
+            .retain(|voter| members.iter().any(|member| member.id != *voter && member.name == group.name_of(*voter)));
         Details {
             versions,
             disk: self.outputs.storage.as_ref().map(Storage::details),
@@ -105,6 +108,7 @@ impl Context<'_> {
             level: group.charter().map(|_| group.level()),
             voter_names: names(log.voters()),
             failed_voters: names(log.failed_voters()),
+            replaced_voters: names(replaced),
             locks: self.member.lock_status(),
         }
     }

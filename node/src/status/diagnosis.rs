@@ -217,7 +217,10 @@ fn no_quorum(voters: Vec<Name>, hosts: &Hosts) -> Finding {
     let mut problem = format!("there is no quorum without {}", list(&voters));
     let present = names(hosts.values().filter(|host| voters.contains(&host.name)));
     if !present.is_empty() {
-        problem += &format!(" ({}: in reach, but with a new data directory or a failed disk)", list(&present));
+        problem += &format!(
+            " ({}: in reach, but with a new data directory, a failed disk or another history)",
+            list(&present)
+        );
     }
     finding(FindingKind::NoQuorum, voters, problem)
 }

@@ -67,6 +67,9 @@ pub struct Details {
     pub voter_names: Vec<Name>,
     /// The missing voters that are in reach, but whose disks take no writes.
     pub failed_voters: Vec<Name>,
+    /// The missing voters whose names belong to members with other ids, as after a restore or the loss of a disk.
+    #[serde(skip)]
+    pub(crate) replaced_voters: Vec<Name>,
     /// The state of `--locks`, if the group or any member in reach has that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub locks: Option<LockStatus>,

@@ -34,7 +34,7 @@ pub(super) fn ask(status: &Status, now: Instant) -> Result<(Asked, String), Stri
     }
     let missing = list(&status.missing);
     let namesakes = if status.mesh.iter().any(|row| status.missing.contains(&row.name)) {
-        " (a member here that has such a name has a new data directory or a failed disk, and cannot vote)"
+        " (a member here that has such a name has a new data directory, a failed disk or another history, and cannot vote)"
     } else {
         ""
     };

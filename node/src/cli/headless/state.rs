@@ -60,7 +60,7 @@ pub(super) fn notice(text: &str) {
 }
 
 async fn look(node: &Node) -> Result<[Aspect; 3], Ended> {
-    let (status, failed) = (node.status().await?, node.details().await?.failed_voters);
+    let (status, details) = (node.status().await?, node.details().await?);
     let leader = match &status.leader {
         Some(leader) if leader.me => format!("{} (this member)", leader.name),
         Some(leader) => leader.name.to_string(),
@@ -68,7 +68,7 @@ async fn look(node: &Node) -> Result<[Aspect; 3], Ended> {
     };
     Ok([
         Aspect { text: format!("leader: {leader}"), is_trouble: false },
-        Aspect { text: format!("quorum: {}", format::quorum(&status, &failed)), is_trouble: !status.quorum },
+        Aspect { text: format!("quorum: {}", format::quorum(&status, &details)), is_trouble: !status.quorum },
         work(&node.work().await?),
     ])
 }

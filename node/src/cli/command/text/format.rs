@@ -153,7 +153,7 @@ pub(crate) fn status(
         "voters".to_owned(),
         format!("{}{}{}", status.voters, fixed.unwrap_or_default(), names.unwrap_or_default()),
     ]);
-    rows.push(["quorum".to_owned(), quorum(status, details.map_or(&[], |details| &details.failed_voters))]);
+    rows.push(["quorum".to_owned(), quorum(status, details.unwrap_or(&Details::default()))]);
     rows.extend(work_rows(work));
     rows.extend(details.into_iter().flat_map(detail_rows));
     rows.extend(secrets(status));
@@ -237,14 +237,18 @@ fn secrets(status: &Status) -> Vec<[String; 2]> {
     texts.into_iter().map(|text| ["secret".to_owned(), text]).collect()
 }
 
-/// Says what has become of the missing voters, of which the `failed` ones are in reach.
-fn missing(status: &Status, failed: &[Name]) -> String {
-    let (failed, absent): (Vec<_>, Vec<_>) = status.missing.iter().cloned().partition(|name| failed.contains(name));
-    // After a restore or the loss of a disk, a new member has the name of a voter that is gone.
-    let is_taken = |name: &Name| *name == status.name || status.links.iter().any(|link| link.name == *name);
-    let (replaced, absent): (Vec<_>, Vec<_>) = absent.into_iter().partition(is_taken);
+/// Says what has become of the missing voters.
+fn missing(status: &Status, details: &Details) -> String {
+    let (failed, absent): (Vec<_>, Vec<_>) =
+        status.missing.iter().cloned().partition(|name| details.failed_voters.contains(name));
+    let (replaced, absent): (Vec<_>, Vec<_>) =
+        absent.into_iter().partition(|name| details.replaced_voters.contains(name));
+    // After a takeover, a voter in reach may follow another history.
+    let is_in_reach = |name: &Name| *name == status.name || status.links.iter().any(|link| link.name == *name);
+    let (in_reach, absent): (Vec<_>, Vec<_>) = absent.into_iter().partition(is_in_reach);
     let kinds = [
         (absent, "cannot be reached"),
+        (in_reach, "cannot vote at present"),
         (failed, "cannot write to disk"),
         (replaced, "came back with a new data directory, which cannot vote for the old one"),
     ];
@@ -254,8 +258,8 @@ fn missing(status: &Status, failed: &[Name]) -> String {
 }
 
 /// Says if the group can confirm lines, and names the missing voters.
-pub(crate) fn quorum(status: &Status, failed: &[Name]) -> String {
-    let missing = missing(status, failed);
+pub(crate) fn quorum(status: &Status, details: &Details) -> String {
+    let missing = missing(status, details);
     match (status.quorum, missing.is_empty()) {
         (true, true) => "yes".into(),
         (true, false) => format!("yes, though {missing}"),

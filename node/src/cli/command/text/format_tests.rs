@@ -247,6 +247,8 @@ fn a_status_says_whether_lines_are_confirmed() {
     for row in ["confirmed  nothing yet", "waiting    1 line\n", "quorum     no: Bob, Carol cannot be reached"] {
         assert!(shown.contains(row), "{row}: {shown}");
     }
+    let in_reach = stands(7, 0, false, &["Alice"]);
+    assert!(in_reach.contains("no: Alice cannot vote at present"), "a name proves no new data directory: {in_reach}");
     assert!(stands(7, 0, true, &["Bob"]).contains("quorum     yes, though Bob cannot be reached"));
 }
 
