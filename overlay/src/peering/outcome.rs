@@ -12,6 +12,15 @@ pub(super) struct Outcome {
     pub(super) answered: Option<PeerId>,
 }
 
+impl Outcome {
+    /// Returns true if this peer had no descriptor for the dial, which therefore says nothing about the other end.
+    pub(super) fn lacked_descriptor(&self) -> bool {
+        let Err(DialError::Connect(text) | DialError::Resolve(text)) = &self.reached else { return false };
+        // The errors carry only text. These are ENFILE, EMFILE and WSAEMFILE.
+        ["(os error 23)", "(os error 24)", "(os error 10024)"].into_iter().any(|code| text.ends_with(code))
+    }
+}
+
 /// Sums up the connections to all addresses of a name. A name leads nowhere only if every address does. This peer's own
 /// address among them does not count, for others may yet come to share the name.
 pub(super) fn sum_up(address: &Address, connections: Vec<Result<PeerId, DialFailure>>) -> Outcome {

@@ -447,6 +447,22 @@ fn a_linked_member_is_undialable_once_all_its_addresses_have_failed_twice() {
 }
 
 #[test]
+fn a_dialler_that_is_out_of_descriptors_calls_nobody_undialable() {
+    let mut dialler = Dialler::new(1);
+    dialler.peering = dialler.peering.with_probes();
+    dialler.link(2);
+    dialler.reachable.push(id(2));
+    // Too many open files, and then no route to the host.
+    for (code, undialable) in [(24, vec![]), (113, vec![id(2)])] {
+        let error = DialError::Connect(std::io::Error::from_raw_os_error(code).to_string());
+        for _ in 0..2 {
+            dialler.dial(Err((error.clone(), None))).unwrap();
+        }
+        assert_eq!(dialler.peering.undialable(), undialable);
+    }
+}
+
+#[test]
 fn a_member_is_forgotten_only_when_others_answer_at_all_its_addresses() {
     let mut dialler = Dialler::new(1);
     dialler.peering.add_member(id(2), address(2), true, dialler.now);
