@@ -126,7 +126,7 @@ pub(crate) fn parse_among(draft: &str, began_command: bool, names: &[Name]) -> R
 pub(crate) fn parse_piped(line: &str, names: &[Name]) -> Result<Typed, String> {
     match private_start(line) {
         Some(start) if start.starts_with(FULL_WIDTH) => Ok(Typed::Command(Command::Say { text: line.into() })),
-        Some(start) if start != line && !["@msg", "/msg", "@reply", "/reply"].contains(&first_word(start).0) => {
+        Some(start) if start != line && !["@msg", "/msg"].contains(&first_word(start).0) => {
             Ok(Typed::Command(Command::Say { text: line.into() }))
         }
         _ => parse_among(line, false, names),

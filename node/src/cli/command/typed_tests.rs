@@ -98,7 +98,7 @@ fn a_pasted_reply_is_a_reply_because_it_may_be_private() {
         assert_eq!(parse_among(&format!("{start} {id} {text}"), false, &[]), Ok(Typed::Command(reply)));
         parse_among(&format!("{start} {} {text}", &id[1..]), false, &[]).unwrap_err();
     }
-    assert_eq!(parse_piped(&format!(" @reply {id} key"), &[]), parse(&format!("@reply {id} key")));
+    assert_eq!(parse_piped(" @reply soon", &[]), Ok(Typed::Command(Command::Say { text: " @reply soon".into() })));
 }
 
 #[test]
