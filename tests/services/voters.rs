@@ -161,11 +161,11 @@ fn a_voter_that_returns_by_snapshot_says_where_its_older_messages_are() {
     let carol = start(&trio, 2, "3");
     trio.until_leads(0);
     let is_found = |word: &str| trio.ask(2, &["search", word]).stdout.concat().contains(word);
-    // The second write records on disk that the first message is confirmed.
-    for word in ["needle", "second"] {
-        trio.ask(2, &["say", word]);
-        eventually("carol has the message", || is_found(word));
-    }
+    // She stops at once, before the usual write has marked the message as confirmed.
+    trio.connect(2).ask(&json!({ "do": "say", "text": "needle" })).unwrap();
+    eventually("carol has confirmed the message", || {
+        trio.connect(2).ask(&json!({ "do": "history" })).unwrap()["entries"][0]["index"].is_u64()
+    });
     stop(carol);
     let missed = trio.status(0)["confirmed"].as_u64().unwrap() + 2;
     let first = |at| trio.connect(at).ask(&json!({ "do": "history", "from": 1 })).unwrap()["first"].as_u64();

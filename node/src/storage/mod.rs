@@ -54,6 +54,8 @@ pub(crate) struct Storage {
     flush_at: Option<Instant>,
     /// The last index that the disk has marked as confirmed.
     marked: u64,
+    /// The confirmed index that waits for the next flush, unless a write of the log has overtaken it.
+    unmarked: Option<u64>,
     /// The version of the last roster that was submitted.
     roster_version: Option<(Epoch<PeerId>, u64)>,
     /// The confirmed length when the last salvage ended. Its counts are final once the disk has marked that.
@@ -89,6 +91,7 @@ impl Storage {
             pending: Pending::new(&saved.restored.pool),
             flush_at: None,
             marked: saved.restored.log.decided,
+            unmarked: None,
             roster_version: None,
             salvaged_at: None,
             error: None,
@@ -105,6 +108,7 @@ impl Storage {
                 let mark = |op: &Op<PeerId>| if let Op::Decided(index) = op { Some(*index) } else { None };
                 (self.ticket, self.marked) =
                     (write.ticket, write.ops.iter().rev().find_map(mark).unwrap_or(self.marked));
+                self.unmarked = None;
                 self.submit(Batch::from(write));
             }
             Output::Group(group::Output::Keep(messages)) => {
@@ -160,7 +164,8 @@ impl Storage {
 
     /// Writes what nobody waits for, if it is due: unconfirmed messages, the confirmed index, and a changed roster.
     pub(crate) fn write_behind(&mut self, group: &Group, now: Instant) {
-        if group.confirmed() != self.marked {
+        self.unmarked = Some(group.confirmed()).filter(|confirmed| *confirmed != self.marked);
+        if self.unmarked.is_some() {
             self.flush_at.get_or_insert(now + FLUSH_AFTER);
         }
         let has_new_roster = group.is_member() && group.roster_version() != self.roster_version;
@@ -168,7 +173,7 @@ impl Storage {
             return;
         }
         let mut batch = self.pending.take_batch();
-        batch.ops.extend((group.confirmed() != self.marked).then_some(Op::Decided(group.confirmed())));
+        batch.ops.extend(self.unmarked.take().map(Op::Decided));
         (self.marked, self.flush_at) = (group.confirmed(), None);
         if has_new_roster {
             self.roster_version = group.roster_version();
@@ -208,9 +213,10 @@ impl Storage {
         (self.salvaged_at? <= marked && counts != Displaced::default()).then_some(counts)
     }
 
-    /// Writes the batches in the store's queue, and the unconfirmed messages if there is room. Then releases the directory.
+    /// Writes the batches in the store's queue, and what waits for a flush if there is room. Then releases the directory.
     pub(crate) async fn close(mut self) {
-        let batch = self.pending.take_batch();
+        let mut batch = self.pending.take_batch();
+        batch.ops.extend(self.unmarked.map(Op::Decided));
         self.submit(batch);
         self.store.close().await;
     }
