@@ -1,5 +1,6 @@
 //! One child process: its lines, its end, and signals to it alone.
 
+use std::cell::RefCell;
 use std::fmt;
 use std::io::{BufRead as _, BufReader, Read, Write as _};
 use std::os::unix::process::ExitStatusExt as _;
@@ -32,6 +33,12 @@ struct Watched {
     open: Mutex<usize>,
 }
 
+thread_local! {
+    /// The processes that this test has killed by dropping them. They keep their ports and locks for a moment, so the next
+    /// start waits for them. A drop itself does not, or members that should die together would die one by one.
+    static DYING: RefCell<Vec<Arc<Watched>>> = const { RefCell::new(Vec::new()) };
+}
+
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -62,6 +69,9 @@ impl Process {
     }
 
     fn spawn(label: &str, command: &mut Command, bell: Arc<Bell>) -> (Self, ChildStdout) {
+        for dying in DYING.take() {
+            dying.bell.wait(PATIENCE, || *lock(&dying.status)).expect("a killed process ends");
+        }
         let piped = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = piped.spawn().unwrap_or_else(|error| panic!("{label} cannot be started: {error}"));
         let stdout = child.stdout.take().expect("stdout is a pipe");
@@ -243,7 +253,9 @@ impl Drop for Process {
         if thread::panicking() {
             self.report();
         }
-        self.signal(Signal::KILL);
+        if self.signal(Signal::KILL) {
+            DYING.with_borrow_mut(|dying| dying.push(Arc::clone(&self.watched)));
+        }
     }
 }
 

@@ -58,8 +58,9 @@ fn a_caller_that_is_interrupted_without_a_quorum_leaves_the_key_free() {
     assert!(others.iter().all(Process::stop));
     let impatient = once(&trio, 0, "backup", "echo ran");
     eventually("the caller waits", || is_waiting(&impatient));
-    impatient.signal(Signal::INT);
-    assert_eq!((impatient.exit_code(), impatient.stdout()), (128 + Signal::INT.as_raw(), vec![]));
+    // A shell makes a test run in the background ignore SIGINT, and the caller would inherit that.
+    impatient.signal(Signal::TERM);
+    assert_eq!((impatient.exit_code(), impatient.stdout()), (128 + Signal::TERM.as_raw(), vec![]));
     eventually("the quorum is lost", || trio.status(0)["quorum"] == false);
     assert!(others.iter().all(|member| member.signal(Signal::CONT)));
     eventually("the quorum is back", || (0..3).all(|at| trio.status(at)["quorum"] == true));
