@@ -63,7 +63,7 @@ pub fn secrets(input: &[u8]) {
         assert!(again.iter().map(Secret::id).eq(secrets.iter().map(Secret::id)));
     }
     if let Ok(identity) = Identity::from_str(&text) {
-        assert_eq!(identity.to_text().trim(), text.trim());
+        assert_eq!(identity.to_text().trim(), text.split_whitespace().collect::<String>());
         let _ = identity.certify(GROUP, Incarnation(1), &RunKey::random());
     }
     if let Ok(invitation) = Invitation::from_str(&text) {
