@@ -69,6 +69,22 @@ fn code_keeps_its_text_and_has_a_button_that_copies_it() {
 }
 
 #[test]
+fn the_copy_button_says_whether_the_browser_has_copied() {
+    let mesh = mesh(&["alice"]);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    mesh.peer("alice").say("```\nls\n```");
+    browser.until("document.querySelector('.copy')");
+    // A page on plain HTTP has no clipboard object.
+    browser.run("Object.defineProperty(navigator, 'clipboard', {value: undefined})");
+    for (succeeds, label) in [(true, "Copied"), (false, "Not copied")] {
+        browser.run(&format!("document.execCommand = () => {succeeds}"));
+        let press = "const copier = document.querySelector('.copy');
+            return copier.onclick().then(() => copier.ariaLabel)";
+        assert_eq!(browser.run(press), label);
+    }
+}
+
+#[test]
 fn only_pictures_are_rendered_and_no_file_goes_out_from_a_private_draft() {
     let mesh = mesh(&["alice", "bob"]);
     let Some(browser) = join(mesh.peer("alice"), "dora", DESK) else { return };

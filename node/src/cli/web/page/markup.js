@@ -80,9 +80,8 @@ function copyable(code, className, language) {
   const copier = button('', async () => {
     getSelection()?.selectAllChildren(code);
     // Pages on plain HTTP have no clipboard object.
-    await navigator.clipboard?.writeText(code.textContent).catch(() => document.execCommand('copy'));
-    if (!navigator.clipboard) document.execCommand('copy');
-    copier.ariaLabel = 'Copied';
+    const isWritten = await navigator.clipboard?.writeText(code.textContent).then(() => true, () => false);
+    copier.ariaLabel = isWritten || document.execCommand('copy') ? 'Copied' : 'Not copied';
     setTimeout(() => (copier.ariaLabel = 'Copy'), 1500);
   }, 'copy');
   copier.ariaLabel = 'Copy';
