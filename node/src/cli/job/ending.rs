@@ -41,6 +41,9 @@ impl Ending {
                 "the command ended and left processes behind, which were stopped: keep it in the foreground, as with \
                  nginx -g 'daemon off;'",
             ),
+            Cause::LeftProcesses => {
+                Some("the failed command's remaining processes were stopped, so its output may be incomplete")
+            }
             _ => None,
         };
         let code = if cause == Cause::UsedTerminal { USED_TERMINAL } else { code };
@@ -72,5 +75,14 @@ mod tests {
         assert_eq!(after(0, Cause::LeftProcesses, Restart::OnFailure), (Some(false), None));
         assert_eq!(after(0, Cause::UsedTerminal, Restart::Never), (Some(true), Some(USED_TERMINAL)));
         assert_eq!(after(0, Cause::Exited, Restart::Always), (None, None));
+    }
+
+    #[test]
+    fn stopped_processes_are_reported_whatever_the_exit_code() {
+        for code in [0, 3] {
+            let Ending { advice, exit, .. } = Ending::of(code, Cause::LeftProcesses, Duration::ZERO, Restart::Never);
+            assert!(advice.is_some_and(|advice| advice.contains("were stopped")), "{code}");
+            assert_eq!(exit, Some(code));
+        }
     }
 }
