@@ -1,6 +1,6 @@
 //! Removing members from the group, and letting them back in.
 
-use group::{AllowError, Ended, LeaderError, Name, RemoveError, RemoveRefusal};
+use group::{AllowError, Ended, LeaderError, Name, RemoveError};
 use member::Removable;
 use overlay::PeerId;
 
@@ -29,15 +29,16 @@ impl Node {
     }
 
     /// Returns `None` if the leader is too old to tell this member from another of that name.
+    #[cfg(feature = "cli")]
     pub(crate) async fn remove_member(&self, peer: PeerId, name: Name) -> Result<Option<PeerId>, RemoveError> {
         let asked = self.ask(move |cx, reply| {
             let id = cx.outputs.replies.add::<Result<PeerId, RemoveError>>(reply);
             if !cx.member.group_mut().remove_peer(id, peer, name, cx.now) {
-                cx.outputs.replies.handle_answer(id, Err::<PeerId, RemoveError>(RemoveRefusal::Unknown.into()));
+                cx.outputs.replies.handle_answer(id, Err::<PeerId, RemoveError>(group::RemoveRefusal::Unknown.into()));
             }
         });
         match asked.await.map_err(LeaderError::from)? {
-            Err(RemoveError::Refused(RemoveRefusal::Unknown)) => Ok(None),
+            Err(RemoveError::Refused(group::RemoveRefusal::Unknown)) => Ok(None),
             removed => removed.map(Some),
         }
     }
