@@ -173,8 +173,11 @@ fn a_flood_of_private_lines_does_not_displace_the_line_of_somebody_else() {
     browser.shows("my answer");
     for number in 1..=210 {
         carol.ask(json!({"do": "msg", "to": "alice", "text": format!("flood {number}")}));
+        // A loaded machine needs longer for the whole flood than one wait allows.
+        if number % 10 == 0 {
+            browser.shows(&format!("flood {number}"));
+        }
     }
-    browser.shows("flood 210");
     browser.shows("my answer");
     browser.run("window.isOld = true; location.reload()");
     browser.until_anywhere("!window.isOld && document.querySelector('#people li')");

@@ -89,7 +89,7 @@ fn a_waiter_outlasts_the_restart_of_its_member_and_an_interrupt_ends_it_as_a_she
     let _alice = solo(&trio, &[]);
     eventually_within(2 * PATIENCE, "it runs", || waiter.stdout() == ["running"]);
     assert!(waiter.signal(Signal::INT));
-    eventually("it ends", || !waiter.is_running());
+    eventually("it ends", || waiter.ended().is_some());
     assert_eq!(
         (waiter.ended().unwrap().signal(), &trio.status(0)["locks"]["held"]),
         (Some(Signal::INT.as_raw()), &json!(0))
