@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use chat::{Alert, AlertError, Annotation, Chat, HookId, KeepError, Kept, SecretTag};
-use group::service::{RunKey, RunState, StepDownError};
+use group::service::{Position, RunKey, RunState, StepDownError};
 use group::{Group, Name, NameRefusal, Now, SayError, Settings};
 use history::{Ballot, MessageId};
 use overlay::PeerId;
@@ -20,7 +20,7 @@ use crate::machine::Choice;
 use crate::output::{Outbox, Output};
 use crate::retention::Retention;
 use crate::setup::Setup;
-use crate::state::{Image, Outcome, Replica, Requests};
+use crate::state::{Image, Outcome, Replica, Requests, Snapshot};
 use crate::work::{CheckRun, Failure, Work, WorkStatus};
 
 /// One member: a [`Group`] with the chat, its work, the lease's guards, claims, replicated state and retention above it.
@@ -135,6 +135,17 @@ impl Member {
         let mut tasks = Outbox::new();
         replica.handle_outcome(outcome, group, &mut tasks, now);
         locks.run_tasks(tasks, replica, group, outbox, now);
+    }
+
+    /// Returns the snapshot of the state that the disk should have.
+    pub fn saved_state(&self) -> Option<Snapshot> {
+        self.replica.as_ref().map(Replica::saved)
+    }
+
+    /// Takes the position of the intact snapshot that was `found` on disk after [`saved_state`](Self::saved_state) had
+    /// returned `expected`. Returns true if that one is damaged or gone, in which case the state is saved again.
+    pub fn handle_audit(&mut self, expected: Snapshot, found: Option<Position>) -> bool {
+        self.replica.as_mut().is_some_and(|replica| replica.handle_audit(expected, found))
     }
 
     /// Takes the keyspace that the driver has loaded, just before the [`Outcome::Loaded`].

@@ -76,7 +76,7 @@ impl Retention {
         let may_delete = match (expired, replica) {
             (Some((index, _)), Some(replica)) => {
                 // A save writes the whole state, so beside a large one the log may outgrow a limit in bytes.
-                if matches!(self.limit, Limit::Age(_)) || replica.saved_bytes() / MAX_AMPLIFICATION <= used {
+                if matches!(self.limit, Limit::Age(_)) || replica.saved().size / MAX_AMPLIFICATION <= used {
                     replica.request_save(index);
                 }
                 group.expire(index, now)

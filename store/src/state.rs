@@ -73,7 +73,9 @@ impl States {
     ///
     /// It cannot be read, or is damaged.
     pub fn latest(&self) -> io::Result<Option<StateFile>> {
-        self.paths("snapshot")?.last().map(|path| StateFile::verify(File::open(path)?)).transpose()
+        let open = || self.paths("snapshot")?.last().map(File::open).transpose();
+        // A running member may replace the snapshot between the listing and the opening.
+        open().or_else(|_| open())?.map(StateFile::verify).transpose()
     }
 
     /// Sets the snapshots aside, because their history has given way to another.

@@ -35,6 +35,8 @@ pub(crate) struct Replica {
     /// The position of the live state.
     applied: Position,
     saved: Snapshot,
+    /// True if the file of that snapshot is unusable, and must be written again.
+    is_damaged: bool,
     /// False while the disk lacks entries after the snapshot. The member does not vote then.
     is_complete: bool,
     /// The bytes of the entries since the snapshot.
@@ -99,6 +101,7 @@ impl Replica {
             is_keyspace,
             applied,
             saved,
+            is_damaged: false,
             is_complete,
             unsaved,
             wanted,
@@ -123,8 +126,16 @@ impl Replica {
         self.tickets.written = ticket;
     }
 
-    pub(crate) fn saved_bytes(&self) -> u64 {
-        self.saved.size
+    pub(crate) fn saved(&self) -> Snapshot {
+        self.saved
+    }
+
+    /// Returns false if the snapshot on disk is as it should be, or is no longer the one that was `expected`.
+    pub(crate) fn handle_audit(&mut self, expected: Snapshot, found: Option<Position>) -> bool {
+        let is_due = expected == self.saved && expected != Snapshot::default() && !matches!(self.phase, Phase::Loading);
+        let is_damaged = is_due && found.is_none_or(|found| found.index() < expected.position.index());
+        self.is_damaged |= is_damaged;
+        is_damaged
     }
 
     pub(crate) fn request_save(&mut self, index: u64) {
@@ -158,7 +169,7 @@ impl Replica {
                 }
             }
             (Phase::Loading, Outcome::Loaded(snapshot)) => {
-                (self.applied, self.saved, self.unsaved) = (snapshot.position, snapshot, 0);
+                (self.applied, self.saved, self.unsaved, self.is_damaged) = (snapshot.position, snapshot, 0, false);
                 // After a reset, only the first entries show whether the disk has them all.
                 if snapshot != Snapshot::default() {
                     info!(index = self.applied.index(), bytes = snapshot.size, "took the state of another member");
@@ -174,7 +185,7 @@ impl Replica {
             (Phase::Saving(began), outcome) => {
                 self.may_save_at = now.instant + (now.instant - began) * SAVING_PAUSE;
                 if let Outcome::Saved(snapshot) = outcome {
-                    (self.saved, self.unsaved) = (snapshot, 0);
+                    (self.saved, self.unsaved, self.is_damaged) = (snapshot, 0, false);
                     self.report(self.is_complete, group, outbox, now);
                 } else if let Outcome::Failed(why) = outcome {
                     self.may_save_at += RETRY;
@@ -261,7 +272,7 @@ impl Replica {
     fn is_save_due(&self, now: Instant) -> bool {
         let would_cover = |index| self.saved.position.index() < index && index <= self.applied.index();
         let least = if self.is_keyspace { KEYSPACE_SNAPSHOT_BYTES } else { SNAPSHOT_BYTES };
-        let is_old = self.unsaved >= least.max(2 * self.saved.size);
+        let is_old = self.is_damaged && self.is_complete || self.unsaved >= least.max(2 * self.saved.size);
         self.offers.wanted().any(would_cover) || self.may_save_at <= now && (is_old || would_cover(self.wanted))
     }
 

@@ -6,11 +6,13 @@ use group::service::Unready;
 use group::{Ended, Name};
 use member::work::WorkStatus;
 use overlay::PeerId;
+use tracing::warn;
+use transport::runtime::spawn_blocking;
 
 use super::Node;
 use crate::services::handlers::Fence;
 use crate::status::Status;
-use crate::status::diagnosis::Finding;
+use crate::status::diagnosis::{Finding, FindingKind};
 use crate::status::reports::Details;
 
 impl Node {
@@ -104,13 +106,34 @@ impl Node {
         Ok(None)
     }
 
-    /// Returns the faults and risks in the part of the group that this member reaches, the most serious first.
+    /// Returns the faults and risks in the part of the group that this member reaches, the most serious first. It
+    /// also verifies this member's snapshot of the state, and has a damaged one written again.
     ///
     /// # Errors
     ///
     /// This member has left.
     pub async fn diagnose(&self) -> Result<Vec<Finding>, Ended> {
-        self.call(|cx| cx.findings()).await
+        let damage = self.audit_snapshot().await?;
+        self.call(|cx| cx.findings().into_iter().chain(damage).collect()).await
+    }
+
+    async fn audit_snapshot(&self) -> Result<Option<Finding>, Ended> {
+        let saved =
+            self.call(|cx| Some((cx.member.saved_state()?, cx.outputs.layers.machine.as_ref()?.states.clone())));
+        let Some((expected, states)) = saved.await? else { return Ok(None) };
+        let (found, why) = match spawn_blocking(move || states.latest()).await.flatten() {
+            Ok(state) => (state.map(|state| state.position()), "its snapshot is missing".into()),
+            Err(error) => (None, error.to_string()),
+        };
+        self.call(move |cx| {
+            cx.member.handle_audit(expected, found).then(|| {
+                let (kind, name) = (FindingKind::DamagedSnapshot, cx.member.group().name());
+                let problem = format!("{name} is saving its state again: {why}");
+                warn!("{problem}");
+                Finding { kind, members: vec![name.clone()], problem, remedy: kind.remedy() }
+            })
+        })
+        .await
     }
 
     /// Returns the used part of each lasting limit, where 1 is all of it.

@@ -77,6 +77,8 @@ pub enum FindingKind {
     LacksLocks,
     /// This member of a group with fixed voters lacks confirmed entries, or the state that they lead to.
     CatchingUp,
+    /// This member's snapshot of the state is damaged or gone.
+    DamagedSnapshot,
 }
 
 impl FindingKind {
@@ -117,6 +119,7 @@ impl FindingKind {
             Self::ResizeStalled => "start them, or call the change off by `folkmoot voters` with the present number",
             Self::LacksLocks => "start or restart them with --locks, one at a time",
             Self::CatchingUp => "if this lasts, read its warnings, give it a faster link, or write less for a while",
+            Self::DamagedSnapshot => "check its disk, and do not restart it until `doctor` no longer reports this",
             Self::NearLimit => "make room before it is full",
             Self::Certificate => "put a valid certificate and key at --web-cert and --web-key, which needs no restart",
             Self::NotifyFailed => "check the command, and read the chat for the calls that it missed",

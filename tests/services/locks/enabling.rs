@@ -1,6 +1,7 @@
 //! How a group gains locks and keeps its keys under `--keep`.
 
 use std::fs;
+use std::path::Path;
 
 use mesh_tests::places::{eventually, eventually_within};
 use mesh_tests::{Process, ports};
@@ -8,7 +9,7 @@ use rustix::process::Signal;
 use serde_json::json;
 
 use super::http::Api;
-use super::locked;
+use super::{locked, solo};
 use crate::faults::RECOVERY;
 use crate::trio::{Trio, event, fails, spawn};
 
@@ -25,7 +26,7 @@ fn a_group_that_has_deleted_history_gains_locks_and_a_blank_member_gets_the_keys
         members[at] = trio.start(at, &["--voters", "3", "--keep", "1s", "--consul", &apis[at].0.to_string()]);
         event(&members[at], "ready");
     };
-    until_deleted(&trio);
+    until_deleted(&trio, 3);
     restart(&mut members, 2, false);
     fails(&spawn("early", &mut locked(&trio, 2, &[], "true")), 1, "restart alice, bob");
     fails(&spawn("plain", &mut locked(&trio, 0, &[], "true")), 1, "without --locks");
@@ -35,7 +36,7 @@ fn a_group_that_has_deleted_history_gains_locks_and_a_blank_member_gets_the_keys
     });
     [1, 0].into_iter().for_each(|at| restart(&mut members, at, false));
     eventually("a key is written", || apis[0].call("PUT kv/k", "kept").body == "true");
-    until_deleted(&trio);
+    until_deleted(&trio, 3);
     restart(&mut members, 2, true);
     restart(&mut members, 1, false);
     for api in apis {
@@ -47,9 +48,7 @@ fn a_group_that_has_deleted_history_gains_locks_and_a_blank_member_gets_the_keys
 #[test]
 fn doctor_reports_a_member_until_it_has_fetched_the_keys() {
     let trio = Trio::new();
-    let [_alice, _bob, carol] = trio.found(&["--keep", "1s", "--locks"]);
-    assert_eq!(spawn("holder", &mut locked(&trio, 0, &[], "true")).exit_code(), 0);
-    until_deleted(&trio);
+    let [_alice, _bob, carol] = found_with_snapshots(&trio);
     carol.signal(Signal::TERM);
     assert_eq!(carol.exit_code(), 0);
     // The dangling link keeps her from storing a snapshot.
@@ -67,9 +66,7 @@ fn doctor_reports_a_member_until_it_has_fetched_the_keys() {
 #[test]
 fn a_directory_that_lacks_the_keys_yields_no_backup() {
     let trio = Trio::new();
-    let [_alice, _bob, carol] = trio.found(&["--keep", "1s", "--locks"]);
-    assert_eq!(spawn("holder", &mut locked(&trio, 0, &[], "true")).exit_code(), 0);
-    until_deleted(&trio);
+    let [_alice, _bob, carol] = found_with_snapshots(&trio);
     carol.signal(Signal::TERM);
     assert_eq!(carol.exit_code(), 0);
     let back_up = |name: &str| node::backup::write(&trio.path("carol"), &trio.path(name), |_, _| ());
@@ -79,13 +76,43 @@ fn a_directory_that_lacks_the_keys_yields_no_backup() {
     assert!(error.contains("lacks the group's keys") && !trio.path("keyless.db").exists(), "{error}");
 }
 
+#[test]
+fn doctor_reports_a_damaged_or_missing_snapshot_and_the_keys_then_survive_a_restart() {
+    let damages: [fn(&Path); 2] = [|file| fs::write(file, "rot").unwrap(), |file| fs::remove_file(file).unwrap()];
+    for damage in damages {
+        let trio = Trio::new();
+        let (alice, api) = solo(&trio, &["--keep", "1s"]);
+        assert_eq!(api.call("PUT kv/k", "kept").body, "true");
+        until_deleted(&trio, 1);
+        assert!(alice.signal(Signal::TERM) && alice.exit_code() == 0);
+        // Without `--keep`, nothing else makes her save the state.
+        let (alice, _) = solo(&trio, &[]);
+        let is_reported = || trio.json(0, "doctor").to_string().contains("damaged_snapshot");
+        assert!(!is_reported());
+        fs::read_dir(trio.path("alice/state")).unwrap().for_each(|file| damage(&file.unwrap().path()));
+        assert!(is_reported());
+        eventually("it is repaired", || !is_reported());
+        assert!(alice.signal(Signal::TERM) && alice.exit_code() == 0);
+        let (_alice, api) = solo(&trio, &[]);
+        eventually("the key is there", || api.call("GET kv/k?raw", "").body == "kept");
+    }
+}
+
+/// Founds a group whose keyspace has been used, and is now only in snapshots.
+fn found_with_snapshots(trio: &Trio) -> [Process; 3] {
+    let members = trio.found(&["--keep", "1s", "--locks"]);
+    assert_eq!(spawn("holder", &mut locked(trio, 0, &[], "true")).exit_code(), 0);
+    until_deleted(trio, 3);
+    members
+}
+
 /// Chats until every member has deleted all that is confirmed now.
-fn until_deleted(trio: &Trio) {
+fn until_deleted(trio: &Trio, members: usize) {
     let confirmed = trio.status(0)["confirmed"].as_u64().unwrap();
     eventually_within(RECOVERY, "the history is deleted", || {
         trio.ask(0, &["say", "tick"]);
         let first =
             |at| trio.connect(at).ask(&json!({ "do": "history", "from": 1, "limit": 1 })).unwrap()["first"].as_u64();
-        (0..3).all(|at| first(at) > Some(confirmed))
+        (0..members).all(|at| first(at) > Some(confirmed))
     });
 }

@@ -7,6 +7,7 @@ use group::Now;
 use history::MessageId;
 use member::Member;
 use member::state::{Image, Outcome, Task};
+use store::state::States;
 
 /// An input for the member.
 pub(crate) enum Input {
@@ -29,6 +30,7 @@ pub(crate) trait Writer: Send {
 pub(crate) type Reader = Box<dyn FnOnce(u64) + Send>;
 
 pub(crate) struct Link {
+    pub(crate) states: States,
     /// Gives the thread a task, or `None` once the member has left.
     sink: Box<dyn Fn(Option<Task>) + Send + Sync>,
     last_request: u64,
@@ -37,8 +39,8 @@ pub(crate) struct Link {
 }
 
 impl Link {
-    pub(super) fn new(sink: impl Fn(Option<Task>) + Send + Sync + 'static) -> Self {
-        Self { sink: Box::new(sink), last_request: 0, writers: BTreeMap::new(), readers: BTreeMap::new() }
+    pub(super) fn new(states: States, sink: impl Fn(Option<Task>) + Send + Sync + 'static) -> Self {
+        Self { states, sink: Box::new(sink), last_request: 0, writers: BTreeMap::new(), readers: BTreeMap::new() }
     }
 
     pub(crate) fn handle(&mut self, input: Input, member: &mut Member, now: Now) {

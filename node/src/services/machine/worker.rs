@@ -77,7 +77,7 @@ pub(crate) fn start<M: StateMachine>(
     let ((inbox, work), (expected, callers)) = (mpsc::channel(), mpsc::channel());
     runtime::spawn(forward_requests(exchange.clone(), inbox.clone()));
     let tasks = inbox.clone();
-    let link = Link::new(move |task| drop(tasks.send(Work::Task(task))));
+    let link = Link::new(states.clone(), move |task| drop(tasks.send(Work::Task(task))));
     let replicated = Replicated { driver: driver.clone(), inbox: inbox.clone(), expected };
     let waiting = Waiting::new();
     let worker = Worker { machine, progress, initial, states, served, waiting, refuses_reads: false, exchange, inbox };
