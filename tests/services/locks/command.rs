@@ -75,6 +75,23 @@ fn a_suspended_waiter_is_passed_over_and_runs_later() {
 }
 
 #[test]
+fn a_waiter_that_dies_as_it_gets_the_lock_holds_nobody_up() {
+    let trio = Trio::new();
+    let _alice = solo(&trio, &[]);
+    let holder = spawn("holder", &mut locked(&trio, 0, &[], "echo running; cat"));
+    holder.line("its start", |line| line == "running");
+    let waiter = spawn("waiter", &mut locked(&trio, 0, &["--ttl", "1h"], "true"));
+    eventually("it waits", || trio.status(0)["locks"]["waiting"] == 1);
+    assert!(waiter.stop());
+    holder.close_stdin();
+    assert_eq!(holder.exit_code(), 0);
+    // This takes several rounds of the log, by which time the grant is on the waiter's connection.
+    assert_eq!(Outcome::of("other", trio.shell(0, &["lock", "b"]).args(["--", "true"])).code, 0);
+    assert!(waiter.signal(Signal::KILL));
+    assert_eq!(spawn("next", &mut locked(&trio, 0, &[], "exit 8")).exit_code(), 8);
+}
+
+#[test]
 fn a_waiter_outlasts_the_restart_of_its_member_and_an_interrupt_ends_it_as_a_shell_expects() {
     let trio = Trio::new();
     let (alice, _) = solo(&trio, &[]);

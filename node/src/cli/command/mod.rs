@@ -129,8 +129,7 @@ pub(crate) enum Command {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Held {
     Lead,
-    /// A named lock, with true if the client promises a heartbeat while it holds that.
-    Lock(String, LockOptions, bool),
+    Lock(String, LockOptions, Promises),
     Alive,
     /// The end of the work under a guard, with the reason if it has failed.
     Release(Option<String>),
@@ -139,6 +138,15 @@ pub(crate) enum Held {
     Finish(Option<u8>),
     /// The exit code of a run that another connection has won, with its key and claim.
     FinishEarlier(RunKey, MessageId, u8),
+}
+
+/// What a client that asks for a named lock promises to do.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Promises {
+    /// It sends `alive` regularly while it holds the lock.
+    pub(crate) heartbeat: bool,
+    /// It begins no work before its first `alive` is answered.
+    pub(crate) handshake: bool,
 }
 
 /// A command whose bytes travel on its connection. Only the control socket carries these out.

@@ -8,7 +8,7 @@ use group::service::VoterCount;
 
 use super::arguments::{Arguments, Target};
 use super::paging::{MAX_LINES, USUAL_LINES};
-use super::{Command, Held, HookCommand, Streamed};
+use super::{Command, Held, HookCommand, Promises, Streamed};
 use crate::{LockOptions, Query, Timestamp};
 
 /// The definition of a command.
@@ -176,7 +176,8 @@ pub(crate) static COMMANDS: &[Definition] = &[
         options.ttl = given.number("ttl_ms")?.map_or(options.ttl, Duration::from_millis);
         options.stop_after = given.number("stop_after_ms")?.map_or(options.stop_after, Duration::from_millis);
         options.waits = !given.switch("no_wait")?;
-        Ok(Command::Held(Held::Lock(given.text("name")?, options, given.switch("heartbeat")?)))
+        let promises = Promises { heartbeat: given.switch("heartbeat")?, handshake: given.switch("handshake")? };
+        Ok(Command::Held(Held::Lock(given.text("name")?, options, promises)))
     }),
     define("alive", "", "the heartbeat of a connection that holds a named lock", |_| Ok(Command::Held(Held::Alive))),
     define("release", "", "drops this connection's guard, and says whether the work has failed", |given| {

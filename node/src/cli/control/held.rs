@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use transport::runtime::{UnixStream, sleep};
 
 use crate::cli::command::json::{Object, Wishes, answer, error, line};
-use crate::cli::command::{CommandError, Held};
+use crate::cli::command::{CommandError, Held, Promises};
 use crate::platform::socket::has_peer_exited;
 use crate::services::term::Term;
 use crate::{Claim, Fence, Leading, Lock, LockError, LockOptions, LockRefusal, Node, Run, RunKey, RunState, Turn};
@@ -61,12 +61,11 @@ impl Holdings {
                 Err(CommandError::TooManyHolders(MAX_HOLDERS))
             }
             Held::Lead => self.lead(&wishes, node).await,
-            Held::Lock(name, options, has_heartbeat) => self.lock(name, options, &wishes, node).await.inspect(|_| {
-                self.0.borrow_mut().heartbeat =
-                    has_heartbeat.then(|| (Instant::now(), options.ttl + options.stop_after));
-            }),
+            Held::Lock(name, options, promises) => self.lock(name, options, promises, &wishes, node).await,
             Held::Alive => {
-                self.0.borrow_mut().heartbeat.iter_mut().for_each(|(at, _)| *at = Instant::now());
+                let Inner { heartbeat, lock, .. } = &mut *self.0.borrow_mut();
+                heartbeat.iter_mut().for_each(|(at, _)| *at = Instant::now());
+                lock.iter_mut().for_each(|lock| lock.ticket.has_stopped = false);
                 Ok(answer("reply", &wishes, json!({})))
             }
             Held::Release(failure) => self.release(failure).await.map(|fields| answer("reply", &wishes, fields)),
@@ -144,6 +143,7 @@ impl Holdings {
         &self,
         name: String,
         options: LockOptions,
+        promises: Promises,
         wishes: &Wishes,
         node: &Node,
     ) -> Result<String, CommandError> {
@@ -151,8 +151,9 @@ impl Holdings {
             Err(LockError::Refused(LockRefusal::Held(holder))) => return Err(CommandError::Held { name, holder }),
             lock => lock?,
         };
-        // The client's work may outlast its connection, until the deadline that it was given.
-        lock.ticket.has_stopped = false;
+        // Once the client's work has begun, it may outlast the connection, until the deadline that it was given.
+        lock.ticket.has_stopped = promises.handshake;
+        self.0.borrow_mut().heartbeat = promises.heartbeat.then(|| (Instant::now(), options.ttl + options.stop_after));
         let line = self.report(lock.fence, &lock.term, wishes);
         self.0.borrow_mut().lock = Some(lock);
         Ok(line)

@@ -44,12 +44,12 @@ pub(crate) fn run(Locked { name, options, target, job }: Locked) -> Result<u8, F
     // The command has a process group of its own, from which it could not read a terminal.
     let job = Supervised::prepare(job, !io::stdin().is_terminal())?;
     diagnostics::start(0, false);
-    // During the wait, a signal simply ends this process.
+    // During the wait, a signal simply ends this process, and the member frees a lock that has had no handshake.
     let mut held = acquire(&target, &name, options)?;
     let listening = defer_interrupt().and_then(|interrupt| Ok((interrupt, Signals::listen(true)?)));
     let (interrupt, mut signals) =
         listening.map_err(|source| Failure::System { what: "listen for signals", source })?;
-    let ended = block_on(job.run_once(&mut held, &mut signals));
+    let ended = if block_on(held.handshake()) { block_on(job.run_once(&mut held, &mut signals)) } else { Ok(None) };
     match ended {
         Err(Failure::Unstoppable) => {}
         Ok(Some(_)) => {
@@ -82,7 +82,8 @@ impl Held {
         let [ttl, stop_after] = [options.ttl, options.stop_after].map(|time| time.as_micros().div_ceil(1_000) as u64);
         let no_wait = !options.waits;
         let command = json!({
-            "do": "lock", "name": name, "ttl_ms": ttl, "stop_after_ms": stop_after, "no_wait": no_wait, "heartbeat": true,
+            "do": "lock", "name": name, "ttl_ms": ttl, "stop_after_ms": stop_after, "no_wait": no_wait,
+            "heartbeat": true, "handshake": true,
         });
         member.send(&command).await;
         let fields = match timeout(if no_wait { 2 * ANSWER_TIMEOUT } else { QUIET_WAIT }, member.heard.next()).await {
@@ -103,6 +104,16 @@ impl Held {
         }
         let token = latest["fence"].as_str().unwrap_or_default().into();
         Ok(deadline(&latest).filter(|until| uptime() < *until).map(|until| Self { member, token, until }))
+    }
+
+    /// Tells the member that the work is about to begin. Returns false if the lock was lost before it heard that.
+    async fn handshake(&mut self) -> bool {
+        self.member.send(&json!({ "do": "alive" })).await;
+        while let Some(Some(line)) = timeout(ANSWER_TIMEOUT, self.member.heard.next()).await {
+            let Some(until) = deadline(&line) else { return line["event"] == "reply" };
+            self.until = until;
+        }
+        false
     }
 
     /// Returns true once the group has confirmed the release.
