@@ -42,6 +42,33 @@ fn a_line_that_was_told_as_confirmed_is_found_and_marked_so_though_nothing_else_
     runtime::block_on(all).expect("it ends in time");
 }
 
+/// After a merge, the disk has the losing history until it has written the other. Here an edit stands in for that.
+#[test]
+fn a_confirmed_message_is_found_by_time_and_by_id_while_the_disk_has_another_history() {
+    let directory = tempfile::tempdir().unwrap();
+    let all = runtime::timeout(PATIENCE, async {
+        let mut config = Config::new("alice".parse().unwrap());
+        (config.port, config.data_dir) = (0, Some(directory.path().to_owned()));
+        let (alice, _events) = Node::start(config).await.unwrap();
+        let id = alice.say("pizza tonight").await.unwrap();
+        let disk = Connection::open(directory.path().join("history.db")).unwrap();
+        while disk.query_row("SELECT 1 FROM lines WHERE confirmed", [], |_| Ok(())).is_err() {
+            runtime::sleep(Duration::from_millis(5)).await;
+        }
+        let line = alice.archive().find(id).await.unwrap().unwrap().line;
+        disk.execute("UPDATE entries SET sent_at = 0, number = 99 WHERE session IS NOT NULL", []).unwrap();
+        disk.execute_batch("BEGIN IMMEDIATE").unwrap();
+        assert_eq!(alice.archive().skip_to(line.message.sent_at, Index::FIRST).await.ok(), line.index);
+        alice.say("a write that waits for the disk").await.unwrap();
+        while alice.archive().find(id).await.unwrap().is_none() {
+            runtime::sleep(Duration::from_millis(5)).await;
+        }
+        drop(disk);
+        alice.leave().await;
+    });
+    runtime::block_on(all).expect("it ends in time");
+}
+
 #[test]
 fn a_member_that_cannot_listen_leaves_its_directory_to_the_next_attempt() {
     let directory = tempfile::tempdir().unwrap();

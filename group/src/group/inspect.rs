@@ -19,6 +19,7 @@ use crate::register::Register;
 use crate::reply::Page;
 use crate::roster::{Roster, UserId};
 use crate::text;
+use crate::timestamp::Timestamp;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
@@ -309,6 +310,12 @@ impl Group {
     /// Returns the first place in memory, and the last lines there before a place.
     pub fn lines_before(&self, before: Index, most: usize) -> (u64, Page) {
         (self.history().log().first_in_memory(), self.lookup().lines_before(before, most))
+    }
+
+    /// Returns the first index in memory from `from` on whose message was sent at or after a time, or else the first that is
+    /// not confirmed.
+    pub fn first_sent_since(&self, time: Timestamp, from: Index) -> Index {
+        self.lookup().first_sent_since(time, from)
     }
 
     /// Returns a message, confirmed or not, if memory has it.

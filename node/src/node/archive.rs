@@ -119,7 +119,7 @@ impl Archive<'_> {
     /// The disk cannot be read, or the member has left.
     pub async fn skip_to(self, time: Timestamp, from: Index) -> Result<Index, HistoryError> {
         let stored =
-            self.0.call(move |cx| Some(cx.outputs.storage.as_ref()?.archive().0.messages().skip_to(time, from)));
+            self.0.call(move |cx| Some(cx.outputs.storage.as_ref()?.archive().skip_to(time, from, cx.member.group())));
         Ok(OptionFuture::from(stored.await?).await.transpose()?.unwrap_or(from))
     }
 

@@ -3,7 +3,7 @@
 
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, ready};
-use group::{Group, HistoryError, HistoryQuery, Line, Page, Pattern, Searchable, own_entry};
+use group::{Group, HistoryError, HistoryQuery, Line, Page, Pattern, Searchable, Timestamp, own_entry};
 use history::{Entry, Index, MessageId};
 use overlay::PeerId;
 use store::Store;
@@ -41,11 +41,24 @@ impl Archive<'_> {
         id: MessageId,
         group: &Group,
     ) -> BoxFuture<'static, Result<Option<(Line, bool)>, HistoryError>> {
-        let unwritten = group.confirmed().abs_diff(self.0.displaced().0);
+        // After a merge, a write that is under way may replace any of the entries on disk.
+        let is_writing = self.0.oldest_unwritten().is_some();
+        let unwritten = if is_writing { u64::MAX } else { group.confirmed().abs_diff(self.0.displaced().0) };
         match group.find_recent(id, usize::try_from(unwritten).unwrap_or(usize::MAX)) {
             Some(found) => ready(Ok(Some(found))).boxed(),
             None => self.0.messages().find(id).boxed(),
         }
+    }
+
+    /// Returns an index from `from` on, up to which no message was sent at or after a time.
+    pub(crate) fn skip_to(
+        self,
+        time: Timestamp,
+        from: Index,
+        group: &Group,
+    ) -> impl Future<Output = Result<Index, HistoryError>> + Send + use<> {
+        let (stored, recent) = (self.0.messages().skip_to(time, from), group.first_sent_since(time, from));
+        async move { Ok(stored.await?.min(recent)) }
     }
 
     /// A search takes a while, so it looks at the memory on the thread that searches the disk. Stranded messages have no

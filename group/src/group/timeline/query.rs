@@ -12,6 +12,7 @@ use crate::event;
 use crate::pattern::Pattern;
 use crate::reply::{Line, Page};
 use crate::text;
+use crate::timestamp::Timestamp;
 
 /// A query for lines of the history.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -91,6 +92,11 @@ impl<'a> Lookup<'a> {
         lines.truncate(most);
         lines.reverse();
         Page { lines, more }
+    }
+
+    pub(crate) fn first_sent_since(self, time: Timestamp, from: Index) -> Index {
+        let found = self.places(from).find(|(_, say)| line(None, say).is_some_and(|line| time <= line.message.sent_at));
+        found.map(|(index, _)| index).or(Index::new(self.log.decided() + 1)).map_or(from, |index| index.max(from))
     }
 
     /// Returns a message, if memory has it.
