@@ -255,6 +255,27 @@ fn a_restarted_member_warns_of_an_unfinished_call_that_later_messages_have_burie
 }
 
 #[test]
+fn a_lone_member_warns_of_an_unfinished_call_behind_long_retracted_messages() {
+    let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
+    let launch = mesh.launch("bob").with("--data-dir", home.path().display()).with("--web", 0);
+    mesh.start(launch.clone().with("--notify", "exit 3")).ready();
+    let bob = mesh.peer("bob");
+    assert_eq!(Hook::create(bob, "kuma").post(bob, "@bob buried").status, 200);
+    await_record(home.path(), &bob.hears("@bob buried").text("id"), false);
+    for _ in 0..6 {
+        let dump = bob.say(&"x".repeat(60_000));
+        place_of(bob, &dump);
+        bob.ask(json!({"do": "retract", "message": dump}));
+    }
+    bob.tell(json!({"do": "leave"}));
+    assert_eq!(bob.process().exit_code(), 0);
+    let bob = mesh.start(launch.with("--notify", "true"));
+    eventually_within(3 * PATIENCE, "doctor reports the loss", || {
+        bob.ask(json!({"do": "doctor"}))["findings"].to_string().contains("may have missed calls")
+    });
+}
+
+#[test]
 fn a_retracted_call_is_not_tried_again() {
     let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::of(["alice"]));
     let read = || fs::read_to_string(home.path().join("paged")).unwrap_or_default();

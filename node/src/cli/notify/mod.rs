@@ -47,6 +47,9 @@ const LOSS_MEMORY: Duration = Duration::from_secs(3600);
 /// The time between two looks at a run, or at a history that catches up.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 
+/// The time in which a restarted member that has caught up shows its earlier messages. No event says that there are none.
+const REPLAY_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// The most bytes of a run's stderr that go to the log.
 const MAX_OUTPUT: u64 = 512;
 
@@ -121,15 +124,19 @@ async fn follow(
 ) {
     let mut unfinished = BTreeMap::<MessageId, Arc<AtomicBool>>::new();
     let mut unchecked = stored.clone().map(|stored| (stored, record.unsettled()));
+    let has_replayed = Arc::new(AtomicBool::new(false));
+    runtime::spawn(report_empty_replay(node.clone(), record.unsettled(), record.clone(), has_replayed.clone()));
     // Alert rules go on naming `bob` after a clash has made him `bob-2`. Only `callee` knows what `@all` means.
     let original = Callee::new(node.id(), callee.name().clone(), |_| true);
     while let Some(update) = updates.next().await {
         if let Update::Event(Event::Message(oldest)) | Update::Annotated(oldest, _) = &update
             && oldest.earlier
             && let Some((stored, unsettled)) = unchecked.take()
-            && (was_missed(oldest, &stored) || !unsettled.is_empty())
         {
-            runtime::spawn(report_gap(node.clone(), oldest.id, stored, unsettled));
+            has_replayed.store(true, Ordering::Relaxed);
+            if was_missed(oldest, &stored) || !unsettled.is_empty() {
+                runtime::spawn(report_gap(node.clone(), oldest.id, stored, unsettled));
+            }
         }
         match &update {
             Update::Event(Event::Lagged { events }) => report_loss(&format!("missed {events} events in a flood")),
@@ -190,11 +197,27 @@ fn was_missed(message: &Message, stored: &Seen) -> bool {
 
 /// Reports a loss if missed messages or `unsettled` calls precede the `oldest` that a restarted member shows.
 async fn report_gap(node: Node, oldest: MessageId, stored: Seen, unsettled: Vec<MessageId>) {
-    while node.archive().is_catching_up().await {
-        runtime::sleep(LOOK_INTERVAL).await;
-    }
+    catch_up(&node).await;
     if follows_missed(&node, oldest, &stored, unsettled).await.unwrap_or(true) {
         report_loss("may have missed calls, because too many messages arrived before this member restarted");
+    }
+}
+
+/// Reports a loss if the last run left calls `unsettled`, and this one shows no earlier message to find a gap before.
+async fn report_empty_replay(node: Node, unsettled: Vec<MessageId>, record: Record, has_replayed: Arc<AtomicBool>) {
+    if unsettled.is_empty() {
+        return;
+    }
+    catch_up(&node).await;
+    runtime::sleep(REPLAY_TIMEOUT).await;
+    if !has_replayed.load(Ordering::Relaxed) && record.unsettled().iter().any(|call| unsettled.contains(call)) {
+        report_loss("may have missed calls that were unfinished when this member restarted");
+    }
+}
+
+async fn catch_up(node: &Node) {
+    while node.archive().is_catching_up().await {
+        runtime::sleep(LOOK_INTERVAL).await;
     }
 }
 
