@@ -139,7 +139,7 @@ fn call_of(word: &str) -> Option<(&'static str, &'static str)> {
     mention::EVERYONE.into_iter().zip(mention::BROADCASTS).find(|(known, _)| known.eq_ignore_ascii_case(name))
 }
 
-/// Returns the text from its first word on, if that word is `@msg`, was probably meant to be, or is `@reply`, which is
+/// Returns the text from its first word on, if that word is, or was probably meant to be, `@msg` or `@reply`. A reply is
 /// private if its message is.
 fn private_start(text: &str) -> Option<&str> {
     let start = text.trim_start_matches(|c| text::is_blank(c) || text::is_unseen(c));
@@ -147,8 +147,8 @@ fn private_start(text: &str) -> Option<&str> {
     let signs = if word.starts_with(FULL_WIDTH) { FULL_WIDTH } else { ['@', '/'] };
     let name = word.strip_prefix(signs).filter(|name| !name.contains(signs))?.to_lowercase();
     let letters: Vec<_> = name.chars().take(MAX_COMPARED).collect();
-    let is_typo = edits(&letters, "msg") <= 1 || ["mgs", "smg"].contains(&&*name);
-    (name.starts_with("msg") || name == "reply" || is_typo || PRIVATE_ELSEWHERE.contains(&&*name)).then_some(start)
+    let is_typo = ["msg", "message", "reply"].into_iter().any(|meant| is_within_one_slip(&letters, meant));
+    (name.starts_with("msg") || is_typo || PRIVATE_ELSEWHERE.contains(&&*name)).then_some(start)
 }
 
 /// Parses one line.
@@ -327,6 +327,16 @@ fn nearest(typed: &str) -> (&'static str, usize) {
 
 /// The longest part of a word that is compared, in characters. No command is nearly as long.
 const MAX_COMPARED: usize = 32;
+
+/// Returns true if two words differ by at most one edit, or by one swap of neighbouring characters.
+fn is_within_one_slip(typed: &[char], meant: &str) -> bool {
+    let is_swapped_at = |at: usize| {
+        let mut swapped = typed.to_vec();
+        swapped.swap(at - 1, at);
+        meant.chars().eq(swapped)
+    };
+    edits(typed, meant) <= 1 || (1..typed.len()).any(is_swapped_at)
+}
 
 /// Counts the characters to insert, delete or replace to turn one word into the other (Levenshtein, 1965).
 fn edits(from: &[char], to: &str) -> usize {

@@ -102,6 +102,17 @@ fn a_pasted_reply_is_a_reply_because_it_may_be_private() {
 }
 
 #[test]
+fn a_paste_that_begins_with_a_misspelt_private_command_is_refused() {
+    let paste = |start: &str| format!("{start} 67e55044-10b1-426f-9247-bb680e5fe0c8:3 key:\nvalue");
+    for slip in ["@rply", "@repyl", "/REPLYY", " @relpy", "＠reoly", "@mesage", "@smg"] {
+        parse_among(&paste(slip), false, &[]).unwrap_err();
+    }
+    for other in ["@retry", "/repo", "@deploy"] {
+        assert_eq!(parse_among(&paste(other), false, &[]), Ok(say(&paste(other))));
+    }
+}
+
+#[test]
 fn each_command_is_known() {
     for (line, command) in [
         ("@members", Command::Members),
