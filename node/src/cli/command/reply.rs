@@ -274,7 +274,9 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         }
         Ok(Reply::Topic { topic, unreached }) => notices::topic(topic.as_ref(), unreached.as_deref()),
         Ok(Reply::Hooks { hooks }) => notices::hooks(hooks),
-        Ok(Reply::HookCreated { urls, unreached, .. }) => return Some(notices::hook_created(urls, unreached)),
+        Ok(Reply::HookCreated { urls, unreached, .. }) => {
+            return Some(notices::hook_created(urls, urls.iter().any(|url| is_local(url)), unreached));
+        }
         Ok(Reply::HookRevoked { name, unreached }) => {
             format!("the hook {} is revoked{}", escape(name), notices::unreached(unreached))
         }

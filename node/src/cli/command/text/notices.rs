@@ -73,9 +73,15 @@ pub(crate) fn hooks(all: &[Hook]) -> String {
     }
 }
 
-pub(crate) fn hook_created(urls: &[String], names: &[Name]) -> Shown {
+pub(crate) fn hook_created(urls: &[String], is_any_local: bool, names: &[Name]) -> Shown {
     let advice = "whoever has one of these URLs can post, and they are not shown again; give a sender all of them";
-    Shown::Command(format!("{}\n**{advice}{}**", urls.join("\n"), unreached(names)))
+    let reach = if is_any_local {
+        "; a loopback URL works only on its member's machine: for other senders, restart that member with --web-bind \
+         once its network is up"
+    } else {
+        ""
+    };
+    Shown::Command(format!("{}\n**{advice}{reach}{}**", urls.join("\n"), unreached(names)))
 }
 
 pub(crate) fn stored(file: &Attachment, copies: usize) -> String {
@@ -105,4 +111,17 @@ pub(crate) fn disk_trouble(trouble: &str) -> String {
         "the disk takes nothing, so this member stops voting, and holds new lines in memory until it can write: {}",
         escape(trouble)
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_hook_warns_only_of_loopback_urls() {
+        for is_any_local in [true, false] {
+            let shown = hook_created(&[], is_any_local, &[]);
+            assert!(matches!(shown, Shown::Command(text) if text.contains("--web-bind") == is_any_local));
+        }
+    }
 }
