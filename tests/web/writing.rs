@@ -76,6 +76,20 @@ fn a_mention_in_italics_is_highlighted() {
 }
 
 #[test]
+fn a_copied_command_keeps_the_marks_that_show_as_italics() {
+    let mesh = mesh(&["alice"]);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    mesh.peer("alice").say("rm _tmp_ *old*");
+    browser.until("document.querySelector('#log p em')");
+    let copy = "const line = document.querySelector('#log .bubble p'), clipboardData = new DataTransfer();
+        document.activeElement.blur();
+        getSelection().setBaseAndExtent(line.firstChild, 0, line.lastChild.firstChild, 3);
+        document.dispatchEvent(new ClipboardEvent('copy', {clipboardData}));
+        return [clipboardData.getData('text/plain'), line.textContent]";
+    assert_eq!(browser.run(copy), json!(["rm _tmp_ *old*", "rm tmp old"]));
+}
+
+#[test]
 fn a_formula_keeps_its_asterisks_and_underscores() {
     let mesh = mesh(&["alice"]);
     let Some(browser) = open(mesh.peer("alice"), DESK) else { return };

@@ -11,6 +11,9 @@ const TOKEN = /(\*+|_+|\n)/;
 /** What cannot stand in front of an opening mark, behind one, and behind a closing one. */
 const BEFORE_OPENING = /[\p{L}\p{N}/\\.=)\]}|!%°'’′^-]/u, BEHIND_OPENING = /[\s.,/)]/, BEHIND_CLOSING = /[\p{L}\p{N}]/u;
 
+/** @type {WeakMap<Node, string>} The mark that each element stands for. */
+const marks = new WeakMap();
+
 /**
  * Turns pairs of marks within one line into elements. Nodes stay as they are, and count as words.
  * @param {Child[]} children
@@ -33,6 +36,7 @@ export function emphasised(children) {
     for (const [mark, place] of open) if (place >= start) open.delete(mark);
     let content = result.splice(start).slice(1);
     for (const style of STYLES.get(token) ?? []) content = [fill(make(style), content)];
+    if (content[0] instanceof Node) marks.set(content[0], token);
     return result.push(content[0]);
   });
   return result;
@@ -44,3 +48,38 @@ export function emphasised(children) {
  * @param {0 | -1} end
  */
 const edge = (token, end) => (typeof token === 'string' ? token.at(end) ?? ' ' : token ? 'x' : ' ');
+
+// Italics may be a pattern, as in `rm *old*`, so a copy gets back the marks of those that it holds in full.
+document.addEventListener('copy', event => {
+  const selection = getSelection();
+  if (!selection?.rangeCount || document.activeElement?.matches('input, textarea')) return;
+  const range = selection.getRangeAt(0);
+  const italics = [...document.querySelectorAll('em')].filter(each => marks.has(each) && covers(range, each));
+  if (!italics.length) return;
+  const added = italics.flatMap(each => {
+    const opening = new Text(marks.get(each)), closing = new Text(opening.data);
+    if (each.contains(range.startContainer)) range.setStartBefore(each);
+    if (each.contains(range.endContainer)) range.setEndAfter(each);
+    each.prepend(opening);
+    each.append(closing);
+    return [opening, closing];
+  });
+  // Not every browser's selection follows its range.
+  selection.setBaseAndExtent(range.startContainer, range.startOffset, range.endContainer, range.endOffset);
+  event.clipboardData?.setData('text/plain', String(selection));
+  event.preventDefault();
+  for (const mark of added) mark.remove();
+});
+
+/**
+ * Returns true if a range holds all the text of an element. Code within italics is copied without them.
+ * @param {Range} range
+ * @param {Element} element
+ */
+function covers(range, element) {
+  if (!range.intersectsNode(element) || range.commonAncestorContainer.parentElement?.closest('.inline, .block')) return false;
+  const part = range.cloneRange();
+  if (!element.contains(part.startContainer)) part.setStartBefore(element);
+  if (!element.contains(part.endContainer)) part.setEndAfter(element);
+  return String(part) === element.textContent;
+}
