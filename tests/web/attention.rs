@@ -125,6 +125,15 @@ fn unread_mentions_outlast_a_closed_tab() {
 }
 
 #[test]
+fn the_title_says_when_the_member_is_gone() {
+    let mesh = mesh(&["alice"]);
+    let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    browser.until("!document.title.includes('Offline')");
+    mesh.peer("alice").kill();
+    browser.until("document.title.includes('Offline')");
+}
+
+#[test]
 fn twenty_short_messages_fit_a_laptop_and_a_long_paste_is_folded() {
     let mesh = mesh(&["alice", "bob"]);
     let Some(browser) = open(mesh.peer("alice"), LAPTOP) else { return };

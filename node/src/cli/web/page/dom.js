@@ -127,11 +127,11 @@ export function show(view) {
   for (const tab of document.querySelectorAll('nav button')) tab.ariaPressed = String(tab.getAttribute('data-view') === view);
 }
 
-const title = { unread: '', alerts: '', name: document.title };
+const title = { unread: '', member: '', alerts: '', name: document.title };
 
 /**
  * Sets one part of the tab's title.
- * @param {'unread' | 'alerts'} part
+ * @param {'unread' | 'member' | 'alerts'} part
  * @param {string} text
  */
 export function entitle(part, text) {
@@ -152,6 +152,7 @@ export function warn(cause, ...content) {
   troubles[cause] = content;
   const next = make('p', {}, ...(Object.values(troubles).find(each => each.length) ?? [])), banner = $('#trouble');
   document.body.classList.toggle('away', troubles.member.length > 0);
+  entitle('member', troubles.member.length ? 'Offline ·' : '');
   banner.hidden = !next.hasChildNodes();
   // A screen reader would read the same alert again.
   if (next.textContent !== banner.textContent || next.querySelector('button')) banner.replaceChildren(...next.childNodes);
