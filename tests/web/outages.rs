@@ -105,3 +105,17 @@ fn unsent_messages_are_shown_after_joining_by_a_new_link() {
     browser.shows("my answer");
     assert_eq!(alice.count(|event| event.is("message")), 0);
 }
+
+#[test]
+fn unanswered_commands_and_private_lines_are_shown_after_a_reload() {
+    let mesh = mesh(&["alice"]);
+    let Some(browser) = join(mesh.peer("alice"), "dora", PHONE) else { return };
+    browser.types("#text", "@msg alice arrived\n");
+    browser.until("document.querySelector('.line.private')");
+    intercept(&browser, "path === 'do' ? new Promise(() => {}) : direct(path, options)");
+    let typed = "@msg alice one\n@msg alice two\n/nick dorothy";
+    browser.types("#text", &format!("{typed}\n"));
+    browser.run("location.reload()");
+    browser.until_anywhere("!window.direct && document.querySelector('#people li')");
+    browser.shows(&format!("This may not have been sent:\n{typed}"));
+}

@@ -11,7 +11,7 @@ import { answer, attempt, toEnd } from './log.js';
 import { onAction, quote } from './message.js';
 import { post, runInTurn, whenRefused } from './outbox.js';
 import { progress } from './picture.js';
-import { save, signOut, tab } from './session.js';
+import { MOVING_TIME, save, signOut, tab } from './session.js';
 import { EVERYONE, mentionAt } from './syntax.js';
 import { list } from './text.js';
 import { clearMarker } from './unread.js';
@@ -126,7 +126,26 @@ function submit() {
   if (size > MAX_TEXT_BYTES) return answer(`Nothing was sent: this has ${size} bytes, and a message has at most ${MAX_TEXT_BYTES}.`, true);
   edit({ text: '', replyTo: null });
   clearMarker();
-  return send(draft).catch(error => giveBack(draft, error));
+  const forget = remember(draft);
+  return send(draft).then(forget, error => {
+    giveBack(draft, error);
+    if (text.value === draft.text) forget();
+    else setTimeout(forget, MOVING_TIME);
+  });
+}
+
+/**
+ * Keeps a line so that the page can report it after a reload or a move. Returns a function that forgets it.
+ * @param {Draft} draft
+ */
+function remember({ text: line, to }) {
+  const lines = (tab.unanswered ??= []), entry = to ? `To ${to.name}: ${line}` : line;
+  lines.push(entry);
+  save();
+  return () => {
+    lines.splice(lines.indexOf(entry), 1);
+    save();
+  };
 }
 
 /**

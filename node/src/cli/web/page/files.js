@@ -8,16 +8,13 @@ import { cancelReply } from './compose.js';
 import { $, ask, find, make } from './dom.js';
 import { answer, toEnd } from './log.js';
 import { prepare } from './photo.js';
-import { save, tab } from './session.js';
+import { MOVING_TIME, save, tab } from './session.js';
 import { bytes, list, visible } from './text.js';
 
 const MAX_BYTES = 100 * 2 ** 20;
 
 /** The most pictures that are shown before they are sent. */
 const MAX_PREVIEWS = 6;
-
-/** The time in ms for which a failed upload is remembered. The page may be about to move, and must report it there. */
-const MOVING_TIME = 15_000;
 
 /** The pauses in ms before an upload that broke off begins again. Its key keeps the file from appearing twice. */
 const RETRIES = [1000, 3000, 10_000, 30_000];

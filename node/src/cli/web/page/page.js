@@ -26,6 +26,14 @@ function restore() {
   if (tab.unverified) return;
   showRecipient();
   restoreWhispers();
+  reportUnsent(tab.unanswered);
+}
+
+/** @param {string[]} [lines] a list of the tab, which is emptied */
+function reportUnsent(lines) {
+  if (!lines?.length) return;
+  answer(`This may not have been sent:\n${lines.splice(0).join('\n')}`, true);
+  save();
 }
 
 /** @param {State} state */
@@ -38,10 +46,7 @@ function onState(state) {
   // The first stream resumes the outbox itself, once its history shows what was sent before.
   else if (me.person) outbox.resume();
   if (state === 'here') warn('member');
-  if (state === 'here' && tab.unsent?.length) {
-    answer(`This may not have been sent:\n${tab.unsent.splice(0).join('\n')}`, true);
-    save();
-  }
+  if (state === 'here') reportUnsent(tab.unsent);
   if (state === 'gone') warn('member', guest ? 'No connection to the chat. Trying again…' : 'Your member is gone. The others chat on, and this page looks for it…');
   if (state === 'blocked') warn('member', 'A proxy answers instead of the chat. Reload if you need to sign in there. Trying again…');
   if (state === 'nameless') join();

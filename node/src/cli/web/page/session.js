@@ -14,9 +14,10 @@ import { localStorage, sessionStorage } from './storage.js';
 /** @typedef {'sound' | 'notify'} Setting */
 /**
  * @typedef {{ link: string, draft: Draft, outbox: Outgoing[], whispers: Whisper[], uploads?: string[], guest?: Guest,
- *   reading?: Reading, notifying?: string[], skew?: number, unsent?: string[], unverified?: string }} Tab
+ *   reading?: Reading, notifying?: string[], skew?: number, unsent?: string[], unanswered?: string[], unverified?: string }} Tab
  *   `unverified` is the token with which this state has moved here, until the member accepts it.
  *   `unsent` has the public messages that waited under a former link or token. They are shown once, and never sent.
+ *   `unanswered` has the commands and private lines on their way. Unlike `unsent`, they never pass to the next guest.
  *   `reading` has moved here and waits to be taken up. `notifying` lists the origins at which notifications have worked.
  *   `skew` is the time in ms by which the member's clock is ahead of this device's.
  */
@@ -29,6 +30,9 @@ const MAX_MOVED_WHISPERS = 300_000;
 
 /** The most characters of a draft that outlive a reload or a move. No message is that long. */
 const MAX_KEPT_DRAFT = 100_000;
+
+/** The time in ms for which a failure to send is remembered. The page may be about to move, and must report it there. */
+export const MOVING_TIME = 15_000;
 
 /**
  * @param {string | null} json
@@ -56,7 +60,7 @@ export const guestOf = link => (storedGuest()?.link === link ? storedGuest() : p
  * @param {string} link
  * @returns {Tab}
  */
-const blank = link => ({ link, draft: { text: '', command: false, to: null, replyTo: null }, outbox: [], whispers: [] });
+const blank = link => ({ link, draft: { text: '', command: false, to: null, replyTo: null }, outbox: [], whispers: [], unanswered: [] });
 
 /** @param {Partial<Tab>} former */
 export const unsentOf = former => [...(former.unsent ?? []), ...(former.outbox ?? []).map(({ line }) => line)];
