@@ -180,3 +180,16 @@ fn accents_in_a_name_do_not_cover_other_lines() {
     );
     assert_eq!(covering, json!([]));
 }
+
+#[test]
+fn a_page_that_lacks_a_module_asks_for_a_reload() {
+    let mesh = mesh(&["alice"]);
+    let Some(browser) = Browser::open("about:blank", PHONE) else { return };
+    browser.develop("Network.enable", &json!({}));
+    browser.develop("Network.setBlockedURLs", &json!({"urls": ["*/outbox.js"]}));
+    browser.develop("Page.navigate", &json!({"url": mesh.peer("alice").ask(json!({"do": "web"})).text("link")}));
+    browser.until_anywhere("document.readyState === 'complete' && document.body.innerText.includes('reload it')");
+    browser.develop("Network.setBlockedURLs", &json!({"urls": []}));
+    browser.run("location.reload()");
+    browser.until_anywhere("document.querySelector('#join')?.open && !document.querySelector('#loading')");
+}

@@ -106,6 +106,7 @@ for (const button of $('nav').getElementsByTagName('button')) {
 }
 document.addEventListener('visibilitychange', look);
 
+$('#loading').remove();
 restore();
 follow({ onEvent: handle, onState, beforeMove: warnOfMove, onMove: url => moveTo(url, reading) });
 look();
