@@ -193,3 +193,14 @@ fn a_page_that_lacks_a_module_asks_for_a_reload() {
     browser.run("location.reload()");
     browser.until_anywhere("document.querySelector('#join')?.open && !document.querySelector('#loading')");
 }
+
+#[test]
+fn a_line_shows_its_day_after_midnight() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = join(alice, "dora", PHONE) else { return };
+    alice.say("good night");
+    browser.shows("good night");
+    browser.run("window.Date = class extends Date { constructor(at = Date.now() + 2 * 86400000) { super(at); } }");
+    browser.until("document.querySelector('#log time').textContent.includes(', ')");
+}

@@ -15,8 +15,12 @@ import { squares } from './picture.js';
 import { reading } from './reading.js';
 import './search.js';
 import { guest, guestOf, moveTo, save, setGuest, signOut, storedGuest, tab, unsentOf } from './session.js';
+import { addDates } from './text.js';
 import { recount } from './unread.js';
 import { restoreWhispers } from './whispers.js';
+
+/** The time between looks at the date, in ms. A timer for midnight would be late on a device that has slept. */
+const DATE_CHECK = 2000;
 
 let isJoining = false;
 
@@ -105,6 +109,7 @@ for (const button of $('nav').getElementsByTagName('button')) {
   });
 }
 document.addEventListener('visibilitychange', look);
+setInterval(addDates, DATE_CHECK);
 
 $('#loading').remove();
 restore();

@@ -21,7 +21,19 @@ export function when(at) {
   const date = new Date(at);
   if (Number.isNaN(date.getTime())) return make('span');
   const today = date.toDateString() === new Date().toDateString();
-  return make('time', { dateTime: date.toISOString() }, today ? clock.format(date) : `${calendar.format(date)}, ${clock.format(date)}`);
+  const time = make('time', { dateTime: date.toISOString() }, today ? clock.format(date) : `${calendar.format(date)}, ${clock.format(date)}`);
+  if (today) time.dataset.day = date.toDateString();
+  return time;
+}
+
+/** Adds the date to the times on the page whose day has ended. */
+export function addDates() {
+  for (const time of document.querySelectorAll(`time[data-day]:not([data-day="${new Date().toDateString()}"])`)) {
+    time.removeAttribute('data-day');
+    // A screen reader would read them all out.
+    time.setAttribute('aria-live', 'off');
+    time.textContent = when(time.getAttribute('datetime') ?? '').textContent;
+  }
 }
 
 /** @param {number} time in ms */
