@@ -1,7 +1,7 @@
 //! Opening a data directory, with all checks that must pass before its content is used.
 
 use std::fs;
-use std::io;
+use std::io::{self, Read as _};
 use std::path::Path;
 use std::time::SystemTime;
 
@@ -71,6 +71,10 @@ pub(super) fn open(directory: &Path) -> Result<Unlocked, Unusable> {
             warn!(moved_to = %aside.display(), "the data directory has lost its history.db: this is a new member");
         }
     }
+    if is_backup_among_leftovers(&files) {
+        let what = "its history.db is a backup, but other files are an earlier member's".into();
+        return Err(Unusable::Damaged { what, aside: Aside::Stuck(io::Error::other(NeverUsed)) });
+    }
     inherited::sync(&files);
     let (mut database, found) = load(&files).map_err(|trouble| trouble.explain(&files))?;
     let recovered = recovered(&database).map_err(|trouble| trouble.explain(&files))?;
@@ -94,6 +98,16 @@ fn has_history(files: &Files) -> io::Result<bool> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
         Err(error) => Err(error),
     }
+}
+
+/// Returns true if a backup lies beside another database's write-ahead log, which SQLite would apply to it, or beside
+/// another's note of damage, which would have it moved aside.
+fn is_backup_among_leftovers(files: &Files) -> bool {
+    // Bytes 18 and 19 of SQLite's header are 1 in a backup, and become 2 before a database gets a log of its own.
+    let mut header = [0; 20];
+    let read = fs::File::open(files.history()).and_then(|mut file| file.read_exact(&mut header));
+    let has_log = fs::metadata(files.history().with_extension("db-wal")).is_ok_and(|log| log.len() > 0);
+    read.is_ok() && header.ends_with(&[1, 1]) && (has_log || files.damaged().exists())
 }
 
 /// Makes sure that a member could use a directory now. Creates it if it is missing.

@@ -102,6 +102,22 @@ fn a_damaged_backup_never_becomes_an_empty_history() {
 }
 
 #[test]
+fn a_backup_among_the_files_of_an_earlier_member_is_refused_and_stays_usable() {
+    let directory = tempfile::tempdir().unwrap();
+    filled(directory.path());
+    for leftover in ["history.db-wal", "damaged"] {
+        let restored = tempfile::tempdir().unwrap();
+        backup::write(directory.path(), &restored.path().join("history.db"), |_, _| ()).unwrap();
+        fs::copy(directory.path().join("mark"), restored.path().join("mark")).unwrap();
+        fs::write(restored.path().join(leftover), "old").unwrap();
+        let errors = [(); 2].map(|()| Store::open(restored.path()).unwrap_err().to_string());
+        assert!(errors.iter().all(|error| error.contains("an earlier member's")), "{errors:?}");
+        fs::remove_file(restored.path().join(leftover)).unwrap();
+        assert_eq!(Store::open(restored.path()).unwrap().found.durable.decided, 39);
+    }
+}
+
+#[test]
 fn a_history_that_is_lost_makes_a_new_peer() {
     for emptied in [false, true] {
         let directory = tempfile::tempdir().unwrap();
