@@ -101,6 +101,13 @@ fn a_signal_ends_a_member_that_waits_and_a_job_that_keeps_failing_moves_on() {
 }
 
 #[test]
+fn a_job_that_always_restarts_and_succeeds_at_once_gets_a_warning() {
+    let trio = Trio::new();
+    let alice = spawn("alice", trio.solo(&["run", "--on-leader", "--restart", "always"]).args(["--", "true"]));
+    alice.complaint("about the brief run", |line| line.contains("ended at once with 0"));
+}
+
+#[test]
 fn one_of_many_callers_runs_a_key_and_the_others_say_who() {
     let trio = Trio::new();
     let _members = trio.found(&[]);

@@ -30,6 +30,10 @@ use crate::{Leading, Node};
 /// The pause before a job starts again.
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
 
+/// Brief successes are no failures, since a job may poll. A service that does nothing looks the same, though.
+const ENDS_AT_ONCE: &str = "the command ended at once with 0, which counts as success, so it starts again here: if it \
+                            should keep running, check its arguments";
+
 /// A job, and the connection to its supervisor.
 pub(crate) struct Supervised {
     job: Job,
@@ -81,7 +85,7 @@ impl Supervised {
         signals: &mut Signals,
     ) -> Result<Option<u8>, Failure> {
         let (job, mut line) = (self.job, Line::<Report>::new(self.stream));
-        let mut stopped_under = None;
+        let (mut stopped_under, mut has_warned) = (None, false);
         loop {
             let guard = select_biased! {
                 () = signals.next() => return Ok(Some(0)),
@@ -103,11 +107,16 @@ impl Supervised {
                     continue;
                 }
                 End::Ended(code, cause) => {
-                    if let Some(code) = conclude(guard, Ending::of(code, cause, began.elapsed(), job.restart)) {
+                    let ending = Ending::of(code, cause, began.elapsed(), job.restart);
+                    let is_brief_success = ending.failure.is_none() && began.elapsed() < RESTART_PAUSE;
+                    if let Some(code) = conclude(guard, ending) {
                         return Ok(Some(code));
                     }
                     if code != 0 {
                         warn!("the command ended with {code}, and starts again here or on another member");
+                    } else if is_brief_success && !has_warned {
+                        has_warned = true;
+                        warn!("{ENDS_AT_ONCE}");
                     }
                 }
                 End::Unstartable(source) => {
