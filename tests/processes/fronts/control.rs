@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use mesh_tests::places::{eventually, until_voters};
+use mesh_tests::places::{eventually, eventually_within, until_voters};
 use mesh_tests::{Cluster, Launch, Outcome, PATIENCE, Process, program};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -123,6 +123,23 @@ fn several_members_are_told_apart_and_a_script_learns_which_one_leads() {
     until_voters(&mesh, 3);
     mesh.peer("alice").kill();
     eventually("bob leads", || here.ask("leader --check").code == 0);
+}
+
+#[test]
+fn events_warns_of_a_stopped_member_and_goes_on_afterwards() {
+    let (here, mut mesh) = (Here::new(), Cluster::empty());
+    mesh.start(here.launch(mesh.launch("alice"))).ready();
+    let mut command = program::clean(program::node());
+    command.arg("events").env("XDG_RUNTIME_DIR", here.path());
+    let events = Process::start("events", &mut command, Arc::default(), |_| ());
+    let shows = |text: &str| {
+        here.ask(&format!("say {text}")).code == 0 && events.stdout().iter().any(|line| line.ends_with(text))
+    };
+    eventually("it follows", || shows("before"));
+    mesh.peer("alice").stop();
+    eventually_within(6 * PATIENCE, "it warns", || events.stderr().iter().any(|line| line.contains("does not answer")));
+    mesh.peer("alice").resume();
+    eventually("it goes on", || shows("after"));
 }
 
 #[test]

@@ -122,7 +122,11 @@ fn check(leader: &Value) -> u8 {
 
 /// Prints events until the member leaves, or nobody reads them any longer.
 fn follow(mut member: Member, json: bool) -> Result<u8, Failure> {
-    while let Some(line) = member.event()? {
+    loop {
+        if member.hangs() {
+            stderr::write("the member does not answer, so events are delayed: check whether its process is stopped");
+        }
+        let Some(line) = member.event()? else { break };
         let text = if json { Some(line) } else { shown(&line) };
         if let Some(text) = text
             && !print_on(&text)?

@@ -30,6 +30,11 @@ impl Connection {
         self.stream.set_write_timeout(Some(ANSWER_TIMEOUT))
     }
 
+    /// Lets [`set_read_timeout`](Self::set_read_timeout) take effect again.
+    pub(super) fn unwatch(&mut self) {
+        self.is_watched = false;
+    }
+
     pub(super) fn into_stream(self) -> UnixStream {
         self.stream
     }

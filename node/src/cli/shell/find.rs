@@ -218,6 +218,13 @@ impl Member {
         }
     }
 
+    /// Waits until there is something to read. Returns true if the member stops answering first.
+    pub(super) fn hangs(&mut self) -> bool {
+        let waited = self.0.get_mut().watch().and_then(|()| self.0.fill_buf().map(drop));
+        self.0.get_mut().unwatch();
+        waited.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
+    }
+
     /// Waits for the next line, however long that takes. Returns `None` when the member has left.
     ///
     /// # Errors
