@@ -84,6 +84,9 @@ fn run_member(mut options: Options, job: Option<Supervised>) -> Result<u8, Failu
     let _logs = options.log_dir.as_deref().map(|directory| logs::open(directory, options.log_mode)).transpose()?;
     let is_guest = options.invitation.is_some();
     let ended = transport::runtime::block_on(async {
+        // A reload must not end a member that is still looking for its group.
+        let hangups = options.reads_on_hangup().then(platform::process::hangups).transpose();
+        let _hangups = hangups.map_err(|source| Failure::System { what: "listen for signals", source })?;
         let signals = Signals::listen(!options.reads_on_hangup());
         let mut signals = signals.map_err(|source| Failure::System { what: "listen for signals", source })?;
         if let Some(at) = options.invitation.take() {

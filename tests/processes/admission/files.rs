@@ -79,6 +79,23 @@ fn a_hangup_makes_a_headless_member_read_its_file_and_does_not_end_it() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_hangup_does_not_end_a_headless_member_that_has_yet_to_join() {
+    use mesh_tests::{Process, places, program};
+
+    let (folder, mut command) = (Folder::new(), program::clean(program::node()));
+    command.args("join --headless --name alice --port 0 --secret-file".split(' ')).arg(folder.path("secret"));
+    let alice = Process::start("alice", &mut command, std::sync::Arc::default(), |_| ());
+    places::eventually("she waits for the invitation", || {
+        let mut threads = fs::read_dir(format!("/proc/{}/task", alice.pid())).unwrap().flatten();
+        threads.any(|thread| fs::read_to_string(thread.path().join("comm")).is_ok_and(|name| name == "stdin\n"))
+    });
+    assert!(alice.signal(Signal::HUP));
+    alice.close_stdin();
+    assert_eq!(alice.exit_code(), 2);
+}
+
+#[test]
 fn the_command_makes_a_file_changes_it_and_overwrites_none() {
     let folder = Folder::new();
     let path = folder.path("secret");
