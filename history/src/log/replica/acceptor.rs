@@ -129,7 +129,12 @@ impl<P: Peer> Acceptor<P> {
 
     /// Returns the regime that the tail begins, if it begins one.
     pub(crate) fn begins(&self) -> Option<Regime<P>> {
-        let taken_over = self.configs.values().rev().find_map(|config| config.fork).map(|fork| fork.regime);
+        self.begins_by(u64::MAX)
+    }
+
+    /// Does the same for the entries up to an index.
+    pub(crate) fn begins_by(&self, index: u64) -> Option<Regime<P>> {
+        let taken_over = self.configs.range(..=index).rev().find_map(|(_, config)| config.fork).map(|fork| fork.regime);
         let founded = || self.tail.get(0).filter(|_| self.tail_start == 0)?.begins(1);
         taken_over.or_else(founded)
     }

@@ -103,10 +103,11 @@ impl<P: Peer> Replica<P> {
 
     /// Returns to the accepted log, of which another history has `decided` entries by now. This log had set it aside to
     /// learn entries that were decided in its own history, and gives these up. Returns false, and changes nothing, if the
-    /// accepted log was not set aside, or memory no longer has the index where the two part.
+    /// accepted log was not set aside, leads into no other history, or parts from this one before the start of memory.
     pub(crate) fn return_to_accepted(&mut self, decided: u64, effects: &mut Effects<P>) -> bool {
         let fork = self.acceptor.tail_start();
-        if self.acceptor.is_aligned() || fork < self.prefix.base() || decided <= fork {
+        let stays = self.acceptor.begins_by(decided).or(self.prefix.lineage().at(fork)) == self.decided_history();
+        if self.acceptor.is_aligned() || stays || fork < self.prefix.base() || decided <= fork {
             return false;
         }
         self.mark_decided(effects);
