@@ -84,7 +84,9 @@ impl Holdings {
     pub(super) async fn news(&self) -> String {
         let Some((fence, term)) = self.0.borrow().reported.clone() else { return pending().await };
         let is_silent = self.0.borrow().heartbeat.is_some_and(|(at, limit)| at.elapsed() > limit);
-        let is_abandoned = self.0.borrow_mut().lock.take_if(|_| is_silent).is_some();
+        // A late handshake may be on its way, so the last deadline must hold.
+        let expire = |mut lock: Lock| lock.ticket.has_stopped = false;
+        let is_abandoned = self.0.borrow_mut().lock.take_if(|_| is_silent).map(expire).is_some();
         let is_held = !is_abandoned && term.nap().await;
         self.0.borrow_mut().reported.take_if(|_| !is_held);
         line("guard", fields(fence, &term, is_held))

@@ -129,7 +129,8 @@ pub(crate) enum Failure {
     Supervisor,
     /// A named lock that ended while its command ran.
     #[error(
-        "the lock `{0}` was lost, so the command was stopped: its member has ended or lost the quorum, or this process was suspended"
+        "the lock `{0}` was lost, so the command was stopped or not started: its member has ended or lost the quorum, \
+         or this process was suspended"
     )]
     LockLost(String),
     /// A job whose processes survive SIGKILL.
