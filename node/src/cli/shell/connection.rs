@@ -52,6 +52,8 @@ impl Connection {
                     let _ = probe.write_all(b"{\"do\":\"leader\"}\n");
                     probe.read_exact(&mut [0])?;
                 }
+                // Resuming a suspended process interrupts a call that has a timeout.
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 outcome => return outcome,
             }
         }
