@@ -143,7 +143,7 @@ function remember({ text: line, to }) {
   lines.push(entry);
   save();
   return () => {
-    lines.splice(lines.indexOf(entry), 1);
+    if (lines.includes(entry)) lines.splice(lines.indexOf(entry), 1);
     save();
   };
 }
