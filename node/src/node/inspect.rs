@@ -114,7 +114,10 @@ impl Node {
     /// This member has left.
     pub async fn diagnose(&self) -> Result<Vec<Finding>, Ended> {
         let damage = self.audit_snapshot().await?;
-        self.call(|cx| cx.findings().into_iter().chain(damage).collect()).await
+        let mut findings = self.call(|cx| cx.findings()).await?;
+        findings.extend(damage);
+        findings.sort_by_key(|finding| finding.kind.urgency());
+        Ok(findings)
     }
 
     async fn audit_snapshot(&self) -> Result<Option<Finding>, Ended> {

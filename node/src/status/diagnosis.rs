@@ -85,7 +85,7 @@ impl FindingKind {
     /// Returns a key that sorts the most serious kinds first.
     pub(crate) fn urgency(self) -> impl Ord {
         let is_about_work = (Self::WorkStalled..=Self::MixedCommands).contains(&self);
-        (self != Self::NoQuorum, !is_about_work, self)
+        (self != Self::NoQuorum, self != Self::DamagedSnapshot, !is_about_work, self)
     }
 
     pub(crate) fn remedy(self) -> &'static str {
