@@ -4,6 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use futures::FutureExt as _;
+use futures::channel::oneshot;
 use secure::{Invitation, InviteError, Secret, Zeroizing};
 use thiserror::Error;
 use tracing::warn;
@@ -40,16 +42,22 @@ pub(crate) fn invite(mesh: &Mesh, group: &str, lifetime: Duration) -> Result<Inv
     if mesh.add_ticket(ticket) { Ok(invitation) } else { Err(InviteOnceError::Full) }
 }
 
-/// Restores the tickets of the last run, and keeps the file up to date until the mesh has closed.
-pub(crate) async fn keep(directory: PathBuf, mesh: Mesh) {
+/// Restores the tickets of the last run, and keeps the file up to date until the mesh has closed. Returns a channel
+/// that closes after the last write.
+pub(crate) async fn keep(directory: PathBuf, mesh: Mesh) -> oneshot::Receiver<()> {
     mesh.require_saved_tickets();
-    // The disk may take a while, and the member must not wait for it.
     let path = directory.join("tickets");
     let file = path.clone();
     match on_a_thread(&path, move || restore(&file)).await {
         Ok(tickets) => tickets.into_iter().for_each(|ticket| _ = mesh.add_ticket(ticket)),
         Err(error) => warn!(%error, "earlier one-time invitations no longer work"),
     }
+    let (running, ended) = oneshot::channel();
+    runtime::spawn(save_changes(path, mesh).map(|()| drop(running)));
+    ended
+}
+
+async fn save_changes(path: PathBuf, mesh: Mesh) {
     let (mut goes_on, mut has_failed) = (true, false);
     while goes_on {
         goes_on = mesh.tickets_changed().await;

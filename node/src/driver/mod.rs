@@ -67,8 +67,8 @@ impl Driver {
         Self { member, inputs, outputs, handlers, monitor, config, exit: None }
     }
 
-    /// Runs until the member has left. `gateway` closes when the gateway has ended.
-    pub(crate) async fn run(mut self, gateway: oneshot::Receiver<()>) {
+    /// Runs until the member has left. `tasks` resolves when the gateway has ended and the tickets are saved.
+    pub(crate) async fn run(mut self, tasks: impl Future) {
         let _guard = self.outputs.abort_on_panic();
         let (bye, failure) = loop {
             let now = self.catch_up();
@@ -86,7 +86,7 @@ impl Driver {
                 self.handle(input, now);
             }
         };
-        self.finish(bye, failure, gateway).await;
+        self.finish(bye, failure, tasks).await;
     }
 
     /// Does what is due before any other input, and returns the time. A member that slept must notice that first.
@@ -369,14 +369,14 @@ impl Driver {
 
     /// Says goodbye to the other members and to users, and releases everything that the member has. A caller of the start
     /// gets the `failure` once the port is free again.
-    async fn finish(self, bye: ByeReason, failure: Option<BuildError>, gateway: oneshot::Receiver<()>) {
+    async fn finish(self, bye: ByeReason, failure: Option<BuildError>, tasks: impl Future) {
         let Self { mut inputs, mut outputs, .. } = self;
         outputs.layers.close();
         inputs.close_users();
         if bye == ByeReason::Removed {
             runtime::sleep(REMOVAL_NOTICE).await;
         }
-        join(outputs.say_goodbye(GOODBYE), runtime::timeout(GOODBYE, gateway)).await;
+        join(outputs.say_goodbye(GOODBYE), runtime::timeout(GOODBYE, tasks)).await;
         let Outputs { storage, mut readers, mut replies, .. } = outputs;
         if let Some(storage) = storage {
             // A disk that hangs holds up nobody. The directory stays locked until it answers.

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use async_channel::{Receiver, Sender};
 use futures::channel::oneshot;
-use futures::future::{BoxFuture, Either, OptionFuture, select};
+use futures::future::{BoxFuture, Either, OptionFuture, join, select};
 use group::{Memory, Settings};
 use member::{Member, Reading, Setup};
 use overlay::{Address, Farewell};
@@ -93,9 +93,8 @@ async fn start_holding(
     let listening = seeds::listen(config, saved.as_ref(), !seeds.is_empty() && !may_found).await;
     let (mesh, links) = listening.map_err(StartError::Listen)?;
     held.mesh = Some(mesh.clone());
-    if let Some(directory) = config.data_dir.clone() {
-        runtime::spawn(tickets::keep(directory, mesh.clone()));
-    }
+    let tickets = config.data_dir.clone().map(|directory| tickets::keep(directory, mesh.clone()));
+    let tickets_end = OptionFuture::from(OptionFuture::from(tickets).await);
 
     let (me, exchange, stored_files) = (mesh.me().clone(), Arc::new(Exchange::new(mesh.clone())), blobs.list());
     let shared = Shared { files: Files::start(me.id, blobs, exchange.clone()), exchange, guests: Arc::default() };
@@ -126,7 +125,7 @@ async fn start_holding(
     let (casts, (started, admitted)) = (Arc::new(Casts::new(mesh.clone())), oneshot::channel());
     let readers = Readers::new(readers, config.timeout / 5, extras.reading != Reading::AtOnce);
     let outputs = Outputs::new((mesh.clone(), casts.clone()), storage, layers, readers, Replies::new(started));
-    runtime::spawn(Driver::new(member, inputs, outputs, config.clone()).run(gateway_end));
+    runtime::spawn(Driver::new(member, inputs, outputs, config.clone()).run(join(gateway_end, tickets_end)));
 
     let (handle, report) = (Handle(calls.downgrade()), |obstacle: &_, why: &_| extras.report(obstacle, why));
     runtime::spawn(Courier { me: me.id, driver: handle.clone(), exchange: shared.exchange.clone() }.serve());
