@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use mesh_tests::places::eventually;
-use mesh_tests::program;
+use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::{PATIENCE, program};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -57,10 +57,11 @@ fn the_children_of_a_check_leave_neither_a_process_nor_a_zombie() {
 #[test]
 fn a_check_that_is_still_starting_processes_at_its_deadline_leaves_none() {
     let trio = Trio::new();
-    let check = "[ ! -e children ] || exec touch again; while :; do setsid sleep 60 & echo $! >>children; done";
+    let check = "[ ! -e children ] || { : >again; exit; }; while :; do setsid sleep 60 & echo $! >>children; done";
     let options = ["run", "--on-leader", "--check-interval", "0.2", "--host-check", check];
     let alice = spawn("alice", trio.solo(&options).arg("--").args(STAYS));
-    eventually("the check has run again", || trio.path("again").exists());
+    // On a busy host, many runs reach their deadline before the shell has started.
+    eventually_within(3 * PATIENCE, "the check has run again", || trio.path("again").exists());
     let children = fs::read_to_string(trio.path("children")).unwrap();
     let left: Vec<_> = children.lines().filter(|id| Path::new("/proc").join(id).exists()).collect();
     assert_eq!(left, [""; 0]);
