@@ -35,7 +35,7 @@ pub(crate) async fn accept(shared: Arc<Shared>, listener: TcpListener) {
         runtime::prepare(&stream);
         let token = shared.arrived(stream.clone(), from);
         let shared = shared.clone();
-        runtime::spawn(async move {
+        runtime::spawn_on_event_loop(async move {
             welcome(&shared, stream, from, token).await;
             shared.settled(token);
         });

@@ -218,7 +218,7 @@ impl Shared {
             return;
         }
         let shared = self.clone();
-        runtime::spawn(async move {
+        runtime::spawn_on_event_loop(async move {
             while let Some(due) = shared.overlay(|overlay| shared.gathered_at(overlay)) {
                 runtime::sleep_until(due).await;
                 shared.reach(|overlay| overlay.handle_timeout(Instant::now()));

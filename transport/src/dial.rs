@@ -26,7 +26,7 @@ pub(crate) async fn dial_all(shared: Arc<Shared>) {
     loop {
         let (actions, due) = shared.due_dials();
         for action in actions {
-            runtime::spawn(carry_out(shared.clone(), action));
+            runtime::spawn_on_event_loop(carry_out(shared.clone(), action));
         }
         let timer = async {
             match due {

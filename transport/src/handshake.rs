@@ -44,7 +44,7 @@ pub(crate) async fn first_flight(
         Err(PreambleError::Version(theirs)) => {
             if theirs == PROTOCOL_VERSION && from.is_some_and(|from| local.versions.suspect(from)) {
                 let versions = local.versions.clone();
-                runtime::spawn(async move { versions.warn_of_suspect().await });
+                runtime::spawn_on_event_loop(async move { versions.warn_of_suspect().await });
             }
             turn_away(stream, &PlainRefusal::Version.to_bytes(local.versions.own())).await;
             return Err(DialError::Version(theirs));

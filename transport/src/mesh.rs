@@ -77,9 +77,9 @@ impl Mesh {
         let shared = Arc::new(Shared::new(addresses, &config, outlet, is_gone));
         let (bound, unbound) = oneshot::channel();
         let accepting = accept::accept(shared.clone(), listener);
-        runtime::spawn(accepting.map(|()| drop(bound)));
-        runtime::spawn(supervisor::pulse(shared.clone()));
-        runtime::spawn(dial::dial_all(shared.clone()));
+        runtime::spawn_on_event_loop(accepting.map(|()| drop(bound)));
+        runtime::spawn_on_event_loop(supervisor::pulse(shared.clone()));
+        runtime::spawn_on_event_loop(dial::dial_all(shared.clone()));
         let switch = |sender| Arc::new(Mutex::new(Some(sender)));
         let mesh =
             Self { shared, port: local.port(), close: switch(close), gone: switch(gone), unbound: unbound.shared() };

@@ -27,7 +27,7 @@ pub(crate) fn replace_secrets(shared: &Arc<Shared>, secrets: Secrets) {
         shared.peering(|peering, now| peering.renew(&link.peer, now));
     }
     let shared = shared.clone();
-    runtime::spawn(async move {
+    runtime::spawn_on_event_loop(async move {
         runtime::sleep(RENEWAL_TIMEOUT).await;
         // A later change gives the links of its own secrets their full time.
         let overdue = outdated(&shared).into_iter().filter(|link| !kept.contains(&link.secret));

@@ -1,7 +1,8 @@
 //! Tasks, sleep and sockets: the only file that depends on async-std.
 //!
-//! async-std resolves names, listens, dials and serves Unix sockets. Tasks, timers and established TCP connections share
-//! the one thread of an event loop, because a hand-over between threads costs more than a small message does.
+//! async-std runs the application's tasks, resolves names, listens, dials and serves Unix sockets. The members' own tasks,
+//! timers and established TCP connections share the one thread of an event loop, because a hand-over between threads
+//! costs more than a small message does.
 //!
 //! All other files use the traits of `futures`, so another runtime is a change to this module only.
 
@@ -68,8 +69,18 @@ static EVENT_LOOP: LazyLock<EventLoop> = LazyLock::new(|| {
     event_loop
 });
 
-/// Runs a future in the background until it ends. It shares its thread with the mesh, so it must not block.
+/// Runs a future in the background until it ends, as a task of async-std.
+///
+/// A task that blocks, for example in [`block_on`], delays other such tasks but no member.
 pub fn spawn(future: impl Future<Output = ()> + Send + 'static) {
+    start();
+    drop(async_std::task::spawn(future));
+}
+
+/// Runs a future on the thread that serves every member of this process, which saves a wake-up for each message.
+///
+/// The future must never block or call [`block_on`], because the members would stop with it. If in doubt, use [`spawn`].
+pub fn spawn_on_event_loop(future: impl Future<Output = ()> + Send + 'static) {
     EVENT_LOOP.spawn(future);
 }
 

@@ -310,9 +310,9 @@ impl Shared {
         link.ping(self.overlay(Overlay::table_hash), now);
         // The writer starts at once: the other end waits for the decision, however busy the application is.
         let writer = link.clone();
-        runtime::spawn(async move { writer.write().await });
+        runtime::spawn_on_event_loop(async move { writer.write().await });
         let shared = self.clone();
-        runtime::spawn(async move {
+        runtime::spawn_on_event_loop(async move {
             if let Some(old) = replaced {
                 let _ = old.told.await;
             }
@@ -336,7 +336,7 @@ impl Shared {
         if renews && role == Role::Dialler {
             // The other end closes the old link when it hears of the new one. Before that, it would miss this peer.
             let (old, limit) = (old.clone(), self.timeout / 2);
-            runtime::spawn(async move {
+            runtime::spawn_on_event_loop(async move {
                 runtime::sleep(limit).await;
                 old.end(Unreachable::Replaced);
             });

@@ -53,7 +53,7 @@ pub(crate) async fn keep(directory: PathBuf, mesh: Mesh) -> oneshot::Receiver<()
         Err(error) => warn!(%error, "earlier one-time invitations no longer work"),
     }
     let (running, ended) = oneshot::channel();
-    runtime::spawn(save_changes(path, mesh).map(|()| drop(running)));
+    runtime::spawn_on_event_loop(save_changes(path, mesh).map(|()| drop(running)));
     ended
 }
 

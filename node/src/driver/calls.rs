@@ -134,7 +134,7 @@ impl Context<'_> {
 
 /// Answers from another task, because the driver does not wait for the disk or a search.
 fn answer_later<T: Send + 'static>(answer: impl Future<Output = T> + Send + 'static, reply: oneshot::Sender<T>) {
-    runtime::spawn(async move { drop(reply.send(answer.await)) });
+    runtime::spawn_on_event_loop(async move { drop(reply.send(answer.await)) });
 }
 
 /// Looks up messages in memory. A search looks at every message, so it runs on a thread of its own.

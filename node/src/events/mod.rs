@@ -148,8 +148,8 @@ pub(crate) struct EventSender {
 
 /// The events of a member's group, in order. The stream ends after [`Event::Bye`].
 ///
-/// In a task of the member's own runtime ([`runtime::spawn`](crate::runtime::spawn)), an event arrives some ten
-/// microseconds sooner than on a thread that must first wake up.
+/// In a task on the member's own thread ([`spawn_on_event_loop`](crate::runtime::spawn_on_event_loop)), an event arrives
+/// some ten microseconds sooner than on a thread that must first wake up.
 ///
 /// The member stops reading its links when 1,024 events wait, or 4 MiB of text and casts. It reads on when you have
 /// taken some, or after a fifth of its `timeout`. From then on it discards the oldest events above 66,560, or 32 MiB.

@@ -189,7 +189,7 @@ impl Handlers {
             self.thread = self.thread.take().or_else(start_thread);
             self.thread.as_ref().map(|thread| thread.unbounded_send(work.boxed()));
         } else {
-            runtime::spawn(work);
+            runtime::spawn_on_event_loop(work);
         }
         outcome
     }

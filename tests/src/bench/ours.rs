@@ -33,7 +33,7 @@ pub fn run(place: Place) -> Result<(), String> {
     let me = node.id();
     // Beside the member and not on a thread of its own: what comes is then not handed from one thread to another.
     let (ended, end) = oneshot::channel::<()>();
-    runtime::spawn(receive(events, me).map(|()| drop(ended)));
+    runtime::spawn_on_event_loop(receive(events, me).map(|()| drop(ended)));
     while runtime::block_on(node.status()).is_ok_and(|status| status.links.len() < others) {
         thread::sleep(look);
     }

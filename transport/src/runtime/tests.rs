@@ -11,7 +11,7 @@ use super::*;
 /// Runs a future as a task. Its deadline is not a timer of the loop, which would wake it.
 fn run<T: Send + 'static>(future: impl Future<Output = T> + Send + 'static) -> T {
     let (done, outcome) = mpsc::channel();
-    spawn(future.map(move |output| drop(done.send(output))));
+    spawn_on_event_loop(future.map(move |output| drop(done.send(output))));
     outcome.recv_timeout(Duration::from_secs(60)).expect("the task ends")
 }
 
@@ -65,7 +65,7 @@ fn a_task_that_is_always_ready_starves_neither_sockets_nor_timers() {
     run(async move {
         let mut waiting = pin!(read_all(ours));
         assert!((&mut waiting).now_or_never().is_none());
-        spawn(sleep(Duration::from_millis(5)).map(|()| drop(theirs)));
+        spawn_on_event_loop(sleep(Duration::from_millis(5)).map(|()| drop(theirs)));
         while (&mut waiting).now_or_never().is_none() {
             yield_now().await;
         }
@@ -74,7 +74,7 @@ fn a_task_that_is_always_ready_starves_neither_sockets_nor_timers() {
 
 #[test]
 fn timers_of_other_threads_interrupt_the_wait_and_are_never_early() {
-    spawn(sleep(Duration::MAX));
+    spawn_on_event_loop(sleep(Duration::MAX));
     let is_punctual = |micros| {
         let due = Instant::now() + Duration::from_micros(micros);
         block_on(sleep_until(due));
@@ -85,6 +85,6 @@ fn timers_of_other_threads_interrupt_the_wait_and_are_never_early() {
 
 #[test]
 fn a_panic_ends_only_its_own_task() {
-    spawn(async { std::panic::resume_unwind(Box::new(())) });
+    spawn_on_event_loop(async { std::panic::resume_unwind(Box::new(())) });
     assert_eq!(run(async { 1 }), 1);
 }

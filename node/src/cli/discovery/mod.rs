@@ -114,7 +114,7 @@ impl Search {
         let mut neighbours = Neighbours { questions: FuturesUnordered::new(), ..self.0 };
         neighbours.known.values_mut().for_each(|neighbour| neighbour.is_asked = false);
         let mut follower = Follower { neighbours, node: node.clone(), config };
-        runtime::spawn(async move {
+        runtime::spawn_on_event_loop(async move {
             select(pin!(follower.follow()), ending).await;
             drop((follower, at_the_end));
         });

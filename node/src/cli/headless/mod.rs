@@ -59,7 +59,7 @@ struct Silent {
 impl Silent {
     fn watching(node: &Node) -> Self {
         let (changes, changed) = async_channel::bounded(1);
-        transport::runtime::spawn(state::report(node.clone(), changed));
+        transport::runtime::spawn_on_event_loop(state::report(node.clone(), changed));
         Self { changes }
     }
 }

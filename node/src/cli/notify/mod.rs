@@ -102,7 +102,7 @@ pub(crate) fn start(
     let record = Record::open(data_dir).map_err(Failure::no_thread)?;
     let pager = Arc::new(Pager { command, variables, record: record.clone() });
     let queues = Queues { people: pager.clone().start_queue()?, hooks: pager.start_queue()? };
-    runtime::spawn(follow(events.updates(), node.clone(), callee, stored, record, queues));
+    runtime::spawn_on_event_loop(follow(events.updates(), node.clone(), callee, stored, record, queues));
     Ok(())
 }
 
@@ -125,7 +125,12 @@ async fn follow(
     let mut unfinished = BTreeMap::<MessageId, Arc<AtomicBool>>::new();
     let mut unchecked = stored.clone().map(|stored| (stored, record.unsettled()));
     let has_replayed = Arc::new(AtomicBool::new(false));
-    runtime::spawn(report_empty_replay(node.clone(), record.unsettled(), record.clone(), has_replayed.clone()));
+    runtime::spawn_on_event_loop(report_empty_replay(
+        node.clone(),
+        record.unsettled(),
+        record.clone(),
+        has_replayed.clone(),
+    ));
     // Alert rules go on naming `bob` after a clash has made him `bob-2`. Only `callee` knows what `@all` means.
     let original = Callee::new(node.id(), callee.name().clone(), |_| true);
     while let Some(update) = updates.next().await {
@@ -135,7 +140,7 @@ async fn follow(
         {
             has_replayed.store(true, Ordering::Relaxed);
             if was_missed(oldest, &stored) || !unsettled.is_empty() {
-                runtime::spawn(report_gap(node.clone(), oldest.id, stored, unsettled));
+                runtime::spawn_on_event_loop(report_gap(node.clone(), oldest.id, stored, unsettled));
             }
         }
         match &update {

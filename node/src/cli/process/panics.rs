@@ -41,7 +41,7 @@ mod tests {
         if env::var_os(CHILD).is_some() {
             stderr::start();
             end_the_process();
-            transport::runtime::spawn(async { panic!("a fault in a task") });
+            transport::runtime::spawn_on_event_loop(async { panic!("a fault in a task") });
             transport::runtime::block_on(transport::runtime::sleep(Duration::from_secs(60)));
             return;
         }

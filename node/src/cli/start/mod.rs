@@ -76,15 +76,15 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
         Admission::Invitation(guest) => joining::keep(guest.secret_file, &config),
     };
     if let Some(file) = file {
-        runtime::spawn(follow(file, hangups, node.clone()));
+        runtime::spawn_on_event_loop(follow(file, hangups, node.clone()));
     }
     if is_managed() {
         let reloads = crate::platform::process::hangups();
         let reloads = reloads.map_err(|source| Failure::System { what: "listen for signals", source })?;
-        runtime::spawn(reloads.for_each(|()| async { diagnostics::tell(RELOADING) }));
+        runtime::spawn_on_event_loop(reloads.for_each(|()| async { diagnostics::tell(RELOADING) }));
     }
     if let Some(file) = allow_file {
-        runtime::spawn(follow_list(file, node.clone()));
+        runtime::spawn_on_event_loop(follow_list(file, node.clone()));
     }
     if let Some(page) = page {
         page.serve(&node).await?;
@@ -96,7 +96,7 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     let discovery = search.map(|search| search.announce(&node, config));
     let socket = control.as_ref().map(|control| control.path().to_owned());
     report_ready(&escape(&format!("a member of the group {} at {}", node.group(), node.address())));
-    runtime::spawn(watchdog::feed(Some(node.clone())));
+    runtime::spawn_on_event_loop(watchdog::feed(Some(node.clone())));
     Ok(Member { node, events, callee, socket, services: Box::new((discovery, control)) })
 }
 

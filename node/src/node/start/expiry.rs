@@ -18,7 +18,7 @@ const INTERVAL: Duration = Duration::from_secs(5);
 pub(super) fn start(extras: &Extras, driver: Handle, files: &Arc<Files>) {
     if extras.file_expiry.is_some() || extras.keep.is_some() {
         let task = run(extras.file_expiry, extras.keep.is_some(), driver, Arc::downgrade(files));
-        runtime::spawn(async { task.await.unwrap_or_default() });
+        runtime::spawn_on_event_loop(async { task.await.unwrap_or_default() });
     }
 }
 

@@ -125,10 +125,14 @@ async fn start_holding(
     let (casts, (started, admitted)) = (Arc::new(Casts::new(mesh.clone())), oneshot::channel());
     let readers = Readers::new(readers, config.timeout / 5, extras.reading != Reading::AtOnce);
     let outputs = Outputs::new((mesh.clone(), casts.clone()), storage, layers, readers, Replies::new(started));
-    runtime::spawn(Driver::new(member, inputs, outputs, config.clone()).run(join(gateway_end, tickets_end)));
+    runtime::spawn_on_event_loop(
+        Driver::new(member, inputs, outputs, config.clone()).run(join(gateway_end, tickets_end)),
+    );
 
     let (handle, report) = (Handle(calls.downgrade()), |obstacle: &_, why: &_| extras.report(obstacle, why));
-    runtime::spawn(Courier { me: me.id, driver: handle.clone(), exchange: shared.exchange.clone() }.serve());
+    runtime::spawn_on_event_loop(
+        Courier { me: me.id, driver: handle.clone(), exchange: shared.exchange.clone() }.serve(),
+    );
     expiry::start(extras, handle.clone(), &shared.files);
     let Either::Left((admitted, _)) =
         select(admitted, pin!(founding::follow(&config.leaders, may_found, (&mesh, &handle), &report))).await;

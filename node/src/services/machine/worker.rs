@@ -75,7 +75,7 @@ pub(crate) fn start<M: StateMachine>(
     let keyspace = builtin::swap(&mut machine, &mut progress, Image::default());
 
     let ((inbox, work), (expected, callers)) = (mpsc::channel(), mpsc::channel());
-    runtime::spawn(forward_requests(exchange.clone(), inbox.clone()));
+    runtime::spawn_on_event_loop(forward_requests(exchange.clone(), inbox.clone()));
     let tasks = inbox.clone();
     let link = Link::new(states.clone(), move |task| drop(tasks.send(Work::Task(task))));
     let replicated = Replicated { driver: driver.clone(), inbox: inbox.clone(), expected };

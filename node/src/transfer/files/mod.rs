@@ -59,9 +59,9 @@ pub struct Download {
 impl Files {
     pub(crate) fn start(me: PeerId, blobs: BlobStore, exchange: Arc<Exchange>) -> Arc<Self> {
         let (blobs, (changes, changed)) = (Arc::new(blobs), async_channel::bounded(1));
-        runtime::spawn(copies::repair(me, blobs.clone(), exchange.clone(), changed));
+        runtime::spawn_on_event_loop(copies::repair(me, blobs.clone(), exchange.clone(), changed));
         let files = Arc::new(Self { blobs, exchange, reads: Turns::new(), writes: Turns::new(), changes });
-        runtime::spawn(serve::serve(files.clone()));
+        runtime::spawn_on_event_loop(serve::serve(files.clone()));
         files
     }
 
@@ -170,7 +170,7 @@ impl Files {
             }
             Ok(())
         };
-        runtime::spawn(async move {
+        runtime::spawn_on_event_loop(async move {
             if let Err(error) = files.transfer(&files.reads, |files| runtime::block_on(read(files))).await {
                 let _ = errors.send(Err(error)).await;
             }
@@ -212,7 +212,9 @@ impl Files {
     fn delete(&self, id: FileId, has_expired: bool) {
         if self.blobs.remove(id, has_expired) {
             let blobs = self.blobs.clone();
-            runtime::spawn(async move { drop(runtime::spawn_blocking(move || blobs.delete_doomed()).await) });
+            runtime::spawn_on_event_loop(
+                async move { drop(runtime::spawn_blocking(move || blobs.delete_doomed()).await) },
+            );
         }
     }
 

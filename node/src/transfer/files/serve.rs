@@ -108,14 +108,14 @@ impl Server {
                 files.transfer(&files.writes, move |files| runtime::block_on(pull_copy(files, id, &progress))).await;
             // Whoever asks next must hear of a failure, and not start the copy again.
             let linger = if stored.is_ok() { Duration::ZERO } else { FAILURE_MEMORY };
-            runtime::spawn(async move {
+            runtime::spawn_on_event_loop(async move {
                 runtime::sleep(linger).await;
                 all.lock().unwrap_or_else(PoisonError::into_inner).remove(&id);
             });
             stored.inspect_err(|error| warn!(file = %id, %error, "a file was not copied here")).is_ok()
         };
         let copy = Copy { done, seen: (0, Instant::now()), is_stored: copying.boxed().shared() };
-        runtime::spawn(copy.is_stored.clone().map(drop));
+        runtime::spawn_on_event_loop(copy.is_stored.clone().map(drop));
         Some(copies.entry(id).or_insert(copy).clone())
     }
 }

@@ -58,7 +58,7 @@ impl Tls {
         let pem = Pem::read(&files)?;
         let tls = Self(Arc::new(Mutex::new(Certificate::parse(&pem, &files)?.into())));
         tls.report(None);
-        runtime::spawn(tls.clone().follow(files.into(), pem.into()));
+        runtime::spawn_on_event_loop(tls.clone().follow(files.into(), pem.into()));
         Ok(tls)
     }
 
