@@ -73,6 +73,8 @@ class Connection:
 
     def close(self) -> None:
         """Ends the connection. The member learns of it at once, even if the event loop is blocked next."""
+        if self._writer.is_closing():  # Under uvloop, `write_eof` would raise a RuntimeError.
+            return
         with suppress(OSError):
             self._writer.write_eof()
         self._writer.close()
