@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import gc
 import json
 import os
 import signal
@@ -215,7 +216,7 @@ async def main():
     async with folkmoot.start("bob", port=0, leader="{alice.address}"):
         os._exit(0)
 asyncio.run(main())"""
-        await (await asyncio.create_subprocess_exec(sys.executable, "-c", script, env={"TMPDIR": self.home})).wait()
+        subprocess.run([sys.executable, "-c", script], env=os.environ | {"TMPDIR": self.home}, check=True)
         await next_event(alice, "left", name="bob")
 
     async def test_only_an_exception_is_a_failure_and_only_its_type_is_told(self):
@@ -329,6 +330,62 @@ asyncio.run(main())"""
         self.assertEqual(said, "7 from the parent at alice")
         program.kill()
         await asyncio.to_thread(program.wait)
+
+    async def test_members_start_and_leave_while_another_thread_forks(self):
+        _, said = await self.script("""
+    import threading, time
+    def fork():
+        for _ in range(100):
+            if not os.fork():
+                # This lasts as long as the test, and lets no copied greenlet run.
+                open(0, "rb", 0).read()
+                os._exit(0)
+            time.sleep(0.002)
+    (forking := threading.Thread(target=fork)).start()
+    while forking.is_alive():
+        async with asyncio.timeout(20), folkmoot.start("alice", port=0):
+            pass
+    print("done")""")
+        self.assertEqual(said, "done")
+
+    async def test_files_that_are_opened_after_a_start_keep_their_contents(self):
+        def open_reports():
+            return [self.enterContext(tempfile.NamedTemporaryFile(buffering=0)) for _ in range(16)]
+
+        for options, seconds in (({}, None), ({"voters": 2}, None), ({}, 0)):
+            with contextlib.suppress(folkmoot.StartError, TimeoutError):
+                async with asyncio.timeout(seconds), folkmoot.start("alice", port=0, **options):
+                    pass
+            reports = open_reports()
+            # Transports close their descriptors a few turns later, or when they are collected.
+            for _ in range(5):
+                await asyncio.sleep(0)
+            gc.collect()
+            reports += open_reports()
+            for report in reports:
+                report.write(report.name.encode())
+            for report in reports:
+                self.assertEqual(Path(report.name).read_text(), report.name)
+
+    async def test_a_member_does_not_hold_the_port_of_its_program(self):
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            server.set_inheritable(True)
+            address = server.getsockname()
+            await self.start("alice")
+        await asyncio.sleep(0.001)  # gevent closes a socket when its hub next runs.
+        socket.create_server(address).close()
+
+    async def test_a_failed_start_is_no_success_when_its_exit_code_is_lost(self):
+        _, code = await self.script("""
+    import signal
+    signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+    try:
+        async with folkmoot.start("alice", voters=2):
+            pass
+    except folkmoot.StartError as error:
+        print(error.exit_code)""")
+        # gevent installs its own handler, and so learns the code.
+        self.assertIn(code, ("2", "255"))
 
     async def test_a_lock_passes_to_the_waiter_that_was_not_cancelled(self):
         alice, bob, carol = await self.found(locks=True)

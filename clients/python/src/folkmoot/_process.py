@@ -5,17 +5,15 @@ import logging
 import os
 import shutil
 import tempfile
-from asyncio.subprocess import Process
 from collections.abc import AsyncIterator, Collection, Iterator, Mapping
 from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from importlib import metadata
-from io import FileIO
 from pathlib import Path
 from typing import TypeAlias
 
+from ._child import Child
 from ._errors import StartError
-from ._forks import private_pipe
-from ._lines import MAX_LINE_BYTES, read
+from ._lines import read
 from ._node import Node, serve
 
 Option: TypeAlias = str | float | bool | os.PathLike[str] | Collection[str] | Mapping[str, str] | None
@@ -25,6 +23,9 @@ LEAVING_SECONDS = 5
 
 # The path of a socket has at most 103 bytes, including the names that `start` adds.
 MAX_FOLDER_BYTES = 75
+
+# If something else has reaped a member that failed, as gunicorn's master does, `Popen` reports success.
+UNKNOWN_EXIT_CODE = 255
 
 log = logging.getLogger("folkmoot")
 
@@ -72,34 +73,19 @@ async def start(name: str, **options: Option) -> AsyncIterator[Node]:
         if options["control"] == "none" or any(map(options.get, ("headless", "help", "version"))):
             raise ValueError("this client needs a member that runs, reads its input and has a control socket")
         try:
-            (its_input, our_input), (output, its_output), (errors, its_errors) = (
-                map(pipes.enter_context, private_pipe()) for _ in range(3)
-            )
-            stdout, stderr = await follow(output, pipes), await follow(errors, pipes)
-            # In a session of its own, the member outlasts Ctrl-C until this program has stopped its work.
-            process = await asyncio.create_subprocess_exec(
-                program(),
-                *arguments(options),
-                stdin=its_input,
-                stdout=its_output,
-                stderr=its_errors,
-                env=os.environ | {"FOLKMOOT_HEADLESS": ""},
-                start_new_session=True,
-            )
+            member = Child([program(), *arguments(options)], os.environ | {"FOLKMOOT_HEADLESS": ""}, pipes)
         except OSError as error:
             raise StartError(f"cannot run the program: {error}") from error
-        for end in (its_input, its_output, its_errors):
-            end.close()
-        last_words, ready = asyncio.create_task(forward(stderr)), None
+        last_words = asyncio.create_task(forward(member))
+        ready = None
         try:
-            if not (ready := await read(stdout)):
-                raise StartError(await last_words, await process.wait())
-            async with serve(ready["control"], stdout) as node:
+            if not (ready := await read(member.stdout)):
+                raise StartError(await last_words, await member.wait() or UNKNOWN_EXIT_CODE)
+            async with serve(ready["control"], member.stdout) as node:
                 yield node
         finally:
             if os.getpid() == parent:
-                our_input.close()
-                await stop(process, stdout, is_member=bool(ready))
+                await stop(member, is_ready=bool(ready))
                 await last_words
 
 
@@ -115,34 +101,27 @@ def temporary_folder() -> Iterator[str]:
             shutil.rmtree(folder, ignore_errors=True)
 
 
-async def follow(pipe: FileIO, stack: ExitStack) -> asyncio.StreamReader:
-    """Reads a pipe until the stack closes."""
-    reader = asyncio.StreamReader(MAX_LINE_BYTES)
-    protocol = asyncio.StreamReaderProtocol(reader)
-    transport, _ = await asyncio.get_running_loop().connect_read_pipe(lambda: protocol, pipe)
-    stack.callback(transport.close)
-    return reader
-
-
-async def forward(diagnostics: asyncio.StreamReader) -> str:
-    """Logs the lines of stderr, and returns the last."""
+async def forward(member: Child) -> str:
+    """Logs the lines of stderr, reaps the member when they end, and returns the last."""
     last = "the member ended without a word"
-    async for line in diagnostics:
+    async for line in member.stderr:
         log.warning("%s", last := line.decode(errors="replace").rstrip())
+    await member.wait()
     return last
 
 
-async def stop(process: Process, stdout: asyncio.StreamReader, *, is_member: bool) -> None:
-    """Lets a member leave whose input has ended, and kills one that does not."""
+async def stop(member: Child, *, is_ready: bool) -> None:
+    """Lets a member leave, and kills one that does not."""
+    member.stdin.close()
     try:
         with suppress(ProcessLookupError, TimeoutError):
             # One that still waits for its group reads no input.
-            if not is_member:
-                process.terminate()
+            if not is_ready:
+                member.process.terminate()
             async with asyncio.timeout(LEAVING_SECONDS):
-                await stdout.read()
-                await process.wait()
+                await member.stdout.read()
+                await member.wait()
     finally:
         with suppress(ProcessLookupError):
-            process.kill()
-        await process.wait()
+            member.process.kill()
+        await member.wait()
