@@ -21,6 +21,9 @@ def parse(usage: str | None, parts: Collection[str] = (), **defaults: float | st
     given = parser.parse_intermixed_args()
     if unknown := set(given.parts) - set(parts):
         parser.error(f"there is no part named {min(unknown)}")
+    if "build" in defaults and given.build and not os.path.isdir(given.build):
+        parser.error(f"--build takes a folder of programs, not {given.build}")
+    stop_if_checking()
     return given
 
 
@@ -28,7 +31,15 @@ def message_count(usage: str | None, default: int) -> int:
     """Parses a command line that has at most a number of messages."""
     parser = argparse.ArgumentParser("scripts/bench", usage)
     parser.add_argument("messages", nargs="?", type=int, default=default, help=argparse.SUPPRESS)
-    return int(parser.parse_args().messages)
+    messages: int = parser.parse_args().messages
+    stop_if_checking()
+    return messages
+
+
+def stop_if_checking() -> None:
+    """Exits if `scripts/bench` only wants to know, before it builds, whether the command line is valid."""
+    if os.environ.get("BENCH_CHECK_ONLY"):
+        sys.exit(0)
 
 
 def require(*programs: str) -> None:

@@ -1,35 +1,11 @@
-//! The command line of the benchmarks.
+//! The command line of the benchmarks. `scripts/bench` checks it too, so that a mistake costs no build.
 
 use std::path::{self, PathBuf};
 
 use super::side::Side;
 
-/// The help text.
-pub(crate) const USAGE: &str = "\
-usage: scripts/bench [--runs N] [--only ROWS] [--against PROGRAM]... [--clear] [--json] [--quick]
-
-Measures five members of the mesh on loopback beside five of a plain TCP mesh, and prints one table of medians.
-docs/internals/performance.md explains the rows.
-
-  --runs N           how often everything is measured (5)
-  --only ROWS        failover, latency, traffic, footprint, history or growth. Growth is measured only if it is named
-  --largest N        the largest group of growth, up to 100 members (50)
-  --against PROGRAM  measures members of another program too, in turn with ours. tests/src/bench/contract.rs says what
-                     such a program reads and prints. May be repeated
-  --omnipaxos        builds scripts/omnipaxos, and measures that too
-  --omnipaxos        builds the adapter in scripts/omnipaxos, and measures it as --against does
-  --build PROGRAM    measures another build in turn with this one, on every row. PROGRAM is its bench_member
-  --clear            also measures ours without encryption, built for that
-  --json             prints an object of JSON for each row
-  --quick            two runs of shorter phases: to see that it works, not to compare
-  --scenarios        instead times the tests that have a speed goal, one by one, and fails if one misses it
-  --networks [PART]  instead measures outages, thin links and a lossy WAN in namespaces (outages, thin, wan); as root
-  --access [PART]    instead measures how costs grow with the store, and a guest's flood (cost, flood); has a --help
-  --services [PART]  instead measures jobs and replicated state beside etcd (jobs, requests, keep); has a --help
-  --consul           instead measures keys, sessions and locks beside Consul
-  --chat, --merge    instead measure files and a large history, or the merge of two
-  --help             this text
-";
+/// The help text, which `scripts/bench` also prints.
+pub(crate) const USAGE: &str = include_str!("usage.txt");
 
 /// The rows to measure, and the number of runs.
 #[derive(Clone, PartialEq, Debug)]
