@@ -38,6 +38,9 @@ pub(crate) const UNANSWERED: u64 = 16;
 /// The bit of a member at which no person sits.
 pub(crate) const HEADLESS: u64 = 32;
 
+/// The bit of a member that is only an [observer](crate::service::Service::is_observer) if the voters are fixed.
+pub(crate) const OBSERVER: u64 = 64;
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Envelope {
     /// Tag 0, the first message on each new contact, even before admission. A peer answers the first one it gets,

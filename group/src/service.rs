@@ -53,6 +53,9 @@ pub struct Service {
     pub level: Level,
     /// True if the member's state machine is the [keyspace](Machine::Keyspace).
     pub has_keyspace: bool,
+    /// True for a member that comes and goes, such as a laptop. Among fixed voters it reports itself as diskless, so that
+    /// no leader gives it a seat. In other groups it votes like any member.
+    pub is_observer: bool,
 }
 
 /// An action for the driver: see [`Group::poll_duty`](crate::Group::poll_duty).

@@ -19,6 +19,8 @@ pub struct Workload {
     pub has_state_machine: bool,
     /// True if that machine is the keyspace of `--locks`.
     pub has_keyspace: bool,
+    /// True for a laptop, which has a disk but must get no seat.
+    pub is_observer: bool,
 }
 
 /// The kinds of work.
@@ -59,7 +61,15 @@ pub enum Probe {
 impl Default for Workload {
     fn default() -> Self {
         let (program, health) = (Program::Guard, Health::Well);
-        Self { program, health, host_check: None, has_job_check: false, has_state_machine: true, has_keyspace: false }
+        Self {
+            program,
+            health,
+            host_check: None,
+            has_job_check: false,
+            has_state_machine: true,
+            has_keyspace: false,
+            is_observer: false,
+        }
     }
 }
 

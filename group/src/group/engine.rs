@@ -29,6 +29,7 @@ use super::settings::Settings;
 use super::timeline::{Timeline, TimelineEvent};
 use super::users::Users;
 use super::voting::Voting;
+use crate::envelope::OBSERVER;
 use crate::extension;
 use crate::message::Message;
 use crate::service::{Level, Service};
@@ -67,8 +68,10 @@ impl Engine {
         let members = Members::new(&settings, now.instant);
         let membership = Membership::new(&settings, now.instant);
         let direct = DirectMessages::new(run_of(&settings.me).private_session());
-        let Service { tags, has_keyspace, .. } = service.unwrap_or_default();
-        let (layers, saved) = (Layers::new(&settings, tags), SavedState::new(has_keyspace));
+        let Service { tags, has_keyspace, is_observer, .. } = service.unwrap_or_default();
+        let mut layers = Layers::new(&settings, tags);
+        layers.versions.is_observer = is_observer;
+        let saved = SavedState::new(has_keyspace);
         let (requests, replies, users, forgers, rhythm, mut outbox) = Default::default();
         let (timeline, fold) = Timeline::new(settings, gate.charter().is_some(), &mut outbox, now.instant);
         let (cx, voting) = (Context { now, timeline, outbox }, Voting::new(fold));
@@ -182,6 +185,13 @@ impl Engine {
         }
     }
 
+    pub(super) fn is_observer(&self, peer: PeerId) -> bool {
+        let versions = &self.layers.versions;
+        let says_so =
+            if peer == self.members.me().id { versions.is_observer } else { versions.supports(peer, OBSERVER) };
+        says_so && self.gate.charter().is_some() && !self.cx.timeline.history().log().voters().contains(&peer)
+    }
+
     // Peer visibility.
 
     pub(super) fn add_peer(&mut self, peer: PeerInfo, direct: bool) {
@@ -263,7 +273,7 @@ impl Engine {
         self.advance_join();
         self.drain();
         self.saved.handle_origin(self.voting.fold().keyspace_origin());
-        self.saved.update_log(&mut self.cx);
+        self.saved.update_log(self.is_observer(self.members.me().id), &mut self.cx);
         self.layers.review(&self.members, &mut self.cx);
         self.voting.review(&self.members, &mut self.cx);
         self.voting.put_notes(&self.members, &mut self.cx);

@@ -182,6 +182,12 @@ impl Group {
         if peer == self.me().id { versions.is_headless } else { versions.supports(peer, HEADLESS) }
     }
 
+    /// Returns true if this peer or a reachable one is an [observer](crate::service::Service::is_observer) among fixed
+    /// voters. A member that already has a seat is not.
+    pub fn is_observer(&self, peer: PeerId) -> bool {
+        self.engine.is_observer(peer)
+    }
+
     /// Returns the version that this peer or a reachable one runs.
     pub fn version_of(&self, peer: PeerId) -> Option<&str> {
         let theirs = || self.engine.members.peers().reaches(peer).then(|| self.engine.layers.versions.of(peer));

@@ -154,7 +154,7 @@ impl Work {
         };
         let has_job = |peer| self.candidacy_of(peer, group).is_some_and(|it| it.program.is_some());
         match self.candidacy_of(id, group).map(|it| (it.tier, it.reason.clone())) {
-            Some(_) if !may_lead(self.machine_of(id, group), group) => {
+            known if (known.is_some() || group.is_observer(id)) && !may_lead(self.machine_of(id, group), group) => {
                 return Err(StepDownError::Barred(heir, LACKS_LOCKS.into()));
             }
             // A program may be about to ask for a guard, but a job would only stop and come back.
@@ -186,10 +186,11 @@ impl Work {
         self.peers.candidacies().filter_map(|candidacy| candidacy.machine)
     }
 
-    /// Returns the members with a data directory whose candidacy is known.
+    /// Returns the members with a data directory whose candidacy is known, except for observers.
     pub(crate) fn with_disks(&self, group: &Group) -> impl Iterator<Item = PeerId> {
         let with_disks = group.roster().filter(|member| member.incarnation != Incarnation::only(member.rank.peer));
-        with_disks.map(|member| member.rank.peer).filter(|peer| self.candidacy_of(*peer, group).is_some())
+        let counts = |peer: &PeerId| self.candidacy_of(*peer, group).is_some() && !group.is_observer(*peer);
+        with_disks.map(|member| member.rank.peer).filter(counts)
     }
 
     pub(crate) fn status(&self, group: &Group, now: Instant) -> WorkStatus {
@@ -260,8 +261,8 @@ impl Work {
         };
         let has_job = self.announced.as_ref().is_some_and(|(own, _)| own.program.is_some());
         match self.peers.get(heir.rank.peer).map(|heard| &heard.candidacy) {
-            Some(Candidacy { name, .. }) if !heir.may_lead => {
-                Err(StepDownError::Barred(name.clone(), LACKS_LOCKS.into()))
+            known if (known.is_some() || group.is_observer(heir.rank.peer)) && !heir.may_lead => {
+                Err(StepDownError::Barred(group.name_of(heir.rank.peer), LACKS_LOCKS.into()))
             }
             Some(Candidacy { name, tier: Tier::Barred | Tier::Resting | Tier::Due, reason, .. }) => {
                 Err(StepDownError::Barred(name.clone(), reason.clone().unwrap_or_default()))
@@ -290,7 +291,21 @@ impl Work {
             to = self.peers.contacts().iter().copied().collect();
             self.announced = Some((candidacy.clone(), now));
         }
-        envelope::send(to, TAG_WORK, &Message::Candidacy(candidacy, now - self.own.setback_at()), outbox);
+        if self.is_withheld(&candidacy, group) {
+            self.unaware = to;
+        } else {
+            envelope::send(to, TAG_WORK, &Message::Candidacy(candidacy, now - self.own.setback_at()), outbox);
+        }
+    }
+
+    /// Returns true for the candidacy of an observer without `--locks`, until the group is known to have none either.
+    /// Version 0.1.2 would report it as a misconfigured spare. Without a candidacy it counts as idle, which is accurate.
+    fn is_withheld(&self, candidacy: &Candidacy, group: &Group) -> bool {
+        if candidacy.machine.is_some() || !group.is_observer(group.me().id) {
+            return false;
+        }
+        let knows_voter = group.history().log().voters().iter().any(|voter| self.peers.get(*voter).is_some());
+        !knows_voter || group.keyspace_origin().is_some() || self.machines().any(|machine| machine == Machine::Keyspace)
     }
 
     fn review_watch(&mut self, group: &Group, now: Instant) {

@@ -196,6 +196,7 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
             secrets: secrets.remove(&rank.peer).unwrap_or_default(),
             condition: group.conditions().get(&rank.peer).cloned(),
             is_indispensable: indispensable.contains(&rank.peer),
+            is_observer: rank.peer != group.me().id && group.is_observer(rank.peer),
         };
         Some((rank.peer, host))
     };

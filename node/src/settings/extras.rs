@@ -33,6 +33,8 @@ pub(crate) struct Extras {
     pub(crate) file_expiry: Option<Duration>,
     pub(crate) reading: Reading,
     pub(crate) is_headless: bool,
+    /// True for the member of `folkmoot open`. Others discover its port, and it takes no seat unless it has `voters`.
+    pub(crate) is_roaming: bool,
     pub(crate) voters: Option<usize>,
     pub(crate) has_locks: bool,
     pub(crate) stopping: Duration,
@@ -61,6 +63,7 @@ impl Extras {
         let mut setup = Setup::default();
         (setup.service.voters, setup.service.stopping) =
             (self.voters.map(TryInto::try_into).transpose()?, self.stopping);
+        setup.service.is_observer = self.is_roaming && self.voters.is_none();
         self.tags.iter().try_for_each(|tag| setup.service.tags.insert(tag.clone()))?;
         setup.keep = match self.keep {
             Some(Keep::Bytes(bytes)) if bytes >= MIN_KEEP.0 => Some(Limit::Bytes(bytes)),

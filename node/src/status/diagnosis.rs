@@ -166,6 +166,8 @@ pub(crate) struct Host {
     pub(crate) condition: Option<Condition>,
     /// True if the quorum would not survive its death.
     pub(crate) is_indispensable: bool,
+    /// True for somebody else's laptop among fixed voters. Its troubles are its own, and not the group's.
+    pub(crate) is_observer: bool,
 }
 
 const DROPS_LARGE_PACKETS: &str = "seems to drop large packets (an MTU black hole)";
@@ -173,7 +175,11 @@ const DROPS_LARGE_PACKETS: &str = "seems to drop large packets (an MTU black hol
 type Hosts = BTreeMap<PeerId, Host>;
 
 /// Returns all findings, the most serious first. `missing` has the missing voters if there is no quorum.
-pub(crate) fn diagnose(hosts: &Hosts, missing: Option<Vec<Name>>) -> Vec<Finding> {
+pub(crate) fn diagnose(reachable: &Hosts, missing: Option<Vec<Name>>) -> Vec<Finding> {
+    let mut hosts = reachable.clone();
+    // An observer matters after all if the others reach each other only through it.
+    hosts.retain(|id, host| !host.is_observer || is_cut_vertex(*id, reachable));
+    let hosts = &hosts;
     let mut all = Vec::new();
     for (id, Host { name, condition, is_indispensable, .. }) in hosts {
         let mut note = |applies: bool, kind, problem: &str| {
@@ -183,7 +189,7 @@ pub(crate) fn diagnose(hosts: &Hosts, missing: Option<Vec<Name>>) -> Vec<Finding
         let is_at_risk = *is_indispensable && hosts.len() > 1 && missing.is_none();
         note(is_at_risk, FindingKind::QuorumAtRisk, "the group would lose its quorum without {}");
         note(
-            is_cut_vertex(*id, hosts),
+            is_cut_vertex(*id, reachable),
             FindingKind::SinglePointOfFailure,
             "the group depends on {}, and would split without it",
         );
@@ -256,14 +262,14 @@ pub(super) fn list(names: &[Name]) -> String {
     names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
 }
 
-/// Returns true if some members reach each other only through this one.
+/// Returns true if some members other than observers reach each other only through this one.
 fn is_cut_vertex(id: PeerId, hosts: &Hosts) -> bool {
     let mut unreached: Vec<_> = hosts.keys().filter(|other| **other != id).collect();
-    let mut frontier: Vec<_> = unreached.pop().into_iter().collect();
+    let mut frontier: Vec<_> = unreached.extract_if(.., |other| !hosts[*other].is_observer).take(1).collect();
     while let Some(next) = frontier.pop() {
         frontier.extend(unreached.extract_if(.., |other| hosts[next].neighbours.contains(other)));
     }
-    !unreached.is_empty()
+    unreached.iter().any(|other| !hosts[*other].is_observer)
 }
 
 fn dial_failures(id: PeerId, hosts: &Hosts) -> Option<Finding> {
@@ -322,6 +328,7 @@ mod tests {
             secrets: Vec::new(),
             condition: Some(Condition::default()),
             is_indispensable: false,
+            is_observer: false,
         };
         ('a'..='d').map(|name| (id(name), host(name))).collect()
     }
@@ -332,6 +339,23 @@ mod tests {
             let found: Vec<_> = diagnose(&linked(links), None).into_iter().flat_map(|found| found.members).collect();
             assert_eq!(list(&found), expected);
         }
+    }
+
+    #[test]
+    fn an_observer_causes_a_finding_only_if_the_group_depends_on_it() {
+        let kinds = |links| {
+            let mut hosts = linked(links);
+            let laptop = hosts.get_mut(&id('d')).unwrap();
+            laptop.is_observer = true;
+            laptop.version = "3".into();
+            laptop.condition.as_mut().unwrap().has_slow_disk = true;
+            let server = hosts.get_mut(&id('a')).unwrap().condition.as_mut().unwrap();
+            server.lossy = vec![id('d')];
+            server.undialable = vec![id('d')];
+            diagnose(&hosts, None).into_iter().map(|found| found.kind).collect::<Vec<_>>()
+        };
+        assert_eq!(kinds("abc ad"), []);
+        assert_eq!(kinds("abd cd").first(), Some(&FindingKind::SinglePointOfFailure));
     }
 
     #[test]

@@ -6,6 +6,7 @@ mod hostile;
 mod large;
 mod locks;
 mod mutations;
+mod observers;
 mod random;
 mod schedules;
 mod services;

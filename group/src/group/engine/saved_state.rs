@@ -58,18 +58,17 @@ impl SavedState {
 
     /// Tells the log whether the state can be rebuilt from the disk, or must be restored from a peer. A member that
     /// lacks the group's state machine could never pass the state on, so it takes no seat, although it keeps one that it has.
-    pub(super) fn update_log(&mut self, cx: &mut Context) {
+    /// An observer withholds its disk in the same way, which leaders of every version understand.
+    pub(super) fn update_log(&mut self, is_observer: bool, cx: &mut Context) {
+        let log = cx.timeline.history().log();
         if self.index.is_some() {
-            let log = cx.timeline.history().log();
             if self.installs != log.leaps() {
                 (self.installs, self.install_index) = (log.leaps(), log.first_in_memory() - 1);
             }
             self.is_restoring = self.needs(self.install_index) || !self.is_complete;
-            cx.timeline.history_mut().handle_restoring(self.is_restoring, cx.now.instant);
-        } else if self.is_expected {
-            let log = cx.timeline.history().log();
-            let is_spare = !log.voters().contains(&log.me());
-            cx.timeline.history_mut().handle_restoring(is_spare, cx.now.instant);
         }
+        let is_stateless_spare = self.is_lacking() && !log.voters().contains(&log.me());
+        let withholds_disk = self.is_restoring || is_stateless_spare || is_observer;
+        cx.timeline.history_mut().handle_restoring(withholds_disk, cx.now.instant);
     }
 }

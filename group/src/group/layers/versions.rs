@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use overlay::PeerId;
 
-use crate::envelope::{EXTENSIONS, Envelope, HEADLESS, Hello, IDENTITIES, NETWORKS, RECOVERY, UNANSWERED};
+use crate::envelope::{EXTENSIONS, Envelope, HEADLESS, Hello, IDENTITIES, NETWORKS, OBSERVER, RECOVERY, UNANSWERED};
 use crate::group::outbox::Outbox;
 use crate::message::Message;
 use crate::text;
@@ -20,6 +20,8 @@ pub(crate) struct Versions {
     peers: BTreeMap<PeerId, Hello>,
     /// True if this member says that it is [`HEADLESS`].
     pub(crate) is_headless: bool,
+    /// True if this member says that it is an [`OBSERVER`].
+    pub(crate) is_observer: bool,
 }
 
 impl Versions {
@@ -27,7 +29,8 @@ impl Versions {
         let extensions = if outbox.has_extensions() { EXTENSIONS } else { 0 };
         let unanswered = if self.peers.contains_key(&peer) { 0 } else { UNANSWERED };
         let headless = if self.is_headless { HEADLESS } else { 0 };
-        let features = RECOVERY | NETWORKS | IDENTITIES | extensions | unanswered | headless;
+        let observer = if self.is_observer { OBSERVER } else { 0 };
+        let features = RECOVERY | NETWORKS | IDENTITIES | extensions | unanswered | headless | observer;
         let hello = Hello { version: VERSION.into(), features };
         outbox.send(peer, Message::Envelope(Envelope::Hello(hello)));
     }

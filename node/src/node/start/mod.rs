@@ -90,7 +90,8 @@ async fn start_holding(
     let may_found = extras.voters.is_some() && saved.as_ref().is_none_or(|saved| saved.charter.is_none());
     let remembered = saved.iter().flat_map(|saved| &saved.peers).map(|(_, address)| address);
     let seeds: Vec<_> = config.leaders.iter().chain(remembered).cloned().collect();
-    let listening = seeds::listen(config, saved.as_ref(), !seeds.is_empty() && !may_found).await;
+    let takes_any_port = (extras.is_roaming || !seeds.is_empty()) && !may_found;
+    let listening = seeds::listen(config, saved.as_ref(), takes_any_port).await;
     let (mesh, links) = listening.map_err(StartError::Listen)?;
     held.mesh = Some(mesh.clone());
     let tickets = config.data_dir.clone().map(|directory| tickets::keep(directory, mesh.clone()));

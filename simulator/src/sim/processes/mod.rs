@@ -199,6 +199,7 @@ impl Processes {
                 setup.keyspace = workload.has_keyspace.then(|| disk.saved.image());
             }
             setup.work = workload.setup();
+            setup.service.is_observer = workload.is_observer;
             if !settings.seeds.is_empty() && !mutations.has(&Mutation::ForgottenCharter) {
                 setup.service.voters = founders.len().try_into().ok();
                 setup.service.stopping = if mutations.has(&Mutation::NoStopping) { Duration::ZERO } else { STOPPING };

@@ -1,0 +1,37 @@
+//! Laptops among fixed voters.
+
+use simulator::sim::{Identity, Program};
+
+use crate::services::{RECOVERY, SECOND, STEP, loud_world, recover};
+
+#[test]
+fn an_observer_follows_the_log_but_leaves_a_lost_seat_to_a_spare() {
+    for (seed, has_keyspace) in [(1, false), (2, true)] {
+        let (mut world, voters) = loud_world(seed, 3);
+        let laptop = world.add_host();
+        let spare = world.add_host();
+        for host in voters.iter().chain([&laptop, &spare]) {
+            world.change_workload(*host, |workload| workload.has_keyspace = has_keyspace);
+        }
+        world.change_workload(laptop, |workload| {
+            workload.is_observer = true;
+            workload.program = Program::None;
+        });
+        recover(&mut world, &voters);
+        world.power_off(voters[2]);
+        // The second time, it starts with the whole history on its disk.
+        for _ in 0..2 {
+            world.crash(laptop);
+            world.serve(laptop, Identity::Kept, 0);
+            world.run(SECOND * 20);
+            let log = world.group(voters[0]).unwrap().history().log();
+            assert_eq!((log.missing_voters().len(), log.spares().len()), (1, 0));
+            assert!(world.is_ready(laptop) && world.worker().is_some());
+        }
+        world.serve(spare, Identity::Kept, 0);
+        let id = world.group(spare).unwrap().me().id;
+        let seated = world
+            .run_until(RECOVERY, STEP, |world| world.group(laptop).unwrap().history().log().voters().contains(&id));
+        assert!(seated.is_some());
+    }
+}
