@@ -35,8 +35,9 @@ pub enum StartError {
     },
     /// A group that the member could not join: nobody there was reachable, or nobody admitted it.
     #[error(
-        "could not join within {limit:?}: {}: check --leader, and that a member of the same group listens there",
-        outcomes(attempts, "reached, but nobody there admitted this member")
+        "could not join within {limit:?}: {}: {}",
+        outcomes(attempts, "reached, but nobody there admitted this member"),
+        joining_remedy(attempts)
     )]
     NotJoined {
         /// The limit, `join_timeout`.
@@ -143,6 +144,21 @@ fn with_remedy(error: &ListenError, port: &str, address: &str) -> String {
     };
     shortage
         .map_or_else(|| format!("{error}: {}", error.remedy(port, address)), |shortage| format!("{error}: {shortage}"))
+}
+
+/// Returns the remedy for a failed join. Where a member has answered, the address is not to blame.
+fn joining_remedy(attempts: &[(Address, Option<DialError>)]) -> &'static str {
+    let remedy = |(_, error): &(Address, Option<DialError>)| match error {
+        Some(DialError::NotLetIn) => Some(
+            "ask a member for an invitation (`folkmoot invite`) and use `folkmoot join`, or give the group's \
+             --secret-file and --group",
+        ),
+        Some(DialError::Version(_)) => Some("upgrade the older of the two programs"),
+        Some(DialError::Excluded) => Some("add its id to --allow-file, or join through another member"),
+        Some(DialError::Busy) => Some("try again, or raise --join-timeout"),
+        _ => None,
+    };
+    attempts.iter().find_map(remedy).unwrap_or("check --leader, and that a member of the same group listens there")
 }
 
 /// Joins the outcomes for all addresses to one line for a person. `unadmitted` describes one without an error.
