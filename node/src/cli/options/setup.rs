@@ -46,6 +46,10 @@ pub(crate) struct InitOptions {
     /// The port on which the members listen. Each group on a host needs its own [default: 8000]
     #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
     pub(crate) port: Option<u16>,
+
+    /// Give the group named locks, for `folkmoot lock`
+    #[structopt(long)]
+    pub(crate) locks: bool,
 }
 
 #[derive(StructOpt, Debug)]

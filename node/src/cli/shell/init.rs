@@ -24,9 +24,10 @@ struct Plan {
     group: String,
     hosts: Vec<String>,
     port: u16,
+    locks: bool,
 }
 
-pub(crate) fn run(InitOptions { group, hosts, dir, port }: InitOptions) -> Result<(), Failure> {
+pub(crate) fn run(InitOptions { group, hosts, dir, port, locks }: InitOptions) -> Result<(), Failure> {
     let port = port.unwrap_or(USUAL_PORT);
     if port < 1024 {
         return Err(Failure::Arguments("the service runs without privileges: choose a --port from 1024 up".into()));
@@ -43,7 +44,7 @@ pub(crate) fn run(InitOptions { group, hosts, dir, port }: InitOptions) -> Resul
     }
     let hosts = (!hosts.is_empty()).then(|| hosts.join(" "));
     let hosts = given_or_asked(hosts, "the hosts, such as alpha beta gamma", parse_hosts)?;
-    let plan = Plan { group, hosts, port };
+    let plan = Plan { group, hosts, port, locks };
     write(&paths, &plan)?;
     stdout::print(&plan.instructions(&directory))?;
     // This is no error, because a host may call itself something other than its name in the DNS.
@@ -123,7 +124,8 @@ impl Plan {
     }
 
     fn settings(&self) -> String {
-        let Self { group, hosts, port } = self;
+        let Self { group, hosts, port, locks } = self;
+        let locks = if *locks { "FOLKMOOT_LOCKS=1\n" } else { "" };
         let leaders = hosts.iter().map(|host| format!("{host}:{port}")).collect::<Vec<_>>().join(",");
         let everywhere = if hosts.iter().any(|host| host.starts_with('[')) { "::" } else { "0.0.0.0" };
         format!(
@@ -132,13 +134,14 @@ impl Plan {
              FOLKMOOT_PORT={port}\n\
              FOLKMOOT_SECRET_FILE=/etc/folkmoot/{group}.secret\n\
              FOLKMOOT_LEADER={leaders}\n\
-             FOLKMOOT_VOTERS={}\n",
+             FOLKMOOT_VOTERS={}\n\
+             {locks}",
             hosts.len()
         )
     }
 
     fn instructions(&self, directory: &Path) -> String {
-        let Self { group, hosts, port } = self;
+        let Self { group, hosts, port, .. } = self;
         let (files, is_here) = (format!("{group}.env {group}.secret"), directory.as_os_str().is_empty());
         let place = if is_here { "here".into() } else { format!("in {}", escape(&directory.to_string_lossy())) };
         let copies: String = hosts.iter().map(|host| format!("    scp -p {files} {host}:\n")).collect();
@@ -148,12 +151,17 @@ impl Plan {
              Copy both to each host that is not this machine:\n\
              {copies}\
              \n\
-             Then run on every host:\n    \
+             The hosts must reach each other on TCP port {port}. The group is founded once all have started.\n\
+             \n\
+             With the Debian package, run this on every host:\n    \
              sudo install -m 640 -g folkmoot {files} /etc/folkmoot/\n    \
              sudo systemctl enable --now folkmoot@{group}\n\
+             Once `sudo folkmoot status` shows a leader, delete the copies outside /etc/folkmoot.\n\
              \n\
-             The hosts must reach each other on TCP port {port}. The group is founded once all have started,\n\
-             which `sudo folkmoot status` shows. Then delete the copies outside /etc/folkmoot."
+             Without the package, run this on every host instead, in the directory with both files:\n    \
+             (set -a; . ./{group}.env; exec folkmoot --headless --name \"${{FOLKMOOT_NAME:-$(uname -n | cut -d. -f1 | cut -c-32)}}\" \
+             --group {group} --secret-file {group}.secret --data-dir {group}.data --control {group}.sock)\n\
+             In another terminal there, `folkmoot status --control {group}.sock` shows the leader."
         )
     }
 }
