@@ -32,6 +32,7 @@ use options::{Mode, Options, Parsed};
 use process::exit::Failure;
 use process::panics;
 use process::signals::Signals;
+use settings::{Admission, Origin};
 use stdio::{stderr, stdout};
 #[cfg(any(test, fuzzing))]
 pub use web::consul::fuzz as fuzz_consul;
@@ -82,7 +83,9 @@ fn run_member(mut options: Options, job: Option<Supervised>) -> Result<u8, Failu
     options.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     Shortage::check()?;
     let _logs = options.log_dir.as_deref().map(|directory| logs::open(directory, options.log_mode)).transpose()?;
-    let is_guest = options.invitation.is_some();
+    let is_dev = matches!(options.wanted.origin, Origin::Dev);
+    let _scratch = is_dev.then(|| start::dev::Scratch::create(&mut options.wanted)).transpose()?;
+    let mut is_guest = options.invitation.is_some();
     let ended = transport::runtime::block_on(async {
         // A reload must not end a member that is still looking for its group.
         let hangups = options.reads_on_hangup().then(platform::process::hangups).transpose();
@@ -93,6 +96,12 @@ fn run_member(mut options: Options, job: Option<Supervised>) -> Result<u8, Failu
             let Some(invitation) = at.read(&mut signals).await? else { return Ok(0) };
             options.check_group(&invitation)?;
             options.accept(invitation);
+        }
+        if let Some(opening) = options.opening.take() {
+            if start::open::prepare(opening, &mut options, &mut signals).await?.is_break() {
+                return Ok(0);
+            }
+            is_guest = matches!(options.wanted.admission, Admission::Invitation(_));
         }
         let start: session::Start = |wanted| Box::pin(start::start(wanted));
         match (job, options.mode) {

@@ -1,10 +1,7 @@
 //! The invitation by which a member joins.
 
-use std::path::PathBuf;
-use std::thread;
+use std::path::{Path, PathBuf};
 
-use futures::channel::oneshot;
-use futures::future::{Either, select};
 use secure::{Invitation, InviteError, TextError};
 
 use super::pasted;
@@ -12,6 +9,7 @@ use crate::PrivateFile;
 use crate::admission::input;
 use crate::cli::process::exit::Failure;
 use crate::cli::process::signals::Signals;
+use crate::platform::terminal::{Hidden, has_more_input};
 
 /// The longest file with an invitation, in bytes.
 const MAX_FILE_BYTES: usize = 4096;
@@ -34,24 +32,50 @@ impl InvitationAt {
     pub(crate) async fn read(&self, signals: &mut Signals) -> Result<Option<Invitation>, Failure> {
         match self {
             Self::Stdin => from_stdin(signals).await,
-            Self::File(path) => {
-                Ok(Some(input::unquote(&PrivateFile::open(path)?.read(MAX_FILE_BYTES)?).parse::<Invitation>()?))
-            }
+            Self::File(path) => from_file(path).map(Some),
         }
     }
 }
 
+pub(crate) fn from_file(path: &Path) -> Result<Invitation, Failure> {
+    Ok(input::unquote(&PrivateFile::open(path)?.read(MAX_FILE_BYTES)?).parse::<Invitation>()?)
+}
+
 async fn from_stdin(signals: &mut Signals) -> Result<Option<Invitation>, Failure> {
-    let _hidden = crate::platform::terminal::Hidden::start();
+    let _hidden = Hidden::start();
     pasted::ask("paste the invitation, which stays hidden, and press Enter:");
-    // A broken line may go on.
-    let is_part = |error: &InviteError| *error == InviteError::Text(TextError::Damaged);
-    let (sender, read) = oneshot::channel();
-    // Reading blocks, and a signal must restore the terminal.
-    let reading = move || _ = sender.send(pasted::read(str::parse::<Invitation>, is_part));
-    thread::Builder::new().name("stdin".into()).spawn(reading).map_err(Failure::no_thread)?;
-    match select(read, signals.next()).await {
-        Either::Left((Ok(outcome), _)) => Ok(Some(outcome.map_err(Failure::stdin)??)),
-        _ => Ok(None),
-    }
+    let read = pasted::unless_signalled(signals, || pasted::read(str::parse::<Invitation>, is_part)).await?;
+    Ok(read.transpose()?)
+}
+
+/// What a person answers when an invitation is optional.
+pub(crate) enum Answer {
+    Invitation(Invitation),
+    /// An empty line.
+    Nothing,
+    /// A signal, or the end of the input.
+    Cancelled,
+}
+
+/// Asks a person for an invitation, if they have one.
+///
+/// # Errors
+///
+/// The answer is not an invitation.
+pub(crate) async fn ask(question: &str, signals: &mut Signals) -> Result<Answer, Failure> {
+    let _hidden = Hidden::start();
+    pasted::ask(question);
+    let parse = |text: &str| match text {
+        "" => Ok(Answer::Cancelled),
+        // A paste may begin with an empty line, and must not create a group then.
+        "\n" if !has_more_input() => Ok(Answer::Nothing),
+        text => text.parse().map(Answer::Invitation),
+    };
+    let read = pasted::unless_signalled(signals, move || pasted::read(parse, is_part)).await?;
+    Ok(read.unwrap_or(Ok(Answer::Cancelled))?)
+}
+
+/// Returns true if the text may be the start of an invitation that was broken into lines.
+fn is_part(error: &InviteError) -> bool {
+    *error == InviteError::Text(TextError::Damaged)
 }

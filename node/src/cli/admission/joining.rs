@@ -198,7 +198,7 @@ pub(crate) fn tell_that_it_has_the_secret(path: &Path, group: &str) {
 
 /// Writes the secret, unless the file has it. Other secrets there may be the only copy of their kind, so they stay in a
 /// file beside it.
-fn write(path: &Path, config: &Config) -> Result<SecretFile, SecretFileError> {
+pub(crate) fn write(path: &Path, config: &Config) -> Result<SecretFile, SecretFileError> {
     let new = config.secrets.first().id();
     match SecretFile::open(path) {
         Ok(file) if file.secrets().iter().any(|secret| secret.id() == new) => return Ok(file),

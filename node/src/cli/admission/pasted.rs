@@ -1,11 +1,16 @@
 //! A secret text on stdin: pasted by a person, or written by a program.
 
 use std::io::{self, IsTerminal as _};
+use std::thread;
 
+use futures::channel::oneshot;
+use futures::future::{Either, select};
 use secure::Zeroizing;
 
 use crate::admission::input::{self, Utf16};
 use crate::cli::logs::diagnostics;
+use crate::cli::process::exit::Failure;
+use crate::cli::process::signals::Signals;
 use crate::platform::terminal;
 
 /// The longest text in bytes: an invitation with four long addresses, broken into short lines.
@@ -16,6 +21,25 @@ pub(crate) fn ask(question: &str) {
     if io::stdin().is_terminal() {
         diagnostics::tell(question);
     }
+}
+
+/// Runs a blocking read of stdin. Returns `None` if a signal comes first, so that the caller can restore the terminal.
+pub(crate) async fn unless_signalled<T: Send + 'static>(
+    signals: &mut Signals,
+    read: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> Result<Option<T>, Failure> {
+    let (sender, outcome) = oneshot::channel();
+    thread::Builder::new().name("stdin".into()).spawn(move || _ = sender.send(read())).map_err(Failure::no_thread)?;
+    match select(outcome, signals.next()).await {
+        Either::Left((Ok(outcome), _)) => outcome.map(Some).map_err(Failure::stdin),
+        _ => Ok(None),
+    }
+}
+
+/// Reads one line, and not a byte more. Returns `None` at the end of the input.
+pub(crate) fn line() -> io::Result<Option<String>> {
+    let mut line = Vec::new();
+    Ok(read_line(&mut line)?.then(|| String::from_utf8_lossy(&line).trim().into()))
 }
 
 /// Reads lines until `parse` takes all of them together, and not a byte more. `is_part` tells if an error may only mean

@@ -66,6 +66,16 @@ pub(super) fn of_invitation<S: Serializer>(invitation: &Invitation, serializer: 
     serializer.serialize_str(&invitation.to_text())
 }
 
+pub(super) fn of_any_invitation<S: Serializer>(
+    invitation: &Option<Invitation>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    match invitation {
+        Some(invitation) => of_invitation(invitation, serializer),
+        None => serializer.serialize_none(),
+    }
+}
+
 /// The number up to which a float has a value for each whole number.
 const WHOLE: f64 = 9_007_199_254_740_992.0;
 

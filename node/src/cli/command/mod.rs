@@ -111,6 +111,8 @@ pub(crate) enum Command {
     Invite {
         seconds: u64,
     },
+    /// An invitation for anybody who reads it.
+    InviteAll,
     Takeover {
         lost: Vec<String>,
     },
@@ -193,7 +195,7 @@ impl Command {
             Self::Invite { .. } | Self::Takeover { .. } | Self::Doctor | Self::Held(_) | Self::Discard(_) => {
                 (MembersOnly, false)
             }
-            Self::Streamed(_) => (MembersOnly, false),
+            Self::InviteAll | Self::Streamed(_) => (MembersOnly, false),
             Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } | Self::Upgrade | Self::Voters(_) => {
                 (MembersOnly, true)
             }
@@ -297,6 +299,10 @@ impl Command {
             Self::Invite { seconds } => {
                 reports::check_address(node).await?;
                 Reply::Invited { invitation: node.access().invite_once(Duration::from_secs(seconds))?, seconds }
+            }
+            Self::InviteAll => {
+                reports::check_address(node).await?;
+                Reply::InvitedAll { invitation: node.access().invitation() }
             }
             Self::Takeover { lost } => {
                 if let lacking @ 1.. = node.disks_lacking().await? {

@@ -149,6 +149,11 @@ pub(crate) enum Reply {
         invitation: Invitation,
         seconds: u64,
     },
+    InvitedAll {
+        /// `None` if the group has no secret.
+        #[serde(serialize_with = "fields::of_any_invitation")]
+        invitation: Option<Invitation>,
+    },
     TakenOver {
         #[serde(skip)]
         lost: Vec<String>,
@@ -207,6 +212,12 @@ pub(crate) enum Reply {
     Leaving,
 }
 
+fn invited(invitation: &Invitation, lifetime: Option<u64>) -> Shown {
+    let notices: String =
+        phrases::notices(invitation, lifetime).iter().map(|notice| format!("**{notice}**\n")).collect();
+    Shown::Command(notices + &invitation.to_text())
+}
+
 /// Formats the outcome of a command. Returns `None` if the person needs no answer.
 pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Timestamp) -> Option<Shown> {
     let answer = match outcome {
@@ -226,10 +237,10 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
             let revoked = unreached.as_deref().map(notices::link_revoked).unwrap_or_default();
             return Some(Shown::Command(format!("{}\n{link}{notice}{revoked}", qr::draw(link).unwrap_or_default())));
         }
-        Ok(Reply::Invited { invitation, seconds }) => {
-            let notices = phrases::notices(invitation, Some(*seconds)).into_iter();
-            let notices: String = notices.map(|notice| format!("**{notice}**\n")).collect();
-            return Some(Shown::Command(notices + &invitation.to_text()));
+        Ok(Reply::Invited { invitation, seconds }) => return Some(invited(invitation, Some(*seconds))),
+        Ok(Reply::InvitedAll { invitation: Some(invitation) }) => return Some(invited(invitation, None)),
+        Ok(Reply::InvitedAll { invitation: None }) => {
+            return Some(format::way_in(&node.current_address(), node.group()));
         }
         Ok(Reply::Members(Tagged { list, tags })) => {
             let tagged =

@@ -139,6 +139,9 @@ pub(crate) static COMMANDS: &[Definition] = &[
     })
     .in_shell(&["id"], "Let a removed member back in, by the id that `status` shows"),
     define("invite", "[once]", "prints an invitation, which one newcomer can use within a day", |given| {
+        if given.switch("reusable")? {
+            return Ok(Command::InviteAll);
+        }
         let seconds = given.number("seconds")?.unwrap_or(DAY);
         if !(1..=MAX_INVITED).contains(&seconds) {
             return Err(format!("an invitation lasts for 1 to {MAX_INVITED} seconds, not {seconds}"));

@@ -329,7 +329,7 @@ fn nearest(typed: &str) -> (&'static str, usize) {
 const MAX_COMPARED: usize = 32;
 
 /// Returns true if two words differ by at most one edit, or by one swap of neighbouring characters.
-fn is_within_one_slip(typed: &[char], meant: &str) -> bool {
+pub(crate) fn is_within_one_slip(typed: &[char], meant: &str) -> bool {
     let is_swapped_at = |at: usize| {
         let mut swapped = typed.to_vec();
         swapped.swap(at - 1, at);
@@ -339,7 +339,7 @@ fn is_within_one_slip(typed: &[char], meant: &str) -> bool {
 }
 
 /// Counts the characters to insert, delete or replace to turn one word into the other (Levenshtein, 1965).
-fn edits(from: &[char], to: &str) -> usize {
+pub(crate) fn edits(from: &[char], to: &str) -> usize {
     let to: Vec<char> = to.chars().collect();
     let mut row: Vec<usize> = (0..=to.len()).collect();
     for (i, from) in from.iter().enumerate() {

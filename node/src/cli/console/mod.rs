@@ -66,7 +66,7 @@ async fn through_pipes(start: Start, options: &Options, mut signals: Signals) ->
     let Some(member) = session::admit(start, wanted, &mut signals, &output).await? else { return Ok(()) };
     let input = stdin::lines().map_err(Failure::no_thread)?.boxed();
     let mut console = Console::new(&member, Printer::piped(output.clone()), None);
-    console.greet();
+    console.greet(member.has_created_group);
     session::run(member, input, signals, output, &mut console).await
 }
 
@@ -85,7 +85,7 @@ async fn on_terminal(
     let Some(member) = admitted else { return Ok(()) };
     terminal.present.begin(member.node.admitted_with(), member.node.id());
     let mut console = Console::new(&member, printer, Some(terminal));
-    console.greet();
+    console.greet(member.has_created_group);
     console.prompt();
     session::run(member, typed.boxed(), signals, output, &mut console).await
 }
@@ -228,9 +228,14 @@ impl Console {
 
     /// Prints the gateway's address, since the system may have chosen the port. On a terminal, tells a person who is
     /// alone how others join.
-    fn greet(&self) {
+    fn greet(&self, has_created_group: bool) {
         if let Some(address) = self.node.gateway() {
             self.printer.show(&Shown::News(format!("**clients may connect to {address}**")));
+        }
+        if has_created_group {
+            let command = format!("folkmoot open {}", text::escape(self.node.group()));
+            self.printer.show(&Shown::News(format!("**others run `{command}`, and paste the invitation below**")));
+            invitation(&self.node).iter().for_each(|shown| self.printer.show(shown));
         }
         if self.terminal.is_none() {
             return;
@@ -238,7 +243,7 @@ impl Console {
         if let Some(links) = links() {
             self.printer.show(&Shown::Command(format!("**your page: {}** (@web lets others in)", links.owner)));
         }
-        if self.node.admitted_with().len() == 1 {
+        if self.node.admitted_with().len() == 1 && !has_created_group {
             let has_secret = self.node.access().invitation().is_some();
             let by_invitation = || Shown::News("**@invite prints a line with which others join**".into());
             let way_in = || format::way_in(self.node.address(), self.node.group());

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, select};
-use futures::stream::{FuturesUnordered, StreamExt as _};
+use futures::stream::{FuturesOrdered, FuturesUnordered, StreamExt as _};
 use futures::{FutureExt as _, select};
 use tracing::warn;
 use transport::runtime::timeout;
@@ -52,6 +52,8 @@ const LAST_WORDS: Duration = Duration::from_millis(300);
 pub(crate) struct Settings {
     /// The only interface to search on.
     pub(crate) interface: Option<String>,
+    /// True if the user did not ask for discovery. The member then also starts without it.
+    pub(crate) is_implied: bool,
 }
 
 /// The search for members before this one starts.
@@ -66,35 +68,40 @@ pub(crate) struct Discovery {
 }
 
 impl Search {
-    /// Begins a search.
+    /// Searches for a member, and adds its address to those to join through. Returns `None` if an implied search is
+    /// impossible here.
     ///
     /// # Errors
     ///
     /// The member cannot use the network, or listens only where it cannot search.
-    pub(crate) fn begin(settings: &Settings, config: &Config) -> Result<Self, Failure> {
-        let network = Network::open(config, settings.interface.as_deref());
-        network.map(Neighbours::new).map(Self).map_err(|error| Failure::Discovery(error.to_string()))
+    pub(crate) async fn run(settings: &Settings, config: &mut Config) -> Result<Option<Self>, Failure> {
+        match Self::find(settings, config).await {
+            Err(why) if settings.is_implied => {
+                warn!("cannot search the local network: {why}: if addresses have changed, use --leader HOST:PORT");
+                Ok(None)
+            }
+            outcome => outcome.map(Some).map_err(Failure::Discovery),
+        }
     }
 
-    /// Adds the address of a member that was found to the addresses to join through. Tells the person the outcome.
-    ///
-    /// # Errors
-    ///
-    /// There is no interface to search on.
-    pub(crate) async fn find(&mut self, config: &mut Config) -> Result<(), Failure> {
-        let first = timeout(SEARCH, self.first(config)).await.flatten();
-        let searched = self.0.network.searched().join(", ");
-        if searched.is_empty() {
-            return Err(Failure::Discovery(self.0.network.no_interface()));
-        }
+    async fn find(settings: &Settings, config: &mut Config) -> Result<Self, String> {
+        let network = Network::open(config, settings.interface.as_deref()).map_err(|error| error.to_string())?;
+        let mut search = Self(Neighbours::new(network));
+        let first = timeout(SEARCH, search.first(config)).await.flatten();
+        let searched = search.0.network.searched().join(", ");
         match first {
             Some(found) => {
                 diagnostics::tell(&found.to_string());
-                config.leaders.push(found.address);
+                if !config.leaders.contains(&found.address) {
+                    config.leaders.push(found.address);
+                }
             }
+            // A laptop is often alone or offline, and the search goes on.
+            None if settings.is_implied => {}
+            None if searched.is_empty() => return Err(search.0.network.no_interface()),
             None => diagnostics::tell(&nobody(&searched, config)),
         }
-        Ok(())
+        Ok(search)
     }
 
     /// Returns the first member that answers.
@@ -111,7 +118,7 @@ impl Search {
         let (end, ending) = oneshot::channel();
         let (at_the_end, ended) = mpsc::channel();
         // Nobody read the answers while the member started. It asks all again.
-        let mut neighbours = Neighbours { questions: FuturesUnordered::new(), ..self.0 };
+        let mut neighbours = Neighbours { questions: FuturesUnordered::new(), me: Some(node.id()), ..self.0 };
         neighbours.known.values_mut().for_each(|neighbour| neighbour.is_asked = false);
         let mut follower = Follower { neighbours, node: node.clone(), config };
         runtime::spawn_on_event_loop(async move {
@@ -132,6 +139,8 @@ impl Drop for Discovery {
 /// The members that announce themselves. Anybody can announce some, so a dead address delays no other.
 struct Neighbours {
     network: Network,
+    /// This member, once it runs. A neighbour's outdated address may lead to it.
+    me: Option<PeerId>,
     /// The announcements by their names.
     known: BTreeMap<String, Neighbour>,
     /// The questions that wait for an answer, with the names of the announcements.
@@ -166,7 +175,7 @@ enum News {
 
 impl Neighbours {
     fn new(network: Network) -> Self {
-        Self { network, known: BTreeMap::new(), questions: FuturesUnordered::new(), complained: None }
+        Self { network, me: None, known: BTreeMap::new(), questions: FuturesUnordered::new(), complained: None }
     }
 
     /// Asks all members that announce themselves, and waits for the next news. Returns `None` if the network is gone.
@@ -204,16 +213,17 @@ impl Neighbours {
         }
     }
 
-    /// Asks who announces itself, unless this member dials it already or too many questions wait.
+    /// Asks who announces itself, unless too many questions wait. Even one that is being dialled may have moved.
     fn ask(&mut self, instance: &str, config: &Config) {
         let has_room = self.questions.len() < MAX_QUESTIONS;
-        let is_open = |neighbour: &&mut Neighbour| has_room && !neighbour.is_asked && neighbour.dialled.is_none();
+        let is_open = |neighbour: &&mut Neighbour| has_room && !neighbour.is_asked;
         let Some(neighbour) = self.known.get_mut(instance).filter(is_open) else { return };
         neighbour.is_asked = true;
         neighbour.asked = Some(Instant::now());
         let (instance, addresses, config) = (instance.to_owned(), neighbour.addresses.clone(), config.clone());
+        let me = self.me;
         let question = async move {
-            let answer = timeout(config.timeout * 2, member_at(&addresses, &config)).await;
+            let answer = timeout(config.timeout * 2, member_at(&addresses, me, &config)).await;
             (instance, answer.unwrap_or_else(|| Err(unreachable("no answer in time"))))
         };
         self.questions.push(question.boxed());
@@ -244,8 +254,9 @@ impl Follower {
         loop {
             self.config.secrets = self.node.access().secrets();
             let tags = tags(&self.config);
-            // Queries back off to one an hour. So that groups still meet after an outage, each leader keeps announcing.
-            if tags != announced || self.node.leader().await.ok()?.is_some_and(|leader| leader.me) {
+            // Queries back off to one an hour. So that groups still meet after an outage, each leader keeps announcing,
+            // and so does a member without one.
+            if tags != announced || self.node.leader().await.ok()?.is_none_or(|leader| leader.me) {
                 match self.neighbours.network.announce(self.node.port(), &tags) {
                     Ok(()) => announced = tags,
                     Err(error) => warn!(%error, "others cannot find this member: give them its address"),
@@ -278,20 +289,26 @@ impl Follower {
         match news {
             News::Answer(instance, found) => {
                 let is_present = self.node.present().await.ok()?.iter().any(|member| member.id == found.id);
-                let neighbour = self.neighbours.known.get_mut(&instance);
-                let Some(neighbour) = neighbour.filter(|neighbour| neighbour.dialled.is_none()) else {
-                    return Some(());
-                };
+                let Some(neighbour) = self.neighbours.known.get_mut(&instance) else { return Some(()) };
                 neighbour.id = Some(found.id);
-                if !is_present {
+                if !is_present && neighbour.dialled.as_ref() != Some(&found.address) {
                     diagnostics::tell(&found.to_string());
-                    neighbour.dialled = Some(found.address.clone());
+                    if let Some(outdated) = neighbour.dialled.replace(found.address.clone()) {
+                        self.stop_dialling(&outdated);
+                    }
                     self.node.add_leader(found.address);
                 }
             }
-            News::Gone(address) => self.node.remove_leader(&address),
+            News::Gone(address) => self.stop_dialling(&address),
         }
         Some(())
+    }
+
+    /// Forgets an address, unless it now belongs to another announcement.
+    fn stop_dialling(&self, address: &Address) {
+        if self.neighbours.known.values().all(|neighbour| neighbour.dialled.as_ref() != Some(address)) {
+            self.node.remove_leader(address);
+        }
     }
 }
 
@@ -313,11 +330,19 @@ impl fmt::Display for Found {
     }
 }
 
-/// Returns the first of the addresses at which a member of the group answers. An error says why none did.
-async fn member_at(addresses: &[SocketAddr], config: &Config) -> Result<Found, String> {
-    let mut failed = Vec::new();
+/// Returns the first of the addresses at which another member of the group answers. An error says why none did.
+async fn member_at(addresses: &[SocketAddr], me: Option<PeerId>, config: &Config) -> Result<Found, String> {
+    // All are asked at once, or the addresses that a laptop has had before would use up the time.
+    let mut answers = FuturesOrdered::new();
     for address in addresses.iter().take(MAX_ADDRESSES).copied().map(Address::from) {
-        match who_is_at(&address, config).await {
+        answers.push_back(async move { (who_is_at(&address, config).await, address) });
+    }
+    let mut failed = Vec::new();
+    while let Some((answer, address)) = answers.next().await {
+        match answer {
+            Ok(PeerInfo { id, .. }) | Err((_, Some(id))) if Some(id) == me => {
+                failed.push(format!("{address}: that is this member's address"));
+            }
             Ok(PeerInfo { id, name, .. }) => return Ok(Found { address, id, name: Some(name) }),
             // The group has a list of allowed ids. This member asks without its own, which may be on the list.
             Err((DialError::Refused(Refusal::NotAllowed), Some(id))) => return Ok(Found { address, id, name: None }),

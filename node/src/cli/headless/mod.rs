@@ -6,8 +6,10 @@ use async_channel::Sender;
 use futures::future::join;
 use futures::{FutureExt as _, StreamExt as _, stream};
 
+use crate::cli::command::plain;
 use crate::cli::command::text::notices;
 use crate::cli::job::Supervised;
+use crate::cli::logs::diagnostics;
 use crate::cli::options::Options;
 use crate::cli::process::exit::{ExitReason, Failure};
 use crate::cli::process::signals::Signals;
@@ -15,6 +17,7 @@ use crate::cli::session::tasks::Tasks;
 use crate::cli::session::{self, FrontEnd, Start};
 use crate::cli::stdio::stdin::Input;
 use crate::cli::stdio::stdout::Output;
+use crate::platform::process::is_managed;
 use crate::text::escape;
 use crate::{Event, Node, Update};
 
@@ -23,6 +26,10 @@ pub(crate) async fn run(start: Start, options: Options, mut signals: Signals) ->
     let output = Output::nowhere();
     let wanted = options.wanted()?;
     let Some(member) = session::admit(start, wanted, &mut signals, &output).await? else { return Ok(()) };
+    // The output of a service goes to a journal, which must not get the secret.
+    if member.has_created_group && !is_managed() {
+        plain::invite(&member.node).lines().for_each(diagnostics::tell);
+    }
     let mut face = Silent::watching(&member.node);
     session::run(member, stream::pending().boxed(), signals, output, &mut face).await
 }

@@ -8,11 +8,8 @@ use super::values::path;
 use crate::admission::private_file;
 use crate::cli::admission::invitation::InvitationAt;
 use crate::cli::process::exit::Failure;
-use crate::cli::settings::{Admission, Wanted};
+use crate::cli::settings::{Admission, USUAL_SECRET_FILE, Wanted};
 use crate::{AllowFile, Secret, SecretFile, Secrets};
-
-/// The secret file of a member with `--data-dir`, unless `--secret-file` names another.
-const USUAL_SECRET_FILE: &str = "secret";
 
 // A doc comment here would replace the description of the whole program.
 #[derive(StructOpt)]
@@ -20,11 +17,11 @@ pub(super) struct AdmissionOptions {
     /// The file with the group's secrets: peers without one of them stay out. The member reads a changed file again.
     /// `folkmoot secret` makes one [default: `secret` in --data-dir, if it exists]
     #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
-    secret_file: Option<PathBuf>,
+    pub(super) secret_file: Option<PathBuf>,
 
     /// A file with the invitation by which to join. Its secret goes to --secret-file, which counts from then on
     #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
-    invite_file: Option<PathBuf>,
+    pub(super) invite_file: Option<PathBuf>,
 
     /// A file with the ids of the only members that may be linked, one a line. The member reads a changed file again.
     /// `status` shows a member's id [default: everybody with a secret]
@@ -33,7 +30,7 @@ pub(super) struct AdmissionOptions {
 
     /// Allow an address other than loopback without a secret, so that everybody who reaches it can join and read
     #[structopt(long)]
-    insecure: bool,
+    pub(super) insecure: bool,
 }
 
 impl AdmissionOptions {

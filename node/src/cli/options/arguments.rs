@@ -17,7 +17,7 @@ use super::{Mode, Options};
 use crate::cli::admission::invitation::InvitationAt;
 use crate::cli::process::exit::Failure;
 use crate::cli::settings::place::Place;
-use crate::cli::settings::{Admission, Wanted};
+use crate::cli::settings::{Admission, Origin, Wanted};
 use crate::{Config, Node};
 
 const ABOUT: &str = "A group chat with no server: every member is linked to every other, one of them leads, and any of \
@@ -29,6 +29,8 @@ EXAMPLES:
     folkmoot --name bob --leader localhost:8000  join it, from another terminal
 
 OTHER COMMANDS:
+    folkmoot open GROUP                         create, join or resume a chat
+    folkmoot dev                                run a throwaway group with locks
     folkmoot status                             ask a member: see folkmoot help
     folkmoot init GROUP HOST...                 set up a service on some hosts
     folkmoot check FILE                         check a service's settings
@@ -66,7 +68,7 @@ Diagnostics go to stderr: warnings, and more with -v and -vv. RUST_LOG replaces
     after_help = MORE,
     global_setting = AppSettings::AllowNegativeNumbers,
     global_settings = &SETTINGS,
-    help_message = "Print this help",
+    help_message = "Print this help, or with -h a summary",
     set_term_width = HELP_WIDTH,
 )]
 // No option has a default in clap's sense: with one, clap takes an option without its value for the default.
@@ -74,18 +76,18 @@ pub(super) struct Arguments {
     /// Your name: 1 to 32 characters, no white space, not starting with @ or /, unique in the group. On a terminal
     /// the program asks for it; otherwise it is required
     #[structopt(long, value_name = "NAME")]
-    name: Option<String>,
+    pub(super) name: Option<String>,
 
     #[structopt(flatten)]
-    network: NetworkOptions,
+    pub(super) network: NetworkOptions,
 
     #[structopt(flatten)]
-    admission: AdmissionOptions,
+    pub(super) admission: AdmissionOptions,
 
     /// The directory for identity and history, so that a restarted member is the same one. The program creates it, but
     /// not the directories above it [default: none: every run is a new member]
     #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
-    data_dir: Option<PathBuf>,
+    pub(super) data_dir: Option<PathBuf>,
 
     /// The most that this member holds of the group's files, such as 500MiB [default: 2GiB in --data-dir, or else 32MiB
     /// in memory]
@@ -115,10 +117,10 @@ pub(super) struct Arguments {
     gateway: GatewayOptions,
 
     #[structopt(flatten)]
-    page: PageOptions,
+    pub(super) page: PageOptions,
 
     #[structopt(flatten)]
-    consul: ConsulOptions,
+    pub(super) consul: ConsulOptions,
 
     /// A shell command that gets each live message which calls this member, as JSON on stdin [default: none]
     #[structopt(long, value_name = "CMD", parse(try_from_str = command))]
@@ -126,11 +128,11 @@ pub(super) struct Arguments {
 
     /// Speak newline-delimited JSON on stdin and stdout instead of the console
     #[structopt(long)]
-    json: bool,
+    pub(super) json: bool,
 
     /// Run without console and input until SIGINT or SIGTERM. With --json, print events only
     #[structopt(long)]
-    headless: bool,
+    pub(super) headless: bool,
 
     /// The socket for commands such as `folkmoot status`, which only you can use, or `none` [default: a file in
     /// XDG_RUNTIME_DIR, if that is set]
@@ -158,6 +160,8 @@ impl Arguments {
             (false, true) => Mode::Headless,
             (false, false) => Mode::Console,
         };
+        let files = [&self.data_dir, &self.admission.secret_file, &self.admission.invite_file];
+        let is_configured = self.network.group.is_some() || pasted.is_some() || files.iter().any(|path| path.is_some());
         // The settings are checked before the member's own name is known.
         let mut config = Config { data_dir: self.data_dir, ..Config::new("somebody".parse().expect("a valid name")) };
         let discovery = self.network.apply(&mut config)?;
@@ -180,6 +184,7 @@ impl Arguments {
             discovery,
             checks,
             notify: self.notify,
+            origin: if is_configured { Origin::Configured } else { Origin::Default },
         };
         wanted.builder.extras.is_headless = self.headless;
         if mode == Mode::Headless {
@@ -198,6 +203,7 @@ impl Arguments {
             invitation,
             new_secret_file,
             no_color,
+            opening: None,
             wanted,
         })
     }

@@ -6,6 +6,7 @@ use structopt::clap::{App, AppSettings, Shell};
 use super::arguments::Arguments;
 use super::help::HELP_WIDTH;
 use super::lock::LockArguments;
+use super::open::OpenArguments;
 use super::run::JobArguments;
 use super::{CheckOptions, InitOptions, InviteOptions, SecretCommand, asking};
 
@@ -26,6 +27,8 @@ impl Completions {
             .arg_from_usage("--once [KEY] 'Run it once for this key'");
         let join = named("join", Arguments::clap()).about("Join by pasting an invitation");
         let others = [
+            named("open", OpenArguments::clap()).about("Create, join or resume a saved group"),
+            named("dev", Arguments::clap()).about("Run a throwaway group with locks"),
             named("lock", LockArguments::clap()).about("Run a command under a named lock"),
             named("secret", SecretCommand::clap()),
             named("invite", InviteOptions::clap()),

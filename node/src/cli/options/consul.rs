@@ -15,7 +15,7 @@ use crate::{Builder, GatewayToken};
 pub(super) struct ConsulOptions {
     /// The port for the keys and sessions of Consul's HTTP API, traditionally 8500. It implies --locks [default: off]
     #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
-    consul: Option<u16>,
+    pub(super) consul: Option<u16>,
 
     /// The address for that API, whatever --bind says. Anything but loopback needs a token, and HTTPS unless that is
     /// waived [default: 127.0.0.1]
@@ -58,6 +58,7 @@ impl ConsulOptions {
         (builder.extras.has_locks, builder.extras.needs_voters) = (true, Some("--consul"));
         Ok(Some(ConsulSettings {
             address: (self.consul_bind.unwrap_or(Ipv4Addr::LOCALHOST.into()), port).into(),
+            any_port: false,
             advertised: builder.config.advertise.as_ref().map(|address| address.host_and_port().0.to_lowercase()),
             tls: tls.filter(|_| self.needs_certificate()),
             token: self.consul_token_file.map(GatewayToken::read).transpose()?,

@@ -3,6 +3,42 @@
 use structopt::clap::AppSettings::{DeriveDisplayOrder, DisableVersion, StrictUtf8, UnifiedHelpMessage};
 use structopt::clap::{AppSettings, Error, ErrorKind};
 
+/// What `-h` prints below the version. It fits 40 lines.
+pub(super) const SUMMARY: &str = "\
+A group chat and leader election with no server.
+
+CHAT:
+    folkmoot open crew           create, join or resume the group crew
+    folkmoot invite              print an invitation to the running group
+    folkmoot say TEXT            send a message from a script
+
+TRY LOCKS, JOBS AND THE CONSUL API:
+    folkmoot dev                 run a throwaway group on this machine
+    folkmoot lock NAME -- CMD    run a command under a lock
+    folkmoot run --help          run a command on one machine of a group
+
+RUN A SERVICE:
+    folkmoot init GROUP HOST...  write the settings for 1, 3, 5 or 7 hosts
+    folkmoot check FILE          check those settings
+    folkmoot status              show the leader, the members and the quorum
+    folkmoot doctor              find faults, and say how to fix them
+
+START A MEMBER BY HAND:
+    folkmoot --name alice        start a group on port 8000
+    folkmoot --name bob --port 8001 --leader localhost:8000
+
+    --name <NAME>                your name in the group
+    --leader <HOST:PORT>         any member to join through
+    --port <PORT>                the port for other members
+    --data-dir <PATH>            keep the identity and the history
+    --web <PORT>                 serve the page for browsers
+    --json                       speak JSON instead of the console
+
+MORE:
+    folkmoot --help              all options of a member
+    folkmoot help                all commands for a running member
+    folkmoot COMMAND --help      the options of one command";
+
 /// The groups of options in the help, each with a heading and its first option. Clap 2 itself knows no headings.
 pub(super) const GROUPS: [(&str, &str); 8] = [
     ("JOINING", "--name"),

@@ -9,7 +9,8 @@ use super::{HELP_WIDTH, SETTINGS, path};
 use crate::Address;
 use crate::cli::settings::place::Place;
 
-const ABOUT: &str = "Prints an invitation: one line with which a newcomer joins, by `folkmoot join`. Anybody who \
+const ABOUT: &str = "Prints an invitation: one line with which a newcomer joins, by `folkmoot open` or \
+                     `folkmoot join`. It asks a running member, unless it gets --secret-file. Anybody who \
                      reads that line can join until the group changes its secret. With --once, only the first one can.";
 
 /// The wishes for an invitation.
@@ -22,8 +23,8 @@ const ABOUT: &str = "Prints an invitation: one line with which a newcomer joins,
     set_term_width = HELP_WIDTH,
 )]
 pub(crate) struct InviteOptions {
-    /// The file with the group's secrets. The invitation has the first one
-    #[structopt(long, value_name = "PATH", parse(try_from_str = path), required_unless = "once")]
+    /// The file with the group's secrets. The invitation has the first one. It needs --advertise
+    #[structopt(long, value_name = "PATH", parse(try_from_str = path))]
     pub(crate) secret_file: Option<PathBuf>,
 
     /// Ask a running member of this user for an invitation that only one newcomer can use
@@ -35,22 +36,22 @@ pub(crate) struct InviteOptions {
     pub(crate) lifetime: Option<u64>,
 
     /// The name of the member to ask, if several run on this machine
-    #[structopt(long, value_name = "NAME", requires = "once")]
+    #[structopt(long, value_name = "NAME")]
     pub(crate) member: Option<String>,
 
     /// The control socket of the member to ask, if it has a --control
-    #[structopt(long, value_name = "PATH", requires = "once")]
+    #[structopt(long, value_name = "PATH")]
     pub(crate) control: Option<Place>,
 
-    /// An address at which the newcomer finds a member, up to 4 [default with --once: that of the member]
-    #[structopt(long, value_name = "HOST:PORT", number_of_values = 1, parse(try_from_str = member), required_unless = "once")]
+    /// An address at which the newcomer finds a member, up to 4 [default: those of the running member]
+    #[structopt(long, value_name = "HOST:PORT", number_of_values = 1, parse(try_from_str = member))]
     pub(crate) advertise: Vec<Address>,
 
     /// The data directory of the member at these addresses. The newcomer then checks that no other member answers there
-    #[structopt(long, value_name = "PATH", parse(try_from_str = path), conflicts_with = "once")]
+    #[structopt(long, value_name = "PATH", parse(try_from_str = path), conflicts_with = "once", requires = "secret-file")]
     pub(crate) data_dir: Option<PathBuf>,
 
-    /// The group's name [default: default; with --once, the group of the member]
+    /// The group's name [default: that of the running member, or with --secret-file `default`]
     #[structopt(long, value_name = "NAME")]
     pub(crate) group: Option<String>,
 

@@ -5,27 +5,29 @@ mod arguments;
 mod asking;
 mod completions;
 mod consul;
+mod dev;
 mod environment;
 mod gateway;
 mod help;
 mod invite;
 mod lock;
+mod member;
 mod network;
+mod open;
 mod page;
 mod run;
 mod secret;
 mod service;
 mod setup;
+mod suggestions;
 mod target;
 mod values;
 pub(crate) mod variables;
 
-use std::env;
 use std::ffi::OsString;
-use std::path::{Path, PathBuf};
-use std::str::FromStr;
+use std::path::Path;
 
-use secure::{Invitation, is_confidential};
+use secure::is_confidential;
 use structopt::StructOpt;
 use structopt::clap::{Error, ErrorKind};
 
@@ -36,6 +38,8 @@ use self::help::{HELP_WIDTH, SETTINGS, grouped, one_line, without_title};
 pub(crate) use self::invite::InviteOptions;
 use self::lock::LockArguments;
 pub(crate) use self::lock::Locked;
+pub(crate) use self::member::{Mode, Opening, Options};
+use self::open::OpenArguments;
 pub(crate) use self::run::{CommandLine, Job, Once, Restart};
 use self::run::{JobArguments, OnceArguments};
 pub(crate) use self::secret::SecretCommand;
@@ -43,12 +47,8 @@ pub(crate) use self::setup::{CheckOptions, InitOptions, host};
 use self::values::path;
 use crate::admission::input;
 use crate::cli::admission::invitation::InvitationAt;
-use crate::cli::admission::joining::{Guest, tell_that_it_has_the_secret};
 use crate::cli::process::exit::Failure;
 use crate::cli::process::program;
-use crate::cli::settings::{Admission, Wanted};
-use crate::platform::process::is_managed;
-use crate::{Builder, Config, Name, Secrets};
 
 /// The outcome of parsing the command line.
 pub(crate) enum Parsed {
@@ -74,102 +74,6 @@ pub(crate) enum Parsed {
     Check(CheckOptions),
 }
 
-/// The interface of the member.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Mode {
-    /// The console, for a person.
-    Console,
-    /// JSON, for a program.
-    Json {
-        /// True if the program reads no input.
-        events_only: bool,
-    },
-    /// No interface.
-    Headless,
-}
-
-/// The options of a member from the command line.
-#[derive(Clone, Debug)]
-pub(crate) struct Options {
-    /// The interface.
-    pub(crate) mode: Mode,
-    /// The directory for the logs.
-    pub(crate) log_dir: Option<PathBuf>,
-    /// The permissions of the logs, unless they are for their owner alone.
-    pub(crate) log_mode: Option<u32>,
-    /// Settings that probably do not do what the person meant.
-    pub(crate) warnings: Vec<String>,
-    /// The given name, which may be invalid.
-    pub(crate) name: Option<String>,
-    /// The number of `-v` options.
-    pub(crate) verbosity: u8,
-    /// The invitation by which the member joins. [`Options::accept`] takes its content.
-    pub(crate) invitation: Option<InvitationAt>,
-    /// The file for the secret of that invitation.
-    new_secret_file: Option<PathBuf>,
-    /// True if the command line has `--no-color`.
-    no_color: bool,
-    /// The member itself, with a stand-in for its name.
-    wanted: Wanted,
-}
-
-impl Options {
-    /// Returns the settings of a member with the name from the command line.
-    pub(crate) fn wanted(&self) -> Result<Wanted, Failure> {
-        let Some(given) = &self.name else {
-            let what = "--name is missing: say who you are, for example --name alice, or";
-            return Err(Failure::Arguments(format!("{what} see {} --help", program::name())));
-        };
-        let name = Name::from_str(given).map_err(|reason| Failure::Name { given: given.clone(), reason })?;
-        Ok(self.wanted_as(name))
-    }
-
-    /// Returns the settings of a member with this name.
-    pub(crate) fn wanted_as(&self, name: Name) -> Wanted {
-        let mut wanted = self.wanted.clone();
-        wanted.builder.config.name = name;
-        wanted
-    }
-
-    /// Checks that an invitation is to the wanted group.
-    pub(crate) fn check_group(&self, invitation: &Invitation) -> Result<(), Failure> {
-        let (asked, group) = (&self.wanted.builder.config.group, invitation.group());
-        if ![Config::DEFAULT_GROUP, group].contains(&asked.as_str()) {
-            return Err(Failure::Arguments(format!(
-                "the invitation is to the group `{group}`: leave out --group {asked}"
-            )));
-        }
-        Ok(())
-    }
-
-    /// Takes over the group and the addresses of an invitation, and its secret unless a file has one.
-    pub(crate) fn accept(&mut self, invitation: Invitation) {
-        let Wanted { builder: Builder { config, .. }, admission, .. } = &mut self.wanted;
-        config.group = invitation.group().to_owned();
-        config.leaders.extend_from_slice(invitation.addresses());
-        if let Admission::SecretFile(file) = admission {
-            tell_that_it_has_the_secret(file.path(), &config.group);
-        } else {
-            config.secrets = Secrets::new(invitation.secret().clone());
-            *admission = Admission::Invitation(Guest::new(invitation, self.new_secret_file.take()));
-        }
-    }
-
-    /// Returns true if SIGHUP makes the member read its secret file again. It ends a member that a person uses, since a
-    /// closed terminal sends it. From a service manager it always means a reload.
-    pub(crate) fn reads_on_hangup(&self) -> bool {
-        let is_headless = matches!(self.mode, Mode::Headless | Mode::Json { events_only: true });
-        let has_file = self.new_secret_file.is_some() || matches!(self.wanted.admission, Admission::SecretFile(_));
-        is_headless && (has_file || is_managed())
-    }
-
-    /// Returns true if a terminal shows more than plain text. `--no-color` and `NO_COLOR` prevent it: see
-    /// <https://no-color.org>.
-    pub(crate) fn wants_colours(&self) -> bool {
-        !self.no_color && env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
-    }
-}
-
 /// Parses the command line, which begins with the program's own name. The environment has the options that it lacks.
 pub(crate) fn parse(
     arguments: impl IntoIterator<Item = OsString>,
@@ -182,7 +86,7 @@ pub(crate) fn parse(
     if arguments.iter().any(|argument| tells_a_secret(&argument.to_string_lossy())) {
         let what = "an argument is a secret or an invitation, and all users of this machine can see arguments";
         return Err(Failure::Arguments(format!(
-            "{what}: give a file, or paste an invitation when `folkmoot join` asks"
+            "{what}: give a file, or paste an invitation when `folkmoot open GROUP` or `folkmoot join` asks"
         )));
     }
     let program = arguments.first().map_or_else(program::name, |path| program::name_in(path));
@@ -195,10 +99,10 @@ pub(crate) fn parse(
     match &*word {
         "secret" => parse_command(arguments, environment, &help, Parsed::Secret),
         "invite" => {
-            // Without --once it asks no member, so the variables for one do not concern it. With --once the member that
-            // it asks knows its own directory.
-            let asks = arguments.iter().any(|argument| argument == "--once");
-            let concerning = environment.into_iter().filter(|(name, _)| asks && name != "FOLKMOOT_DATA_DIR");
+            // The variables for a member concern it only if it asks one, and that member knows its own files.
+            let asks = has_option(&arguments, "--once") || !has_option(&arguments, "--secret-file");
+            let is_of_files = |name: &OsString| name == "FOLKMOOT_DATA_DIR" || name == "FOLKMOOT_SECRET_FILE";
+            let concerning = environment.into_iter().filter(|(name, _)| asks && !is_of_files(name));
             parse_command(arguments, concerning, &help, Parsed::Invite)
         }
         "completions" => parse_command(arguments, [], &help, |wanted: Completions| Parsed::Told(wanted.script())),
@@ -206,6 +110,14 @@ pub(crate) fn parse(
         "check" => parse_command(arguments, [], &help, Parsed::Check),
         "run" => parse_run(arguments, command, environment.into_iter().collect(), &help),
         "lock" => parse_lock(arguments, command, environment, &help),
+        "open" => {
+            // The operand names the group, and only the user can ask for a new one.
+            let applies = |(name, _): &(OsString, _)| name != "FOLKMOOT_GROUP" && name != "FOLKMOOT_NEW";
+            let environment = environment.into_iter().filter(applies).collect();
+            parse_preset(arguments, environment, &help, open::HELP, OpenArguments::into_options)
+        }
+        // The variables describe a real member, whose data and socket a throwaway one must not touch.
+        "dev" => parse_preset(arguments, Vec::new(), &help, dev::HELP, dev::into_options),
         "join" => parse_member(&program, arguments, environment, Some(InvitationAt::Stdin)),
         option if option.is_empty() || option.starts_with('-') && asking::find_command(&arguments).is_none() => {
             parse_member(&program, arguments, environment, None)
@@ -215,11 +127,12 @@ pub(crate) fn parse(
 }
 
 /// The commands that have a parser of their own.
-const SEPARATE: [&str; 8] = ["secret", "invite", "join", "run", "lock", "completions", "init", "check"];
+const SEPARATE: [&str; 10] = ["open", "dev", "secret", "invite", "join", "run", "lock", "completions", "init", "check"];
 
-fn is_command(word: &str) -> bool {
+/// Returns the names of all commands.
+fn commands() -> Vec<String> {
     let asking = Asking::clap();
-    SEPARATE.contains(&word) || asking.p.subcommands.iter().any(|command| command.get_name() == word)
+    SEPARATE.into_iter().chain(asking.p.subcommands.iter().map(|command| command.get_name())).map(Into::into).collect()
 }
 
 /// Lets these commands be typed like the others: `--control PATH invite` becomes `invite --control PATH`, and
@@ -234,6 +147,10 @@ fn put_command_first(arguments: &mut Vec<OsString>) {
         }
         _ => {}
     }
+}
+
+fn has_option(arguments: &[OsString], option: &str) -> bool {
+    arguments.iter().any(|given| given.to_string_lossy().split('=').next() == Some(option))
 }
 
 /// Returns true for an argument, or the value in one, that begins like a secret. An error must not quote it.
@@ -263,10 +180,15 @@ fn parse_member(
 ) -> Result<Parsed, Failure> {
     let version = format!("{program} {}", env!("CARGO_PKG_VERSION"));
     let environment: Vec<_> = environment.into_iter().collect();
+    let wants_all = has_option(&arguments, "--help");
     match parse_both::<Arguments>(arguments, environment.clone()) {
         Ok(Arguments { version: true, .. }) => Ok(Parsed::Told(version)),
         Ok(arguments) => checked::<Arguments>(arguments.into_options(invitation)?, &environment).map(Parsed::Run),
         Err(error) => match error.kind {
+            ErrorKind::HelpDisplayed if !wants_all && invitation.is_none() => {
+                Ok(Parsed::Told(format!("{version}\n{}", help::SUMMARY)))
+            }
+            ErrorKind::HelpDisplayed if !wants_all => Ok(Parsed::Told(format!("{JOIN_ABOUT}\n\n{JOIN_USAGE}"))),
             ErrorKind::HelpDisplayed if invitation.is_some() => {
                 let usage = grouped(&error.message);
                 Ok(Parsed::Told(format!("{JOIN_ABOUT}\n\n{}", &usage[usage.find("USAGE:").unwrap_or_default()..])))
@@ -274,12 +196,30 @@ fn parse_member(
             ErrorKind::HelpDisplayed => {
                 Ok(Parsed::Told(format!("{version}{}", grouped(&error.message).trim_start_matches(CLAPS_VERSION))))
             }
-            ErrorKind::UnknownArgument if error.info.iter().flatten().any(|word| is_command(word)) => {
+            ErrorKind::UnknownArgument if error.info.iter().flatten().any(|word| commands().contains(word)) => {
                 let word = error.info.unwrap_or_default().concat();
                 Err(Failure::Arguments(format!("`{word}` is a command: put it first; see {program} {word} --help")))
             }
             _ => Err(Failure::Arguments(one_line(&error, &format!("{program} --help")))),
         },
+    }
+}
+
+/// Parses a command that runs a member with defaults of its own. `usage` is what the command `help` prints.
+fn parse_preset<C: StructOpt>(
+    arguments: Vec<OsString>,
+    environment: Vec<(OsString, OsString)>,
+    help: &str,
+    usage: &str,
+    into_options: fn(C) -> Result<Options, Failure>,
+) -> Result<Parsed, Failure> {
+    if has_option(&arguments, "--version") || has_option(&arguments, "-V") {
+        return Ok(Parsed::Told(format!("{} {}", program::name(), env!("CARGO_PKG_VERSION"))));
+    }
+    match parse_both(arguments, environment.clone()) {
+        Ok(command) => checked::<C>(into_options(command)?, &environment).map(Parsed::Run),
+        Err(error) if error.kind == ErrorKind::HelpDisplayed => Ok(Parsed::Told(usage.into())),
+        Err(error) => Err(Failure::Arguments(one_line(&error, help))),
     }
 }
 
@@ -290,7 +230,7 @@ fn parse_run(
     environment: Vec<(OsString, OsString)>,
     help: &str,
 ) -> Result<Parsed, Failure> {
-    let has = |option: &str| arguments.iter().any(|given| given.to_string_lossy().split('=').next() == Some(option));
+    let has = |option| has_option(&arguments, option);
     let refuse = |why: &str| Failure::Arguments(format!("{why}; see {help}"));
     if has("--help") || has("-h") {
         return Ok(Parsed::Told(run::HELP.into()));
@@ -346,14 +286,21 @@ fn parse_both<C: StructOpt>(
     arguments: Vec<OsString>,
     environment: impl IntoIterator<Item = (OsString, OsString)>,
 ) -> Result<C, Error> {
-    C::from_iter_safe(environment::complete::<C>(arguments, environment)?)
+    let completed = environment::complete::<C>(arguments.clone(), environment);
+    completed.and_then(C::from_iter_safe).map_err(|error| suggestions::add(error, &C::clap(), &arguments, &commands()))
 }
 
 const NO_COMMAND: &str = "the command is missing: put it at the end, behind --";
 
 const JOIN_ABOUT: &str = "\
-Reads an invitation from stdin, where you can paste it, and joins its group. With
---data-dir, the member needs no invitation the next time.";
+Reads an invitation from stdin, where you can paste it, and joins its group.
+With --data-dir, the member needs no invitation the next time.";
+
+const JOIN_USAGE: &str = "\
+USAGE:
+    folkmoot join --name NAME [--data-dir PATH] [--bind IP] [OPTIONS]
+
+`folkmoot join --help` lists the options. `folkmoot open GROUP` needs none.";
 
 /// The first line of clap's help.
 const CLAPS_VERSION: &str = concat!("node ", env!("CARGO_PKG_VERSION"));

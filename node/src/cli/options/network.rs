@@ -16,16 +16,16 @@ use crate::{Address, Config};
 pub(super) struct NetworkOptions {
     /// A member to join through, leader or not; may be repeated. Without one, the member starts a group
     #[structopt(name = "leader", long, value_name = "HOST:PORT", number_of_values = 1, parse(try_from_str = member))]
-    leaders: Vec<Address>,
+    pub(super) leaders: Vec<Address>,
 
     /// Find members on the local network by itself, and be found there. IFACE is the only interface to search on
     // An optional value needs `=`, or it would take the next argument.
     #[structopt(long, value_name = "IFACE", require_equals = true, min_values = 0)]
-    discover: Option<Option<String>>,
+    pub(super) discover: Option<Option<String>>,
 
     /// The group's name. Members refuse peers of another group [default: default]
     #[structopt(long, value_name = "NAME")]
-    group: Option<String>,
+    pub(super) group: Option<String>,
 
     /// The longest search for a member to join, in seconds [default: 10]
     #[structopt(long, value_name = "S", parse(try_from_str = seconds))]
@@ -38,15 +38,15 @@ pub(super) struct NetworkOptions {
     /// The port for other members; 0 takes any free port [default: with --data-dir the last one, else 8000; a
     /// member that joins takes another if that is in use]
     #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
-    port: Option<u16>,
+    pub(super) port: Option<u16>,
 
     /// The address to listen on. Anything but loopback needs a secret, or --insecure [default: 127.0.0.1]
     #[structopt(long, value_name = "IP", parse(try_from_str = zoned))]
-    bind: Option<(IpAddr, u32)>,
+    pub(super) bind: Option<(IpAddr, u32)>,
 
     /// The address that other members dial [default: the listening address; on 0.0.0.0, the machine's own]
     #[structopt(long, value_name = "HOST:PORT", validator = |text| member(&text).map(drop))]
-    advertise: Option<String>,
+    pub(super) advertise: Option<String>,
 
     /// The time between heartbeats of the leader, and on idle links, in milliseconds [default: 250]
     #[structopt(long, value_name = "MS", parse(try_from_str = milliseconds))]
@@ -74,8 +74,8 @@ impl NetworkOptions {
         config.heartbeat = self.heartbeat.unwrap_or(config.heartbeat);
         config.timeout = self.timeout.unwrap_or(config.timeout);
         Ok(self.discover.and_then(|value| match value.as_deref().and_then(boolean) {
-            Some(is_on) => is_on.then_some(discovery::Settings { interface: None }),
-            None => Some(discovery::Settings { interface: value }),
+            Some(is_on) => is_on.then_some(discovery::Settings::default()),
+            None => Some(discovery::Settings { interface: value, is_implied: false }),
         }))
     }
 }

@@ -15,7 +15,7 @@ use crate::cli::settings::{PageSettings, TlsFiles};
 pub(super) struct PageOptions {
     /// The port of the page for browsers, of health checks and metrics; 0 takes any free port [default: off]
     #[structopt(long, value_name = "PORT", parse(try_from_str = port))]
-    web: Option<u16>,
+    pub(super) web: Option<u16>,
 
     /// The address for browsers, whatever --bind says. Anything but loopback needs --web-cert or --insecure-web [default: 127.0.0.1]
     #[structopt(long, value_name = "IP", parse(try_from_str = ip))]
@@ -73,6 +73,13 @@ impl PageOptions {
         }
         let host = |address: &Address| address.as_str().rsplit_once(':').map(|(host, _)| host.to_owned());
         let (advertised, data_dir) = (advertise.and_then(host), data_dir.map(Path::to_owned));
-        Ok(Some(PageSettings { address: (ip, port).into(), advertised, url: self.web_url.clone(), data_dir, tls }))
+        Ok(Some(PageSettings {
+            address: (ip, port).into(),
+            any_port: false,
+            advertised,
+            url: self.web_url.clone(),
+            data_dir,
+            tls,
+        }))
     }
 }

@@ -14,7 +14,7 @@ pub(super) struct ServiceOptions {
     /// Keep exactly this many voters, 1, 3, 5 or 7, and stop rather than split. It needs --data-dir, and a --leader for
     /// each founder [default: none: the voters follow the members]
     #[structopt(long, value_name = "N", parse(try_from_str = voters))]
-    voters: Option<usize>,
+    pub(super) voters: Option<usize>,
 
     /// Give the group named locks. Every member with a --data-dir needs it, and --voters
     #[structopt(long)]

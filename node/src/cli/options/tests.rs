@@ -117,7 +117,7 @@ fn a_name_is_required_and_one_that_is_none_is_refused() {
 
 #[test]
 fn help_and_version_are_told_and_every_option_is_in_the_help() {
-    for asked in ["--help", "-h"] {
+    for asked in ["--help", "join --help"] {
         let Ok(Parsed::Told(help)) = parsed(asked) else { panic!("{asked}") };
         for option in [
             "name",

@@ -107,6 +107,9 @@ pub(crate) enum Failure {
     /// A file that was not saved.
     #[error(transparent)]
     File(#[from] crate::FileError),
+    /// A directory of `open` or `dev` that is in use, damaged or not writable.
+    #[error("{0}")]
+    Directory(String),
     /// Logs that the program cannot keep.
     #[error(transparent)]
     Logs(#[from] LogError),
@@ -227,7 +230,7 @@ impl Failure {
             Self::PortTaken { .. } | Self::Page(_) | Self::Consul(_) | Self::Discovery(_) | Self::Control { .. } => 5,
             Self::Start(StartError::Listen(_) | StartError::Gateway(_)) => 5,
             Self::Start(StartError::NotAllowed(_)) => 4,
-            Self::Start(StartError::DataDir(_)) => 6,
+            Self::Start(StartError::DataDir(_)) | Self::Directory(_) => 6,
             Self::Start(StartError::Removed) => 7,
             Self::Service(BuildError::Obstacle(_)) => 4,
             Self::Service(BuildError::OtherVoters(..) | BuildError::Unfixed(_) | BuildError::State(..)) => 6,
@@ -283,6 +286,15 @@ pub(crate) enum AskError {
     /// No member, or none of the wanted name.
     #[error("no such member runs here: start one, or give the --control that it has")]
     Nobody,
+    /// A `folkmoot dev` that was not chosen, because this file belongs to a member that may be meant instead.
+    #[error(
+        "only `folkmoot dev` answers, but another member is set up here ({}): start that one, or choose the throwaway \
+         group with {choice}", other.display()
+    )]
+    OnlyDev { other: PathBuf, choice: String },
+    /// A saved group whose member is not running.
+    #[error("the group {0} is not open: run `folkmoot open {0}` first")]
+    NotOpen(String),
     /// A system without a directory for sockets.
     #[error("{}", crate::platform::socket::NO_DIRECTORY)]
     NoDirectory,
@@ -325,7 +337,7 @@ impl AskError {
             Self::Refused { .. } | Self::Undelivered(_) => 1,
             Self::Several(_) => 2,
             Self::Unserved { .. } | Self::OfOtherUser { .. } | Self::Nobody | Self::NoDirectory | Self::Silent(_) => 4,
-            Self::Unanswered(_) | Self::OfService(_) | Self::NoService => 4,
+            Self::Unanswered(_) | Self::OfService(_) | Self::NoService | Self::OnlyDev { .. } | Self::NotOpen(_) => 4,
         }
     }
 }

@@ -51,6 +51,8 @@ pub(crate) struct Member {
     pub(crate) callee: Callee,
     /// The path of its control socket.
     pub(crate) socket: Option<PathBuf>,
+    /// True if `folkmoot open` has just created the group, so that its user needs an invitation to pass on.
+    pub(crate) has_created_group: bool,
     /// What runs beside the session until this is dropped.
     pub(crate) services: Box<dyn Any>,
 }

@@ -1,8 +1,11 @@
 //! What the command line asks of a member.
 
+pub(crate) mod directories;
 pub(crate) mod env_file;
+pub(crate) mod installed;
 pub(crate) mod place;
 pub(crate) mod public_url;
+pub(crate) mod saved;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -11,10 +14,14 @@ use crate::cli::admission::joining::Guest;
 use crate::cli::discovery;
 use crate::cli::settings::place::Place;
 use crate::cli::settings::public_url::PublicUrl;
+use crate::cli::settings::saved::{Profile, SavedGroup};
 use crate::{AllowFile, Builder, GatewayToken, SecretFile};
 
 /// The port of a member without `--port`.
 pub(crate) const USUAL_PORT: u16 = 8000;
+
+/// The secret file of a member with `--data-dir`, unless `--secret-file` names another.
+pub(crate) const USUAL_SECRET_FILE: &str = "secret";
 
 /// The member that the command line asks for.
 #[derive(Clone, Debug)]
@@ -33,6 +40,20 @@ pub(crate) struct Wanted {
     pub(crate) notify: Option<String>,
     /// The search on the local network, if the person wants it.
     pub(crate) discovery: Option<discovery::Settings>,
+    pub(crate) origin: Origin,
+}
+
+/// How a member comes by its group.
+#[derive(Clone, Debug)]
+pub(crate) enum Origin {
+    /// The options name a group, a secret or a data directory.
+    Configured,
+    /// They name none of these, so the member may use an invitation that `spawn_mesh.sh` has left.
+    Default,
+    /// `folkmoot open`, with the profile to complete once the member has started.
+    Saved(SavedGroup, Profile),
+    /// `folkmoot dev`.
+    Dev,
 }
 
 /// The shell commands of a member's checks.
@@ -58,6 +79,8 @@ pub(crate) enum Admission {
 pub(crate) struct PageSettings {
     /// The address to listen on.
     pub(crate) address: SocketAddr,
+    /// True if the program chose the port, so that another will do if it is taken.
+    pub(crate) any_port: bool,
     /// The host that others dial, if the owner named one.
     pub(crate) advertised: Option<String>,
     /// The address behind a reverse proxy.
@@ -72,6 +95,8 @@ pub(crate) struct PageSettings {
 #[derive(Clone, Debug)]
 pub(crate) struct ConsulSettings {
     pub(crate) address: SocketAddr,
+    /// True if the program chose the port, so that another will do if it is taken.
+    pub(crate) any_port: bool,
     /// The host that others dial, if the owner named one.
     pub(crate) advertised: Option<String>,
     pub(crate) tls: Option<TlsFiles>,

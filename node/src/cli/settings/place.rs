@@ -58,7 +58,7 @@ pub(crate) fn usual(group: &str, name: &str) -> Option<PathBuf> {
 }
 
 /// Returns the file's name. It is short, since the path of a socket has 107 bytes at most.
-fn file_name(group: &str, name: &str) -> String {
+pub(crate) fn file_name(group: &str, name: &str) -> String {
     let hash = Sha256::new().chain_update(group).chain_update([0]).chain_update(name).finalize();
     let mut file = String::new();
     hash.iter().take(HASH_BYTES).for_each(|byte| _ = write!(file, "{byte:02x}"));

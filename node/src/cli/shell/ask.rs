@@ -2,16 +2,15 @@
 
 use std::io::{self, Read as _};
 
-use secure::Invitation;
 use serde_json::{Value, json};
 
-use super::find::{Member, find};
+use super::find::find;
+use super::member::Member;
 use super::{fetch, pages, send};
 use crate::admission::input;
 use crate::cli::command::paging::USUAL_LINES;
 use crate::cli::options::{Asking, Own, Question};
 use crate::cli::process::exit::{AskError, Failure};
-use crate::cli::settings::place::Target;
 use crate::cli::stdio::stderr;
 use crate::cli::stdio::stdout::{print, print_on};
 use crate::text::MAX_TEXT_BYTES;
@@ -97,16 +96,6 @@ fn read_text() -> Result<String, Failure> {
     let text = input::without_colours(&text);
     let text = text.strip_suffix("\r\n").or_else(|| text.strip_suffix('\n')).unwrap_or(&text);
     (text.len() <= MAX_TEXT_BYTES).then(|| text.into()).ok_or_else(too_long)
-}
-
-/// Asks a member for an invitation that one newcomer can use, for so many seconds.
-///
-/// # Errors
-///
-/// No member answers, or its group has no secret.
-pub(crate) fn invitation(target: &Target, seconds: u64) -> Result<Invitation, Failure> {
-    let reply = find(target)?.ask(&json!({ "do": "invite", "seconds": seconds }))?.reply()?;
-    Ok(reply["invitation"].as_str().unwrap_or_default().parse::<Invitation>()?)
 }
 
 /// Returns the exit code that says if the member leads. A leader without a quorum may have a successor, and not know

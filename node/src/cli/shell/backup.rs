@@ -9,7 +9,8 @@ use futures::StreamExt as _;
 use serde_json::json;
 use transport::runtime::block_on;
 
-use super::find::{Member, find};
+use super::find::find;
+use super::member::Member;
 use super::progress::Meter;
 use super::streams;
 use crate::backup::{self, BackupError};

@@ -7,7 +7,8 @@ use std::path::Path;
 use chat::file::{CHUNK_BYTES, MAX_FILE_BYTES, Manifest};
 use serde_json::json;
 
-use super::find::{Answer, Member, find};
+use super::find::find;
+use super::member::{Answer, Member};
 use super::streams::{self, REFERENCE};
 use crate::cli::command::json::answer;
 use crate::cli::process::exit::Failure;

@@ -1,21 +1,19 @@
-//! The connection of a command to a running member.
+//! The search for the running member that a command is meant for.
 
-use std::fs;
-use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::thread;
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
+use std::{fs, io, thread};
 
-use serde_json::{Value, json};
-
-use super::connection::{ANSWER_TIMEOUT, Connection};
+use super::member::{Member, Who};
 use crate::Name;
 use crate::cli::process::exit::AskError;
+use crate::cli::settings::directories::{self, entries};
 use crate::cli::settings::place::{self, Place, Target};
+use crate::cli::settings::{installed, saved};
+use crate::cli::stdio::stderr;
 use crate::platform::socket;
-
-/// The longest wait for the name of a member. One that takes longer is stopped.
-const NAME_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The longest wait for a member that has gone. A restart by an upgrade takes less.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(15);
@@ -23,36 +21,33 @@ const RESTART_TIMEOUT: Duration = Duration::from_secs(15);
 /// The pause before each attempt to reach it.
 const RETRY: Duration = Duration::from_millis(250);
 
-/// A connection to a running member.
-#[derive(Debug)]
-pub(super) struct Member(BufReader<Connection>);
+/// What this command's first search found. When it reconnects, it must not move between a real group and a throwaway one.
+static CHOSEN: OnceLock<Choice> = OnceLock::new();
 
-/// The answer to a command.
-#[derive(Debug)]
-pub(super) struct Answer {
-    /// The line as the member wrote it.
-    pub(super) line: String,
-    /// Its fields.
-    pub(super) fields: Value,
+enum Choice {
+    Real,
+    Dev(PathBuf),
 }
 
-/// Connects to the member that a person means: one of their own, or else that of a service.
+/// Connects to the member that a person means: one of their own, or else that of a service, or else `folkmoot dev`.
 ///
 /// # Errors
 ///
 /// No such member runs here, or several do.
 pub(super) fn find(target: &Target) -> Result<Member, AskError> {
-    if let Place::At(path) = &target.control {
+    if let (Place::At(path), _) | (_, Some(Choice::Dev(path))) = (&target.control, CHOSEN.get()) {
         return Member::connect(path).map_err(|source| AskError::at(path.clone(), source));
     }
-    let own = place::directory().ok_or(AskError::NoDirectory);
-    match own.and_then(|directory| choose(entries(&directory), target)) {
-        Err(AskError::Nobody | AskError::NoDirectory)
-            if target.control == Place::Usual && Path::new(place::SERVICES).exists() =>
-        {
-            find_service(target)
+    match find_real(target) {
+        Err(error @ (AskError::Nobody | AskError::NoService)) if CHOSEN.get().is_none() => {
+            let (dev, path) = find_dev(target)?.ok_or_else(|| explain(error, target))?;
+            if !target.is_named() {
+                stderr::write("using the throwaway group of `folkmoot dev`");
+            }
+            CHOSEN.get_or_init(|| Choice::Dev(path));
+            Ok(dev)
         }
-        found => found,
+        found => found.inspect(|_| _ = CHOSEN.set(Choice::Real)),
     }
 }
 
@@ -68,10 +63,63 @@ pub(super) fn through_restart<T>(attempt: impl Fn() -> Result<T, AskError>) -> R
     }
 }
 
+/// Connects to a member other than `folkmoot dev`.
+fn find_real(target: &Target) -> Result<Member, AskError> {
+    let usual = place::directory().map(entries).unwrap_or_default();
+    let saved = saved::all().into_iter().map(|group| group.join(directories::SOCKET));
+    // The link of a saved group may lead to one of the usual sockets.
+    let own: BTreeSet<_> = usual.into_iter().chain(saved).filter_map(|path| fs::canonicalize(path).ok()).collect();
+    let mut found = choose(own.into_iter().collect(), target);
+    if matches!(found, Err(AskError::Nobody)) {
+        // This finds a group that was opened with --data-dir, and without a runtime directory.
+        let fallback = socket::fallback_directory().filter(|path| socket::is_own(path));
+        found = choose(fallback.map(entries).unwrap_or_default(), target);
+    }
+    match found {
+        Err(AskError::Nobody) if target.control == Place::Usual && Path::new(place::SERVICES).exists() => {
+            find_service(target)
+        }
+        found => found,
+    }
+}
+
+/// Connects to `folkmoot dev` if it runs, and also returns the path of its socket.
+///
+/// # Errors
+///
+/// The command may be meant for another member, which is down.
+fn find_dev(target: &Target) -> Result<Option<(Member, PathBuf)>, AskError> {
+    let mut sockets = directories::runtimes().map(|runtime| runtime.join(directories::DEV).join(directories::SOCKET));
+    let Some((mut dev, path)) = sockets.find_map(|path| Some((choose(vec![path.clone()], target).ok()?, path))) else {
+        return Ok(None);
+    };
+    let (_, group) = dev.who()?;
+    let mut others = installed::traces();
+    if let Some(namesake) = others.iter().find(|other| other.file_stem().is_some_and(|stem| *stem == *group)) {
+        return Err(AskError::OnlyDev { other: namesake.clone(), choice: format!("--control {}", path.display()) });
+    }
+    match others.pop() {
+        Some(other) if !target.is_named() => Err(AskError::OnlyDev { other, choice: format!("--group {group}") }),
+        _ => Ok(Some((dev, path))),
+    }
+}
+
+/// Says how to get a member where none answers.
+fn explain(error: AskError, target: &Target) -> AskError {
+    let saved = saved::all();
+    let mut closed = saved.iter().filter(|group| socket::connect(&group.join(directories::SOCKET)).is_err());
+    let is_meant = |group: &&PathBuf| target.group.as_ref().map_or(saved.len() == 1, |name| group.ends_with(name));
+    match (error, closed.find(is_meant).and_then(|group| group.file_name())) {
+        (AskError::Nobody, Some(group)) => AskError::NotOpen(group.to_string_lossy().into()),
+        (AskError::Nobody, None) if place::directory().is_none() && saved.is_empty() => AskError::NoDirectory,
+        (error, _) => error,
+    }
+}
+
 /// Connects to the member of a systemd unit, whose directory has the name of its group.
 fn find_service(target: &Target) -> Result<Member, AskError> {
     let mut running = Vec::new();
-    for unit in entries(Path::new(place::SERVICES)) {
+    for unit in entries(place::SERVICES) {
         let (group, path) = (unit.file_name().unwrap_or_default().to_string_lossy().into_owned(), unit.join("control"));
         match socket::connect(&path) {
             _ if target.group.as_ref().is_some_and(|wanted| *wanted != group) => {}
@@ -94,7 +142,7 @@ fn find_service(target: &Target) -> Result<Member, AskError> {
 fn choose(sockets: Vec<PathBuf>, target: &Target) -> Result<Member, AskError> {
     let connect = |path: &PathBuf| Some((Member::connect(path).ok()?, None));
     let mut found: Vec<(Member, Option<Who>)> = sockets.iter().filter_map(connect).collect();
-    if found.len() > 1 || target.member.is_some() || target.group.is_some() {
+    if found.len() > 1 || target.is_named() {
         found.retain_mut(|(member, who)| member.who().is_ok_and(|named| target.means(who.insert(named))));
     }
     match (found.pop(), found.is_empty()) {
@@ -109,156 +157,13 @@ fn choose(sockets: Vec<PathBuf>, target: &Target) -> Result<Member, AskError> {
     }
 }
 
-/// The name of a member, and that of its group.
-type Who = (String, String);
-
-fn entries(directory: &Path) -> Vec<PathBuf> {
-    fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
-}
-
 impl Target {
+    fn is_named(&self) -> bool {
+        self.member.is_some() || self.group.is_some()
+    }
+
     fn means(&self, (name, group): &Who) -> bool {
         let is_named = self.member.as_ref().is_none_or(|wanted| Name::key_of(wanted) == Name::key_of(name));
         is_named && self.group.as_ref().is_none_or(|wanted| wanted == group)
-    }
-}
-
-impl Member {
-    fn connect(path: &Path) -> io::Result<Self> {
-        Connection::open(path).map(BufReader::new).map(Self)
-    }
-
-    /// Prepares for a transfer, which may take any time but must not outlast a member that hangs.
-    ///
-    /// # Errors
-    ///
-    /// The member does not answer at all.
-    pub(super) fn for_transfer(mut self) -> Result<Self, AskError> {
-        self.ask(&json!({ "do": "leader" }))?.reply()?;
-        self.0.get_mut().watch()?;
-        Ok(self)
-    }
-
-    /// Returns the bare connection. No answer may be outstanding.
-    pub(super) fn into_stream(self) -> socket::UnixStream {
-        self.0.into_inner().into_stream()
-    }
-
-    /// Asks for the names of the member and of its group.
-    fn who(&mut self) -> Result<Who, AskError> {
-        self.0.get_ref().set_read_timeout(Some(NAME_TIMEOUT))?;
-        let Answer { fields, .. } = self.ask(&json!({ "do": "status" }))?;
-        self.0.get_ref().set_read_timeout(Some(ANSWER_TIMEOUT))?;
-        let text = |field: &str| fields[field].as_str().unwrap_or_default().to_owned();
-        Ok((text("name"), text("group")))
-    }
-
-    /// Sends a command, and waits for its answer.
-    ///
-    /// # Errors
-    ///
-    /// The member does not answer in time.
-    pub(super) fn ask(&mut self, command: &Value) -> Result<Answer, AskError> {
-        let sent = self.0.get_mut().write_all(format!("{command}\n").as_bytes());
-        self.answer(sent)
-    }
-
-    fn answer(&mut self, sent: io::Result<()>) -> Result<Answer, AskError> {
-        // A member that has no room hangs up at once, and its line says so.
-        let line = self.line()?.ok_or_else(|| sent.err().unwrap_or_else(|| io::ErrorKind::UnexpectedEof.into()))?;
-        let fields = serde_json::from_str(&line).map_err(io::Error::from)?;
-        Ok(Answer { line, fields })
-    }
-
-    /// Like [`ask`](Self::ask), for a command that may take as long as an election. It gives up only if the member at
-    /// `target` no longer answers other questions either.
-    ///
-    /// # Errors
-    ///
-    /// The member has ended or is stopped.
-    pub(super) fn ask_patiently(&mut self, command: &Value, target: &Target) -> Result<Answer, AskError> {
-        let mut answer = self.ask(command);
-        while matches!(&answer, Err(AskError::Silent(error)) if error.kind() == io::ErrorKind::WouldBlock) {
-            find(target)?.who()?;
-            answer = self.answer(Ok(()));
-        }
-        answer
-    }
-
-    /// Sends a command with a `ref`, and waits for its answer however long that takes. `watch` gets the events before it.
-    ///
-    /// # Errors
-    ///
-    /// The member ends first.
-    pub(super) fn ask_at_length(&mut self, command: &Value, watch: impl FnMut(&Value)) -> Result<Answer, AskError> {
-        self.write(format!("{command}\n").as_bytes())?;
-        self.next_answer(command, watch)
-    }
-
-    pub(super) fn write(&mut self, bytes: &[u8]) -> Result<(), AskError> {
-        Ok(self.0.get_mut().write_all(bytes)?)
-    }
-
-    /// Reads the bytes that follow a `chunk` line.
-    pub(super) fn bytes(&mut self, count: u64) -> Result<Vec<u8>, AskError> {
-        let mut bytes = Vec::new();
-        let read = self.0.by_ref().take(count).read_to_end(&mut bytes)?;
-        if read as u64 == count { Ok(bytes) } else { Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()) }
-    }
-
-    /// Waits for the next line with the `ref` of a command.
-    pub(super) fn next_answer(&mut self, command: &Value, mut watch: impl FnMut(&Value)) -> Result<Answer, AskError> {
-        loop {
-            let line = self.event()?.ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))?;
-            let fields: Value = serde_json::from_str(&line).map_err(io::Error::from)?;
-            if fields["ref"] == command["ref"] {
-                return Ok(Answer { line, fields });
-            }
-            watch(&fields);
-        }
-    }
-
-    /// Waits until there is something to read. Returns true if the member stops answering first.
-    pub(super) fn hangs(&mut self) -> bool {
-        let waited = self.0.get_mut().watch().and_then(|()| self.0.fill_buf().map(drop));
-        self.0.get_mut().unwatch();
-        waited.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
-    }
-
-    /// Waits for the next line, however long that takes. Returns `None` when the member has left.
-    ///
-    /// # Errors
-    ///
-    /// The connection is broken.
-    pub(super) fn event(&mut self) -> Result<Option<String>, AskError> {
-        self.0.get_ref().set_read_timeout(None)?;
-        Ok(self.line()?)
-    }
-
-    fn line(&mut self) -> io::Result<Option<String>> {
-        let mut line = String::new();
-        let is_end = self.0.read_line(&mut line)? == 0;
-        line.truncate(line.trim_end().len());
-        Ok((!is_end).then_some(line))
-    }
-}
-
-impl Answer {
-    /// Takes a line that this process has made in the member's place.
-    pub(super) fn of(line: String) -> Self {
-        Self { fields: serde_json::from_str(&line).unwrap_or_default(), line }
-    }
-
-    /// Returns the fields of a reply.
-    ///
-    /// # Errors
-    ///
-    /// The member refused the command.
-    pub(super) fn reply(&self) -> Result<Value, AskError> {
-        let text = |field: &str| self.fields[field].as_str().unwrap_or_default().to_owned();
-        if self.fields["event"] == "error" {
-            return Err(AskError::Refused { code: text("code"), message: text("message") });
-        }
-        Ok(self.fields.clone())
     }
 }

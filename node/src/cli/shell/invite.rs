@@ -3,7 +3,9 @@
 use std::path::Path;
 
 use secure::{Identity, Invitation};
+use serde_json::json;
 
+use super::find::find;
 use crate::cli::command::DAY;
 use crate::cli::command::text::phrases::notices;
 use crate::cli::display::qr;
@@ -12,35 +14,56 @@ use crate::cli::options::InviteOptions;
 use crate::cli::process::exit::Failure;
 use crate::cli::settings::place::Target;
 use crate::cli::stdio::stdout::print;
-use crate::{Config, PeerId, PrivateFile, SecretFile};
+use crate::{Address, Config, PeerId, PrivateFile, SecretFile};
 
 /// The longest file with an identity, in bytes.
 const MAX_IDENTITY_BYTES: usize = 1024;
 
-/// Prints an invitation for a newcomer. Only a one-time invitation needs a running member.
+/// Prints an invitation for a newcomer. It comes from a secret file, or else from a running member.
 ///
 /// # Errors
 ///
-/// A file is not usable, or no member makes a one-time invitation.
+/// A file is not usable, or no member answers.
 pub(crate) fn run(options: InviteOptions) -> Result<(), Failure> {
     let InviteOptions { secret_file, advertise, data_dir, group, qr, once, lifetime, member, control } = options;
     let Some(secret_file) = secret_file.filter(|_| !once) else {
         let target = Target { control: control.unwrap_or_default(), member, group };
-        let seconds = lifetime.unwrap_or(DAY);
-        let mut invitation = super::ask::invitation(&target, seconds)?;
-        if !advertise.is_empty() {
-            let (group, ticket) = (invitation.group().to_owned(), invitation.secret().clone());
-            invitation = Invitation::once(&group, ticket, invitation.inviter(), advertise)?;
-        }
-        notices(&invitation, Some(seconds)).iter().for_each(|notice| diagnostics::tell(notice));
-        return print(&text(&invitation, qr)).map_err(Failure::Output);
+        return ask_member(&target, once.then(|| lifetime.unwrap_or(DAY)), advertise, qr);
     };
+    if member.is_some() || control.is_some() {
+        return Err(Failure::Arguments("--member and --control ask a running member: leave out --secret-file".into()));
+    }
+    if advertise.is_empty() {
+        let remedy = "add --advertise <HOST:PORT>, or leave out --secret-file to ask a running member";
+        return Err(Failure::Arguments(format!("an invitation needs the address of a member: {remedy}")));
+    }
     let secret = SecretFile::open(secret_file)?.secrets().first().clone();
     let inviter = data_dir.map(|directory| id_in(&directory)).transpose()?;
     let group = group.unwrap_or_else(|| Config::DEFAULT_GROUP.into());
     let invitation = Invitation::new(&group, secret, inviter, advertise)?;
     notices(&invitation, None).iter().for_each(|notice| diagnostics::tell(notice));
     print(&text(&invitation, qr)).map_err(Failure::Output)
+}
+
+/// Prints the invitation of a running member. One with a `lifetime`, in seconds, admits a single newcomer.
+fn ask_member(target: &Target, lifetime: Option<u64>, advertise: Vec<Address>, qr: bool) -> Result<(), Failure> {
+    let command = match lifetime {
+        Some(seconds) => json!({ "do": "invite", "seconds": seconds }),
+        None => json!({ "do": "invite", "reusable": true, "shown": true }),
+    };
+    let reply = find(target)?.ask(&command)?.reply()?;
+    let Some(line) = reply["invitation"].as_str() else {
+        diagnostics::tell("this group has no secret, so nobody needs an invitation");
+        return Ok(print(reply["shown"].as_str().unwrap_or_default().trim_matches('*'))?);
+    };
+    let mut invitation: Invitation = line.parse()?;
+    if !advertise.is_empty() {
+        let rebuild = if invitation.is_once() { Invitation::once } else { Invitation::new };
+        invitation = rebuild(invitation.group(), invitation.secret().clone(), invitation.inviter(), advertise)?;
+    }
+    // A member before 0.1.3 always answers with a one-time invitation.
+    notices(&invitation, reply["seconds"].as_u64()).iter().for_each(|notice| diagnostics::tell(notice));
+    Ok(print(&text(&invitation, qr))?)
 }
 
 /// Returns the id of the member with this data directory.

@@ -13,7 +13,8 @@ use transport::clock::uptime;
 use transport::runtime::{block_on, timeout};
 
 use super::connection::ANSWER_TIMEOUT;
-use super::find::{Answer, find, through_restart};
+use super::find::{find, through_restart};
+use super::member::Answer;
 use crate::LockOptions;
 use crate::cli::job::{Supervised, Tenure};
 use crate::cli::logs::diagnostics;

@@ -10,6 +10,7 @@ mod find;
 pub(crate) mod init;
 pub(crate) mod invite;
 pub(crate) mod lock;
+mod member;
 pub(crate) mod once;
 mod pages;
 mod progress;

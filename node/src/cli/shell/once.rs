@@ -20,14 +20,14 @@ pub(crate) fn run(Once { key, target, command }: Once) -> Result<u8, Failure> {
     let failed = |source| Failure::Command { program: command.program.clone(), source };
     job::find(&command.program).map_err(failed)?;
     let mut member = find(&target)?;
-    let claim = member.ask_patiently(&json!({ "do": "once", "key": key }), &target)?.reply()?;
+    let claim = member.ask_patiently(&json!({ "do": "once", "key": key }), || find(&target))?.reply()?;
     if claim["won"] != true {
         stderr::write(&escape(&format!("`{key}` is not run here: {}", describe(&claim))));
         return Ok(0);
     }
     let ended = job::run_to_end(&command.program, &command.arguments).map_err(failed);
     let finish = json!({ "do": "finish", "code": ended.as_ref().ok(), "withdraw": ended.is_err() });
-    let is_confirmed = member.ask_patiently(&finish, &target).map(|answer| answer.fields["confirmed"] == true);
+    let is_confirmed = member.ask_patiently(&finish, || find(&target)).map(|answer| answer.fields["confirmed"] == true);
     if let Ok(code) = ended {
         let again = json!({ "do": "finish", "code": code, "key": key, "claim": claim["claim"] });
         if !is_confirmed.unwrap_or_else(|_| claim["claim"].is_string() && report_again(&again, &target)) {
@@ -39,7 +39,7 @@ pub(crate) fn run(Once { key, target, command }: Once) -> Result<u8, Failure> {
 
 /// Reports the end of a run to the member that has replaced the one which claimed it. Returns true if that is confirmed.
 fn report_again(finish: &Value, target: &Target) -> bool {
-    through_restart(|| find(target)?.ask_patiently(finish, target)?.reply())
+    through_restart(|| find(target)?.ask_patiently(finish, || find(target))?.reply())
         .is_ok_and(|reply| reply["confirmed"] == true)
 }
 

@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
 
-use super::find::Member;
+use super::member::Member;
 use crate::cli::command::paging::MAX_LINES;
 use crate::cli::command::text::history::{self, Row};
 use crate::cli::command::text::paint::Paint;

@@ -7,7 +7,8 @@ use std::path::Path;
 use chat::file::{CHUNK_BYTES, MAX_FILE_BYTES, size};
 use serde_json::{Value, json};
 
-use super::find::{Answer, Member, find};
+use super::find::find;
+use super::member::{Answer, Member};
 use super::progress::{self, Meter};
 use super::streams::{self, REFERENCE};
 use crate::FileError;

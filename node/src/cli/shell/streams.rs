@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::find::{Answer, Member};
+use super::member::{Answer, Member};
 use super::progress::Meter;
 use crate::FileError;
 use crate::cli::command::CommandError;

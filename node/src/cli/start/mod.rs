@@ -1,6 +1,9 @@
 //! The start of a member, and the notices about its port.
 
 mod checks;
+mod demo;
+pub(crate) mod dev;
+pub(crate) mod open;
 pub(crate) mod watchdog;
 
 use std::net::SocketAddr;
@@ -9,6 +12,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::StreamExt as _;
 use futures::future::{OptionFuture, join, pending, select};
+use futures::stream::{BoxStream, Fuse};
 use tracing::warn;
 
 use crate::cli::admission::following::{follow, follow_list};
@@ -20,20 +24,38 @@ use crate::cli::notify;
 use crate::cli::process::exit::Failure;
 use crate::cli::session::Member;
 use crate::cli::settings::place::{self, Place};
-use crate::cli::settings::{Admission, USUAL_PORT, Wanted};
+use crate::cli::settings::{Admission, ConsulSettings, Origin, PageSettings, USUAL_PORT, Wanted};
 use crate::cli::web::Page;
 use crate::cli::web::consul::Consul;
 use crate::platform::process::{hangups, is_managed, report_ready};
 use crate::settings::extras::Listener;
 use crate::text::escape;
-use crate::{BuildError, Builder, Config, Events, Node, StartError, runtime};
+use crate::{AllowFile, BuildError, Builder, Config, Events, Node, SecretFile, StartError, runtime};
 
 /// The answer to a service manager's SIGHUP. A file that is not usable gets a warning of its own.
 const RELOADING: &str = "reading the secret, the allow list and the certificate again; other settings need a restart";
 
+/// Starts a member. One that names no group of its own may join the mesh of `spawn_mesh.sh`.
+pub(crate) async fn start(mut wanted: Wanted) -> Result<Member, Failure> {
+    if matches!(wanted.origin, Origin::Default) {
+        wanted.builder.config = match demo::find(&wanted.builder.config).await {
+            Some(invited) => invited,
+            None => match start_as_wanted(wanted.clone()).await {
+                // The mesh may have come up meanwhile, as it does when both commands have waited for one build.
+                Err(refused @ Failure::Start(StartError::NotJoined { .. })) => {
+                    demo::find(&wanted.builder.config).await.ok_or(refused)?
+                }
+                outcome => return outcome,
+            },
+        };
+    }
+    start_as_wanted(wanted).await
+}
+
 /// Starts a member with the secrets that it was given, and with its control socket and its page.
-pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
-    let Wanted { mut builder, admission, allow_file, control: place, page, consul, checks, notify, discovery } = wanted;
+async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
+    let Wanted { mut builder, admission, allow_file, control: place, page, consul, checks, notify, discovery, origin } =
+        wanted;
     let runs_job = builder.extras.program.is_some();
     builder.extras.checks = checks::of(checks, &builder.config, &place)?;
     let (subscriber, calls) = async_channel::bounded(1);
@@ -43,16 +65,18 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
         warn!("--insecure does nothing beside a secret: leave it out");
     }
     let socket = control::open(&place)?;
-    let page = page.map(Page::listen).transpose()?;
-    let consul = consul.map(Consul::listen).transpose()?;
+    let page = page.map(listen_for_page).transpose()?;
+    let web_port = page.as_ref().map(Page::port);
+    let consul = consul.map(listen_for_consul).transpose()?;
+    let consul_address = consul.as_ref().map(|consul| consul.address);
     // A one-time invitation is used up here, after all that may fail before.
     if let Admission::Invitation(guest) = &admission {
         guest.enter(config).await?;
     }
-    let mut search = discovery.map(|settings| Search::begin(&settings, config)).transpose()?;
-    if let Some(search) = &mut search {
-        search.find(config).await?;
-    }
+    let search = match discovery {
+        Some(settings) => Search::run(&settings, config).await?,
+        None => None,
+    };
     // During the start a hangup must not end the process either.
     let hangups = hangups().map_err(|source| Failure::System { what: "listen for signals", source })?;
     let config = config.clone();
@@ -73,9 +97,67 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     let file = match admission {
         Admission::Open => None,
         Admission::SecretFile(file) => Some(file),
+        // A saved group is of no use without its secret.
+        Admission::Invitation(guest) if matches!(origin, Origin::Saved(..)) => {
+            guest.secret_file.map(|path| joining::write(&path, &config)).transpose()?
+        }
         Admission::Invitation(guest) => joining::keep(guest.secret_file, &config),
     };
-    if let Some(file) = file {
+    follow_files(file, allow_file, hangups, &node)?;
+    if let Some(page) = page {
+        page.serve(&node).await?;
+    }
+    // A service often has no runtime directory, and its job is promised a socket.
+    let spare = config.data_dir.as_ref().filter(|_| runs_job && place == Place::Usual && place::directory().is_none());
+    let socket = socket.or_else(|| control::open(&Place::At(spare?.join("control.sock"))).ok()?);
+    let control = Control::start(socket, &place, &node);
+    let discovery = search.map(|search| search.announce(&node, config.clone()));
+    let socket = control.as_ref().map(|control| control.path().to_owned());
+    // The origin holds the lock of a saved group.
+    let services = Box::new((discovery, control, origin.clone()));
+    let mut member = Member { node: node.clone(), events, callee, socket, has_created_group: false, services };
+    match &origin {
+        Origin::Saved(saved, profile) => {
+            member.has_created_group = open::complete(saved, profile, &member, &config.name, web_port)?;
+        }
+        Origin::Dev => dev::greet(&member, consul_address).await?,
+        Origin::Configured | Origin::Default => {}
+    }
+    report_ready(&escape(&format!("a member of the group {} at {}", node.group(), node.address())));
+    runtime::spawn_on_event_loop(watchdog::feed(Some(node)));
+    Ok(member)
+}
+
+fn listen_for_page(mut settings: PageSettings) -> Result<Page, Failure> {
+    match Page::listen(settings.clone()) {
+        Err(Failure::Page(error)) if settings.any_port && error.taken().is_some() => {
+            diagnostics::tell(&format!("port {} is taken, so the page gets another", settings.address.port()));
+            settings.address.set_port(0);
+            Page::listen(settings)
+        }
+        outcome => outcome,
+    }
+}
+
+fn listen_for_consul(mut settings: ConsulSettings) -> Result<Consul, Failure> {
+    match Consul::listen(settings.clone()) {
+        Err(Failure::Consul(error)) if settings.any_port && error.taken().is_some() => {
+            diagnostics::tell(&format!("port {} is taken, so clients need CONSUL_HTTP_ADDR", settings.address.port()));
+            settings.address.set_port(0);
+            Consul::listen(settings)
+        }
+        outcome => outcome,
+    }
+}
+
+/// Keeps a member up to date with its secret file and its allow list.
+fn follow_files(
+    secret_file: Option<SecretFile>,
+    allow_file: Option<AllowFile>,
+    hangups: Fuse<BoxStream<'static, ()>>,
+    node: &Node,
+) -> Result<(), Failure> {
+    if let Some(file) = secret_file {
         runtime::spawn_on_event_loop(follow(file, hangups, node.clone()));
     }
     if is_managed() {
@@ -86,18 +168,7 @@ pub(crate) async fn start(wanted: Wanted) -> Result<Member, Failure> {
     if let Some(file) = allow_file {
         runtime::spawn_on_event_loop(follow_list(file, node.clone()));
     }
-    if let Some(page) = page {
-        page.serve(&node).await?;
-    }
-    // A service often has no runtime directory, and its job is promised a socket.
-    let spare = config.data_dir.as_ref().filter(|_| runs_job && place == Place::Usual && place::directory().is_none());
-    let socket = socket.or_else(|| control::open(&Place::At(spare?.join("control.sock"))).ok()?);
-    let control = Control::start(socket, &place, &node);
-    let discovery = search.map(|search| search.announce(&node, config));
-    let socket = control.as_ref().map(|control| control.path().to_owned());
-    report_ready(&escape(&format!("a member of the group {} at {}", node.group(), node.address())));
-    runtime::spawn_on_event_loop(watchdog::feed(Some(node.clone())));
-    Ok(Member { node, events, callee, socket, services: Box::new((discovery, control)) })
+    Ok(())
 }
 
 /// Starts a member. If it has to wait for the founding of its group, `explain` runs meanwhile with the latest reason.

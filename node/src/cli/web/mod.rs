@@ -67,6 +67,10 @@ impl Page {
         Ok(Self { listener, tls, settings })
     }
 
+    pub(crate) fn port(&self) -> u16 {
+        self.listener.local().port()
+    }
+
     /// Answers probes for a member that has not started yet, until this is dropped.
     pub(crate) async fn explain_wait(&self, why: impl Fn() -> String) {
         waiting::serve(&self.listener, self.tls.as_ref(), &self.guard(), why).await;

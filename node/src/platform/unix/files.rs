@@ -62,3 +62,7 @@ pub(crate) fn free_space(directory: &Path) -> Option<u64> {
 pub(crate) fn limit() -> Option<u64> {
     getrlimit(Resource::Nofile).current
 }
+
+/// The variable that names the user's home directory, and the path from there to the data of applications.
+#[cfg(feature = "cli")]
+pub(crate) const DATA_HOME: (&str, &str) = ("HOME", ".local/share");

@@ -7,7 +7,11 @@ use std::os::unix::net::UnixListener;
 pub(crate) use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 
+use rustix::process::geteuid;
 use transport::runtime;
+
+/// The longest `TMPDIR` below which the path of a socket still fits into 104 bytes. `scripts/spawn_mesh.sh` has it too.
+const MAX_TMPDIR_BYTES: usize = 60;
 
 /// Why there is no [`directory`], and the remedy.
 pub(crate) const NO_DIRECTORY: &str = "members have no usual socket here, since XDG_RUNTIME_DIR names no directory: start \
@@ -17,6 +21,24 @@ pub(crate) const NO_DIRECTORY: &str = "members have no usual socket here, since 
 pub(crate) fn directory() -> Option<PathBuf> {
     let temporary = || cfg!(target_os = "macos").then(std::env::temp_dir).filter(|path| is_private(path));
     std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from).or_else(temporary).filter(|path| path.is_dir())
+}
+
+/// Returns the [`directory`] of this user's login sessions. Under cron or `su`, no variable names it.
+pub(crate) fn login_directory() -> Option<PathBuf> {
+    Some(format!("/run/user/{}", geteuid().as_raw()).into())
+}
+
+/// Returns the path that stands in for a missing [`directory`]. Anybody could have created it, so check [`is_own`].
+pub(crate) fn fallback_directory() -> Option<PathBuf> {
+    let fits = |path: &PathBuf| path.is_absolute() && path.as_os_str().len() <= MAX_TMPDIR_BYTES;
+    let temporary = Some(std::env::temp_dir()).filter(fits).unwrap_or_else(|| "/tmp".into());
+    Some(temporary.join(format!("folkmoot-{}", geteuid().as_raw())))
+}
+
+/// Returns true for a directory that belongs to this user, is closed to others, and is not a symbolic link.
+pub(crate) fn is_own(directory: &Path) -> bool {
+    let owns = |found: Metadata| found.is_dir() && found.uid() == geteuid().as_raw();
+    fs::symlink_metadata(directory).is_ok_and(owns) && is_private(directory)
 }
 
 fn is_private(directory: &Path) -> bool {

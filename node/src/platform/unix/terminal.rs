@@ -100,6 +100,19 @@ pub(crate) fn receive_resizes() {
     let _ = SigSet::from(SIGWINCH).thread_unblock();
 }
 
+/// Returns true if more input follows at once, as it does within a paste.
+pub(crate) fn has_more_input() -> bool {
+    // Otherwise a terminal holds back a line that has not ended yet.
+    let before = tcgetattr(stdin());
+    if let Ok(mut settings) = before.clone() {
+        settings.local_modes.remove(LocalModes::ICANON);
+        let _ = tcsetattr(stdin(), OptionalActions::Now, &settings);
+    }
+    let has_more = poll(&mut [PollFd::new(&stdin(), PollFlags::IN)], Some(&PASTE_PAUSE)) != Ok(0);
+    let _ = before.and_then(|before| tcsetattr(stdin(), OptionalActions::Now, &before));
+    has_more
+}
+
 /// Drops input until it pauses. After an error within a paste, the editor would take the remaining lines for typed ones.
 pub(crate) fn discard_rest_of_paste() {
     loop {

@@ -41,3 +41,6 @@ pub(crate) fn free_space(_: &Path) -> Option<u64> {
 pub(crate) fn limit() -> Option<u64> {
     None
 }
+
+#[cfg(feature = "cli")]
+pub(crate) const DATA_HOME: (&str, &str) = ("LOCALAPPDATA", "");

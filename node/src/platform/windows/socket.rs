@@ -15,6 +15,18 @@ pub(crate) fn directory() -> Option<PathBuf> {
     None
 }
 
+pub(crate) fn login_directory() -> Option<PathBuf> {
+    None
+}
+
+pub(crate) fn fallback_directory() -> Option<PathBuf> {
+    None
+}
+
+pub(crate) fn is_own(_: &Path) -> bool {
+    false
+}
+
 pub(crate) fn connect(_: &Path) -> io::Result<UnixStream> {
     Err(io::Error::new(io::ErrorKind::Unsupported, NO_DIRECTORY))
 }

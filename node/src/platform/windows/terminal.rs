@@ -68,3 +68,7 @@ pub(crate) fn receive_resizes() {}
 
 /// The console delivers UTF-16, so no paste breaks off at a byte that is not UTF-8.
 pub(crate) fn discard_rest_of_paste() {}
+
+pub(crate) fn has_more_input() -> bool {
+    false
+}

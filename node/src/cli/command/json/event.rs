@@ -171,6 +171,9 @@ pub(crate) struct Ways<'a> {
     /// The owner's link to the page, with its token.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) web: Option<&'a str>,
+    /// The invitation to a group that `folkmoot open` has just created.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) invitation: Option<&'a str>,
 }
 
 /// Returns the first line for a reader, with the members of that moment.

@@ -5,6 +5,7 @@ mod request;
 mod server;
 
 use std::cell::RefCell;
+use std::net::SocketAddr;
 use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use std::thread;
@@ -35,7 +36,10 @@ const MAX_CONNECTIONS: usize = 1_000;
 const HALF_CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The API of a member that may not have started yet. Until then it answers that there is no leader.
-pub(crate) struct Consul(Arc<OnceLock<Node>>);
+pub(crate) struct Consul {
+    node: Arc<OnceLock<Node>>,
+    pub(crate) address: SocketAddr,
+}
 
 impl Consul {
     /// Takes the port, and serves it until the process ends.
@@ -43,14 +47,16 @@ impl Consul {
     /// # Errors
     ///
     /// The certificate is not usable, or the system refuses the address or a thread.
-    pub(crate) fn listen(ConsulSettings { address, advertised, tls, token }: ConsulSettings) -> Result<Self, Failure> {
+    pub(crate) fn listen(
+        ConsulSettings { address, advertised, tls, token, .. }: ConsulSettings,
+    ) -> Result<Self, Failure> {
         let tls = tls.map(Tls::open).transpose().map_err(Failure::Arguments)?;
         let listener = PlainListener::bind(address).map_err(Failure::Consul)?;
         if address.port() == 0 {
             diagnostics::tell(&format!("the Consul API listens on {}", listener.local()));
         }
         let (node, guard) = (Arc::default(), Guard::new(advertised.into_iter().collect(), None, tls.clone()));
-        let consul = Self(Arc::clone(&node));
+        let consul = Self { node: Arc::clone(&node), address: listener.local() };
         let serve = move || {
             let mut pool = LocalPool::new();
             let spawner = pool.spawner();
@@ -60,7 +66,7 @@ impl Consul {
     }
 
     pub(crate) fn serve(self, node: &Node) {
-        self.0.get_or_init(|| node.clone());
+        self.node.get_or_init(|| node.clone());
     }
 }
 

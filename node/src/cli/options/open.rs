@@ -1,0 +1,128 @@
+//! The command line of `folkmoot open`: a member's options, with defaults that suit a laptop.
+
+use std::net::Ipv4Addr;
+
+use sha2::{Digest as _, Sha256};
+use structopt::StructOpt;
+
+use super::arguments::Arguments;
+use super::member::{Opening, Options};
+use super::values::address;
+use crate::cli::discovery;
+use crate::cli::process::exit::Failure;
+use crate::cli::settings::{directories, saved};
+use crate::text::{is_unseen, quote};
+use crate::{Secret, Secrets};
+
+pub(super) const HELP: &str = "\
+Creates, joins or resumes a saved group. The first time, it asks for your name
+and for an invitation. Without one, it creates the group and prints one.
+
+USAGE:
+    folkmoot open GROUP [--new | --invite-file PATH] [options of a member]
+
+OPTIONS:
+    --new                 Create the group without asking
+    --invite-file <PATH>  Join by the invitation in this file without asking
+    --name <NAME>         Your name, which is saved
+    --json                Speak JSON instead of the console
+    --leader <HOST:PORT>  Another member, if the network blocks discovery
+    --port <PORT>         The port for other members, which is saved
+    --web <PORT>          The port of the page on loopback, which is saved
+    --data-dir <PATH>     Where the group is saved [default: folkmoot/GROUP in
+                          XDG_DATA_HOME, or else in ~/.local/share]
+
+The member listens on all addresses, and finds the others on the local network.
+`folkmoot --help` has the other options, which override these choices for one
+run, and the exit codes.";
+
+/// The ports that are derived from a group's name lie below those that systems use for outgoing connections.
+const FIRST_PORT: u16 = 20_000;
+const PORT_PAIRS: u16 = 5_000;
+
+#[derive(StructOpt)]
+pub(super) struct OpenArguments {
+    /// The name of the group
+    #[structopt(value_name = "GROUP")]
+    saved: Option<String>,
+
+    /// Create the group without asking
+    #[structopt(long, conflicts_with_all = &["invite-file", "leader"])]
+    new: bool,
+
+    #[structopt(flatten)]
+    member: Arguments,
+}
+
+impl OpenArguments {
+    pub(super) fn into_options(self) -> Result<Options, Failure> {
+        let Self { saved, new, mut member } = self;
+        let group = group_name(saved, member.network.group.take()).map_err(Failure::Arguments)?;
+        if member.admission.insecure {
+            return Err(Failure::Arguments("a saved group always has a secret: leave out --insecure".into()));
+        }
+        let directory = match member.data_dir.take() {
+            Some(given) => given,
+            None => directories::data()?.join(&group),
+        };
+        member.data_dir = Some(directory.clone());
+        let invite_file = member.admission.invite_file.take();
+        let secret_file = member.admission.secret_file.take();
+
+        let port = preferred_port(&group);
+        let network = &mut member.network;
+        network.group = Some(group);
+        network.bind.get_or_insert((Ipv4Addr::UNSPECIFIED.into(), 0));
+        if let Some(advertised) = &network.advertise {
+            network.port.get_or_insert(address(advertised, port).map_err(Failure::Arguments)?.host_and_port().1);
+        }
+        let implies_discovery = network.discover.is_none();
+        let chooses_web_port = member.page.web.is_none();
+        member.page.web.get_or_insert(port + 1);
+
+        let mut options = member.into_options(None)?;
+        options.opening = Some(Opening { directory, is_new: new, invite_file, secret_file });
+        let wanted = &mut options.wanted;
+        wanted.builder.extras.is_roaming = true;
+        // This stands in until the group's own secret is known.
+        wanted.builder.config.secrets = Secrets::new(Secret::random());
+        if wanted.builder.config.any_port {
+            wanted.builder.config.port = port;
+        }
+        if let Some(page) = &mut wanted.page {
+            page.any_port = chooses_web_port;
+        }
+        if implies_discovery {
+            wanted.discovery = Some(discovery::Settings { interface: None, is_implied: true });
+        }
+        Ok(options)
+    }
+}
+
+/// Returns the name of the group, which also names its directory.
+fn group_name(operand: Option<String>, option: Option<String>) -> Result<String, String> {
+    let name = match (operand, option) {
+        (Some(name), Some(other)) if name != other => {
+            return Err(format!("`{}` is already the group's name: leave out --group", quote(&name)));
+        }
+        (Some(name), _) | (None, Some(name)) => name,
+        (None, None) => {
+            let all = saved::all();
+            let names: Vec<_> = all.iter().filter_map(|path| path.file_name()?.to_str()).collect();
+            let known = if names.is_empty() { String::new() } else { format!("; you have {}", names.join(", ")) };
+            return Err(format!("name the group, as in `folkmoot open crew`{known}"));
+        }
+    };
+    let is_forbidden = |c: char| matches!(c, '/' | '\\' | ':') || is_unseen(c);
+    if name.is_empty() || name.starts_with('.') || name.trim() != name || name.contains(is_forbidden) {
+        let rule = "choose a name without slashes, colons, invisible characters or a leading dot";
+        return Err(format!("`{}` cannot name a saved group: {rule}", quote(&name)));
+    }
+    Ok(name)
+}
+
+/// Returns an even port that is the same on all of a group's machines, so that one firewall rule fits them all.
+fn preferred_port(group: &str) -> u16 {
+    let hash = Sha256::digest(group);
+    FIRST_PORT + u16::from_be_bytes([hash[0], hash[1]]) % PORT_PAIRS * 2
+}

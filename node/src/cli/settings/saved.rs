@@ -1,0 +1,103 @@
+//! A saved group: an ordinary data directory, with a profile that holds the choices of `folkmoot open`.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{fs, io};
+
+use serde::{Deserialize, Serialize};
+use store::lock::{DirectoryLock, LockError};
+
+use super::directories;
+use crate::admission::private_file;
+use crate::cli::process::exit::Failure;
+use crate::platform::files;
+use crate::{Address, OpenError, PrivateFile, StartError};
+
+const PROFILE: &str = "open.json";
+
+/// Guards the profile and the secret, which are written before the store takes its own lock.
+const LOCK: &str = "open.lock";
+
+/// The longest profile, in bytes.
+const MAX_PROFILE_BYTES: usize = 16 * 1024;
+
+/// What `folkmoot open` remembers. The store has the rest: the identity, the history, the peers and the peer port.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Profile {
+    /// True until the first start has succeeded. Meanwhile the user may try again, or choose differently.
+    pub(crate) is_pending: bool,
+    pub(crate) name: Option<String>,
+    pub(crate) web_port: Option<u16>,
+    /// The secret file, if it is not the one in the data directory.
+    pub(crate) secret_file: Option<PathBuf>,
+    /// The addresses through which the member first joined. Empty if it created the group.
+    pub(crate) seeds: Vec<Address>,
+    /// The fingerprint of its invitation, which a script may give again at every start.
+    pub(crate) invitation: Option<String>,
+}
+
+impl Profile {
+    /// Reads the profile in a directory, if there is one.
+    pub(crate) fn read(directory: &Path) -> Result<Option<Self>, Failure> {
+        let path = directory.join(PROFILE);
+        if !path.exists() {
+            return Ok(None);
+        }
+        let text = PrivateFile::open_readable(&path)?.read(MAX_PROFILE_BYTES)?;
+        serde_json::from_str(&text).map(Some).map_err(|error| {
+            let remedy = "delete that file, and open the group again with your --name";
+            Failure::Directory(format!("{} is damaged: {error}: {remedy}", path.display()))
+        })
+    }
+}
+
+/// Returns the directories of the user's saved groups, without those that were never opened successfully.
+pub(crate) fn all() -> Vec<PathBuf> {
+    let mut all = directories::data().map(directories::entries).unwrap_or_default();
+    all.retain(|path| Profile::read(path).map_or(true, |profile| profile.is_some_and(|profile| !profile.is_pending)));
+    all.sort();
+    all
+}
+
+/// The directory of a saved group, which no other process can open while this value lives.
+#[derive(Clone, Debug)]
+pub(crate) struct SavedGroup {
+    pub(crate) directory: PathBuf,
+    _lock: Arc<DirectoryLock>,
+}
+
+impl SavedGroup {
+    /// Locks a directory, and creates it if necessary.
+    pub(crate) fn lock(directory: &Path, group: &str) -> Result<Self, Failure> {
+        let unusable = |error: io::Error| StartError::from(OpenError { path: directory.into(), why: error.into() });
+        fs::create_dir_all(directory).map_err(unusable)?;
+        match DirectoryLock::take(&directory.join(LOCK)) {
+            Ok(lock) => Ok(Self { directory: directory.into(), _lock: lock.into() }),
+            Err(LockError::Io(error)) => Err(unusable(error).into()),
+            Err(held @ LockError::Held(_)) => Err(Failure::Directory(format!(
+                "the group {group} is already open: {held}: chat there or with `folkmoot say`, or end that process first"
+            ))),
+        }
+    }
+
+    pub(crate) fn write(&self, profile: &Profile) -> Result<(), Failure> {
+        let path = self.directory.join(PROFILE);
+        let failed = |why: String| Failure::Directory(format!("cannot save the group: {why}"));
+        let text = serde_json::to_string_pretty(profile).map_err(|error| failed(error.to_string()))? + "\n";
+        let write = if path.exists() { private_file::replace } else { private_file::create };
+        write(&path, &text).map_err(|error| failed(error.to_string()))
+    }
+
+    /// Leaves a link to the control socket, so that commands find it whatever their runtime directory is.
+    pub(crate) fn link_socket(&self, socket: &Path) -> io::Result<()> {
+        let link = fs::canonicalize(&self.directory)?.join(directories::SOCKET);
+        let socket = fs::canonicalize(socket)?;
+        if socket == link {
+            return Ok(());
+        }
+        let unfinished = link.with_extension("unfinished");
+        let _ = fs::remove_file(&unfinished);
+        files::replace_link(&link, &socket.to_string_lossy(), &unfinished)
+    }
+}

@@ -1,0 +1,174 @@
+//! The connection of a command to a running member.
+
+use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
+use std::path::Path;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::connection::{ANSWER_TIMEOUT, Connection};
+use crate::cli::process::exit::AskError;
+use crate::platform::socket;
+
+/// The longest wait for the name of a member. One that takes longer is stopped.
+const NAME_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A connection to a running member.
+#[derive(Debug)]
+pub(super) struct Member(BufReader<Connection>);
+
+/// The answer to a command.
+#[derive(Debug)]
+pub(super) struct Answer {
+    /// The line as the member wrote it.
+    pub(super) line: String,
+    /// Its fields.
+    pub(super) fields: Value,
+}
+
+/// The name of a member, and that of its group.
+pub(super) type Who = (String, String);
+
+impl Member {
+    pub(super) fn connect(path: &Path) -> io::Result<Self> {
+        Connection::open(path).map(BufReader::new).map(Self)
+    }
+
+    /// Prepares for a transfer, which may take any time but must not outlast a member that hangs.
+    ///
+    /// # Errors
+    ///
+    /// The member does not answer at all.
+    pub(super) fn for_transfer(mut self) -> Result<Self, AskError> {
+        self.ask(&json!({ "do": "leader" }))?.reply()?;
+        self.0.get_mut().watch()?;
+        Ok(self)
+    }
+
+    /// Returns the bare connection. No answer may be outstanding.
+    pub(super) fn into_stream(self) -> socket::UnixStream {
+        self.0.into_inner().into_stream()
+    }
+
+    /// Asks for the names of the member and of its group.
+    pub(super) fn who(&mut self) -> Result<Who, AskError> {
+        self.0.get_ref().set_read_timeout(Some(NAME_TIMEOUT))?;
+        let Answer { fields, .. } = self.ask(&json!({ "do": "status" }))?;
+        self.0.get_ref().set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        let text = |field: &str| fields[field].as_str().unwrap_or_default().to_owned();
+        Ok((text("name"), text("group")))
+    }
+
+    /// Sends a command, and waits for its answer.
+    ///
+    /// # Errors
+    ///
+    /// The member does not answer in time.
+    pub(super) fn ask(&mut self, command: &Value) -> Result<Answer, AskError> {
+        let sent = self.0.get_mut().write_all(format!("{command}\n").as_bytes());
+        self.answer(sent)
+    }
+
+    fn answer(&mut self, sent: io::Result<()>) -> Result<Answer, AskError> {
+        // A member that has no room hangs up at once, and its line says so.
+        let line = self.line()?.ok_or_else(|| sent.err().unwrap_or_else(|| io::ErrorKind::UnexpectedEof.into()))?;
+        let fields = serde_json::from_str(&line).map_err(io::Error::from)?;
+        Ok(Answer { line, fields })
+    }
+
+    /// Like [`ask`](Self::ask), for a command that may take as long as an election. It gives up only if the member, which
+    /// `connect` reaches, no longer answers other questions either.
+    ///
+    /// # Errors
+    ///
+    /// The member has ended or is stopped.
+    pub(super) fn ask_patiently(
+        &mut self,
+        command: &Value,
+        connect: impl Fn() -> Result<Self, AskError>,
+    ) -> Result<Answer, AskError> {
+        let mut answer = self.ask(command);
+        while matches!(&answer, Err(AskError::Silent(error)) if error.kind() == io::ErrorKind::WouldBlock) {
+            connect()?.who()?;
+            answer = self.answer(Ok(()));
+        }
+        answer
+    }
+
+    /// Sends a command with a `ref`, and waits for its answer however long that takes. `watch` gets the events before it.
+    ///
+    /// # Errors
+    ///
+    /// The member ends first.
+    pub(super) fn ask_at_length(&mut self, command: &Value, watch: impl FnMut(&Value)) -> Result<Answer, AskError> {
+        self.write(format!("{command}\n").as_bytes())?;
+        self.next_answer(command, watch)
+    }
+
+    pub(super) fn write(&mut self, bytes: &[u8]) -> Result<(), AskError> {
+        Ok(self.0.get_mut().write_all(bytes)?)
+    }
+
+    /// Reads the bytes that follow a `chunk` line.
+    pub(super) fn bytes(&mut self, count: u64) -> Result<Vec<u8>, AskError> {
+        let mut bytes = Vec::new();
+        let read = self.0.by_ref().take(count).read_to_end(&mut bytes)?;
+        if read as u64 == count { Ok(bytes) } else { Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()) }
+    }
+
+    /// Waits for the next line with the `ref` of a command.
+    pub(super) fn next_answer(&mut self, command: &Value, mut watch: impl FnMut(&Value)) -> Result<Answer, AskError> {
+        loop {
+            let line = self.event()?.ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))?;
+            let fields: Value = serde_json::from_str(&line).map_err(io::Error::from)?;
+            if fields["ref"] == command["ref"] {
+                return Ok(Answer { line, fields });
+            }
+            watch(&fields);
+        }
+    }
+
+    /// Waits until there is something to read. Returns true if the member stops answering first.
+    pub(super) fn hangs(&mut self) -> bool {
+        let waited = self.0.get_mut().watch().and_then(|()| self.0.fill_buf().map(drop));
+        self.0.get_mut().unwatch();
+        waited.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
+    }
+
+    /// Waits for the next line, however long that takes. Returns `None` when the member has left.
+    ///
+    /// # Errors
+    ///
+    /// The connection is broken.
+    pub(super) fn event(&mut self) -> Result<Option<String>, AskError> {
+        self.0.get_ref().set_read_timeout(None)?;
+        Ok(self.line()?)
+    }
+
+    fn line(&mut self) -> io::Result<Option<String>> {
+        let mut line = String::new();
+        let is_end = self.0.read_line(&mut line)? == 0;
+        line.truncate(line.trim_end().len());
+        Ok((!is_end).then_some(line))
+    }
+}
+
+impl Answer {
+    /// Takes a line that this process has made in the member's place.
+    pub(super) fn of(line: String) -> Self {
+        Self { fields: serde_json::from_str(&line).unwrap_or_default(), line }
+    }
+
+    /// Returns the fields of a reply.
+    ///
+    /// # Errors
+    ///
+    /// The member refused the command.
+    pub(super) fn reply(&self) -> Result<Value, AskError> {
+        let text = |field: &str| self.fields[field].as_str().unwrap_or_default().to_owned();
+        if self.fields["event"] == "error" {
+            return Err(AskError::Refused { code: text("code"), message: text("message") });
+        }
+        Ok(self.fields.clone())
+    }
+}

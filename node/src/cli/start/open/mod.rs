@@ -1,0 +1,227 @@
+//! `folkmoot open`: completes a member's options from its saved group, and saves them once it has started.
+
+mod plan;
+mod questions;
+
+use std::io::{self, IsTerminal as _};
+use std::ops::ControlFlow;
+use std::path::{self, Path, PathBuf};
+
+use secure::Invitation;
+use tracing::warn;
+
+use self::plan::{Found, Plan, Request};
+use crate::cli::admission::invitation::{self, Answer, InvitationAt};
+use crate::cli::logs::diagnostics;
+use crate::cli::options::{Mode, Opening, Options};
+use crate::cli::process::exit::Failure;
+use crate::cli::process::signals::Signals;
+use crate::cli::session::Member;
+use crate::cli::settings::place::{self, Place};
+use crate::cli::settings::saved::{Profile, SavedGroup};
+use crate::cli::settings::{Admission, Origin, USUAL_SECRET_FILE, Wanted, directories};
+use crate::text::escape;
+use crate::{Name, Secret, SecretFile, Secrets};
+
+/// Completes the options, with questions the first time. Breaks if the user gives up.
+///
+/// # Errors
+///
+/// The group is open elsewhere, or the options contradict what is saved. Nothing has been overwritten then.
+pub(crate) async fn prepare(
+    mut opening: Opening,
+    options: &mut Options,
+    signals: &mut Signals,
+) -> Result<ControlFlow<()>, Failure> {
+    let group = options.wanted.builder.config.group.clone();
+    let mut invitation = opening.invite_file.as_deref().map(invitation::from_file).transpose()?;
+    let contents = Contents::read(&opening)?;
+    if !contents.profile.is_pending {
+        options.name = options.name.take().or(contents.profile.name.clone());
+    }
+    let can_ask = options.mode == Mode::Console && io::stdin().is_terminal() && io::stdout().is_terminal();
+    if can_ask && options.name.is_none() {
+        let Some(name) = questions::name(signals).await? else { return Ok(ControlFlow::Break(())) };
+        options.name = Some(name);
+    }
+    if can_ask && contents.found == Found::Nothing && !opening.is_new && invitation.is_none() {
+        match questions::invitation(&group, signals).await? {
+            Answer::Invitation(pasted) => invitation = Some(pasted),
+            Answer::Nothing => opening.is_new = true,
+            Answer::Cancelled => return Ok(ControlFlow::Break(())),
+        }
+    }
+    if can_ask && contents.found == Found::GroupWithoutSecret && !opening.is_new && invitation.is_none() {
+        diagnostics::tell(&escape(&format!("the group {group} needs a new invitation, because its secret is gone")));
+        let Some(pasted) = InvitationAt::Stdin.read(signals).await? else { return Ok(ControlFlow::Break(())) };
+        invitation = Some(pasted);
+    }
+    if let Some(other) = invitation.as_ref().map(Invitation::group).filter(|other| *other != group) {
+        let remedy = format!("run `folkmoot open {other}`");
+        return Err(Failure::Arguments(format!("the invitation is to the group {other}, not {group}: {remedy}")));
+    }
+    // Mistakes come to light before the directory is created, so that they leave nothing behind.
+    if contents.found == Found::Nothing {
+        contents.plan(&opening, invitation.as_ref(), &group)?;
+    }
+    if !can_ask {
+        options.wanted()?;
+    }
+    let saved = SavedGroup::lock(&opening.directory, &group)?;
+    carry_out(saved, &opening, invitation, options).map(ControlFlow::Continue)
+}
+
+/// Saves the choices of a member that has started, and says what has happened. Returns true if the group is new.
+pub(super) fn complete(
+    saved: &SavedGroup,
+    profile: &Profile,
+    member: &Member,
+    name: &Name,
+    web_port: Option<u16>,
+) -> Result<bool, Failure> {
+    let is_new = profile.is_pending && member.node.admitted_with().len() == 1;
+    match saved.write(&Profile { is_pending: false, name: Some(name.to_string()), web_port, ..profile.clone() }) {
+        // The earlier profile still opens the group.
+        Err(failure) if !profile.is_pending => warn!("{}", failure.line()),
+        written => written?,
+    }
+    if let Some(Err(error)) = member.socket.as_deref().map(|socket| saved.link_socket(socket)) {
+        warn!(%error, "commands may need --control to find this member");
+    }
+    let verb = match (is_new, profile.is_pending) {
+        (true, _) => "created",
+        (false, true) => "joined",
+        (false, false) => "resumed",
+    };
+    diagnostics::tell(&escape(&format!(
+        "{verb} the group {}, saved in {}",
+        member.node.group(),
+        saved.directory.display()
+    )));
+    Ok(is_new)
+}
+
+/// What the directory of a group holds.
+struct Contents {
+    found: Found,
+    profile: Profile,
+    secret_file: PathBuf,
+    has_store: bool,
+}
+
+impl Contents {
+    fn read(Opening { directory, secret_file, is_new, .. }: &Opening) -> Result<Self, Failure> {
+        let has_store = directory.join("history.db").exists();
+        // The data directory of a member that was started by hand has no profile.
+        let mut profile = Profile::read(directory)?.unwrap_or(Profile { is_pending: !has_store, ..Profile::default() });
+        if let Some(given) = secret_file {
+            // A pipe will not be there the next time.
+            profile.secret_file = path::absolute(given).ok().filter(|path| path.is_file() || !path.exists());
+        }
+        let is_for_joining = !profile.seeds.is_empty() || secret_file.is_some() && !is_new;
+        let secret_file = secret_file.clone().or(profile.secret_file.clone());
+        let secret_file = secret_file.unwrap_or_else(|| directory.join(USUAL_SECRET_FILE));
+        let found = match (profile.is_pending, secret_file.exists()) {
+            (true, true) if is_for_joining => Found::Secret,
+            (true, _) => Found::Nothing,
+            (false, true) => Found::Group,
+            (false, false) => Found::GroupWithoutSecret,
+        };
+        Ok(Self { found, profile, secret_file, has_store })
+    }
+
+    fn plan(&self, opening: &Opening, invitation: Option<&Invitation>, group: &str) -> Result<Plan, Failure> {
+        let request = match invitation {
+            Some(invitation) if self.knows(invitation) => Request::KnownInvitation,
+            Some(_) => Request::OtherInvitation,
+            None if opening.is_new => Request::New,
+            None => Request::Unspecified,
+        };
+        plan::decide(self.found, request)
+            .map_err(|refusal| Failure::Arguments(refusal.describe(group, &opening.directory.to_string_lossy())))
+    }
+
+    fn knows(&self, invitation: &Invitation) -> bool {
+        let id = invitation.secret().id();
+        let has_secret = |file: SecretFile| file.secrets().iter().any(|secret| secret.id() == id);
+        self.profile.invitation == Some(id.to_string()) || SecretFile::open(&self.secret_file).is_ok_and(has_secret)
+    }
+}
+
+/// Sets the member up to create, join or resume its group.
+fn carry_out(
+    saved: SavedGroup,
+    opening: &Opening,
+    invitation: Option<Invitation>,
+    options: &mut Options,
+) -> Result<(), Failure> {
+    // Another process may have saved the group while this one asked its questions.
+    let contents = Contents::read(opening)?;
+    let plan = contents.plan(opening, invitation.as_ref(), &options.wanted.builder.config.group)?;
+    let Contents { mut profile, secret_file, has_store, .. } = contents;
+    match (plan, invitation) {
+        (Plan::Join, Some(invitation)) => {
+            profile.seeds = invitation.addresses().to_vec();
+            profile.invitation = Some(invitation.secret().id().to_string());
+            options.wanted.admission = Admission::Open;
+            options.new_secret_file = Some(secret_file);
+            options.accept(through_any_member(invitation)?);
+        }
+        (Plan::Create, _) => {
+            profile.seeds.clear();
+            if !secret_file.exists() {
+                SecretFile::create(&secret_file, Secrets::new(Secret::random()))?;
+            }
+            use_secret(&secret_file, &mut options.wanted)?;
+        }
+        (_, invitation) => {
+            let leaders = &mut options.wanted.builder.config.leaders;
+            leaders.extend(invitation.iter().flat_map(Invitation::addresses).cloned());
+            // A member that remembers no peers must join through somebody, or it would start a second history.
+            if profile.is_pending || !has_store {
+                profile.is_pending = true;
+                leaders.extend_from_slice(&profile.seeds);
+            }
+            use_secret(&secret_file, &mut options.wanted)?;
+        }
+    }
+    if profile.is_pending {
+        saved.write(&profile)?;
+    }
+    let wanted = &mut options.wanted;
+    if let Some((page, port)) = wanted.page.as_mut().filter(|page| page.any_port).zip(profile.web_port) {
+        page.address.set_port(port);
+    }
+    if wanted.control == Place::Usual {
+        wanted.control = socket_for(&saved.directory);
+    }
+    wanted.origin = Origin::Saved(saved, profile);
+    Ok(())
+}
+
+/// Lets a reusable invitation outlast its inviter's address. Discovery accepts anybody who has the secret in any case.
+fn through_any_member(invitation: Invitation) -> Result<Invitation, Failure> {
+    if invitation.is_once() {
+        return Ok(invitation);
+    }
+    Ok(Invitation::new(invitation.group(), invitation.secret().clone(), None, invitation.addresses().to_vec())?)
+}
+
+fn use_secret(path: &Path, wanted: &mut Wanted) -> Result<(), Failure> {
+    let file = SecretFile::open(path)?;
+    wanted.builder.config.secrets = file.secrets().clone();
+    wanted.admission = Admission::SecretFile(file);
+    Ok(())
+}
+
+/// Returns the place of the control socket. The group's own directory may have too long a path for one.
+fn socket_for(directory: &Path) -> Place {
+    let directory = directory.canonicalize().unwrap_or_else(|_| directory.into());
+    match directories::create_runtime() {
+        Ok(runtime) => Place::At(runtime.join(place::file_name(&directory.to_string_lossy(), ""))),
+        Err(error) => {
+            warn!("commands such as `folkmoot status` will not find this member: {error}");
+            Place::Nowhere
+        }
+    }
+}

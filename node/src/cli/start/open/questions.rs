@@ -1,0 +1,34 @@
+//! The questions of a first `folkmoot open`.
+
+use crate::Name;
+use crate::cli::admission::invitation::{self, Answer};
+use crate::cli::admission::pasted;
+use crate::cli::logs::diagnostics;
+use crate::cli::process::exit::Failure;
+use crate::cli::process::signals::Signals;
+use crate::platform::terminal;
+use crate::text::escape;
+
+/// Asks until the answer is a name. Returns `None` if the user gives up.
+pub(super) async fn name(signals: &mut Signals) -> Result<Option<String>, Failure> {
+    loop {
+        let _ = terminal::write(b"Your name: ");
+        let Some(Some(answer)) = pasted::unless_signalled(signals, pasted::line).await? else { return Ok(None) };
+        match answer.parse::<Name>() {
+            Ok(_) => return Ok(Some(answer)),
+            // The answer is not quoted, because it may be an invitation that was pasted too early.
+            Err(reason) => diagnostics::tell(&format!("that is not a name: {reason}")),
+        }
+    }
+}
+
+/// Asks until the answer is an invitation, or the wish to create the group.
+pub(super) async fn invitation(group: &str, signals: &mut Signals) -> Result<Answer, Failure> {
+    let question = format!("Paste an invitation (it stays hidden), or just press Enter to create {}:", escape(group));
+    loop {
+        match invitation::ask(&question, signals).await {
+            Err(failure @ Failure::Invitation(_)) => diagnostics::tell(&failure.line()),
+            answer => return answer,
+        }
+    }
+}
