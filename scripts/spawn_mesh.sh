@@ -31,9 +31,10 @@ usage: scripts/spawn_mesh.sh N [--base-port PORT] [--kill-leader SECONDS] [--gro
 
 Starts N peers on free ports of this machine, waits until all agree on a leader, prints who they are and how to join
 with a terminal, and then tells of each change of leader and each loss. Ctrl-C ends the peers, and nothing else. The
-group has a secret of its own, in a temporary file that goes with the script.
+group has a secret of its own, in a temporary file that goes with the script. It also leaves an invitation that only
+you can read, so you can join with: node --name alice --port 8001 --leader localhost:8000
 
-  --base-port PORT       the first port to try (8000); ports that are taken are passed over
+  --base-port PORT       the first port to try (8000, leaving 8001 free); ports that are taken are passed over
   --kill-leader SECONDS  kill the leader each so many seconds, and start a replacement
   --group NAME           the name of the group (mesh-<process id>, so that two meshes never meet)
   --release              use an optimised build, which takes several times longer to compile
@@ -50,8 +51,8 @@ declare -A presence=() name_of=() lists=()
 peers=()
 # The leader that was told of last: its epoch and its id.
 told_epoch=-1 told_id=''
-count='' base_port=8000 kill_every='' group="mesh-$$" profile=dev
-program='' directory='' staying='' REPLY=''
+count='' base_port=8000 reserved_port=8001 kill_every='' group="mesh-$$" profile=dev
+program='' directory='' invitations='' staying='' REPLY=''
 
 main() {
   parse "$@"
@@ -65,6 +66,7 @@ main() {
   mkfifo "$directory/pause"
   # Others on this machine stay out unless they know this file.
   "$program" secret new "$directory/secret" >/dev/null || fail 'the group got no secret: see above'
+  prepare_invitations
   exec {pause_fd}<>"$directory/pause" {errors}>&2
 
   local i
@@ -118,7 +120,7 @@ take_option() {
   case $1 in
     --base-port)
       is_number "$2" 65535 || misuse "a port is 1 to 65535, not '$2'"
-      base_port=$2
+      base_port=$2 reserved_port=0
       ;;
     --kill-leader)
       is_number "$2" 86400 || misuse "--kill-leader takes whole seconds, 1 to 86400, not '$2'"
@@ -152,6 +154,33 @@ find_program() {
   program=${BASH_REMATCH[1]}
 }
 
+# --- invitations -----------------------------------------------------------------------------------------------------
+
+# Creates the folder in which this user's members look for an invitation (see node/src/cli/start/demo.rs).
+prepare_invitations() {
+  local temporary=${TMPDIR:-} runtime stale
+  [[ $temporary == /* ]] && (($(printf %s "$temporary" | wc -c) <= 60)) || temporary=/tmp
+  for runtime in ${XDG_RUNTIME_DIR:+"$XDG_RUNTIME_DIR/folkmoot"} "$temporary/folkmoot-$EUID"; do
+    mkdir -m 700 "$runtime" 2>/dev/null || true
+    if [[ -d $runtime && ! -L $runtime && -O $runtime ]] && chmod 700 "$runtime"; then
+      # Scripts that were killed have left theirs behind.
+      for stale in "$runtime"/mesh.[0-9]*; do
+        if [[ ${stale##*.} == "$$" ]] || ! kill -0 "${stale##*.}" 2>/dev/null; then rm -rf "$stale"; fi
+      done
+      mkdir -m 700 "$runtime/mesh.$$" && invitations=$runtime/mesh.$$ && return
+    fi
+  done
+  printf 'spawn_mesh.sh: cannot leave an invitation in %s, so join with the whole command below\n' "$runtime" >&2
+}
+
+# invite PORT: comes before the peer listens there, so that whoever reaches the peer finds its invitation.
+invite() (
+  [[ -n $invitations ]] || return 0
+  umask 077
+  "$program" invite --secret-file "$directory/secret" --group="$group" --advertise "127.0.0.1:$1" \
+    >"$invitations/$1" 2>"$directory/invite.err" || fail "$(<"$directory/invite.err")"
+)
+
 # --- starting --------------------------------------------------------------------------------------------------------
 
 # start NAME: on the port that is noted for it, through all that live
@@ -182,13 +211,16 @@ start_on_a_free_port() {
   local name=$1
   port[$name]=${next_port:-$base_port}
   while true; do
+    if ((port[$name] == reserved_port)); then port[$name]=$((reserved_port + 1)); fi
     ((port[$name] <= 65535)) || fail "there is no free port from $base_port to 65535 for $name"
+    invite "${port[$name]}"
     start "$name"
     next_port=$((port[$name] + 1))
     until [[ -n ${is_ready[$name]} || -n ${exit_code[$name]} ]]; do look && pause 0.02; done
     [[ -n ${exit_code[$name]} ]] || return 0
     # 5: it could not listen there.
     ((exit_code[$name] == 5)) || fail "$name ended ($(ending "$name"))"
+    if [[ -n $invitations ]]; then rm -f "$invitations/${port[$name]}"; fi
     port[$name]=$next_port
   done
 }
@@ -232,6 +264,7 @@ print_table() {
   # Two, so that the command still works when the first peer is dead.
   printf ' --leader localhost:%s' "${port[${peers[0]}]}" ${peers[1]:+"${port[${peers[1]}]}"}
   printf '\n\n'
+  if [[ -n $invitations ]]; then printf 'As the same user, you can leave out --group and --secret-file.\n'; fi
   printf 'Ctrl-C ends the peers.\n\n'
 }
 
@@ -459,7 +492,7 @@ finish() {
   signal_children KILL
   wait 2>/dev/null
   if ((code != 0)) && [[ -s $directory/bash.err ]]; then cat "$directory/bash.err" >&"$errors"; fi
-  rm -rf "$directory"
+  rm -rf "$directory" ${invitations:+"$invitations"}
   exit "$code"
 }
 
