@@ -14,4 +14,5 @@ mod members;
 mod networks;
 mod operating;
 mod requirements;
+mod starting;
 mod together;

@@ -18,6 +18,8 @@ pub struct Launch {
     port: Option<u16>,
     leaders: Vec<String>,
     namespace: Option<String>,
+    /// True for `folkmoot open`.
+    opens: bool,
     more: Vec<String>,
     variables: Vec<(String, String)>,
 }
@@ -44,6 +46,7 @@ impl Launch {
             port: Some(0),
             leaders: Vec::new(),
             namespace: None,
+            opens: false,
             more: Vec::new(),
             variables: Vec::new(),
         }
@@ -54,6 +57,13 @@ impl Launch {
     pub fn using(mut self, program: &Path) -> Self {
         self.program = program.into();
         self
+    }
+
+    /// Runs `folkmoot open` for a user with this home directory, and lets it choose its port.
+    #[must_use]
+    pub fn opening_in(mut self, home: &Path) -> Self {
+        self.opens = true;
+        self.no_port().env("HOME", home.display()).env("XDG_DATA_HOME", "").env("TMPDIR", home.display())
     }
 
     /// Joins through a member at this address; may be said again.
@@ -113,7 +123,11 @@ impl Launch {
     /// The command, with its console on stdin and stdout.
     pub fn command(&self) -> Command {
         let mut command = self.program();
-        command.args(["--name", &self.name, "--group", &self.group]);
+        if self.opens {
+            command.args(["open", &self.group, "--name", &self.name]);
+        } else {
+            command.args(["--name", &self.name, "--group", &self.group]);
+        }
         if let Some(port) = self.port {
             command.args(["--port", &port.to_string()]);
         }

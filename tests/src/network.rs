@@ -168,7 +168,8 @@ impl Network {
         self.hosts.get(name).unwrap_or_else(|| panic!("there is no host {name} in this network"))
     }
 
-    fn namespace(&self, host: &str) -> String {
+    /// Returns the name of a host's namespace.
+    pub fn namespace(&self, host: &str) -> String {
         format!("{}-at-{host}", self.prefix)
     }
 

@@ -29,8 +29,15 @@ pub fn clean(program: impl AsRef<OsStr>) -> Command {
     for name in names.filter(|name| name.to_string_lossy().starts_with("FOLKMOOT_")) {
         command.env_remove(name);
     }
-    command.env_remove("XDG_RUNTIME_DIR");
+    // Nor may a test talk to the saved groups of the person who runs it.
+    command.env_remove("XDG_RUNTIME_DIR").env("XDG_DATA_HOME", "/dev/null");
     command
+}
+
+/// Removes the variables about the running test. Build scripts would see them change, and cargo would build everything again.
+pub fn forget_package(command: &mut Command) {
+    let of_the_test = |name: &String| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
+    env::vars().map(|(name, _)| name).filter(of_the_test).for_each(|name| _ = command.env_remove(name));
 }
 
 /// Returns the path of an example of the library.
@@ -61,9 +68,7 @@ fn build() -> BTreeMap<String, PathBuf> {
     let (target, profile) = place();
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(cargo);
-    // These are about the running test. Build scripts would see them change, and cargo would build everything again.
-    let of_the_test = |name: &String| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
-    env::vars().map(|(name, _)| name).filter(of_the_test).for_each(|name| _ = command.env_remove(name));
+    forget_package(&mut command);
     let output = command
         .args([
             "build",

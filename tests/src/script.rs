@@ -65,7 +65,12 @@ impl Drop for Script {
 
 /// Starts it.
 pub fn spawn_mesh(arguments: &[&str]) -> Script {
-    Script(Process::start("spawn_mesh.sh", &mut script(arguments), Arc::new(Bell::default()), |_| ()))
+    start(&mut script(arguments))
+}
+
+/// Starts a command that becomes the script.
+pub fn start(command: &mut Command) -> Script {
+    Script(Process::start("spawn_mesh.sh", command, Arc::new(Bell::default()), |_| ()))
 }
 
 /// Runs it to its end.

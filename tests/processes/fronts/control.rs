@@ -36,7 +36,7 @@ impl Here {
     /// Runs a command such as `status`.
     fn ask(&self, arguments: &str) -> Outcome {
         let mut command = program::clean(program::node());
-        command.args(arguments.split_whitespace()).env("XDG_RUNTIME_DIR", self.path());
+        command.args(arguments.split_whitespace()).env("XDG_RUNTIME_DIR", self.path()).env("TMPDIR", self.path());
         Outcome::of(arguments, &mut command)
     }
 

@@ -173,6 +173,7 @@ fn every_command_may_follow_the_options_that_choose_a_member() {
 #[test]
 fn a_command_finds_the_service_and_never_guesses_between_two() {
     let script = r#"mount -t tmpfs none /run; mkdir /run/folkmoot; unset FOLKMOOT_CONTROL XDG_RUNTIME_DIR
+        export TMPDIR=/run
         start() {
           "$0" --name a --port 0 --headless --group $1 --control /run/folkmoot/$1/control &
           until "$0" status --group $1 >/dev/null 2>&1; do sleep 0.1; done

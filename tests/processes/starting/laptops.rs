@@ -1,0 +1,97 @@
+//! `folkmoot open` on a local network, with nothing but its defaults.
+
+use mesh_tests::places::{eventually_within, history, place_of, until_voters};
+use mesh_tests::{Cluster, Launch, Network, PATIENCE, Peer};
+use serde_json::json;
+
+use super::User;
+
+const NAMES: [&str; 3] = ["ana", "ben", "cy"];
+
+#[test]
+fn three_laptops_that_come_and_go_and_change_address_keep_one_history() {
+    let Some(mut crew) = Crew::of(&NAMES) else { return };
+    crew.say_confirmed("ana", "together");
+    crew.mesh.peer("ana").leave();
+    crew.say_confirmed("cy", "without the creator");
+    crew.mesh.peer("cy").stop();
+    crew.mesh.peer("ben").say("while cy sleeps");
+    crew.mesh.peer("cy").resume();
+    crew.until_history_is(&["together", "without the creator", "while cy sleeps"]);
+    crew.mesh.peer("cy").leave();
+    crew.mesh.peer("ben").leave();
+
+    let ana = crew.open("ana");
+    ana.say("alone");
+    let news = ana.wait("whom she awaits", |event| event.is("quorum") && event["held"] == false);
+    assert!([json!(["ben", "cy"]), json!(["cy", "ben"])].contains(&news["missing"]), "{news:?}");
+    assert_eq!(texts(ana), ["together"]);
+    ana.leave();
+
+    for (name, address) in NAMES.into_iter().zip(["10.77.0.11", "10.77.0.12", "10.77.0.13"]) {
+        crew.network.renumber(name, address);
+    }
+    NAMES.iter().for_each(|name| _ = crew.open(name));
+    crew.until_history_is(&["together", "without the creator", "while cy sleeps", "alone"]);
+}
+
+#[test]
+fn a_laptop_behind_a_firewall_follows_the_other_through_each_change_of_address() {
+    let Some(crew) = Crew::of(&NAMES[..2]) else { return };
+    crew.network.filter("ben", &["iif eth0 tcp flags == syn drop"]);
+    let mut said = Vec::new();
+    for address in ["10.77.0.11", "10.77.0.21"] {
+        crew.network.renumber("ana", address);
+        crew.mesh.peer("ben").say(address);
+        said.push(address);
+        crew.until_history_is(&said);
+    }
+}
+
+struct Crew {
+    mesh: Cluster,
+    network: Network,
+    users: Vec<(&'static str, User)>,
+}
+
+impl Crew {
+    /// The first creates the group, and the others join by the invitation that it prints.
+    fn of(names: &[&'static str]) -> Option<Self> {
+        let network = Network::of(names.iter().copied())?;
+        let users = names.iter().map(|name| (*name, User::new())).collect();
+        let mut crew = Self { mesh: Cluster::empty(), network, users };
+        let invitation = crew.mesh.start(crew.launch(names[0]).switch("--new")).ready().text("invitation");
+        for (name, user) in &crew.users[1..] {
+            let launch = crew.launch(name).with("--invite-file", user.receive(&invitation));
+            crew.mesh.start(launch).ready();
+        }
+        until_voters(&crew.mesh, names.len() as u64);
+        Some(crew)
+    }
+
+    fn launch(&self, name: &str) -> Launch {
+        let (_, user) = self.users.iter().find(|(owner, _)| *owner == name).expect("one of the crew");
+        self.mesh.launch(name).opening_in(user.home()).inside(self.network.namespace(name))
+    }
+
+    fn open(&mut self, name: &str) -> &Peer {
+        self.mesh.start(self.launch(name))
+    }
+
+    fn say_confirmed(&self, name: &str, text: &str) {
+        let id = self.mesh.peer(name).say(text);
+        self.mesh.live().iter().for_each(|peer| _ = place_of(peer, &id));
+    }
+
+    fn until_history_is(&self, expected: &[&str]) {
+        self.mesh.peers().iter().for_each(|peer| drop(peer.ready()));
+        // Members notice new addresses, and announce themselves, only every 5 s.
+        eventually_within(PATIENCE * 4, &format!("all have confirmed {expected:?}"), || {
+            self.mesh.live().into_iter().all(|peer| texts(peer) == expected)
+        });
+    }
+}
+
+fn texts(peer: &Peer) -> Vec<String> {
+    history(peer).iter().filter_map(|entry| Some(entry["text"].as_str()?.to_owned())).collect()
+}

@@ -1,0 +1,29 @@
+//! `folkmoot open` among fixed voters.
+
+use mesh_tests::Cluster;
+use mesh_tests::places::place_of;
+use serde_json::json;
+
+use super::{User, assert_says};
+
+#[test]
+fn a_laptop_chats_among_fixed_voters_but_is_no_spare() {
+    for locks in ["0", "1"] {
+        let [host, user] = [User::new(), User::new()];
+        let mut mesh = Cluster::empty();
+        host.run("secret new secret");
+        let server = mesh.launch("server").with("--voters", 1).with("--data-dir", host.home().display());
+        let server = server.with("--control", host.home().join("control").display()).env("FOLKMOOT_LOCKS", locks);
+        mesh.start(server).ready();
+        let invitation = user.receive(&host.run("invite --control control").stdout.concat());
+        let ana = mesh.start(user.open(mesh.launch("ana")).with("--invite-file", invitation).with("--timeout", 2000));
+        place_of(ana, &ana.say("hello"));
+
+        let refusal = mesh.peer("server").ask(json!({"do": "voters", "count": 3}));
+        assert!(refusal.text("message").contains("2 more"), "{refusal:?}");
+        assert_says(&host.run("doctor --json --control control"), 0, r#""findings":[]"#);
+        mesh.peer("server").leave();
+        let news = mesh.peer("ana").wait("no quorum", |event| event.is("quorum") && event["held"] == false);
+        assert_eq!(news["missing"], json!(["server"]));
+    }
+}

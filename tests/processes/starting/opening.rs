@@ -1,0 +1,151 @@
+//! `folkmoot open` on one machine.
+
+use std::fs;
+use std::net::TcpListener;
+
+use mesh_tests::places::place_of;
+use mesh_tests::{Cluster, Outcome, PATIENCE, Peer};
+use rexpect::session::spawn_command;
+
+use super::{OFFLINE, User, assert_says};
+
+#[test]
+fn two_people_answer_the_questions_once_and_chat() {
+    let users = [User::new(), User::new()];
+    let open = |user: &User| {
+        let mut command = user.command(&format!("open crew {OFFLINE}"));
+        command.env("TERM", "xterm").env("NO_COLOR", "1");
+        spawn_command(command, Some(PATIENCE.as_millis() as u64)).unwrap()
+    };
+    let mut ana = open(&users[0]);
+    for (question, answer) in [("Your name: ", "ana b"), ("Your name: ", "ana"), ("Enter to create crew", "")] {
+        ana.exp_string(question).unwrap();
+        ana.send_line(answer).unwrap();
+    }
+    let (_, invitation) = ana.exp_regex(r"folkinvite1\S+\s").unwrap();
+
+    let mut ben = open(&users[1]);
+    let pasted = format!("\n{}", invitation.trim());
+    for (question, answer) in [("Your name: ", "ben"), ("Paste an", "hello"), ("Paste an", &pasted)] {
+        ben.exp_string(question).unwrap();
+        ben.send_line(answer).unwrap();
+    }
+    ben.exp_string("joined the group crew").unwrap();
+    ben.exp_string("ben> ").unwrap();
+    ben.send_line("hello, ana").unwrap();
+    ana.exp_string("[ben] hello, ana").unwrap();
+    ben.send_line("@exit").unwrap();
+    ben.exp_eof().unwrap();
+
+    let mut ben = open(&users[1]);
+    ben.exp_string("resumed the group crew").unwrap();
+    ben.exp_string("[ben] hello, ana").unwrap();
+}
+
+#[test]
+fn it_keeps_its_identity_and_ports_and_moves_only_from_taken_ones() {
+    let user = User::new();
+    let mut mesh = Cluster::empty();
+    let launch = user.open(mesh.launch("ana"));
+    let visit = |ana: &Peer| {
+        let page = ana.ready().text("web");
+        let web_port: u16 = page.split([':', '/']).nth(4).unwrap().parse().unwrap();
+        ana.leave();
+        (ana.id(), [ana.port(), web_port])
+    };
+    let [port, web_port] = [(); 2].map(|()| mesh_tests::ports::free());
+    let (id, ports) = visit(mesh.start(launch.clone().switch("--new").port(port).with("--web", web_port)));
+    assert_eq!(visit(mesh.start(launch.clone())), (id.clone(), [port, web_port]));
+
+    let _taken = ports.map(|port| TcpListener::bind(("127.0.0.1", port)).unwrap());
+    assert_says(&launch.clone().with("--web", web_port).run(), 5, "choose another --web");
+    let (same_id, moved) = visit(mesh.start(launch));
+    assert!(same_id == id && moved.iter().all(|port| !ports.contains(port)));
+}
+
+#[test]
+fn commands_find_it_whatever_their_runtime_directory() {
+    let user = User::new();
+    let mut mesh = Cluster::empty();
+    let data = user.home().join("long".repeat(30));
+    let launch = user.open(mesh.launch("ana")).env("XDG_DATA_HOME", data.display());
+    let ana = mesh.start(launch.env("XDG_RUNTIME_DIR", user.home().display()).switch("--new"));
+    let group = ana.ready().text("group");
+    assert!(data.join("folkmoot").join(&group).join("secret").exists());
+    let say = |text: &str, runtime| {
+        let mut command = user.command(&format!("say {text}"));
+        Outcome::of("say", command.env("XDG_DATA_HOME", &data).env("XDG_RUNTIME_DIR", runtime))
+    };
+    for (text, runtime) in [("same", user.home()), ("none", "".as_ref())] {
+        assert_eq!(say(text, runtime).code, 0);
+        ana.hears(text);
+    }
+    ana.leave();
+    assert_says(&say("late", user.home()), 4, &format!("folkmoot open {group}"));
+}
+
+#[test]
+fn a_mistake_gets_a_clear_error_and_leaves_nothing_behind() {
+    let user = User::new();
+    user.receive("not an invitation");
+    for (arguments, words) in [
+        ("open a/b --new --name ana", "cannot name a saved group"),
+        ("open .. --new --name ana", "cannot name a saved group"),
+        ("open --new --name ana", "name the group"),
+        ("open crew --name ana", "add --new"),
+        ("open crew --new", "--name is missing"),
+        ("open crew --new --name ana --insecure", "always has a secret"),
+        ("open crew --new --name ana --invite-file invitation", "cannot be used with"),
+        ("open crew --name ana --invite-file invitation", "invitation"),
+    ] {
+        assert_says(&user.run(arguments), 2, words);
+    }
+    let mut homeless = user.command("open crew --new --name ana");
+    assert_says(&Outcome::of("open", homeless.env("HOME", user.home().join("gone"))), 2, "no home directory");
+    assert_says(&Outcome::of("open", homeless.env_remove("HOME")), 2, "no home directory");
+    assert_eq!(fs::read_dir(user.home()).unwrap().count(), 1);
+}
+
+#[test]
+fn nothing_overwrites_a_saved_group() {
+    let [user, stranger] = [User::new(), User::new()];
+    let mut mesh = Cluster::empty();
+    let saved = user.saved(mesh.group());
+    let foreign = mesh.start(stranger.open(mesh.launch("eve")).switch("--new")).ready().text("invitation");
+    let launch = user.open(mesh.launch("ana"));
+    let ana = mesh.start(launch.clone().switch("--new"));
+    place_of(ana, &ana.say("kept"));
+    let files = || ["secret", "identity", "open.json"].map(|name| fs::read(saved.join(name)).unwrap());
+    let before = files();
+
+    assert_says(&launch.run(), 6, "is already open");
+    assert_says(&user.run("history"), 0, "kept");
+    ana.leave();
+    assert_says(&launch.clone().switch("--new").run(), 2, "already exists");
+    assert_says(&launch.clone().with("--invite-file", user.receive(&foreign)).run(), 2, "may be to another");
+    assert_says(&user.run("open other --name ana --invite-file invitation"), 2, "the invitation is to the group");
+    assert_eq!(files(), before);
+
+    fs::rename(saved.join("secret"), saved.join("aside")).unwrap();
+    assert_says(&launch.run(), 2, "has lost its secret");
+    fs::rename(saved.join("aside"), saved.join("secret")).unwrap();
+    fs::write(saved.join("open.json"), "{").unwrap();
+    assert_says(&launch.run(), 6, "delete that file");
+    fs::remove_file(saved.join("open.json")).unwrap();
+    mesh.start(launch).hears("kept");
+}
+
+#[test]
+fn a_one_time_invitation_serves_its_first_user_again_and_nobody_else() {
+    let [ana, ben, eve] = [(); 3].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    mesh.start(ana.open(mesh.launch("ana")).switch("--new")).ready();
+    let invitation = ana.run("invite --once").stdout.concat();
+    let invited = |user: &User, name| user.open(mesh.launch(name)).with("--invite-file", user.receive(&invitation));
+
+    assert_says(&invited(&ben, "ana").run(), 3, "is refused");
+    assert_says(&invited(&ben, "ben").run(), 0, "joined the group");
+    assert_says(&invited(&ben, "ben").run(), 0, "resumed the group");
+    assert_says(&invited(&eve, "eve").run(), 4, "used this invitation already");
+    assert_says(&eve.open(mesh.launch("eve")).run(), 2, "there is no saved group");
+}
