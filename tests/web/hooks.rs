@@ -190,6 +190,46 @@ fn huge_and_deeply_nested_bodies_are_refused_and_the_chat_goes_on() {
     assert_eq!(texts(alice), ["still here"]);
 }
 
+#[test]
+fn copies_in_slacks_format_appear_once_although_each_has_its_own_timestamp() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let hook = Hook::create(alice, "grafana");
+    for (second, text) in ["down", "down", "up", "down"].into_iter().enumerate() {
+        let body = json!({"username": "Grafana", "attachments": [{"text": text, "ts": 1_772_590_269 + second}]});
+        assert_ok(&hook.post(alice, &body.to_string()));
+    }
+    place_of(alice, &alice.say("end"));
+    assert_eq!(texts(alice), ["down", "up", "down", "end"]);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn bodies_of_many_small_parts_take_bounded_memory() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let hook = Hook::create(alice, "report");
+    let peak_mib = || {
+        let status = fs::read_to_string(format!("/proc/{}/status", alice.process().pid())).unwrap();
+        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
+        peak.trim().trim_end_matches(" kB").parse::<u64>().unwrap() / 1024
+    };
+    let idle = peak_mib();
+
+    let command = format!(r#"{{"do":"type","line":"Hi","unused":[{}0]}}"#, "[[[[0]]]],".repeat(100_000));
+    assert_eq!(Visitor::owner(alice).act(&command)["event"], "reply");
+    assert!(peak_mib() < idle + 24, "a command took {} MiB", peak_mib() - idle);
+
+    let alert = format!(r#"{{"text":"failed","results":[{}0]}}"#, r#"{"":{"":0}},"#.repeat(120_000));
+    thread::scope(|scope| {
+        for _ in 0..3 {
+            scope.spawn(|| assert_ok(&hook.post(alice, &alert)));
+        }
+    });
+    assert!(peak_mib() < idle + 150, "three alerts took {} MiB", peak_mib() - idle);
+    assert_eq!(hook.post(alice, &"text=a&".repeat(100_001)).status, 413);
+}
+
 /// Senders that speak Slack's format compare the body too.
 #[track_caller]
 fn assert_ok(answer: &Answer) {

@@ -39,7 +39,7 @@ const FORWARD_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The commands that only the page has.
 #[derive(Deserialize)]
-#[serde(tag = "do", rename_all = "lowercase")]
+#[serde(rename_all = "lowercase")]
 enum Own {
     /// Brings somebody with the link for others into the chat, or a guest whose name was taken while they were away.
     Join { name: String },
@@ -47,6 +47,18 @@ enum Own {
     Type { line: String, command: Option<bool>, to: Option<IgnoredAny>, key: Option<String>, reply_to: Option<String> },
     /// Acknowledges a private message, for a client that has promised receipts.
     Seen { message: String },
+}
+
+impl Own {
+    /// With `#[serde(tag = "do")]`, serde would build a tree of all fields, at up to 70 times the size of the line.
+    fn parse(line: &str) -> serde_json::Result<Self> {
+        #[derive(Deserialize)]
+        struct Tag {
+            r#do: String,
+        }
+        let tag: Tag = serde_json::from_str(line)?;
+        serde_json::from_str(&format!("{{{}:{line}}}", json!(tag.r#do)))
+    }
 }
 
 /// What one member asks of the member that serves a guest.
@@ -83,7 +95,7 @@ impl Commands {
     /// Carries out a command from an address, or from another member. Returns its reply or its error as a line of JSON.
     pub(super) async fn act(&self, pass: &Pass, from: Option<SocketAddr>, line: &str) -> String {
         let (caller, Request { mut wishes, command: mut parsed }) = (&pass.caller, Request::parse(line));
-        match (caller, serde_json::from_str(line)) {
+        match (caller, Own::parse(line)) {
             (Caller::Newcomer(_) | Caller::Guest(_), Ok(Own::Join { name })) => {
                 return match self.join(caller, &name, from).await {
                     Ok(fields) => answer("reply", &wishes, fields),

@@ -2,8 +2,10 @@
 //!
 //! Senders judge by the status alone, and retry nothing but a 5xx. So whatever may work later gets 503, a rate limit too.
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
+use futures::lock::Mutex;
 use http_body_util::BodyExt as _;
 use hyper::body::{Body as _, Incoming};
 use hyper::header::CONTENT_ENCODING;
@@ -14,7 +16,7 @@ use transport::runtime;
 use super::answer::{self, Content};
 use super::guard;
 use super::tally::{Share, Tally};
-use crate::cli::webhook::{self, Rendered};
+use crate::cli::webhook::{self, Rendered, Unreadable};
 use crate::{Alert, AlertError, Node, Token};
 
 /// The longest body, in bytes. It has room for a group of many thousand alerts.
@@ -31,6 +33,9 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The longest time that a healthy member needs to look a token up.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Large bodies are rendered one at a time, because that takes many times their size in memory.
+static RENDERING: LazyLock<Mutex<()>> = LazyLock::new(Mutex::default);
 
 /// A status, and its reason for the sender's log.
 struct Refused(StatusCode, String);
@@ -70,14 +75,19 @@ async fn post(node: &Node, pending: &Tally, token: &str, head: &Parts, body: Inc
         let Rendered { text, series, content } = webhook::render(&title, &body, is_json)?;
         Ok(Alert::new(token.hook(), text, (&series, content.as_bytes()), rand::random()))
     };
-    let alert: Result<_, webhook::Unreadable> = if is_large {
-        runtime::spawn_blocking(alert).await.map_err(|_| busy("this member has no thread"))?
+    let alert: Result<_, Unreadable> = if is_large {
+        let turn = RENDERING.lock().await;
+        let in_turn = move || {
+            // The thread holds the lock, since it goes on if the sender hangs up.
+            let _turn = turn;
+            alert()
+        };
+        runtime::spawn_blocking(in_turn).await.map_err(|_| busy("this member has no thread"))?
     } else {
         alert()
     };
     drop(share);
-    let alert = alert.map_err(|unreadable| Refused(StatusCode::BAD_REQUEST, unreadable.to_string()))?;
-    Ok(node.hooks().post(alert).await?)
+    Ok(node.hooks().post(alert?).await?)
 }
 
 /// Returns the title that a script written for ntfy sends beside the body. It may be all that tells two alerts apart.
@@ -107,6 +117,16 @@ async fn read(mut incoming: Incoming, pending: &Tally) -> Result<(Vec<u8>, Share
 
 fn busy(why: &str) -> Refused {
     Refused(StatusCode::SERVICE_UNAVAILABLE, format!("{why}: try again"))
+}
+
+impl From<Unreadable> for Refused {
+    fn from(error: Unreadable) -> Self {
+        let status = match error {
+            Unreadable::TooManyFields => StatusCode::PAYLOAD_TOO_LARGE,
+            Unreadable::Empty | Unreadable::Json(_) => StatusCode::BAD_REQUEST,
+        };
+        Self(status, error.to_string())
+    }
 }
 
 impl From<AlertError> for Refused {

@@ -70,7 +70,7 @@ fn status(alert: &Value, common: &str) -> String {
 
 /// Drops the group's copies of its alerts' labels and annotations.
 fn discard_repeats(group: &mut Value) {
-    let first = group["alerts"][0].clone();
+    let first = group["alerts"][0].take();
     for (copy, original) in
         [("groupLabels", "labels"), ("commonLabels", "labels"), ("commonAnnotations", "annotations")]
     {
@@ -78,6 +78,7 @@ fn discard_repeats(group: &mut Value) {
             fields.retain(|name, value| !name.starts_with("__") && first[original][name.as_str()] != *value);
         }
     }
+    group["alerts"][0] = first;
 }
 
 /// Returns Grafana's message without the lines of its default template, which repeat the alerts.
@@ -94,7 +95,8 @@ fn custom_lines(message: &str, alerts: &[Value]) -> String {
             default += &format!("{label}: {}\n", text(&alert[field]));
         }
     }
-    let default: BTreeSet<&str> = default.lines().map(str::trim).collect();
+    let mut default_lines = BTreeSet::new();
+    default_lines.extend(default.lines().map(str::trim));
     // The template and the JSON spell numbers differently.
     let is_number = |pair: &str| pair.split_once('=').is_some_and(|(_, number)| number.parse::<f64>().is_ok());
     let has_values = alerts.iter().any(|alert| alert["values"].is_object());
@@ -102,9 +104,9 @@ fn custom_lines(message: &str, alerts: &[Value]) -> String {
         |line: &str| has_values && line.strip_prefix("Value: ").is_some_and(|pairs| pairs.split(", ").all(is_number));
     message
         .lines()
-        .filter(|line| !default.contains(line.trim()) && !repeats_values(line))
-        .collect::<Vec<_>>()
-        .join("\n")
+        .filter(|line| !default_lines.contains(line.trim()) && !repeats_values(line))
+        .flat_map(|line| [line, "\n"])
+        .collect()
 }
 
 /// `alert` must be an object.

@@ -33,22 +33,60 @@ pub(super) fn hide_query_secrets(address: &str) -> String {
     let Some((path, query)) = address.split_once('?').filter(|_| !address.contains(char::is_whitespace)) else {
         return address.into();
     };
-    let hide = |pair: &str| match pair.split_once('=') {
-        Some((name, _)) if name == "key" || is_secret(name) => format!("{name}={HIDDEN}"),
-        _ => pair.to_owned(),
-    };
-    format!("{path}?{}", query.split('&').map(hide).collect::<Vec<_>>().join("&"))
+    let mut shown = format!("{path}?");
+    for pair in query.split('&') {
+        match pair.split_once('=') {
+            Some((name, _)) if name == "key" || is_secret(name) => shown.extend([name, "=", HIDDEN, "&"]),
+            _ => shown.extend([pair, "&"]),
+        }
+    }
+    shown.pop();
+    shown
 }
 
 /// Removes `user:password@` from URLs of any scheme, which templates and error messages copy into prose.
 pub(super) fn without_logins(text: &str) -> String {
-    let ends_authority = |c: char| !c.is_ascii_alphanumeric() && !"-._~%!$&*+=^:@".contains(c);
     let mut parts = text.split("://");
     let mut kept = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        let authority = part.split(ends_authority).next().unwrap_or_default();
-        let host = authority.rfind('@').filter(|at| authority[..*at].contains(':')).map_or(0, |at| at + 1);
-        kept.extend(["://", &part[host..]]);
+        let url = part.split(|c: char| c.is_whitespace() || "\"<>`".contains(c)).next().unwrap_or_default();
+        kept.extend(["://", &part[host_start(url).unwrap_or(0)..]]);
     }
     kept
+}
+
+/// Returns where the host begins, if a URL without its scheme has a password.
+///
+/// This accepts more than RFC 3986, section 3.2.1, because a password that was not encoded often causes the very error
+/// that quotes it.
+fn host_start(url: &str) -> Option<usize> {
+    let authority_end = |from: usize| url[from..].find(['/', '?', '#']).map_or(url.len(), |length| from + length);
+    let authority = &url[..authority_end(0)];
+    let (user, password) = authority.split_once(':').filter(|_| !url.starts_with('['))?;
+    // What can be no port is a password, and goes on beyond a slash.
+    let may_be_port = password.split(is_separator).next().is_some_and(|port| port.chars().all(|c| c.is_ascii_digit()));
+    let end = if may_be_port { authority.len() } else { authority_end(url.find('@')?) };
+    let mut signs = url[..end].rmatch_indices('@').map(|(at, _)| at).filter(|at| *at > user.len());
+    signs.find(|at| has_port_or_path(&url[at + 1..]) || !runs_into_prose(&url[..*at])).map(|at| at + 1)
+}
+
+/// Returns true if the URL has ended before the `@` that follows, as in `db,@bob` or `db:80,ops@example.org`.
+fn runs_into_prose(before: &str) -> bool {
+    let part = before.rsplit('@').next().unwrap_or_default();
+    let Some((address, _)) = part.split_once(is_separator) else { return false };
+    match address.split_once(':') {
+        Some((host, port)) => !host.is_empty() && port.parse::<u16>().is_ok(),
+        None => part.split_once(':').map_or(part.ends_with(is_separator), |(_, password)| password.is_empty()),
+    }
+}
+
+fn has_port_or_path(address: &str) -> bool {
+    let rest = address.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || "-._".contains(c));
+    rest.starts_with(['/', '['])
+        || rest.strip_prefix(':').is_some_and(|port| port.starts_with(|c: char| c.is_ascii_digit()))
+}
+
+/// Returns true for the characters that may either follow a URL in prose or be part of its password.
+fn is_separator(c: char) -> bool {
+    !c.is_ascii() || ",;'()[]{}|\\".contains(c)
 }

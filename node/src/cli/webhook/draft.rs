@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use chat::markup::without_colours;
 
+use super::calls::{find_calls, replace_calls};
 use super::credentials::without_logins;
 use crate::mention::calling_words;
 
@@ -92,32 +93,24 @@ impl Draft {
 
 /// Returns the calls of a text that a shorter one lacks, each after a blank. Those of everyone come first.
 pub(super) fn lost_calls(whole: &str, kept: &str) -> String {
-    let mut lost: Vec<_> = calling_words(whole).difference(&calling_words(kept)).cloned().collect();
-    lost.sort_by_key(|word| {
-        !["@all", "@here", "@channel", "@everyone", "<!"].iter().any(|everyone| word.starts_with(everyone))
-    });
-    lost.iter().take(MAX_REPEATED_CALLS).map(|word| format!(" {}", word.replace('`', ""))).collect()
-}
-
-/// Turns Slack's calls in a plain text into ours.
-fn replace_calls(text: &str) -> String {
-    let mut parts = text.split("<!");
-    let mut replaced = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let (tag, rest) = part.split_once('>').unwrap_or_default();
-        match tag.split('|').next() {
-            Some("channel" | "everyone") => replaced.extend(["@all", rest]),
-            Some("here") => replaced.extend(["@here", rest]),
-            _ => replaced.extend(["<!", part]),
+    let kept = calling_words(kept);
+    let mut lost = BTreeSet::new();
+    for word in find_calls(whole).filter(|word| !kept.contains(word)) {
+        let is_personal = !["@all", "@here", "@channel", "@everyone", "<!"].iter().any(|all| word.starts_with(all));
+        lost.insert((is_personal, word));
+        if lost.len() > MAX_REPEATED_CALLS {
+            lost.pop_last();
         }
     }
-    replaced
+    lost.iter().map(|(_, word)| format!(" {}", word.replace('`', ""))).collect()
 }
 
 /// Returns true if a text has a word or a mention that another lacks.
 pub(super) fn says_more(text: &str, other: &str) -> bool {
     let is_gap = |c: char| c.is_whitespace() || (c.is_ascii_punctuation() && c != '@');
-    let known: BTreeSet<&str> = other.split(is_gap).collect();
+    // `collect` would first list all words, including the repeated ones.
+    let mut known = BTreeSet::new();
+    known.extend(other.split(is_gap));
     text.split(is_gap).any(|word| !word.is_empty() && !known.contains(word))
 }
 

@@ -7,6 +7,11 @@ use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value};
 
 use super::credentials::is_secret;
+use super::fields::TEXT_FIELDS;
+use super::{Unreadable, tree};
+
+/// The most fields of a form. Each takes a few hundred bytes of memory, however short it is.
+pub(super) const MAX_FORM_FIELDS: usize = 100_000;
 
 /// The bytes 0x80 to 0x9f in Windows-1252. All others equal their code points.
 const WINDOWS_1252: &str = "€\u{fffd}‚ƒ„…†‡ˆ‰Š‹Œ\u{fffd}Ž\u{fffd}\u{fffd}‘’“”•–—˜™š›œ\u{fffd}žŸ";
@@ -34,13 +39,13 @@ pub(crate) fn decode(body: &[u8]) -> Cow<'_, str> {
 
 /// Returns the content of a body. Slack's senders may put it into the form field `payload`, scripts into `text`, and Uptime
 /// Kuma into the only part of a multipart form. A form with several fields becomes a JSON object.
-pub(super) fn open(body: &str) -> String {
+pub(super) fn open(body: &str) -> Result<String, Unreadable> {
     let body = body.trim_start_matches('\u{feff}').trim_matches(['\r', '\n']);
     // `curl -d` encodes nothing.
     let unencoded =
         body.strip_prefix("payload=").filter(|json| json.starts_with('{') && matches!(parse(json), Some(Ok(_))));
     let form = || multipart(body).or_else(|| urlencoded(body)).map(content_of);
-    unencoded.map(str::to_owned).or_else(form).unwrap_or_else(|| body.into())
+    unencoded.map(|json| Ok(json.into())).or_else(form).unwrap_or_else(|| Ok(body.into()))
 }
 
 /// `curl` declares any text as a form, so only the shape and a known field tell them apart.
@@ -50,15 +55,13 @@ fn urlencoded(body: &str) -> Option<Vec<(String, String)>> {
     if !body.split_terminator('&').all(is_field) {
         return None;
     }
-    let fields: Vec<(String, String)> = body.split_terminator('&').filter_map(decode_field).collect();
+    let fields = || body.split_terminator('&').filter_map(decode_field);
     // A blank suggests prose, but showing the body as it is must not reveal a credential.
-    if body.contains(char::is_whitespace) && !fields.iter().any(|(name, _)| is_secret(name)) {
+    if body.contains(char::is_whitespace) && !fields().any(|(name, _)| is_secret(&name)) {
         return None;
     }
-    let is_known = fields.iter().any(|(name, _)| {
-        matches!(name.as_str(), "payload" | "text" | "title" | "message" | "msg" | "content" | "body")
-    });
-    is_known.then_some(fields)
+    let is_known = fields().any(|(name, _)| name == "payload" || TEXT_FIELDS.contains(&name.as_str()));
+    is_known.then(|| fields().take(MAX_FORM_FIELDS + 1).collect())
 }
 
 /// Decodes one `name=value` of a form or a query. A field with a blank was not encoded.
@@ -84,17 +87,20 @@ fn multipart(body: &str) -> Option<Vec<(String, String)>> {
         is_field.then(|| (name.trim_matches('"').to_owned(), value.to_owned()))
     };
     let separator = format!("\r\n{boundary}\r\n");
-    parts.split(separator.as_str()).map(field).collect()
+    parts.split(separator.as_str()).take(MAX_FORM_FIELDS + 1).map(field).collect()
 }
 
-fn content_of(form: Vec<(String, String)>) -> String {
+fn content_of(form: Vec<(String, String)>) -> Result<String, Unreadable> {
+    if form.len() > MAX_FORM_FIELDS {
+        return Err(Unreadable::TooManyFields);
+    }
     if let [(_, only)] = form.as_slice() {
-        return only.clone();
+        return Ok(only.clone());
     }
     let (mut object, mut texts) = (Map::new(), BTreeMap::<String, Vec<String>>::new());
     for (name, value) in form {
-        match parse(&value) {
-            Some(Ok(Value::Object(payload))) if object.is_empty() => object = payload,
+        match object.is_empty().then(|| parse(&value)).flatten() {
+            Some(Ok(Value::Object(payload))) => object = payload,
             _ => texts.entry(name).or_default().push(value),
         }
     }
@@ -105,7 +111,7 @@ fn content_of(form: Vec<(String, String)>) -> String {
         }
         object.insert(name, value);
     }
-    Value::Object(object).to_string()
+    Ok(Value::Object(object).to_string())
 }
 
 /// Parses content that begins like JSON; `[FIRING] disk` does not. Like Slack, it accepts the line breaks and tabs that
@@ -114,7 +120,7 @@ pub(super) fn parse(content: &str) -> Option<serde_json::Result<Value>> {
     let start = content.trim_start();
     let inner = start.strip_prefix('[').map(str::trim_start);
     let is_json = start.starts_with('{') || inner.is_some_and(|inner| inner.starts_with(['{', '[', ']']));
-    is_json.then(|| serde_json::from_str(content).or_else(|error| serde_json::from_str(&mend(content)).or(Err(error))))
+    is_json.then(|| tree::parse(content).or_else(|error| tree::parse(&mend(content)).or(Err(error))))
 }
 
 fn mend(mut json: &str) -> String {

@@ -5,6 +5,9 @@ use serde_json::Value;
 use super::credentials::{HIDDEN, is_secret};
 use super::draft::{Draft, labelled, web_url};
 
+/// The fields in which senders usually put an alert's text.
+pub(super) const TEXT_FIELDS: [&str; 6] = ["text", "title", "message", "msg", "content", "body"];
+
 /// Returns a string, a number or a truth value as text, and nothing for anything else.
 pub(super) fn text(value: &Value) -> String {
     match value {
@@ -67,7 +70,7 @@ fn parts(value: &Value) -> Vec<String> {
     let mut parts: Vec<String> = match value {
         Value::Object(fields) => fields.iter().map(|(name, field)| describe_field(name, field)).collect(),
         Value::Array(items) => items.iter().map(describe).collect(),
-        Value::String(word) if !word.contains(char::is_whitespace) => {
+        Value::String(word) if !word.contains(char::is_whitespace) && !word.contains("<@") && !word.contains("<!") => {
             vec![web_url(word).unwrap_or_else(|| word.clone())]
         }
         other => vec![text(other)],

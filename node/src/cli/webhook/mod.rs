@@ -4,11 +4,13 @@
 //! alert with an odd field must still arrive. `docs/guide/alerts.md` shows what each format becomes.
 
 mod alertmanager;
+mod calls;
 mod credentials;
 mod draft;
 mod envelope;
 mod fields;
 mod slack;
+mod tree;
 
 use serde_json::Value;
 use thiserror::Error;
@@ -24,7 +26,7 @@ pub(crate) struct Rendered {
     pub(crate) text: String,
     /// What alerts share that supersede each other, if the sender says.
     pub(crate) series: String,
-    /// The title and the body without its envelope, which are the same in each copy.
+    /// The title and the body without its envelope and its time of sending, which are the same in each copy.
     pub(crate) content: String,
 }
 
@@ -35,15 +37,23 @@ pub(crate) enum Unreadable {
     Empty,
     #[error("the body is not valid JSON: {0}")]
     Json(String),
+    #[error("the form has more than {} fields: send fewer, or send JSON", envelope::MAX_FORM_FIELDS)]
+    TooManyFields,
 }
 
 /// Renders a body under a title, which may be empty. `is_json` says that the sender has declared the body so.
 pub(crate) fn render(title: &str, body: &[u8], is_json: bool) -> Result<Rendered, Unreadable> {
-    let content = envelope::open(&envelope::decode(body));
+    let mut content = envelope::open(&envelope::decode(body))?;
     let mut draft = Draft::default();
     draft.heading(title);
     let series = match envelope::parse(&content) {
-        Some(Ok(json)) => add_json(json, &mut draft),
+        Some(Ok(mut json)) => {
+            // Other bodies stay as they are, so that members of all versions agree on their copies.
+            if slack::remove_timestamps(&mut json) {
+                content = json.to_string();
+            }
+            add_json(json, &mut draft)
+        }
         Some(Err(error)) if is_json => return Err(Unreadable::Json(error.to_string())),
         _ => {
             draft.line(&content);
@@ -136,12 +146,19 @@ fn add_plain_fields(json: &mut Value, draft: &mut Draft) {
 ///
 /// # Panics
 ///
-/// The result could not be sent.
+/// The result could not be sent, a small tree differs from `serde_json`'s, or the bytes show as a URL's password.
 #[cfg(any(test, fuzzing))]
 pub fn fuzz(body: &[u8]) {
     if let Ok(rendered) = render("", body, false) {
         assert_eq!(crate::text::check(&rendered.text), Ok(()));
     }
+    let text = String::from_utf8_lossy(&body[..body.len().min(1 << 16)]);
+    // `serde_json` gives a meaning to keys with its own name.
+    if !text.contains("$serde_json") {
+        assert_eq!(tree::parse(&text).ok(), serde_json::from_str(&text).ok());
+    }
+    let password = text.replace(|c: char| !c.is_ascii_alphanumeric() && !"-._~%!$&'()*+,;=:".contains(c), "");
+    assert_eq!(credentials::without_logins(&format!("pg://app:{password}@db/shop")), "pg://db/shop");
 }
 
 #[cfg(test)]

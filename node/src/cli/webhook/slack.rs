@@ -2,8 +2,10 @@
 //!
 //! See <https://docs.slack.dev/messaging/formatting-message-text/>.
 
+use chat::markup::without_colours;
 use serde_json::Value;
 
+use super::calls::{Spaced, replace_tags, translate_call};
 use super::draft::{Draft, bold, labelled, says_more, web_url};
 use super::fields::{add_rest, children, describe, discard, take, take_link, text};
 
@@ -22,7 +24,7 @@ const MESSAGE_STYLE: [&str; 10] = [
 ];
 
 /// The same for an attachment.
-const ATTACHMENT_STYLE: [&str; 6] = ["mrkdwn_in", "callback_id", "ts", "author_icon", "footer_icon", "thumb_url"];
+const ATTACHMENT_STYLE: [&str; 5] = ["mrkdwn_in", "callback_id", "author_icon", "footer_icon", "thumb_url"];
 
 /// The same for a block or an element.
 const BLOCK_STYLE: [&str; 9] =
@@ -69,6 +71,16 @@ pub(super) fn series(message: &Value) -> String {
     let labels = title.and_then(|(title, _)| title.split_once("] "));
     let labels = labels.filter(|(state, _)| state.starts_with("[FIRING:") || *state == "[RESOLVED");
     labels.and_then(|(_, labels)| labels.split('(').next()).unwrap_or_default().trim().into()
+}
+
+/// Removes the attachments' timestamps, and returns true if there were any. Grafana stamps each copy as it sends it.
+pub(super) fn remove_timestamps(message: &mut Value) -> bool {
+    let mut had_any = false;
+    for attachment in children(message, "attachments") {
+        had_any |= attachment.get("ts").is_some();
+        discard(attachment, &["ts"]);
+    }
+    had_any
 }
 
 fn add_attachment(attachment: &mut Value, draft: &mut Draft) {
@@ -152,7 +164,7 @@ fn add_blocks(parent: &mut Value, name: &str, draft: &mut Draft) {
             draft.line(&if kind == "header" { bold(&written) } else { written });
         }
         if matches!(&*kind, "rich_text_section" | "rich_text_preformatted" | "rich_text_quote") {
-            draft.line(&children(block, "elements").into_iter().map(rich_text).collect::<String>());
+            draft.line(&rich_text(block));
         }
         draft.line(&labelled(&take(block, "alt_text"), &take_link(block, "image_url", "")));
         for inner in ["text", "title", "fields", "elements", "accessory"] {
@@ -169,38 +181,37 @@ fn repeats_the_text(written: &str, draft: &Draft) -> bool {
     written == draft.as_str() || sentence.is_some_and(|sentence| draft.has(sentence))
 }
 
-fn rich_text(element: &mut Value) -> String {
-    match take(element, "type").as_str() {
-        "broadcast" => format!("<!{}>", take(element, "range")),
-        "link" => link(&take(element, "url"), &take(element, "text")),
-        "emoji" => format!(":{}:", take(element, "name")),
-        _ => take(element, "text"),
+fn rich_text(block: &mut Value) -> String {
+    let mut spaced = Spaced::default();
+    for element in children(block, "elements") {
+        match take(element, "type").as_str() {
+            "broadcast" => spaced.push_text(&format!("<!{}>", take(element, "range"))),
+            "user" => spaced.push_text(&format!("<@{}>", take(element, "user_id"))),
+            "link" => spaced.push_tag(&link(&take(element, "url"), &take(element, "text"))),
+            "emoji" => spaced.push_text(&format!(":{}:", take(element, "name"))),
+            _ => spaced.push_text(&take(element, "text")),
+        }
     }
+    spaced.finish()
 }
 
 /// Translates a field's links, calls and entities. Templates do not escape, so any other `<` stays as it is.
 fn take_mrkdwn(object: &mut Value, name: &str) -> String {
-    let source = take(object, name);
-    let mut parts = source.split('<');
-    let first = unescape(parts.next().unwrap_or_default());
-    let translate = |part: &str| match part.split_once('>').and_then(|(tag, rest)| Some((translate_tag(tag)?, rest))) {
-        Some((translated, rest)) => translated + &unescape(rest),
-        None => format!("<{}", unescape(part)),
-    };
-    embolden(&(first + &parts.map(translate).collect::<String>()))
+    embolden(&replace_tags(&without_colours(&take(object, name)), translate_tag, unescape))
 }
 
 fn translate_tag(tag: &str) -> Option<String> {
+    if let Some(call) = translate_call(tag) {
+        return Some(unescape(&call));
+    }
     let (target, label) = tag.split_once('|').unwrap_or((tag, ""));
     let (target, label) = (unescape(target), unescape(label));
     Some(match &*target {
-        "!channel" | "!everyone" => "@all".into(),
-        "!here" => "@here".into(),
         _ if target.starts_with("!date^") && !label.is_empty() => label,
         _ if target.contains(char::is_whitespace) && web_url(&target).is_none() => return None,
-        _ if target.starts_with(['@', '#']) && !label.is_empty() => format!("{}{label}", &target[..1]),
+        _ if target.starts_with('#') && !label.is_empty() => format!("#{label}"),
         _ if target.starts_with('!') && !label.is_empty() => label,
-        _ if target.starts_with(['@', '#']) => target,
+        _ if target.starts_with('#') => target,
         _ if web_url(&target).is_some() || target.starts_with("mailto:") => link(&target, &label),
         _ => return None,
     })
@@ -214,8 +225,11 @@ fn link(target: &str, label: &str) -> String {
 
 /// An escaped call stays so, because it would otherwise call everyone.
 fn unescape(text: &str) -> String {
-    let parts = text.split("&lt;!").map(|part| part.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&"));
-    parts.collect::<Vec<_>>().join("&lt;!")
+    let unescape_part = |part: &str| {
+        let plain = part.strip_suffix("&lt;!").unwrap_or(part);
+        plain.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&") + &part[plain.len()..]
+    };
+    text.split_inclusive("&lt;!").map(unescape_part).collect()
 }
 
 /// Doubles the asterisks of Slack's `*bold*`, which here would mean italics. A line with code or `**` stays as it is.
@@ -224,19 +238,19 @@ fn embolden(text: &str) -> String {
     let line = |line: &str| {
         let is_code = in_block || line.contains('`');
         in_block ^= line.matches("```").count() % 2 == 1;
-        let parts: Vec<_> = line.split('*').collect();
-        let is_emphasis = |(at, part): (usize, &&str)| match at % 2 {
-            1 => !part.is_empty() && part.trim() == *part,
+        let marks = line.matches('*').count();
+        let is_emphasis = |(at, part): (usize, &str)| match at % 2 {
+            1 => !part.is_empty() && part.trim() == part,
             _ => {
                 (at == 0 || !part.starts_with(char::is_alphanumeric))
-                    && (at + 1 == parts.len() || part.is_empty() || part.ends_with(char::is_whitespace))
+                    && (at == marks || part.is_empty() || part.ends_with(char::is_whitespace))
             }
         };
-        if !is_code && parts.len() % 2 == 1 && parts.iter().enumerate().all(is_emphasis) {
-            parts.join("**")
+        if !is_code && marks.is_multiple_of(2) && line.split('*').enumerate().all(is_emphasis) {
+            line.replace('*', "**")
         } else {
             line.into()
         }
     };
-    text.split('\n').map(line).collect::<Vec<_>>().join("\n")
+    text.split_inclusive('\n').map(line).collect()
 }

@@ -352,6 +352,78 @@ fn credentials_are_hidden_in_labels_urls_and_unencoded_forms() {
     }
 }
 
+fn calls(text: &str, name: &str) -> bool {
+    let id = crate::PeerId::new(Default::default());
+    let message = crate::Message {
+        id: format!("{id}:0").parse().unwrap(),
+        from: "prom".parse().unwrap(),
+        from_id: crate::Person::HOOK.user_id(id, 0),
+        text: text.into(),
+        sent_at: Default::default(),
+        earlier: false,
+    };
+    crate::mention::Callee::new(id, name.parse().unwrap(), |_| false).is_mentioned(&message)
+}
+
+#[test]
+fn a_slack_mention_calls_whatever_stands_beside_it() {
+    let neighbours = "|x|-|_|__|_x|.x|/x|*|@ann|<@ann>|<#ops>|http://db:80|<http://db/>,|\x1b[0mx";
+    for before in neighbours.split('|') {
+        for after in neighbours.split('|') {
+            let mut bodies = Vec::new();
+            for tag in ["<@bob>", "<@U1|bob>", "<!here>", "<!channel|channel>", "<!subteam^S1|@bob>"] {
+                let text = format!("{before}{tag}{after}");
+                bodies.extend(["text", "message", "note"].map(|field| json!({ field: text })));
+            }
+            for tag in [json!({ "type": "user", "user_id": "bob" }), json!({ "type": "broadcast", "range": "here" })] {
+                let elements = json!([{ "text": before }, tag, { "text": after }]);
+                bodies.push(json!({ "blocks": [{ "type": "rich_text_section", "elements": elements }] }));
+            }
+            for body in bodies {
+                assert!(calls(&shown(&body), "bob"), "{body}: {}", shown(&body));
+            }
+        }
+    }
+}
+
+#[test]
+fn tags_are_set_apart_only_where_they_would_run_together() {
+    for (source, wanted) in [
+        ("<@bob><@carol>", "@bob @carol"),
+        ("(<@bob>), _<@ann>_ *<!here>*: <@al>.", "(@bob), _@ann_ **@here**: @al."),
+        ("@bob<http://a><http://b>,@ann", "@bob http://a http://b ,@ann"),
+    ] {
+        assert_eq!(shown(json!({ "text": source })), wanted);
+    }
+}
+
+#[test]
+fn a_password_is_hidden_whatever_its_punctuation() {
+    for mark in "-._~%!$&'()*+,;=:@^[]{}|\\/?#é".chars() {
+        for login in [format!("app:tulip{mark}walrus"), format!("o'brien:tulip{mark}"), format!(":a{mark}b{mark}c")] {
+            for host in ["db", "db:5432/shop", "[::1]/shop", "db,@bob"] {
+                assert_eq!(shown(format!("no ('pg://{login}@{host}')")), format!("no ('pg://{host}')"));
+            }
+        }
+    }
+    assert_eq!(shown("pg://app:1234,5@db/shop,pg://app:12;@db:1"), "pg://db/shop,pg://db:1");
+    for text in ["http://db:80,down,ops@example.org", "http://[::1]:80,@bob", "http://db:80，@bob", "file://C:/a@b"] {
+        assert_eq!(shown(text), text);
+    }
+}
+
+#[test]
+fn an_alert_with_too_many_values_keeps_its_text_and_its_calls() {
+    let results = r#"{"up":0},"#.repeat(150_000);
+    let last = r#"{"owner":"<@U1|bob>","password":"!@hunter2","dsn":"pg://a:b,@hunter2@db"}"#;
+    let json = format!(r#"{{"results":[{results}{last}],"text":"failed","attachments":[{{"text":"db1"}}]}}"#);
+    for body in [format!("payload={json}&x=1"), json] {
+        let text = shown(body);
+        assert!(text.starts_with("failed\ndb1\nresults: (up: 0)") && text.contains("… shortened"), "{text:.80}");
+        assert!(calls(&text, "bob") && !text.contains("hunter2"), "{:?}", text.lines().last());
+    }
+}
+
 #[test]
 fn empty_and_broken_bodies_are_refused() {
     for body in ["", " \n", "{}", "[]", r#"{"text":"","channel":"ops"}"#] {

@@ -1,0 +1,142 @@
+//! Keeps an alert's mentions working when it is translated or shortened.
+
+use std::collections::BTreeSet;
+
+use crate::mention::calling_words;
+
+/// How much text is searched for mentions at once, in bytes. The search may need a hundred times as much memory.
+const SEARCH_WINDOW: usize = 64 << 10;
+
+/// Text in which translated tags stay words of their own: `<@bob><@carol>` must not become `@bob@carol`.
+#[derive(Default)]
+pub(super) struct Spaced {
+    text: String,
+    /// The offset of the latest tag.
+    tag_start: usize,
+    ends_in_tag: bool,
+    /// True once a word has begun with `_`. From then on, `@bob_` calls `bob`.
+    has_italics: bool,
+}
+
+impl Spaced {
+    pub(super) fn push_text(&mut self, text: &str) {
+        if text.is_empty() {
+            return;
+        }
+        if self.ends_in_tag && self.would_extend_tag(text) {
+            self.text.push(' ');
+        }
+        let start = self.text.len();
+        self.text += text;
+        self.ends_in_tag = false;
+        self.has_italics |= text.match_indices('_').any(|(at, _)| !self.text[..start + at].ends_with(is_in_name));
+    }
+
+    pub(super) fn push_tag(&mut self, translated: &str) {
+        let before = self.text.strip_suffix('_').unwrap_or(&self.text);
+        let before = if translated.starts_with('@') { before } else { before.trim_end_matches(['.', '/']) };
+        if self.ends_in_tag || self.ends_in_url() || before.ends_with(is_in_name) {
+            self.text.push(' ');
+        }
+        self.tag_start = self.text.len();
+        self.text += translated;
+        self.ends_in_tag = true;
+    }
+
+    pub(super) fn finish(self) -> String {
+        self.text
+    }
+
+    fn would_extend_tag(&self, text: &str) -> bool {
+        let word = text.split(char::is_whitespace).next().unwrap_or_default();
+        if self.ends_in_url() && word.contains('@') {
+            return true;
+        }
+        let word = word.strip_prefix('_').filter(|_| self.has_italics).unwrap_or(word);
+        word.starts_with('@') || word.trim_start_matches(['.', '/']).starts_with(is_in_name)
+    }
+
+    fn ends_in_url(&self) -> bool {
+        self.text[self.tag_start..].rsplit(char::is_whitespace).next().is_some_and(|word| word.contains("://"))
+    }
+}
+
+fn is_in_name(c: char) -> bool {
+    c.is_alphanumeric() || matches!(c, '-' | '_')
+}
+
+/// Replaces each `<tag>` that `translate` knows, and passes all other text through `plain`.
+pub(super) fn replace_tags(source: &str, translate: fn(&str) -> Option<String>, plain: fn(&str) -> String) -> String {
+    let mut spaced = Spaced::default();
+    let mut done = 0;
+    for ((at, _), part) in source.match_indices('<').zip(source.split('<').skip(1)) {
+        if let Some((tag, _)) = part.split_once('>')
+            && let Some(translated) = translate(tag)
+        {
+            spaced.push_text(&plain(&source[done..at]));
+            spaced.push_tag(&translated);
+            done = at + tag.len() + "<>".len();
+        }
+    }
+    spaced.push_text(&plain(&source[done..]));
+    spaced.finish()
+}
+
+/// Turns Slack's mentions in a plain text into ours.
+pub(super) fn replace_calls(text: &str) -> String {
+    replace_tags(text, translate_call, str::to_owned)
+}
+
+/// Translates the content of a tag, if it is a mention.
+pub(super) fn translate_call(tag: &str) -> Option<String> {
+    let (target, label) = tag.split_once('|').unwrap_or((tag, ""));
+    let name = match target {
+        "!channel" | "!everyone" => "all",
+        "!here" => "here",
+        _ if target.contains(char::is_whitespace) => return None,
+        _ if label.is_empty() => target.strip_prefix('@')?,
+        _ if target.starts_with('@') || target.starts_with("!subteam^") => label.trim_start_matches('@'),
+        _ => return None,
+    };
+    Some(format!("@{name}"))
+}
+
+/// Returns the [`calling_words`] of a text of any length. A word may come more than once.
+pub(super) fn find_calls(text: &str) -> impl Iterator<Item = String> {
+    // A fence that is never closed begins no code.
+    let fences = text.matches("```").count();
+    let prose = text.split("```").enumerate().filter(move |(number, _)| number % 2 == 0 || *number == fences);
+    let search = |window: &str| if may_call(window) { calling_words(window) } else { BTreeSet::new() };
+    prose.flat_map(|(_, part)| windows(part)).flat_map(search)
+}
+
+/// Returns false if a text cannot have a mention.
+pub(super) fn may_call(text: &str) -> bool {
+    text.contains('@') || text.contains("<!")
+}
+
+fn windows(mut text: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        let (window, rest) = text.split_at(window_length(text));
+        text = rest;
+        (!window.is_empty()).then_some(window)
+    })
+}
+
+/// Ends a window between words and outside code, if it can.
+fn window_length(text: &str) -> usize {
+    let mut in_code = false;
+    let mut gap = None;
+    for (at, c) in text.char_indices() {
+        match c {
+            _ if at >= SEARCH_WINDOW => return gap.unwrap_or(at),
+            '`' => in_code = !in_code,
+            '\n' => in_code = false,
+            _ => {}
+        }
+        if c.is_ascii_whitespace() && !in_code {
+            gap = Some(at + 1);
+        }
+    }
+    text.len()
+}
