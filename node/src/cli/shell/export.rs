@@ -1,6 +1,8 @@
 //! `folkmoot export`. It holds one page of the history at a time, however long that is.
 
 mod attachments;
+#[cfg(test)]
+mod markdown_tests;
 mod render;
 
 use serde_json::json;

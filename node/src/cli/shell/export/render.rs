@@ -1,4 +1,5 @@
-//! The history as a document (pure). Whatever people wrote stays text or code in it: no link, image or script.
+//! The history as a document (pure). Whatever people wrote stays text or code in it: no image, no script, and no
+//! link other than a bare address that a Markdown renderer recognises.
 
 use chat::markup::{Span, spans};
 use serde::Deserialize;
@@ -34,7 +35,7 @@ div { white-space: pre-wrap; overflow-wrap: anywhere; unicode-bidi: plaintext; b
 
 pub(super) fn head(format: Format, group: &str) -> String {
     match format {
-        Format::Markdown => format!("# {}\n\n", markdown(group)),
+        Format::Markdown => format!("# {}\n\n", markdown(group).replace(" #", " \\#").replace("\t#", "\t\\#")),
         Format::Html => format!("{HTML_HEAD}<title>{0}</title>\n<main>\n<h1>{0}</h1>\n", html(group)),
         Format::Jsonl => String::new(),
     }
@@ -90,16 +91,22 @@ fn html_text(text: &str) -> String {
 /// Markdown has no escapes within code, so the marks around it must hold: none touches another backtick.
 fn markdown_text(text: &str) -> String {
     let mut written = String::new();
-    for span in spans(text.trim_end_matches(['\r', '\n'])) {
+    let mut spans = spans(text.trim_end_matches(['\r', '\n'])).into_iter().peekable();
+    while let Some(span) = spans.next() {
         match span {
             Span::Prose(prose) => {
                 // A blank after code is no indentation.
                 let (gap, rest) = prose.split_at(usize::from(written.ends_with('`') && prose.starts_with(' ')));
-                written += &format!("{gap}{}", lines(rest, markdown, "  \n"));
+                let touches_code = matches!(spans.peek(), Some(Span::Inline(_)));
+                written += gap;
+                written += &confine_urls(&lines(rest, escape_markdown, "  \n"), touches_code);
             }
             Span::Inline(code) => {
                 let gap = if written.ends_with('`') { " " } else { "" };
-                written += &format!("{gap}`{}`", visible(code));
+                // A renderer strips one space from each end, unless there is nothing else.
+                let is_padded = code.starts_with(' ') && code.ends_with(' ') && code.contains(|c| c != ' ');
+                let pad = if is_padded { " " } else { "" };
+                written += &format!("{gap}`{pad}{}{pad}`", visible(code));
             }
             // No block contains three backticks in a row.
             Span::Block(code) => written += &format!("\n```\n{}\n```\n", lines(trimmed(code), visible, "\n")),
@@ -142,7 +149,25 @@ fn html(line: &str) -> String {
     escape_with(line, |_, c| matches!(c, '"' | '\'').then(|| format!("&#{};", u32::from(c))))
 }
 
-fn markdown(line: &str) -> String {
+/// Escapes a name or an id, which markup may follow.
+fn markdown(field: &str) -> String {
+    confine_urls(&escape_markdown(field), true)
+}
+
+/// GitHub's Markdown takes all from a bare URL to the next space literally, even escapes and the backtick that opens code.
+/// Where that would matter, this keeps the URL from being recognised.
+fn confine_urls(escaped: &str, markup_follows: bool) -> String {
+    let confine = |word: &str| {
+        if word.contains(['\\', '&']) || (markup_follows && !word.ends_with(' ')) {
+            word.replace("://", ":\\//").replace("www.", "www\\.")
+        } else {
+            word.into()
+        }
+    };
+    escaped.split_inclusive(' ').map(confine).collect()
+}
+
+fn escape_markdown(line: &str) -> String {
     let indent = line.len() - line.trim_start_matches([' ', '\t']).len();
     let digits = line.len() - line.trim_start_matches(|c: char| c.is_ascii_digit()).len();
     escape_with(line, |at, c| match c {
@@ -150,6 +175,8 @@ fn markdown(line: &str) -> String {
         '\t' if at < indent => Some("&nbsp;".repeat(4)),
         '\\' | '`' | '*' | '_' | '[' | ']' | '|' | '~' | '$' => Some(format!("\\{c}")),
         '#' | '-' | '+' | '=' if at == 0 => Some(format!("\\{c}")),
+        // A line such as `:-:` would turn the one above it into a table.
+        ':' if at == 0 && line.starts_with(":-") => Some("\\:".into()),
         '.' | ')' if at == digits && at > 0 => Some(format!("\\{c}")),
         _ => None,
     })
@@ -183,7 +210,7 @@ mod tests {
     #[test]
     fn no_line_of_a_text_leaves_its_quote_or_becomes_markup_in_markdown() {
         let shown = rendered(Format::Markdown, "![x](http://a)\n\n**bob** <i>\r# h\n1. `a`\n  b\n---");
-        let quote = "> !\\[x\\](http://a)  \n>   \n> \\*\\*bob\\*\\* &lt;i&gt;\\u{d}# h  \n> 1\\. `a`  \n> &nbsp;&nbsp;b  \n> \\---\n\n";
+        let quote = "> !\\[x\\](http:\\//a)  \n>   \n> \\*\\*bob\\*\\* &lt;i&gt;\\u{d}# h  \n> 1\\. `a`  \n> &nbsp;&nbsp;b  \n> \\---\n\n";
         assert_eq!(shown, format!("**&lt;b&gt;\"\\*** · t · #1 · i\n\n{quote}"));
     }
 }
