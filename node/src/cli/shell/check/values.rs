@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use crate::cli::options::variables;
-use crate::cli::settings::env_file::{Assignment, Mistake};
+use crate::cli::settings::env_file::{Assignment, COMMANDS, Mistake};
 use crate::cli::settings::{TlsFiles, Wanted};
 use crate::{Address, AllowFile, GatewayToken, PrivateFile, SecretFile, platform};
 
@@ -14,11 +14,8 @@ const HIDDEN: [&str; 5] = ["/home", "/root", "/run/user", "/tmp", "/var/tmp"];
 /// The directory below which the units let a member write.
 const STATE: &str = "/var/lib/folkmoot";
 
-/// The options whose values are commands, in which quotes, $ and % may be meant.
-const COMMANDS: [&str; 4] = ["JOB", "HOST_CHECK", "JOB_CHECK", "NOTIFY"];
-
-/// Checks the files of the page's certificate.
-pub(crate) type CheckTls = fn(&TlsFiles) -> Result<(), String>;
+/// Checks the files of the page's certificate, and returns any warning about them.
+pub(crate) type CheckTls = fn(&TlsFiles) -> Result<Option<String>, String>;
 
 /// Checks each value by itself and then, if all are valid, whether they fit each other.
 pub(super) fn check(file: &Path, assignments: &[&Assignment], check_tls: CheckTls) -> Vec<Mistake> {
@@ -38,7 +35,8 @@ pub(super) fn check(file: &Path, assignments: &[&Assignment], check_tls: CheckTl
         let wanted = variables::member(all.into_iter().map(|(name, value)| (name.into(), value.into())).collect());
         let fit =
             wanted.map_err(|failure| failure.to_string()).and_then(|wanted| check_fit(&wanted, has_job, check_tls));
-        mistakes.extend(fit.err().map(|text| Mistake { line: None, is_error: true, text }));
+        let is_error = fit.is_err();
+        mistakes.extend(fit.unwrap_or_else(Some).map(|text| Mistake { line: None, is_error, text }));
     }
     mistakes
 }
@@ -89,13 +87,14 @@ fn doubt(option: &str, value: &str) -> Option<String> {
 
 /// These are warnings, because the job's unit has a PATH of its own, and a program may be mounted late.
 fn doubt_job(command: &str) -> Option<String> {
-    if command.replace("\\\"", "").matches('"').count() % 2 == 1 && !command.contains('\'') {
-        return Some("the job's command has a \" that is not closed".into());
-    }
-    if let Some(word) = shell_syntax(command) {
+    let words = match split_job(command) {
+        Ok(words) => words,
+        Err(doubt) => return Some(doubt),
+    };
+    if let Some(word) = words.iter().find(|word| is_shell_syntax(word)) {
         return Some(format!("the job runs without a shell, so `{word}` is only an argument: use /bin/sh -c '...'"));
     }
-    let program = command.split_whitespace().next()?;
+    let program = words.first()?.replace(['"', '\'', '\\'], "");
     platform::job::find(program.as_ref()).err().map(|error| format!("the job's program {program} cannot run: {error}"))
 }
 
@@ -111,23 +110,46 @@ fn doubt_shell_command(command: &str) -> Option<String> {
     }
 }
 
-/// Returns the first unquoted word with which a shell would join commands or redirect one.
-fn shell_syntax(command: &str) -> Option<&str> {
-    let mut quote: Option<char> = None;
-    let mut words = command.split(|character: char| {
-        match quote {
-            None if matches!(character, '"' | '\'') => quote = Some(character),
-            Some(open) if open == character => quote = None,
-            _ => {}
+/// Splits a command where systemd splits `$FOLKMOOT_JOB`, and keeps its quotes. Unlike a shell, systemd takes a backslash
+/// for an escape within any quotes.
+fn split_job(command: &str) -> Result<Vec<&str>, String> {
+    let mut quote = None;
+    let mut is_escaped = false;
+    let mut loses_backslash = false;
+    let is_gap = |c: char| {
+        match c {
+            _ if std::mem::take(&mut is_escaped) => loses_backslash |= !"\\\"' ".contains(c),
+            '\\' => is_escaped = true,
+            _ if quote == Some(c) => quote = None,
+            '"' | '\'' if quote.is_none() => quote = Some(c),
+            _ => return quote.is_none() && c.is_ascii_whitespace(),
         }
-        quote.is_none() && character.is_whitespace()
-    });
-    words.find(|word| word.starts_with(['&', '|', '<', '>']) || word.starts_with("2>") || word.ends_with(';'))
+        false
+    };
+    let words = command.split(is_gap).filter(|word| !word.is_empty()).collect();
+    match quote {
+        Some(quote) => Err(format!("the job's command has a {quote} that is not closed")),
+        None if loses_backslash => {
+            Err("systemd removes a \\ when it splits the job's command, even within quotes: use a script".into())
+        }
+        None => Ok(words),
+    }
 }
 
-fn check_fit(Wanted { builder, page, consul, .. }: &Wanted, has_job: bool, check_tls: CheckTls) -> Result<(), String> {
-    page.iter().filter_map(|page| page.tls.as_ref()).try_for_each(check_tls)?;
-    consul.iter().filter_map(|consul| consul.tls.as_ref()).try_for_each(check_tls)?;
+/// Returns true for a word with which a shell would join commands or redirect one.
+fn is_shell_syntax(word: &str) -> bool {
+    word.starts_with(['&', '|', '<', '>']) || word.starts_with("2>") || word.ends_with(';')
+}
+
+/// Returns any warning about settings with which a member would start.
+fn check_fit(
+    Wanted { builder, page, consul, .. }: &Wanted,
+    has_job: bool,
+    check_tls: CheckTls,
+) -> Result<Option<String>, String> {
+    // The page and the Consul API share one certificate.
+    let tls = page.as_ref().and_then(|page| page.tls.as_ref()).or_else(|| consul.as_ref()?.tls.as_ref());
+    let warning = tls.map_or(Ok(None), check_tls)?;
     let (config, extras, mut seen) = (&builder.config, &builder.extras, BTreeSet::new());
     let ports = [Some(config.port), config.gateway, page.as_ref().map(|page| page.address.port())];
     if let Some(shared) = ports.into_iter().flatten().find(|port| *port != 0 && !seen.insert(*port)) {
@@ -150,6 +172,28 @@ fn check_fit(Wanted { builder, page, consul, .. }: &Wanted, has_job: bool, check
     }
     match (extras.voters, extras.needs_voters.or(has_job.then_some("FOLKMOOT_JOB"))) {
         (None, Some(what)) => Err(format!("{what} needs FOLKMOOT_VOTERS")),
-        _ => Ok(()),
+        _ => Ok(warning),
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_job_is_judged_as_systemd_splits_it() {
+        let doubt = |arguments| doubt_job(&format!("/bin/sh {arguments}")).unwrap_or_default();
+        for (arguments, words) in [
+            ("Bob's report", "' that is not closed"),
+            ("'a' \"b", "\" that is not closed"),
+            (r"'a\.b'", "removes"),
+            ("a \\\n b", "removes"),
+            (r#"\" | b"#, "without a shell"),
+        ] {
+            assert!(doubt(arguments).contains(words), "{arguments}: {}", doubt(arguments));
+        }
+        for arguments in [r#""a \" | b""#, r#""a\\""#, r"Bob\'s\ report", r"'a\\.b'"] {
+            assert_eq!(doubt(arguments), "", "{arguments}");
+        }
     }
 }

@@ -12,6 +12,7 @@ use futures_rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixT
 use futures_rustls::rustls::{self, ServerConfig};
 use webpki::{EndEntityCert, KeyUsage};
 
+use super::pem::{has_more_certificates, tidy};
 use crate::Timestamp;
 use crate::cli::settings::TlsFiles;
 
@@ -30,6 +31,8 @@ pub(super) struct Certificate {
     leaf: CertificateDer<'static>,
     /// When it becomes valid, and when it expires.
     pub(super) validity: (Timestamp, Timestamp),
+    /// A warning that part of the chain is unreadable. Clients that know the issuer can still connect.
+    pub(super) flaw: Option<String>,
 }
 
 impl Pem {
@@ -57,11 +60,15 @@ impl Certificate {
     pub(super) fn parse(pem: &Pem, files: &TlsFiles) -> Result<Self, String> {
         let (chain_path, key_path) = (files.certificate.display(), files.key.display());
         let no_chain = || format!("--web-cert {chain_path} has no X.509 version 3 certificate in PEM form");
-        let chain: Vec<_> =
-            CertificateDer::pem_slice_iter(&pem.chain).collect::<Result<_, _>>().map_err(|_| no_chain())?;
+        let damaged =
+            || format!("--web-cert {chain_path} has a part that is damaged or is not a certificate in PEM form");
+        let chain: Vec<_> = CertificateDer::pem_slice_iter(tidy(&pem.chain).as_bytes())
+            .collect::<Result<_, _>>()
+            .map_err(|_| damaged())?;
         let leaf = chain.first().cloned().ok_or_else(no_chain)?;
         let validity = validity(&leaf).ok_or_else(no_chain)?;
-        let key = PrivateKeyDer::from_pem_slice(&pem.key)
+        let flaw = (has_more_certificates(&pem.chain, chain.len()) || chain.iter().any(is_malformed)).then(damaged);
+        let key = PrivateKeyDer::from_pem_slice(tidy(&pem.key).as_bytes())
             .map_err(|_| format!("--web-key {key_path} has no private key in PEM form without a passphrase"))?;
         #[allow(
             deprecated,
@@ -75,7 +82,7 @@ impl Certificate {
             }
             _ => format!("--web-key {key_path} is not an RSA (2,048 to 4,096 bits), P-256, P-384 or Ed25519 key"),
         })?;
-        Ok(Self { acceptor: Arc::new(config).into(), leaf, validity })
+        Ok(Self { acceptor: Arc::new(config).into(), leaf, validity, flaw })
     }
 
     /// Returns true if it is valid for a host name or an address.
@@ -90,6 +97,10 @@ impl Certificate {
         let mut names = leaf.valid_dns_names().filter(|name| *name != "localhost" && !name.starts_with('*'));
         names.next().filter(|_| names.next().is_none()).map(str::to_lowercase)
     }
+}
+
+fn is_malformed(certificate: &CertificateDer<'_>) -> bool {
+    matches!(webpki::anchor_from_trusted_cert(certificate), Err(webpki::Error::BadDer | webpki::Error::TrailingData(_)))
 }
 
 /// Returns a certificate's times. The verifier has no accessor for them, but checks them first, and names them in its errors.

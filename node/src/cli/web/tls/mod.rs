@@ -4,6 +4,7 @@
 //! usable, as between the writing of the two, the last good certificate serves.
 
 mod certificate;
+pub(crate) mod pem;
 
 use std::fmt;
 use std::io;
@@ -24,7 +25,7 @@ use crate::{FindingKind, Timestamp};
 /// The pause between two looks at the files.
 const READ_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long before its expiry a certificate is reported. Automatic renewals come earlier.
+/// How long before its expiry a certificate is reported, at most. Automatic renewals come earlier.
 const EXPIRY_WARNING: Duration = Duration::from_secs(14 * 24 * 3600);
 
 /// The first byte of a client's first message.
@@ -43,9 +44,9 @@ impl<T: AsyncRead + AsyncWrite + Unpin> Duplex for T {}
 #[derive(Clone)]
 pub(super) struct Tls(Arc<Mutex<Arc<Certificate>>>);
 
-/// Checks that the page could start with these files.
-pub(crate) fn check_certificate(files: &TlsFiles) -> Result<(), String> {
-    Certificate::parse(&Pem::read(files)?, files).map(drop)
+/// Checks that the page could start with these files, and returns any warning about them.
+pub(crate) fn check_certificate(files: &TlsFiles) -> Result<Option<String>, String> {
+    Certificate::parse(&Pem::read(files)?, files).map(|certificate| certificate.flaw)
 }
 
 impl Tls {
@@ -98,10 +99,14 @@ impl Tls {
     }
 
     fn report(&self, error: Option<String>) {
-        let validity = self.current().validity;
+        let certificate = self.current();
+        let validity = certificate.validity;
         let stale = error.map(|why| format!("the page keeps its former certificate: {why}"));
         concerns::set_certificate_expiry(validity.1);
-        concerns::set(FindingKind::Certificate, stale.or_else(|| judge(validity, now())));
+        concerns::set(
+            FindingKind::Certificate,
+            stale.or_else(|| judge(validity, now())).or_else(|| certificate.flaw.clone()),
+        );
     }
 
     fn current(&self) -> Arc<Certificate> {
@@ -129,12 +134,15 @@ pub(super) async fn accept(tls: Option<&Tls>, stream: PlainStream) -> io::Result
 
 /// Returns what is wrong with the times of a certificate.
 fn judge((from, until): (Timestamp, Timestamp), now: Timestamp) -> Option<String> {
+    // Short-lived certificates are usually renewed when a third of their lifetime is left, or earlier.
+    let lifetime = Duration::from_millis(until.as_millis().saturating_sub(from.as_millis()));
+    let notice = EXPIRY_WARNING.min(lifetime / 4);
     match until.as_millis().checked_sub(now.as_millis()).map(Duration::from_millis) {
         None => Some(format!("the page's certificate expired at {until}, so browsers and senders refuse it")),
         Some(_) if now < from => {
             Some(format!("by this machine's clock, the page's certificate is not valid before {from}"))
         }
-        Some(left) => (left < EXPIRY_WARNING).then(|| format!("the page's certificate expires at {until}")),
+        Some(left) => (left < notice).then(|| format!("the page's certificate expires at {until}")),
     }
 }
 
@@ -148,6 +156,15 @@ mod tests {
         let problem = |today| judge((day(10), day(100)), day(today)).unwrap_or_default();
         assert!(problem(9).contains("not valid before") && problem(10).is_empty() && problem(86).is_empty());
         assert!(problem(87).contains("expires at") && problem(101).contains("expired at"));
+    }
+
+    #[test]
+    fn a_short_lived_certificate_is_reported_only_once_its_renewal_is_overdue() {
+        let hour = |number: u64| Timestamp::from_millis(number * 3_600_000);
+        for lifetime in [24, 160, 30 * 24] {
+            let is_reported = |age| judge((hour(0), hour(lifetime)), hour(age)).is_some();
+            assert_eq!([0, lifetime * 2 / 3, lifetime * 4 / 5].map(is_reported), [false, false, true]);
+        }
     }
 
     #[test]
