@@ -200,10 +200,11 @@ def names(items: list[Item]) -> list[str]:
 
 
 def main(released_folder: str, current_folder: str) -> int:
-    released = Api(load(Path(released_folder)))
+    crates = load(Path(released_folder))
+    released = Api(crates)
     facts = released.facts()
     broken = sorted(facts - Api(load(Path(current_folder)), released).facts())
-    print(f"{len(broken)} of {len(facts)} facts about {len(released.exports)} public paths are broken")
+    print(f"{len(broken)} of {len(facts)} facts about {len(released.exports)} paths in {len(crates)} crates are broken")
     for path, fact in broken:
         print(f"{path} is no longer: {fact}")
     return 1 if broken else 0

@@ -2,11 +2,12 @@
 
 use std::fs;
 
-use mesh_tests::places::{place_of, until_voters};
-use mesh_tests::{Cluster, Outcome, help, ports, program};
+use mesh_tests::places::{eventually, place_of, until_voters};
+use mesh_tests::{Cluster, Control, Outcome, help, ports, program};
+use serde_json::json;
 
 use crate::recording::assert_compatible;
-use crate::release::{V0_1_0, V0_1_1};
+use crate::release::{V0_1_0, V0_1_1, V0_1_2};
 
 #[test]
 fn every_command_keeps_its_flags() {
@@ -140,5 +141,86 @@ fn later_shell_commands_keep_their_exit_codes() {
         run("doctor", "doctor --control carol");
         let job = "run --on-leader --voters 1 --name bob --port 0 --data-dir bob --control bob.sock --restart never --";
         ["true", "false", "./missing"].iter().for_each(|command| drop(run(command, &format!("{job} {command}"))));
+    });
+}
+
+#[test]
+fn members_keep_the_exit_codes_of_their_options_for_locks_checks_and_files() {
+    /// `VOTER` stands for the options of the only voter of a new group.
+    const CASES: &str = "VOTER --locks,--locks,VOTER --consul 0 --consul-bind 127.0.0.1,--consul 0,\
+                         VOTER --consul 0 --consul-token-file missing,--host-check true,--job-check true,\
+                         VOTER --host-check true --job-check true --check-interval 10ms,\
+                         VOTER --host-check true --check-interval 1h,VOTER --host-check true --check-interval 0,\
+                         --guest-quota 1MiB --file-expiry 30d,--file-expiry 1s,--file-expiry 1ms,--notify true,\
+                         --web 0 --web-cert missing,--web 0 --web-cert missing --web-key missing";
+    assert_compatible(V0_1_2, |version, recording| {
+        for case in CASES.split(',') {
+            let home = tempfile::tempdir().unwrap();
+            let mut command = Cluster::empty().launch("alice").using(version).json();
+            command.args(case.replace("VOTER", "--voters 1 --data-dir data").split(' ')).current_dir(&home);
+            recording.note(format!("{case}: exit {}", Outcome::of(case, &mut command).code));
+        }
+    });
+}
+
+#[test]
+fn shell_commands_for_locks_hooks_and_files_keep_their_exit_codes() {
+    const COMMANDS: &str = "lock a -- true,lock a -- false,lock a -- ./missing,lock a -- ./notes,lock a,lock -- true,\
+                            lock a --ttl 24h --stop-after 60 --no-wait -- printenv FOLKMOOT_FENCE,\
+                            lock a --ttl 10ms -- true,lock taken --no-wait -- true,lock a --control missing -- true,\
+                            locks,locks --json,upgrade,voters 1,voters 2,voters 3,voters many,takeover bob,\
+                            hook,hook new ci,hook new ci,hook --json,hook revoke ci,hook revoke ci,\
+                            topic,topic db1 is down,topic --json,topic -,search db* from:alice,\
+                            files,fetch FILE --output -,export --files saved,discard FILE,discard nonsense,backup -";
+    assert_compatible(V0_1_2, |version, recording| {
+        let home = tempfile::tempdir().unwrap();
+        let socket = home.path().join("control");
+        fs::write(home.path().join("notes"), "notes\n").unwrap();
+        let mut mesh = Cluster::empty();
+        let launch = mesh.launch("alice").using(version).with("--voters", 1).switch("--locks").with("--web", 0);
+        let launch = launch.with("--data-dir", home.path().join("data").display());
+        let alice = mesh.start(launch.with("--control", socket.display()));
+        eventually("locks have begun", || alice.ask(json!({"do": "status"}))["locks"]["begun"] == true);
+        let mut holder = Control::connect(&socket).unwrap();
+        assert_eq!(holder.ask(&json!({"do": "lock", "name": "taken", "ttl_ms": 600_000})).unwrap()["held"], true);
+        let run = |words: &str| {
+            let mut command = program::clean(version);
+            Outcome::of(words, command.args(words.split(' ')).env("FOLKMOOT_CONTROL", &socket).current_dir(&home))
+        };
+        let file = run("send notes --name renamed.txt").stdout.concat();
+        for words in COMMANDS.split(',') {
+            let outcome = run(&words.replace("FILE", &file));
+            recording.note(format!("{words}: exit {}, silent: {}", outcome.code, outcome.stdout.is_empty()));
+        }
+    });
+}
+
+#[test]
+fn init_keeps_its_settings_and_check_its_verdicts() {
+    const COMMANDS: &str = "init crew alpha beta gamma,init crew alpha,init even alpha beta,\
+                            init a/b alpha,init solo 127.0.0.1 --dir etc --port 9000,secret id etc/solo.secret,\
+                            check --syntax crew.env,check good.env,check unknown.env,check bad.env,\
+                            check --syntax bad.env,check --syntax exported.env,check missing.env";
+    assert_compatible(V0_1_2, |version, recording| {
+        let home = tempfile::tempdir().unwrap();
+        fs::create_dir(home.path().join("etc")).unwrap();
+        for (file, content) in [
+            ("good.env", "FOLKMOOT_WEB=8080\n"),
+            ("unknown.env", "FOLKMOOT_NONSENSE=1\n"),
+            ("bad.env", "FOLKMOOT_PRIORITY=high\n"),
+            ("exported.env", "export FOLKMOOT_WEB=8080\n"),
+        ] {
+            fs::write(home.path().join(file), content).unwrap();
+        }
+        for words in COMMANDS.split(',') {
+            let outcome = Outcome::of(words, program::clean(version).args(words.split(' ')).current_dir(&home));
+            recording.note(format!("{words}: exit {}", outcome.code));
+        }
+        for file in ["crew.env", "etc/solo.env"] {
+            let settings = fs::read_to_string(home.path().join(file)).unwrap();
+            for line in settings.lines().filter(|line| line.starts_with("FOLKMOOT_")) {
+                recording.note(format!("{file}: {line}"));
+            }
+        }
     });
 }

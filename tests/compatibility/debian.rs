@@ -1,20 +1,23 @@
-//! The Debian package keeps the settings of its unit, and the program runs under a released unit and settings file.
+//! The Debian package keeps the settings of its units, and the program runs under the released units and settings.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
+use std::process::Command;
 
-use mesh_tests::http::exchange;
 use mesh_tests::places::eventually;
 use mesh_tests::{Outcome, PATIENCE, Process, ports, program, unique_group};
 use node::{Secret, SecretFile, Secrets};
 
-use crate::release::V0_1_1;
+use crate::release::{Release, V0_1_1, V0_1_2};
 
 const UNIT: &str = "packaging/folkmoot@.service";
+const JOB_UNIT: &str = "packaging/folkmoot-job@.service";
 const SETTINGS: &str = "packaging/example.env";
 const CONFFILES: &str = "packaging/debian/conffiles";
+
+const JOB: &str = "sh job";
 
 /// The directives that only describe the unit.
 const PROSE: [&str; 2] = ["Description", "Documentation"];
@@ -26,7 +29,7 @@ const LISTS: [&str; 5] = ["After", "Environment", "EnvironmentFile", "RestrictAd
 /// an installation that works.
 const GRANTS: [&str; 1] = ["ReadWritePaths"];
 
-/// The deliberate changes since 0.1.1, each with its exact value now. The unit's script checks the settings, reports a
+/// The deliberate changes of 0.1.2, each with its exact new value. The unit's script checks the settings, reports a
 /// missing file, and then becomes the released command. `tests/release` upgrades from the released package under systemd.
 const CHANGED: [(&str, &str, Option<&str>); 8] = [
     ("[Unit]", "AssertPathExists", None),
@@ -41,6 +44,12 @@ const CHANGED: [(&str, &str, Option<&str>); 8] = [
 
 /// The values of each directive, in order, by its section and name.
 type Unit = BTreeMap<(String, String), Vec<String>>;
+
+/// Returns each release with each of its units.
+fn released_units() -> impl Iterator<Item = (Release, &'static str)> {
+    let units = [(V0_1_1, UNIT), (V0_1_2, JOB_UNIT)];
+    units.into_iter().flat_map(|(first, unit)| first.and_later().map(move |release| (release, unit)))
+}
 
 fn read_unit(path: &Path) -> Unit {
     let (mut unit, mut section) = (Unit::new(), "");
@@ -63,12 +72,15 @@ fn variables_in(path: &Path) -> Vec<String> {
 }
 
 #[test]
-fn the_unit_keeps_its_settings() {
-    let current = read_unit(&program::root().join(UNIT));
-    for release in V0_1_1.and_later() {
-        let mut released = read_unit(&release.path(UNIT));
-        for (section, name, value) in CHANGED {
-            released.insert((section.into(), name.into()), value.into_iter().map(String::from).collect());
+fn the_units_keep_their_settings() {
+    for (release, path) in released_units() {
+        println!("comparing {path} with {release:?}");
+        let current = read_unit(&program::root().join(path));
+        let mut released = read_unit(&release.path(path));
+        if release == V0_1_1 {
+            for (section, name, value) in CHANGED {
+                released.insert((section.into(), name.into()), value.into_iter().map(String::from).collect());
+            }
         }
         for (directive, values) in &released {
             let now = current.get(directive).map_or(&[][..], Vec::as_slice);
@@ -97,15 +109,19 @@ fn the_settings_file_keeps_its_place_and_its_variables() {
 
 /// This plays systemd's part, with a temporary directory for the root. `tests/release` checks the sandbox.
 #[test]
-fn the_program_runs_under_the_released_unit_and_settings() {
-    for release in V0_1_1.and_later() {
-        let (root, group, unit) = (tempfile::tempdir().unwrap(), unique_group(), read_unit(&release.path(UNIT)));
+fn the_program_runs_under_the_released_units_and_settings() {
+    for (release, path) in released_units() {
+        println!("running {path} of {release:?}");
+        let root = tempfile::tempdir().unwrap();
+        let group = unique_group();
+        let unit = read_unit(&release.path(path));
         let service = |name: &str| &unit[&("[Service]".into(), name.into())];
         let inside = |path: &str| root.path().join(path.replace("%i", &group));
         fs::create_dir_all(inside("var/lib").join(service("StateDirectory")[0].replace("%i", &group))).unwrap();
         fs::create_dir_all(inside("run").join(service("RuntimeDirectory")[0].replace("%i", &group))).unwrap();
-        let mut command = program::clean(program::node());
-        command.args(service("ExecStart")[0].split(' ').skip(1));
+        let mut command = command_of(&service("ExecStart")[0], &group);
+        command.current_dir(&root);
+        fs::write(inside("job"), "touch started && exec sleep 600").unwrap();
         for (variable, value) in service("Environment").iter().filter_map(|line| line.split_once('=')) {
             let value = value.replace("%i", &group).replace("%l", "alpha");
             command.env(variable, value.strip_prefix('/').map_or(value.clone().into(), inside));
@@ -113,12 +129,19 @@ fn the_program_runs_under_the_released_unit_and_settings() {
 
         let (port, web) = (ports::free(), ports::free());
         let secret = SecretFile::create(inside("secret"), Secrets::new(Secret::random())).unwrap();
+        create_certificate(root.path());
         let values = BTreeMap::from([
             ("FOLKMOOT_BIND", "127.0.0.1".to_owned()),
             ("FOLKMOOT_SECRET_FILE", secret.path().display().to_string()),
             ("FOLKMOOT_LEADER", format!("127.0.0.1:{port}")),
             ("FOLKMOOT_VOTERS", "1".to_owned()),
             ("FOLKMOOT_WEB", web.to_string()),
+            ("FOLKMOOT_WEB_BIND", "127.0.0.1".to_owned()),
+            ("FOLKMOOT_WEB_CERT", "web.crt".to_owned()),
+            ("FOLKMOOT_WEB_KEY", "web.key".to_owned()),
+            ("FOLKMOOT_HOST_CHECK", "test -e job".to_owned()),
+            ("FOLKMOOT_JOB", JOB.to_owned()),
+            ("FOLKMOOT_NOTIFY", "true".to_owned()),
         ]);
         command.envs(variables_in(&release.path(SETTINGS)).iter().map(|variable| (variable, &values[&**variable])));
         let systemd = UnixDatagram::bind(inside("notify")).unwrap();
@@ -127,8 +150,14 @@ fn the_program_runs_under_the_released_unit_and_settings() {
         member.close_stdin();
         ["READY=1", "WATCHDOG=1"].iter().for_each(|state| until_notified(&systemd, state));
 
-        let leads = format!("GET /leader HTTP/1.0\r\nHost: localhost:{web}\r\n\r\n");
-        eventually("alpha leads", || exchange(web, leads.as_bytes()).status == 200);
+        let scheme = if release == V0_1_1 { "http" } else { "https" };
+        let leads = format!("--silent --fail --noproxy * --cacert web.crt {scheme}://localhost:{web}/leader");
+        eventually("alpha leads", || {
+            Outcome::of("curl", Command::new("curl").args(leads.split(' ')).current_dir(&root)).code == 0
+        });
+        if path == JOB_UNIT {
+            eventually("the job runs", || inside("started").exists());
+        }
         let mut ask = program::clean(program::node());
         let status =
             Outcome::of("status", ask.args(["status", "--json", "--control"]).arg(inside("run/folkmoot/%i/control")));
@@ -137,8 +166,29 @@ fn the_program_runs_under_the_released_unit_and_settings() {
         assert!(status["secrets"][0].is_object() && inside("var/lib/folkmoot/%i/history.db").exists(), "{status}");
         assert!(!member.stderr().concat().contains("FOLKMOOT_"), "a variable is ignored");
         member.signal(rustix::process::Signal::TERM);
-        assert_eq!(member.exit_code(), 0);
+        // The unit for jobs passes on the code of a job that SIGTERM has ended.
+        assert_eq!(member.exit_code(), if path == JOB_UNIT { 143 } else { 0 });
     }
+}
+
+/// Returns the command of an `ExecStart`, with the current versions of the files that the package installs.
+fn command_of(exec_start: &str, group: &str) -> Command {
+    let line = exec_start.replace("%n", &format!("folkmoot@{group}.service")).replace("$FOLKMOOT_JOB", JOB);
+    let mut words = line.split(' ').map(|word| match word {
+        "/usr/bin/folkmoot" => program::node().into(),
+        "/usr/libexec/folkmoot/service" => program::root().join("packaging/libexec/service"),
+        argument => argument.into(),
+    });
+    let mut command = program::clean(words.next().unwrap());
+    command.args(words).env("INVOCATION_ID", group);
+    command
+}
+
+fn create_certificate(directory: &Path) {
+    let request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
+                   -addext subjectAltName=DNS:localhost -out web.crt -keyout web.key";
+    let outcome = Outcome::of("openssl", Command::new("openssl").args(request.split(' ')).current_dir(directory));
+    assert_eq!(outcome.code, 0, "{outcome:?}");
 }
 
 fn until_notified(systemd: &UnixDatagram, state: &str) {

@@ -1,17 +1,20 @@
 //! The commands, replies, errors and events of `--json`.
 
 use std::fs;
-use std::io::{BufRead as _, BufReader, Write as _};
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::iter;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 
+use mesh_tests::http::{Hook, Visitor};
 use mesh_tests::places::{eventually, place_of, until_voters};
 use mesh_tests::{Cluster, PATIENCE};
 use node::{Secret, SecretFile, Secrets};
 use serde_json::{Value, json};
 
-use crate::recording::assert_compatible;
-use crate::release::{V0_1_0, V0_1_1};
+use crate::recording::{Recording, assert_compatible};
+use crate::release::{V0_1_0, V0_1_1, V0_1_2};
+use crate::routes::metrics;
 
 /// Commands whose outcome depends on no id, valid ones first.
 const COMMANDS: &str = r#"
@@ -167,6 +170,93 @@ fn leases_claims_and_tags_keep_their_fields_and_codes() {
     });
 }
 
+/// Like [`COMMANDS`], for what 0.1.2 added. The group has no fixed voters.
+const COMMANDS_OF_0_1_2: &str = r#"
+    {"do":"topic"} {"do":"topic","text":"db1 is down"} {"do":"topic","shown":true} {"do":"topic","text":""}
+    {"do":"hook","new":"ci"} {"do":"hook","new":"prom"} {"do":"hook","new":"b b"} {"do":"hook"}
+    {"do":"hook","revoke":"ci"} {"do":"hook","revoke":"nobody"} {"do":"nick","name":"x[hook]"} {"do":"files"}
+    {"do":"search","query":"insul* from:dora"} {"do":"search","query":"\"disk full\""} {"do":"search","query":"?"}
+    {"do":"history","from":1,"since_ms":0,"limit":1} {"do":"locks"} {"do":"upgrade"} {"do":"voters","count":3}
+"#;
+
+#[test]
+fn hooks_topics_takedowns_and_streams_keep_their_fields_and_codes() {
+    assert_compatible(V0_1_2, |version, recording| {
+        let home = tempfile::tempdir().unwrap();
+        let socket = home.path().join("control");
+        let mut mesh = Cluster::empty();
+        let launch = mesh.launch("alice").using(version).with("--data-dir", home.path().join("data").display());
+        let alice = mesh.start(launch.with("--web", 0).with("--control", socket.display()));
+        assert_eq!(Hook::create(alice, "prom").post(alice, "disk full @all").status, 200);
+        recording.shape("alert", alice.hears("disk full @all").fields());
+        let insult = Visitor::owner(alice).user("dora").act(r#"{"do":"say","text":"an insult"}"#);
+
+        let mut control = Control::connect(&socket);
+        recording.shape("continue", &control.ask(json!({"do": "upload", "name": "notes", "size": 5, "ref": "up"})));
+        control.0.get_mut().write_all(b"notes").unwrap();
+        let sent = control.read();
+        recording.shape("upload", &sent);
+        place_of(alice, sent["message"].as_str().unwrap());
+        let file = &sent["file"]["id"];
+        assert_eq!(control.receive(recording, json!({"do": "download", "file": file, "offset": 2})), b"tes");
+        assert!(control.receive(recording, json!({"do": "backup"})).starts_with(b"SQLite format 3"));
+
+        for command in serde_json::Deserializer::from_str(COMMANDS_OF_0_1_2).into_iter::<Value>().map(Result::unwrap) {
+            recording.ask(alice, &command.to_string(), command);
+        }
+        recording.ask(alice, "discard", json!({"do": "discard", "file": file}));
+        recording.ask(alice, "takedown", json!({"do": "retract", "message": insult["message"]}));
+        recording.ask(alice, "remove a guest", json!({"do": "remove", "name": "dora"}));
+        for kind in ["topic", "retracted"] {
+            recording.shape(kind, alice.wait(kind, |event| event.is(kind)).fields());
+        }
+    });
+}
+
+#[test]
+fn locks_and_work_keep_their_fields_codes_and_metrics() {
+    assert_compatible(V0_1_2, |version, recording| {
+        let home = tempfile::tempdir().unwrap();
+        let socket = home.path().join("control");
+        let mut mesh = Cluster::empty();
+        let launch = mesh.launch("alice").using(version).with("--voters", 1).switch("--locks").with("--web", 0);
+        let launch = launch.with("--data-dir", home.path().join("data").display());
+        let alice = mesh.start(launch.with("--control", socket.display()));
+        let status = || alice.ask(json!({"do": "status"}));
+        eventually("locks have begun", || status()["locks"]["begun"] == true);
+
+        let mut holder = Control::connect(&socket);
+        let mut rival = Control::connect(&socket);
+        let mut worker = Control::connect(&socket);
+        let lock = json!({"do": "lock", "name": "a", "stop_after_ms": 60_000, "heartbeat": true, "handshake": true});
+        recording.shape("lock", &holder.ask(lock));
+        recording.shape("alive", &holder.ask(json!({"do": "alive"})));
+        recording.shape("guard", &holder.read());
+        recording.shape("held", &rival.ask(json!({"do": "lock", "name": "a", "no_wait": true})));
+        recording.shape("no name", &rival.ask(json!({"do": "lock", "name": ""})));
+        recording.shape("short TTL", &rival.ask(json!({"do": "lock", "name": "b", "ttl_ms": 1})));
+        rival.send(&json!({"do": "lock", "name": "a"}));
+        worker.ask(json!({"do": "lead"}));
+        eventually("the rival waits", || status()["locks"]["waiting"] == 1);
+        eventually("the work runs", || status()["work"]["at"] == "alice");
+        for command in ["status", "locks", "upgrade"] {
+            recording.ask(alice, command, json!({"do": command}));
+        }
+        metrics(recording, &Visitor::owner(alice).get("/metrics").body);
+        recording.shape("release", &holder.ask(json!({"do": "release"})));
+        recording.shape("next holder", &rival.read());
+        for count in 1..=3 {
+            recording.ask(alice, &format!("{count} voters"), json!({"do": "voters", "count": count}));
+        }
+
+        let claim = &holder.ask(json!({"do": "once", "key": "backup"}))["claim"];
+        let finish = json!({"do": "finish", "key": "backup", "claim": claim, "code": 0});
+        recording.shape("finish elsewhere", &Control::connect(&socket).ask(finish));
+        recording.shape("failure", &worker.ask(json!({"do": "release", "failed": "no disk"})));
+        eventually("the failure is counted", || status()["work"]["members"][0]["restarts"] == 1);
+    });
+}
+
 /// A connection to a control socket.
 struct Control(BufReader<UnixStream>);
 
@@ -177,9 +267,32 @@ impl Control {
         Self(BufReader::new(stream))
     }
 
-    fn ask(&mut self, command: Value) -> Value {
+    fn send(&mut self, command: &Value) {
         writeln!(self.0.get_mut(), "{command}").unwrap();
-        self.read()
+    }
+
+    /// Sends a command, and returns the next line that is not the renewal of a guard.
+    fn ask(&mut self, command: Value) -> Value {
+        self.send(&command);
+        iter::repeat_with(|| self.read()).find(|line| line["event"] != "guard").unwrap()
+    }
+
+    /// Sends a command that streams a file. Notes the lines of its answer, and returns the content.
+    fn receive(&mut self, recording: &mut Recording, command: Value) -> Vec<u8> {
+        self.send(&command);
+        let mut content = Vec::new();
+        loop {
+            let line = self.read();
+            // Whether progress is reported depends on the machine's speed.
+            if line["event"] == "progress" {
+                continue;
+            }
+            recording.shape(&format!("{} {}", command["do"], line["event"]), &line);
+            if line["event"] != "chunk" {
+                return content;
+            }
+            (&mut self.0).take(line["size"].as_u64().unwrap()).read_to_end(&mut content).unwrap();
+        }
     }
 
     fn read(&mut self) -> Value {

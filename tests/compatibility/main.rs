@@ -3,8 +3,13 @@
 #![cfg(test)]
 
 mod access;
+mod both_levels;
 mod chatting;
 mod command_line;
+mod consul;
+#[expect(dead_code, reason = "these tests need only part of the client")]
+#[path = "../services/locks/http.rs"]
+mod consul_client;
 mod debian;
 mod exchanging;
 mod hooks;

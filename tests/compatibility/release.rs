@@ -9,9 +9,10 @@ pub(crate) struct Release(&'static str);
 
 pub(crate) const V0_1_0: Release = Release("ccda346");
 pub(crate) const V0_1_1: Release = Release("73ed25f");
+pub(crate) const V0_1_2: Release = Release("cfab34b");
 
 /// The oldest comes first.
-const RELEASES: [Release; 2] = [V0_1_0, V0_1_1];
+const RELEASES: [Release; 3] = [V0_1_0, V0_1_1, V0_1_2];
 
 impl Release {
     /// Returns this release and all later ones, so that a test names only the first that has its feature.

@@ -1,12 +1,12 @@
 //! The HTTP routes of `--web`, and the metrics.
 
-use mesh_tests::http::{Answer, Visitor, exchange};
-use mesh_tests::places::{eventually, place_of, until_voters};
+use mesh_tests::http::{Answer, Hook, Visitor, exchange};
+use mesh_tests::places::{eventually, history, place_of, until_voters};
 use mesh_tests::{Cluster, Process, ports};
 use serde_json::{Value, json};
 
 use crate::recording::{Recording, assert_compatible};
-use crate::release::{V0_1_0, V0_1_1};
+use crate::release::{V0_1_0, V0_1_1, V0_1_2};
 
 const PATHS: [&str; 9] = ["/", "/page.js", "/page.css", "/health", "/ready", "/leader", "/follower", "/metrics", "/do"];
 
@@ -116,6 +116,82 @@ fn a_member_that_waits_for_its_founders_keeps_its_statuses() {
     });
 }
 
+#[test]
+fn hooks_keep_their_statuses_and_post_the_same_messages() {
+    const JSON: &str = "Content-Type: application/json";
+    const ALERTMANAGER: &str = r#"{"version":"4","groupKey":"g","status":"firing","alerts":[
+        {"status":"firing","labels":{"alertname":"DiskFull","host":"db1"},"annotations":{"summary":"call @bob"}}]}"#;
+    const SLACK: &str = r#"{"text":"<!here> deployed","attachments":[{"fields":[{"title":"host","value":"db1"}]}]}"#;
+    const KUMA: &str = r#"{"msg":"down","heartbeat":{"status":0},"monitor":{"name":"shop","basic_auth_pass":"x"}}"#;
+    assert_compatible(V0_1_2, |version, recording| {
+        let mut mesh = Cluster::empty();
+        let alice = mesh.start(mesh.launch("alice").using(version).with("--web", 0));
+        place_of(alice, &alice.say("hi"));
+        let port = Visitor::owner(alice).port();
+        let hook = Hook::create(alice, "prom");
+        for (case, route, header, body) in [
+            ("text", "POST /hooks/TOKEN", "Host: chat.example", "the backup failed"),
+            ("copy", "POST /hooks/TOKEN", "Host: chat.example", "the backup failed"),
+            ("title", "PUT /hooks/TOKEN", "Title: Backup", "it failed"),
+            ("title in the query", "POST /hooks/TOKEN?title=Disk", "Accept: */*", "it is full"),
+            ("form", "POST /hooks/TOKEN", "Content-Type: application/x-www-form-urlencoded", "message=a+form"),
+            ("Alertmanager", "POST /hooks/TOKEN", JSON, ALERTMANAGER),
+            ("Slack", "POST /hooks/TOKEN", JSON, SLACK),
+            ("Uptime Kuma", "POST /hooks/TOKEN", JSON, KUMA),
+            ("other JSON", "POST /hooks/TOKEN", JSON, r#"{"title":"CI","message":"red","run":7,"token":"x"}"#),
+            ("invalid JSON", "POST /hooks/TOKEN", JSON, "{"),
+            ("empty", "POST /hooks/TOKEN", "Accept: */*", ""),
+            ("compressed", "POST /hooks/TOKEN", "Content-Encoding: gzip", "refused"),
+            ("other origin", "POST /hooks/TOKEN", "Origin: http://other.example", "refused"),
+            ("other method", "GET /hooks/TOKEN", "Accept: */*", ""),
+            ("unknown", "POST /hooks/nonsense", "Accept: */*", "refused"),
+        ] {
+            let route = route.replace("TOKEN", hook.token());
+            let request = format!("{route} HTTP/1.0\r\n{header}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+            let answer = exchange(port, request.as_bytes());
+            note_answer(recording, case, &answer);
+            recording.note(format!("{case}: says ok: {}", answer.body == "ok"));
+        }
+        let oversized = format!("POST /hooks/{} HTTP/1.0\r\nContent-Length: 1000000000\r\n\r\n", hook.token());
+        note_answer(recording, "oversized", &exchange(port, oversized.as_bytes()));
+        alice.ask(json!({"do": "hook", "revoke": "prom"}));
+        note_answer(recording, "revoked", &hook.post(alice, "refused"));
+        place_of(alice, &alice.say("bye"));
+        for (position, message) in history(alice).iter().enumerate() {
+            recording.shape(&format!("message {position}"), message);
+        }
+    });
+}
+
+#[test]
+fn downloads_keep_their_names_and_ranges() {
+    const HEADERS: [&str; 3] = ["accept-ranges", "content-disposition", "content-range"];
+    assert_compatible(V0_1_2, |version, recording| {
+        let mut mesh = Cluster::empty();
+        let alice = mesh.start(mesh.launch("alice").using(version).with("--web", 0));
+        let owner = Visitor::owner(alice);
+        let sent = note_answer(recording, "upload", &owner.request("PUT /files?name=notes.txt", &[], "notes"));
+        place_of(alice, sent["message"].as_str().unwrap());
+        for (method, header) in [
+            ("HEAD", "Accept: */*"),
+            ("GET", "Range: bytes=1-2"),
+            ("GET", "Range: bytes=-2"),
+            ("GET", "Range: bytes=9-"),
+        ] {
+            let case = format!("{method} {header}");
+            let route = format!("{method} /files/{}", sent["file"]["id"].as_str().unwrap());
+            let answer = owner.request(&route, &[header], "");
+            note_answer(recording, &case, &answer);
+            for line in answer.head.lines().filter(|line| HEADERS.iter().any(|name| line.starts_with(name))) {
+                recording.note(format!("{case}: {line}"));
+            }
+            if answer.status < 300 {
+                recording.note(format!("{case}: content {:?}", answer.body));
+            }
+        }
+    });
+}
+
 /// Notes the status and content type of an answer, and the shape of its JSON, which it returns.
 fn note_answer(recording: &mut Recording, label: &str, answer: &Answer) -> Value {
     let kind = answer.head.lines().find(|line| line.starts_with("content-type"));
@@ -132,7 +208,7 @@ fn anonymous(recording: &mut Recording, member: &str, port: u16) {
 }
 
 /// Notes the type of each metric and the names of its labels.
-fn metrics(recording: &mut Recording, text: &str) {
+pub(crate) fn metrics(recording: &mut Recording, text: &str) {
     for line in text.lines().filter(|line| !line.starts_with("# HELP")) {
         if line.starts_with('#') {
             recording.note(line.into());

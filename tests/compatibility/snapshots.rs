@@ -34,7 +34,7 @@ fn replace_a_voter(release: Release, holder: &Path, newcomer: &Path) {
     let (home, ports) = (tempfile::tempdir().unwrap(), [(); 3].map(|()| ports::free()));
     let released = release.kv();
     let start = |version, at: usize, keep_mib| Kv::start(version, home.path(), NAMES[at], ports[at], &ports, keep_mib);
-    // A group that the current version founds has a level that keeps the release out.
+    // A group that the current version founds may have a level that keeps the release out.
     let mut members = [0, 1, 2].map(|at| start(&released, at, 1));
     if holder != released {
         members.iter().for_each(|member| write(member, &["set founded 1".into()]));

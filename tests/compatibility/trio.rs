@@ -36,15 +36,23 @@ pub(crate) struct Trio {
     home: TempDir,
     name: String,
     ports: [u16; 3],
+    /// The further options of each voter.
+    options: [String; 3],
     /// The once-keys that have run, in order.
     keys: Vec<String>,
 }
 
 impl Trio {
     pub(crate) fn found(versions: [&Path; 3]) -> Self {
+        Self::found_with(versions, |_| String::new())
+    }
+
+    /// Founds a group in which each voter has further options, at every start.
+    pub(crate) fn found_with(versions: [&Path; 3], options: impl Fn(usize) -> String) -> Self {
+        let options = [0, 1, 2].map(options);
         let (home, ports) = (tempfile::tempdir().unwrap(), [(); 3].map(|()| ports::free()));
         SecretFile::create(home.path().join("secret"), Secrets::new(Secret::random())).unwrap();
-        let mut trio = Self { voters: Vec::new(), home, name: unique_group(), ports, keys: Vec::new() };
+        let mut trio = Self { voters: Vec::new(), home, name: unique_group(), ports, options, keys: Vec::new() };
         trio.start_all(versions);
         trio
     }
@@ -62,6 +70,7 @@ impl Trio {
 
     fn start_voter(&self, at: usize, version: &Path) -> (Process, PathBuf) {
         let options = format!("--data-dir {} --port {} --priority {}", NAMES[at], self.ports[at], 3 - at);
+        let options = format!("{options} {}", self.options[at]);
         (start(NAMES[at], &mut self.worker(NAMES[at], version, &options)), version.into())
     }
 
@@ -77,7 +86,7 @@ impl Trio {
     pub(crate) fn member(&self, name: &str, version: &Path, options: &str) -> Command {
         let mut command = program::clean(version);
         let options = format!("{options} --group {} --name {name} --control {name}.sock", self.name);
-        command.args(options.split(' ')).current_dir(&self.home);
+        command.args(options.split_whitespace()).current_dir(&self.home);
         command
     }
 

@@ -1,11 +1,14 @@
-//! The environment variables that the program reads, and those that it gives to a job.
+//! The environment variables that the program reads, and those that it gives to the commands that it runs.
 
 use std::fs;
 
-use mesh_tests::{Outcome, help, program, unique_group};
+use mesh_tests::http::Visitor;
+use mesh_tests::places::eventually;
+use mesh_tests::{Cluster, Control, Outcome, help, program, unique_group};
+use serde_json::json;
 
 use crate::recording::assert_compatible;
-use crate::release::{V0_1_0, V0_1_1};
+use crate::release::{V0_1_0, V0_1_1, V0_1_2};
 
 /// A value that no option accepts shows that the variable is read.
 #[test]
@@ -55,5 +58,34 @@ fn variables_configure_a_member_and_its_job_finds_it() {
         recording.note(variables.replace(&group, "GROUP"));
         recording.note(format!("{} {} {}", alice["priority"], alice["tags"], status["fixed_voters"]));
         recording.note(format!("the data directory exists: {}", home.path().join("data").exists()));
+    });
+}
+
+#[test]
+fn checks_and_the_pager_keep_their_variables_and_input() {
+    const COMMANDS: [&str; 3] = ["FOLKMOOT_HOST_CHECK", "FOLKMOOT_JOB_CHECK", "FOLKMOOT_NOTIFY"];
+    assert_compatible(V0_1_2, |version, recording| {
+        let home = tempfile::tempdir().unwrap();
+        let path = |name: &str| home.path().join(name);
+        let mut mesh = Cluster::empty();
+        let launch = mesh.launch("alice").using(version).with("--voters", 1).with("--data-dir", path("data").display());
+        let mut launch = launch.with("--web", 0).with("--control", path("control").display());
+        for name in COMMANDS {
+            let script = format!(r#"cd "$OUTPUT" && cat >{name}.input && env >{name}.part && mv {name}.part {name}"#);
+            launch = launch.env(name, script);
+        }
+        let alice = mesh.start(launch.env("OUTPUT", home.path().display()));
+        Visitor::owner(alice).user("dora").act(r#"{"do":"say","text":"wake up, @alice"}"#);
+        let mut worker = Control::connect(&path("control")).unwrap();
+        worker.ask(&json!({"do": "lead"})).unwrap();
+        for name in COMMANDS {
+            eventually(&format!("{name} has run"), || path(name).exists());
+            let environment = fs::read_to_string(path(name)).unwrap();
+            let variables = environment.lines().filter_map(|line| line.strip_prefix("FOLKMOOT_")?.split_once('='));
+            for (variable, value) in variables {
+                recording.shape(&format!("{name} gets {variable}"), &json!(value));
+            }
+        }
+        recording.shape("page", &serde_json::from_slice(&fs::read(path("FOLKMOOT_NOTIFY.input")).unwrap()).unwrap());
     });
 }
