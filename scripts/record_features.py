@@ -1,16 +1,18 @@
 #!/usr/bin/env python3
-"""Records data directories of a release with everything that members store since 0.1.1.
+"""Records data directories and backups of a release from 0.1.2 on.
 
+    scripts/compatibility --build
     scripts/record_features.py target/releases/COMMIT/bin tests/stores/COMMIT
 
-The first folder holds the release's `node` and `kv`. The second gets:
+The first folder holds the release's `node` and `kv`. The second gets, for each level N:
 
-    chat/     a group without --voters: its history, a retraction, files, guests, waiting messages and a backup
-    voters/   the same under --voters 1, with once-keys and without the backup
-    state/    examples/kv, after a snapshot has replaced the entries of a value and of a once-key
+    chat/       a group without --voters: history, retractions, files, guests, waiting messages, hooks and the topic
+    voters-N/   the same under --voters 1, with a once-key and, from level 2 on, keys, sessions and a lock
+    state-N/    examples/kv, after a snapshot has replaced the entries of a value and of a once-key
+    keyspace/   keys, sessions and locks, half of them only in a snapshot
 
-Each has the release's own account in expected.json. A waiting message expires after a week, so the member that sends
-them runs in the year 2100, which needs Debian's `faketime`.
+Each has a backup, and the release's own account in expected.json. Waiting messages and once-keys expire, so the member
+that stores them runs in the year 2100, which needs Debian's `faketime`.
 """
 
 import json
@@ -23,9 +25,12 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
+from urllib.request import ProxyHandler, build_opener
 
+import record_keyspace
 from launcher import Member, Process, Site, Visitor, until
 from record_store import TEXTS
 
@@ -33,6 +38,11 @@ Json = Any
 
 # Stores remember addresses. No test listens on these ports, so a recorded member disturbs none when it dials them.
 PORTS = {"alice": 9401, "bob": 9402, "carol": 9403}
+
+# A new group gets the latest level that its founder knows, so each level is founded by the release that introduced it.
+FOUNDERS = {1: "73ed25f", 2: "cfab34b"}
+
+CONSUL = f"--consul={record_keyspace.CONSUL_PORT}"
 
 FUTURE = ["faketime", "--exclude-monotonic", "2100-01-01"]
 
@@ -46,9 +56,16 @@ TRANSIENT = ["lock", "search.db*", "*-shm", "*-wal"]
 class Group:
     """Members whose data directories lie in the current directory."""
 
-    def __init__(self, site: Site, programs: Path, *options: str) -> None:
+    def __init__(self, site: Site, programs: Path, level: int | None) -> None:
+        self.site = site
         self.node = str(programs / "node")
-        self.site, self.options = site, options
+        self.options = ["--voters=1"] if level else []
+        if level:
+            founder = programs.parents[1] / FOUNDERS[level] / "bin/node"
+            command = [str(founder), "--name=alice", f"--port={PORTS['alice']}", "--data-dir=alice", "--control=none"]
+            alice = Member(site, [*command, *self.options])
+            until(lambda: alice.ask("leader")["lease"] and alice.ask("status").get("level", 1) == level)
+            alice.finish()
 
     @contextmanager
     def member(self, name: str, *options: str, in_future: bool = False) -> Iterator[Member]:
@@ -60,38 +77,47 @@ class Group:
             sys.exit(f"{name} exited with {code}")
 
     @contextmanager
-    def alice(self, *, in_future: bool = False) -> Iterator[Member]:
-        with self.member("alice", "--data-dir=alice", "--web=0", *self.options, in_future=in_future) as alice:
+    def alice(self, *options: str, in_future: bool = False) -> Iterator[Member]:
+        with self.member("alice", "--data-dir=alice", "--web=0", *self.options, *options, in_future=in_future) as alice:
             until(lambda: alice.ask("leader")["lease"])
             yield alice
 
-    def shell(self, command: str, *arguments: str) -> None:
-        subprocess.run([self.node, command, "--control=alice.sock", *arguments], check=False)
+    def shell(self, command: str, *arguments: str, code: int = 0) -> None:
+        outcome = subprocess.run([self.node, command, "--control=alice.sock", *arguments], check=False)
+        if outcome.returncode != code:
+            sys.exit(f"{command} exited with {outcome.returncode}")
+
+    def back_up(self, *options: str) -> None:
+        Path("backup").mkdir()
+        self.shell("backup", "backup/history.db", *options)
 
     def run_once(self, key: str, code: int) -> None:
-        self.shell("run", "--once", key, "--", "sh", "-c", f"exit {code}")
+        self.shell("run", "--once", key, "--", "sh", "-c", f"exit {code}", code=code)
 
 
-def record_chat(group: Group) -> Json:
+def record_chat(site: Site, programs: Path, level: int | None) -> Json:
+    group = Group(site, programs, level)
     with group.alice() as alice:
-        expected = {"id": alice.ask("status")["id"], **write_history(alice), **admit_guests(alice)}
-        if group.options:
-            group.run_once("nightly", 3)
+        expected = {"id": alice.ask("status")["id"], **write_history(alice), **admit_guests(alice), **add_hooks(alice)}
         seed = f"--leader=127.0.0.1:{PORTS['alice']}"
         # Bob is known by his identity, and carol only by her name.
         for name, *options in [("bob", seed, "--data-dir=bob", "--file-quota=0"), ("carol", seed)]:
             with group.member(name, *options) as member:
                 member.ask("propose", text=f"proposal of {name}")
         until(lambda: alice.ask("status")["voters"] == 1)
-    with group.alice(in_future=True) as alice:
+    has_locks = level is not None and level >= 2
+    with group.alice(*([CONSUL] if has_locks else []), in_future=True) as alice:
+        if level:
+            group.run_once("nightly", 3)
+        if has_locks:
+            record_keyspace.fill(alice, "logged")
+            expected |= record_keyspace.describe(alice)
         for name in ["bob", "carol"]:
             alice.ask("msg", to=name, text=f"welcome back, {name}", keep=True)
         expected["waiting"] = alice.ask("waiting")["messages"]
         expected["history"] = alice.ask("history", last=100)["entries"]
         expected["proposals"] = alice.ask("proposals")["proposals"]
-        if not group.options:
-            Path("backup").mkdir()
-            group.shell("backup", "backup/history.db")
+        group.back_up()
     return expected
 
 
@@ -110,20 +136,48 @@ def write_history(alice: Member) -> Json:
 
 
 def admit_guests(alice: Member) -> Json:
-    """Lets three guests join. One loses her URL, one is removed, and dora stays."""
+    """Lets three guests join. One loses her URL, one is removed, and dora stays, with a message taken down."""
     old_door = Visitor(alice.ask("web")["link"])
     fay = old_door.join("fay")
     door = Visitor(alice.ask("web", new=True)["link"])
     dora, eve = door.join("dora"), door.join("eve")
     dora.act("say", text="hello from a guest")
+    alice.ask("retract", message=dora.act("say", text="hunter2, says a guest")["message"])
     alice.ask("remove", name="eve")
     revoked = {"url": old_door.token, "eve": eve.token, "fay": fay.token}
     return {"tokens": {"url": door.token, "dora": dora.token}, "revoked_tokens": revoked}
 
 
-def record_state(site: Site, programs: Path) -> Json:
-    group = Group(site, programs, "--voters=1")
-    with group.alice():
+def add_hooks(alice: Member) -> Json:
+    """Sets the topic, and lets two hooks post an alert each. One of them is then revoked."""
+    topic = alice.ask("topic", text="db1 is down")
+    tokens = {}
+    for name in ["prom", "former"]:
+        hook = alice.ask("hook", new=name)
+        build_opener(ProxyHandler({})).open(hook["url"], f"an alert of {name}".encode()).close()
+        tokens[name] = hook["token"]
+    alice.ask("hook", revoke="former")
+    return {
+        "topic": {field: topic[field] for field in ["text", "by", "set_at"]},
+        "hooks": alice.ask("hook")["hooks"],
+        "hook_tokens": tokens,
+    }
+
+
+def record_keyspace_snapshot(site: Site, programs: Path) -> Json:
+    group = Group(site, programs, max(FOUNDERS))
+    with group.alice(CONSUL, "--keep=1MiB") as alice:
+        record_keyspace.fill(alice, "only-in-the-snapshot")
+        push_out("only-in-the-snapshot", lambda filler: record_keyspace.consul("PUT", "kv/filler", filler.encode()))
+        record_keyspace.consul("DELETE", "kv/filler")
+        record_keyspace.fill(alice, "only-in-the-log")
+        group.back_up()
+        return record_keyspace.describe(alice)
+
+
+def record_state(site: Site, programs: Path, level: int) -> Json:
+    group = Group(site, programs, level)
+    with group.alice(in_future=True):
         group.run_once("nightly", 3)
     address = f"127.0.0.1:{PORTS['alice']}"
     command = [str(programs / "kv"), "alice", "alice", address, "127.0.0.1:0", address]
@@ -131,12 +185,12 @@ def record_state(site: Site, programs: Path) -> Json:
     kv = Process(site, command, KV_KEEP_MIB="1")
     [(_, port)] = until(lambda: kv.find(r"^serving.*:(\d+)"))
     write(port, "first", values["first"])
-    while logged(values["first"]):
-        write(port, "filler", "x" * 8000)
-        # Retention looks at the log four times a second. Outpacing it would only make the file larger.
-        time.sleep(0.03)
+    push_out(values["first"], partial(write, port, "filler"))
     write(port, "last", values["last"])
+    # A backup ends at the last entry that the store knows to be confirmed, which it learns after the client does.
+    until(lambda: has_row("SELECT 1 FROM log WHERE decided = last"))
     kv.kill()
+    group.back_up("--from=alice")
     return {"values": values}
 
 
@@ -147,9 +201,17 @@ def write(port: str, key: str, value: str) -> None:
             sys.exit(f"kv answered {answer!r}")
 
 
-def logged(text: str) -> bool:
+def push_out(text: str, append: Callable[[str], object]) -> None:
+    """Appends filler until the log has lost every entry that contains the text."""
+    while has_row("SELECT 1 FROM entries WHERE instr(entry, ?)", text.encode()):
+        append("x" * 8000)
+        # Retention looks at the log four times a second. Outpacing it would only make the file larger.
+        time.sleep(0.03)
+
+
+def has_row(query: str, *parameters: bytes) -> bool:
     with closing(sqlite3.connect("file:alice/history.db?mode=ro", uri=True)) as database:
-        return bool(database.execute("SELECT 1 FROM entries WHERE instr(entry, ?)", [text.encode()]).fetchone())
+        return bool(database.execute(query, parameters).fetchone())
 
 
 def keep(expected: Json, folder: Path) -> None:
@@ -169,15 +231,17 @@ def keep(expected: Json, folder: Path) -> None:
 
 def main(programs: Path, folder: Path) -> None:
     folder.mkdir(parents=True)
-    recordings: dict[str, Callable[[Site], Json]] = {
-        "chat": lambda site: record_chat(Group(site, programs)),
-        "voters": lambda site: record_chat(Group(site, programs, "--voters=1")),
-        "state": lambda site: record_state(site, programs),
+    recordings: dict[str, Callable[[Site, Path], Json]] = {
+        "chat": partial(record_chat, level=None),
+        "keyspace": record_keyspace_snapshot,
     }
+    for level in FOUNDERS:
+        recordings[f"voters-{level}"] = partial(record_chat, level=level)
+        recordings[f"state-{level}"] = partial(record_state, level=level)
     for name, record in recordings.items():
         with Site() as site:
             os.chdir(site.home)
-            keep(record(site), folder / name)
+            keep(record(site, programs), folder / name)
             os.chdir(folder)
 
 

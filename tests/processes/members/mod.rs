@@ -10,6 +10,7 @@ mod leaving;
 mod meeting;
 mod recovering;
 mod released_features;
+mod released_keyspace;
 mod released_stores;
 mod taking_over;
 mod talking;

@@ -1,5 +1,6 @@
-//! What 0.1.1 stored under `scripts/record_features.py` still works: files, retractions, guests, waiting messages,
-//! once-keys, backups and state snapshots.
+//! What the releases stored under `scripts/record_features.py` still works, from a data directory and from a backup.
+//!
+//! Starting a member takes longer than checking it, so each test makes all checks on one copy.
 
 #![cfg(test)]
 
@@ -13,17 +14,79 @@ use mesh_tests::{Cluster, Launch, Outcome, Peer, ports, program};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use super::released_keyspace::{check_keys_and_sessions, check_locks};
 use super::released_stores::{assert_has, copy_of};
 
-/// The recordings of a group without and with `--voters`.
-const GROUPS: [&str; 2] = ["73ed25f/chat", "73ed25f/voters"];
-const STATE: &str = "73ed25f/state";
+#[test]
+fn a_chat_of_0_1_1_opens_whole() {
+    check_group(&mut Recorded::open("73ed25f/chat", None));
+}
+
+#[test]
+fn fixed_voters_of_0_1_1_open_whole() {
+    let mut recorded = Recorded::open("73ed25f/voters", Some(1));
+    check_group(&mut recorded);
+    check_once_key(&recorded);
+}
+
+#[test]
+fn a_backup_of_0_1_1_restores_the_history() {
+    let mut recorded = Recorded::copy("73ed25f/chat");
+    let restored = recorded.mesh.start(recorded.launch("backup"));
+    restored.ready();
+    assert_has(&json!(history(restored)), &recorded.expected["history"]);
+}
+
+#[test]
+fn a_state_snapshot_of_0_1_1_opens_whole() {
+    check_state("73ed25f/state", "alice");
+    check_once_key(&Recorded::open("73ed25f/state", Some(1)));
+}
+
+#[test]
+fn a_chat_of_0_1_2_and_its_backup_open_whole() {
+    check_directory_and_backup("cfab34b/chat", None, check_hooks_and_topic);
+}
+
+#[test]
+fn fixed_voters_of_0_1_2_at_level_1_and_their_backup_open_whole() {
+    check_directory_and_backup("cfab34b/voters-1", Some(1), |recorded| {
+        check_hooks_and_topic(recorded);
+        check_once_key(recorded);
+    });
+}
+
+#[test]
+fn fixed_voters_of_0_1_2_at_level_2_and_their_backup_open_whole() {
+    check_directory_and_backup("cfab34b/voters-2", Some(2), |recorded| {
+        check_hooks_and_topic(recorded);
+        check_once_key(recorded);
+        check_keyspace(recorded);
+    });
+}
+
+#[test]
+fn a_keyspace_snapshot_of_0_1_2_and_its_backup_open_whole() {
+    check_keyspace(&Recorded::open("cfab34b/keyspace", Some(2)));
+    check_keyspace(&Recorded::restore("cfab34b/keyspace", Some(2)));
+}
+
+#[test]
+fn state_snapshots_of_0_1_2_and_their_backups_open_whole_at_both_levels() {
+    for level in [1, 2] {
+        let name = format!("cfab34b/state-{level}");
+        check_state(&name, "alice");
+        check_state(&name, "backup");
+        check_once_key(&Recorded::open(&name, Some(level)));
+    }
+}
 
 /// A copy of a recording, and the members that run on it.
 struct Recorded {
     mesh: Cluster,
     home: TempDir,
     expected: Value,
+    consul_port: u16,
 }
 
 impl Recorded {
@@ -31,17 +94,43 @@ impl Recorded {
         println!("opening {name}");
         let home = copy_of(&program::root().join("tests/stores").join(name)).unwrap();
         let expected = serde_json::from_slice(&fs::read(home.path().join("expected.json")).unwrap()).unwrap();
-        Self { mesh: Cluster::empty(), home, expected }
+        Self { mesh: Cluster::empty(), home, expected, consul_port: ports::free() }
     }
 
     /// Starts alice on a copy. It is her second start, which reads whatever the first has migrated.
-    fn open(name: &str) -> Self {
+    fn open(name: &str, level: Option<u64>) -> Self {
         let mut recorded = Self::copy(name);
-        let launch = recorded.launch("alice").with("--web", 0).with("--control", recorded.path("control").display());
+        let launch = recorded.launch_alice("alice");
         assert_eq!(launch.run().code, 0);
         recorded.mesh.start(launch).ready();
-        eventually("alice holds the lease", || recorded.alice().ask(json!({"do": "leader"}))["lease"] == true);
+        recorded.until_alice_leads(level);
         recorded
+    }
+
+    /// Starts a new alice on a copy of the backup, and has her take over from the recorded one.
+    fn restore(name: &str, level: Option<u64>) -> Self {
+        let mut recorded = Self::copy(name);
+        let alice = recorded.mesh.start(recorded.launch_alice("backup"));
+        eventually("the takeover begins", || alice.ask(json!({"do": "takeover", "lost": ["alice"]})).is("reply"));
+        recorded.until_alice_leads(level);
+        recorded
+    }
+
+    /// Also checks that the group still has its level, or none if its voters are not fixed.
+    fn until_alice_leads(&self, level: Option<u64>) {
+        eventually("alice holds the lease", || self.alice().ask(json!({"do": "leader"}))["lease"] == true);
+        let status = self.alice().ask(json!({"do": "status"}));
+        assert_eq!(status["level"].as_u64(), level);
+        assert_eq!(status["fixed_voters"] == 1, level.is_some());
+    }
+
+    fn launch_alice(&self, directory: &str) -> Launch {
+        let launch = Launch::new("alice", "default").with("--data-dir", self.path(directory).display());
+        let launch = launch.with("--web", 0).with("--control", self.path("control").display());
+        match self.expected.get("keys") {
+            Some(_) => launch.with("--voters", 1).with("--consul", self.consul_port),
+            None => launch,
+        }
     }
 
     fn launch(&self, name: &str) -> Launch {
@@ -68,95 +157,120 @@ impl Recorded {
     }
 }
 
-#[test]
-fn the_history_is_whole_and_a_retracted_message_stays_hidden() {
-    for name in GROUPS {
-        let mut recorded = Recorded::open(name);
-        let (alice, expected) = (recorded.alice(), recorded.expected.clone());
-        assert_eq!(alice.id(), expected["id"]);
-        assert_eq!(alice.ask(json!({"do": "status"}))["fixed_voters"] == 1, name.ends_with("voters"));
-        assert_has(&json!(history(alice)), &expected["history"]);
-        assert_has(&alice.ask(json!({"do": "proposals"}))["proposals"], &expected["proposals"]);
-        assert_eq!(alice.ask(json!({"do": "search", "words": "hunter2"}))["entries"], json!([]));
+/// Checks a group's data directory and its backup, and makes `further` checks on both.
+fn check_directory_and_backup(name: &str, level: Option<u64>, further: fn(&Recorded)) {
+    let mut recorded = Recorded::open(name, level);
+    check_group(&mut recorded);
+    further(&recorded);
+    drop(recorded);
 
-        let newcomer = recorded.mesh.start(Launch::new("zoe", "default").leader(alice.address()));
-        place_of(newcomer, &newcomer.say("after the upgrade"));
-        eventually("a newcomer has the history without what was retracted", || {
-            history(newcomer).len() == expected["history"].as_array().unwrap().len() + 1
+    // A backup has no identity, files, guests or private messages.
+    let mut restored = Recorded::restore(name, level);
+    check_history(&mut restored);
+    further(&restored);
+}
+
+/// Checks what every release since 0.1.1 keeps in a data directory.
+fn check_group(recorded: &mut Recorded) {
+    assert_eq!(recorded.alice().id(), recorded.expected["id"]);
+    check_files(recorded);
+    check_history(recorded);
+    check_guests(recorded);
+    check_waiting_messages(recorded);
+}
+
+/// The history is whole, and retracted messages stay hidden, also from a newcomer.
+fn check_history(recorded: &mut Recorded) {
+    let alice = recorded.alice();
+    let expected = &recorded.expected;
+    assert_has(&json!(history(alice)), &expected["history"]);
+    assert_has(&alice.ask(json!({"do": "proposals"}))["proposals"], &expected["proposals"]);
+    assert_eq!(alice.ask(json!({"do": "search", "words": "hunter2"}))["entries"], json!([]));
+
+    let newcomer = recorded.mesh.start(Launch::new("zoe", "default").leader(alice.address()));
+    place_of(newcomer, &newcomer.say("after the upgrade"));
+    eventually("a newcomer has the history without what was retracted", || {
+        history(newcomer).len() == expected["history"].as_array().unwrap().len() + 1
+    });
+}
+
+/// A file downloads, and a retracted one does not.
+fn check_files(recorded: &Recorded) {
+    let report: String = (0..2100).map(|number| format!("line {number:059}\n")).collect();
+    let fetch = |file: &str| {
+        recorded.alice().ask(json!({"do": "fetch", "file": recorded.expected[file], "output": recorded.path(file)}))
+    };
+    assert!(fetch("file").is("reply"));
+    assert!(fs::read_to_string(recorded.path("file")).unwrap() == report);
+    let route = format!("/files/{}", recorded.expected["file"].as_str().unwrap());
+    assert!(Visitor::owner(recorded.alice()).get(&route).body == report);
+    assert_eq!(fetch("retracted_file")["code"], "unknown_file");
+}
+
+/// A guest gets in, and revoked ones do not.
+fn check_guests(recorded: &Recorded) {
+    let dora = recorded.visitor(&recorded.expected["tokens"]["dora"]);
+    let _stream = dora.follow("");
+    dora.act(r#"{"do":"say","text":"still here"}"#);
+    assert_eq!(recorded.alice().hears("still here")["from"], "dora");
+    recorded.visitor(&recorded.expected["tokens"]["url"]).join("gil");
+    for revoked in ["url", "eve", "fay"] {
+        let refusal = recorded.visitor(&recorded.expected["revoked_tokens"][revoked]).try_follow("").err();
+        assert!(refusal.is_some_and(|status| status.contains(" 401 ")), "{revoked} is not refused");
+    }
+}
+
+/// Waiting messages are delivered when their recipients return.
+fn check_waiting_messages(recorded: &mut Recorded) {
+    let waiting = &recorded.expected["waiting"];
+    assert_has(&recorded.alice().ask(json!({"do": "waiting"}))["messages"], waiting);
+    // Bob is known by the identity in his data directory, and carol by her name.
+    for launch in [recorded.launch("bob"), Launch::new("carol", "default")] {
+        let recipient = recorded.mesh.start(launch.leader(recorded.alice().address()));
+        let private = recipient.wait("the message", |event| event.is("private"));
+        assert_eq!(private["text"], format!("welcome back, {}", recipient.name()));
+        assert_eq!(private["from"], "alice");
+    }
+    for message in waiting.as_array().unwrap() {
+        recorded.alice().wait("the receipt", |event| event["id"] == message["id"] && event["state"] == "delivered");
+    }
+}
+
+/// The topic is kept, a hook posts, and a revoked one does not.
+fn check_hooks_and_topic(recorded: &Recorded) {
+    let alice = recorded.alice();
+    assert_has(&json!([alice.ask(json!({"do": "topic"})).fields()]), &json!([recorded.expected["topic"]]));
+    assert_has(&alice.ask(json!({"do": "hook"}))["hooks"], &recorded.expected["hooks"]);
+    for (hook, status) in [("former", 404), ("prom", 200)] {
+        let route = format!("POST /hooks/{}", recorded.expected["hook_tokens"][hook].as_str().unwrap());
+        eventually(&format!("the hook {hook} answers {status}"), || {
+            Visitor::owner(alice).request(&route, &[], "a later alert").status == status
         });
     }
+    assert_eq!(alice.hears("a later alert")["from"], "prom[hook]");
 }
 
-#[test]
-fn a_file_downloads_and_a_retracted_one_does_not() {
-    let report: String = (0..2100).map(|number| format!("line {number:059}\n")).collect();
-    for recorded in GROUPS.into_iter().map(Recorded::open) {
-        let fetch = |file: &str| {
-            recorded.alice().ask(json!({"do": "fetch", "file": recorded.expected[file], "output": recorded.path(file)}))
-        };
-        assert!(fetch("file").is("reply"));
-        assert!(fs::read_to_string(recorded.path("file")).unwrap() == report);
-        let route = format!("/files/{}", recorded.expected["file"].as_str().unwrap());
-        assert!(Visitor::owner(recorded.alice()).get(&route).body == report);
-        assert_eq!(fetch("retracted_file")["code"], "unknown_file");
+/// A key that has run does not run again, and a new one does.
+fn check_once_key(recorded: &Recorded) {
+    let again = recorded.run_once("nightly");
+    assert!(again.code == 0 && again.stdout.is_empty(), "{again:?}");
+    assert!(again.stderr.concat().contains("ended with 3"), "{again:?}");
+    assert_eq!(recorded.run_once("weekly").stdout, ["ran"]);
+}
+
+fn check_keyspace(recorded: &Recorded) {
+    check_keys_and_sessions(recorded.consul_port, &recorded.expected);
+    check_locks(&recorded.path("control"), &recorded.expected);
+}
+
+/// `examples/kv` reads one value from the snapshot and one from the log, in the directory `alice` or `backup`.
+fn check_state(name: &str, directory: &str) {
+    let recorded = Recorded::copy(name);
+    let port = ports::free();
+    let kv = Kv::start(program::example("kv"), recorded.home.path(), directory, port, &[port], 1);
+    if directory == "backup" {
+        eventually("the takeover begins", || kv.ask("takeover alice") == "ok");
     }
-}
-
-#[test]
-fn a_guest_gets_in_and_revoked_ones_do_not() {
-    for recorded in GROUPS.into_iter().map(Recorded::open) {
-        let dora = recorded.visitor(&recorded.expected["tokens"]["dora"]);
-        let _stream = dora.follow("");
-        dora.act(r#"{"do":"say","text":"still here"}"#);
-        assert_eq!(recorded.alice().hears("still here")["from"], "dora");
-        recorded.visitor(&recorded.expected["tokens"]["url"]).join("gil");
-        for revoked in ["url", "eve", "fay"] {
-            let refusal = recorded.visitor(&recorded.expected["revoked_tokens"][revoked]).try_follow("").err();
-            assert!(refusal.is_some_and(|status| status.contains(" 401 ")), "{revoked} is not refused");
-        }
-    }
-}
-
-#[test]
-fn waiting_messages_are_delivered_when_their_recipients_return() {
-    for mut recorded in GROUPS.into_iter().map(Recorded::open) {
-        let waiting = recorded.expected["waiting"].clone();
-        assert_has(&recorded.alice().ask(json!({"do": "waiting"}))["messages"], &waiting);
-        // Bob is known by the identity in his data directory, and carol by her name.
-        for launch in [recorded.launch("bob"), Launch::new("carol", "default")] {
-            let recipient = recorded.mesh.start(launch.leader(recorded.alice().address()));
-            let private = recipient.wait("the message", |event| event.is("private"));
-            assert_eq!(private["text"], format!("welcome back, {}", recipient.name()));
-            assert_eq!(private["from"], "alice");
-        }
-        for message in waiting.as_array().unwrap() {
-            recorded.alice().wait("the receipt", |event| event["id"] == message["id"] && event["state"] == "delivered");
-        }
-    }
-}
-
-#[test]
-fn a_key_does_not_run_again_whether_the_log_or_a_snapshot_holds_it() {
-    for recorded in [GROUPS[1], STATE].into_iter().map(Recorded::open) {
-        let again = recorded.run_once("nightly");
-        assert!(again.code == 0 && again.stdout.is_empty(), "{again:?}");
-        assert!(again.stderr.concat().contains("ended with 3"), "{again:?}");
-        assert_eq!(recorded.run_once("weekly").stdout, ["ran"]);
-    }
-}
-
-#[test]
-fn a_backup_restores_the_history() {
-    let mut recorded = Recorded::copy(GROUPS[0]);
-    let restored = recorded.mesh.start(recorded.launch("backup"));
-    restored.ready();
-    assert_has(&json!(history(restored)), &recorded.expected["history"]);
-}
-
-#[test]
-fn a_value_is_read_from_the_state_snapshot() {
-    let (recorded, port) = (Recorded::copy(STATE), ports::free());
-    let kv = Kv::start(program::example("kv"), recorded.home.path(), "alice", port, &[port], 1);
     // The recorder went on writing until the log had lost the entry of `first`.
     for key in ["first", "last"] {
         let value = recorded.expected["values"][key].as_str().unwrap();
