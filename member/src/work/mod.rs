@@ -45,6 +45,9 @@ pub fn fuzz(bytes: &[u8]) {
     }
 }
 
+/// Why an observer is no heir.
+const OBSERVES: &str = "it is only an observer";
+
 #[derive(Clone, Debug)]
 pub(crate) struct Work {
     own: Own,
@@ -121,7 +124,11 @@ impl Work {
         self.own.review(guards, group, now);
         outbox.extend(self.own.poll_check(now.instant).map(Output::Check));
         self.wake_at = self.own.next_change(now.instant);
-        if group.charter().is_some() || self.own.has_ever_worked() {
+        if group.is_observer(group.me().id) {
+            if self.observe(group, now) {
+                return true;
+            }
+        } else if group.charter().is_some() || self.own.has_ever_worked() {
             let candidacy = self.own.candidacy(guards, group, now.instant);
             if group.charter().is_some() && self.steer(&candidacy, guards, group, outbox, now) {
                 return true;
@@ -154,7 +161,8 @@ impl Work {
         };
         let has_job = |peer| self.candidacy_of(peer, group).is_some_and(|it| it.program.is_some());
         match self.candidacy_of(id, group).map(|it| (it.tier, it.reason.clone())) {
-            known if (known.is_some() || group.is_observer(id)) && !may_lead(self.machine_of(id, group), group) => {
+            _ if group.is_observer(id) => return Err(StepDownError::Barred(heir, OBSERVES.into())),
+            Some(_) if !may_lead(self.machine_of(id, group), group) => {
                 return Err(StepDownError::Barred(heir, LACKS_LOCKS.into()));
             }
             // A program may be about to ask for a guard, but a job would only stop and come back.
@@ -186,11 +194,10 @@ impl Work {
         self.peers.candidacies().filter_map(|candidacy| candidacy.machine)
     }
 
-    /// Returns the members with a data directory whose candidacy is known, except for observers.
+    /// Returns the members with a data directory whose candidacy is known.
     pub(crate) fn with_disks(&self, group: &Group) -> impl Iterator<Item = PeerId> {
         let with_disks = group.roster().filter(|member| member.incarnation != Incarnation::only(member.rank.peer));
-        let counts = |peer: &PeerId| self.candidacy_of(*peer, group).is_some() && !group.is_observer(*peer);
-        with_disks.map(|member| member.rank.peer).filter(counts)
+        with_disks.map(|member| member.rank.peer).filter(|peer| self.candidacy_of(*peer, group).is_some())
     }
 
     pub(crate) fn status(&self, group: &Group, now: Instant) -> WorkStatus {
@@ -219,7 +226,7 @@ impl Work {
         let Some(rank) = group.rank() else { return false };
         self.follow_older_leader(group);
         let (me, others) = (candidate(rank, candidacy, self.own.setback_at(), group), self.others(group, now.instant));
-        let may_move = group.believes_to_lead() && !group.is_releasing() && self.retry_at <= Some(now.instant);
+        let may_move = self.may_move(group, now.instant);
         match succession::lead(&me, &others) {
             Move::TakeTurn if may_move => {
                 self.own.end_rest();
@@ -234,8 +241,7 @@ impl Work {
                 if matches!(me.tier, Tier::Idle | Tier::Checked) {
                     self.own.lapse(now.instant);
                 }
-                self.retry_at = Some(now.instant + group.patience().min(own::GRACE));
-                group.hand_over(heir, now);
+                self.hand_over(heir, group, now);
                 return true;
             }
             _ => {}
@@ -253,16 +259,44 @@ impl Work {
         group.steer(willingness, may_work, now)
     }
 
+    /// Keeps the lead and the lease away from an observer. Returns true if this has given the group something to do.
+    ///
+    /// It announces no candidacy, or version 0.1.2 would report it as a spare that lacks `--locks`.
+    fn observe(&mut self, group: &mut Group, now: Now) -> bool {
+        self.peers.expire(&group.history().log().voters(), now.instant);
+        // It comes to lead when it is alone, or when everybody has passed.
+        if self.may_move(group, now.instant)
+            && let Some(heir) = succession::best_heir(&self.others(group, now.instant))
+        {
+            self.hand_over(heir.rank.peer, group, now);
+            return true;
+        }
+        group.steer(Willingness::Passes, false, now)
+    }
+
+    fn may_move(&self, group: &Group, now: Instant) -> bool {
+        group.believes_to_lead() && !group.is_releasing() && self.retry_at <= Some(now)
+    }
+
+    fn hand_over(&mut self, heir: PeerId, group: &mut Group, now: Now) {
+        self.retry_at = Some(now.instant + group.patience().min(own::GRACE));
+        group.hand_over(heir, now);
+    }
+
     /// Steps down without a named heir. A job is not stopped for a successor that could only hand it back.
     fn step_aside(&mut self, group: &mut Group, now: Now) -> Result<(), StepDownError> {
         let others = self.others(group, now.instant);
         let Some(heir) = succession::best_heir(&others).filter(|_| group.believes_to_lead()) else {
-            return group.step_down(None, now);
+            return match self.peers.contacts().iter().find(|peer| group.believes_to_lead() && group.is_observer(**peer))
+            {
+                Some(observer) => Err(StepDownError::Barred(group.name_of(*observer), OBSERVES.into())),
+                None => group.step_down(None, now),
+            };
         };
         let has_job = self.announced.as_ref().is_some_and(|(own, _)| own.program.is_some());
         match self.peers.get(heir.rank.peer).map(|heard| &heard.candidacy) {
-            known if (known.is_some() || group.is_observer(heir.rank.peer)) && !heir.may_lead => {
-                Err(StepDownError::Barred(group.name_of(heir.rank.peer), LACKS_LOCKS.into()))
+            Some(Candidacy { name, .. }) if !heir.may_lead => {
+                Err(StepDownError::Barred(name.clone(), LACKS_LOCKS.into()))
             }
             Some(Candidacy { name, tier: Tier::Barred | Tier::Resting | Tier::Due, reason, .. }) => {
                 Err(StepDownError::Barred(name.clone(), reason.clone().unwrap_or_default()))
@@ -291,21 +325,7 @@ impl Work {
             to = self.peers.contacts().iter().copied().collect();
             self.announced = Some((candidacy.clone(), now));
         }
-        if self.is_withheld(&candidacy, group) {
-            self.unaware = to;
-        } else {
-            envelope::send(to, TAG_WORK, &Message::Candidacy(candidacy, now - self.own.setback_at()), outbox);
-        }
-    }
-
-    /// Returns true for the candidacy of an observer without `--locks`, until the group is known to have none either.
-    /// Version 0.1.2 would report it as a misconfigured spare. Without a candidacy it counts as idle, which is accurate.
-    fn is_withheld(&self, candidacy: &Candidacy, group: &Group) -> bool {
-        if candidacy.machine.is_some() || !group.is_observer(group.me().id) {
-            return false;
-        }
-        let knows_voter = group.history().log().voters().iter().any(|voter| self.peers.get(*voter).is_some());
-        !knows_voter || group.keyspace_origin().is_some() || self.machines().any(|machine| machine == Machine::Keyspace)
+        envelope::send(to, TAG_WORK, &Message::Candidacy(candidacy, now - self.own.setback_at()), outbox);
     }
 
     fn review_watch(&mut self, group: &Group, now: Instant) {
@@ -346,7 +366,8 @@ impl Work {
             other.suspect_since = other.suspect_since.or(group.is_crash_looping(rank.peer, now).then_some(now));
             other
         };
-        group.roster().filter(|member| self.peers.contacts().contains(&member.rank.peer)).map(other).collect()
+        let is_candidate = |peer| self.peers.contacts().contains(&peer) && !group.is_observer(peer);
+        group.roster().filter(|member| is_candidate(member.rank.peer)).map(other).collect()
     }
 
     fn candidacy_of(&self, peer: PeerId, group: &Group) -> Option<&Candidacy> {

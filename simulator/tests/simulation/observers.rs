@@ -35,3 +35,30 @@ fn an_observer_follows_the_log_but_leaves_a_lost_seat_to_a_spare() {
         assert!(seated.is_some());
     }
 }
+
+#[test]
+fn the_lease_stays_with_the_voters_although_an_observer_outranks_them() {
+    for seed in 0..4 {
+        let (mut world, voters) = loud_world(seed, 3);
+        recover(&mut world, &voters);
+        let laptop = world.add_host();
+        for host in voters.iter().chain([&laptop]) {
+            world.change_workload(*host, |workload| {
+                workload.is_observer = *host == laptop;
+                workload.program = Program::None;
+            });
+        }
+        world.serve(laptop, Identity::Kept, 9);
+        world.run(SECOND * 5);
+        // The voters restart one by one, and then together, which leaves the laptop to lead itself meanwhile.
+        for restarting in voters.chunks(1).chain([&voters[..]]) {
+            restarting.iter().for_each(|host| if seed % 2 == 0 { world.leave(*host) } else { world.crash(*host) });
+            world.run(SECOND * 8);
+            restarting.iter().for_each(|host| world.serve(*host, Identity::Kept, 0));
+            assert_eq!(world.run_until(SECOND * 10, STEP, |world| world.holds_lease(laptop)), None);
+            if !voters.iter().any(|host| world.holds_lease(*host)) {
+                world.fail("no voter holds the lease");
+            }
+        }
+    }
+}
