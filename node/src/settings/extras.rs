@@ -102,6 +102,14 @@ impl Extras {
             (Some(_), None) if saved.is_some_and(|saved| !saved.restored.log.is_empty()) => {
                 Err(BuildError::Unfixed(path()))
             }
+            // An observer learns only from its group whether the voters are fixed.
+            (None, None)
+                if self.is_roaming
+                    && !config.leaders.is_empty()
+                    && saved.is_some_and(|saved| saved.restored.log.is_empty()) =>
+            {
+                Ok(())
+            }
             (None, None) => self.needs_voters.map_or(Ok(()), |feature| Err(BuildError::NeedsVoters(feature))),
             _ => Ok(()),
         }

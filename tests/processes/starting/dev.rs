@@ -4,7 +4,7 @@ use mesh_tests::http::{Answer, exchange};
 use mesh_tests::{Network, Outcome, Process, program};
 use rustix::process::Signal;
 
-use super::{User, assert_says, start};
+use super::{OFFLINE, User, assert_says, start};
 
 #[test]
 fn it_serves_locks_keys_and_the_page_and_keeps_nothing() {
@@ -67,6 +67,17 @@ fn commands_choose_it_unasked_only_where_nothing_else_is_set_up() {
     let Outcome { stdout, stderr, .. } = unshare(script);
     assert_eq!(stdout, ["0 4 4 0 4 4 0 "], "{stderr:?}");
     assert!(stderr[0].contains("using the throwaway group") && stderr[1].contains("--group dev"), "{stderr:?}");
+}
+
+#[test]
+fn a_lock_that_reaches_a_chat_instead_is_pointed_to_it() {
+    let user = User::new();
+    let dev = user.start("dev --web 0 --consul 0");
+    let chat = user.start(&format!("open crew --new --name ana {OFFLINE}"));
+    printed(&dev, "page:");
+    chat.line("its start", |line| line.contains("now the leader"));
+    assert_says(&user.run("lock a -- true"), 1, "add --group dev");
+    assert_says(&user.run("lock a --group dev -- echo held"), 0, "held");
 }
 
 /// Returns what follows a label in the instructions.

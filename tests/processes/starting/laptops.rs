@@ -48,6 +48,18 @@ fn a_laptop_behind_a_firewall_follows_the_other_through_each_change_of_address()
     }
 }
 
+#[test]
+fn laptops_that_swap_addresses_meet_again_without_multicast() {
+    let Some(mut crew) = Crew::of(&NAMES[..2]) else { return };
+    crew.network.block_multicast();
+    crew.mesh.live().iter().for_each(|peer| peer.leave());
+    crew.network.renumber("ana", "10.77.0.2");
+    crew.network.renumber("ben", "10.77.0.1");
+    crew.open("ana").say("swapped");
+    crew.open("ben");
+    crew.until_history_is(&["swapped"]);
+}
+
 struct Crew {
     mesh: Cluster,
     network: Network,

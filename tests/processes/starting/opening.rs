@@ -25,8 +25,8 @@ fn two_people_answer_the_questions_once_and_chat() {
     let (_, invitation) = ana.exp_regex(r"folkinvite1\S+\s").unwrap();
 
     let mut ben = open(&users[1]);
-    let pasted = format!("\n{}", invitation.trim());
-    for (question, answer) in [("Your name: ", "ben"), ("Paste an", "hello"), ("Paste an", &pasted)] {
+    let pasted = format!("\n**anybody with this line can join:**\n{}", invitation.trim());
+    for (question, answer) in [("Your name: ", "ben"), ("Paste an", &invitation[..40]), ("Paste an", &pasted)] {
         ben.exp_string(question).unwrap();
         ben.send_line(answer).unwrap();
     }
@@ -40,6 +40,15 @@ fn two_people_answer_the_questions_once_and_chat() {
     let mut ben = open(&users[1]);
     ben.exp_string("resumed the group crew").unwrap();
     ben.exp_string("[ben] hello, ana").unwrap();
+    ben.exp_string("ben> ").unwrap();
+    ben.send_line("@exit").unwrap();
+    ben.exp_eof().unwrap();
+
+    fs::remove_file(users[1].saved("crew").join("secret")).unwrap();
+    let mut ben = open(&users[1]);
+    ben.exp_string("paste the invitation").unwrap();
+    ben.send_line(invitation.trim()).unwrap();
+    ben.exp_string("resumed the group crew").unwrap();
 }
 
 #[test]
@@ -144,6 +153,7 @@ fn a_one_time_invitation_serves_its_first_user_again_and_nobody_else() {
     let invited = |user: &User, name| user.open(mesh.launch(name)).with("--invite-file", user.receive(&invitation));
 
     assert_says(&invited(&ben, "ana").run(), 3, "is refused");
+    assert_says(&invited(&ben, "ben").switch("--locks").run(), 2, "needs a group with fixed voters");
     assert_says(&invited(&ben, "ben").run(), 0, "joined the group");
     assert_says(&invited(&ben, "ben").run(), 0, "resumed the group");
     assert_says(&invited(&eve, "eve").run(), 4, "used this invitation already");

@@ -69,9 +69,10 @@ pub(crate) async fn ask(question: &str, signals: &mut Signals) -> Result<Answer,
         "" => Ok(Answer::Cancelled),
         // A paste may begin with an empty line, and must not create a group then.
         "\n" if !has_more_input() => Ok(Answer::Nothing),
-        text => text.parse().map(Answer::Invitation),
+        // People copy the notice above an invitation along with it.
+        text => text[text.find("folkinvite").unwrap_or(0)..].parse().map(Answer::Invitation),
     };
-    let read = pasted::unless_signalled(signals, move || pasted::read(parse, is_part)).await?;
+    let read = pasted::unless_signalled(signals, move || pasted::read(parse, |_| has_more_input())).await?;
     Ok(read.unwrap_or(Ok(Answer::Cancelled))?)
 }
 

@@ -107,9 +107,7 @@ fn group_name(operand: Option<String>, option: Option<String>) -> Result<String,
         }
         (Some(name), _) | (None, Some(name)) => name,
         (None, None) => {
-            let all = saved::all();
-            let names: Vec<_> = all.iter().filter_map(|path| path.file_name()?.to_str()).collect();
-            let known = if names.is_empty() { String::new() } else { format!("; you have {}", names.join(", ")) };
+            let known = saved::names().map(|names| format!("; you have {names}")).unwrap_or_default();
             return Err(format!("name the group, as in `folkmoot open crew`{known}"));
         }
     };

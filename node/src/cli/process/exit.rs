@@ -89,7 +89,8 @@ pub(crate) enum Failure {
     },
     /// A group that somebody with an invitation could not join.
     #[error(
-        "could not join within {limit:?}: {}: ask the sender for a new invitation, with an address that you can reach",
+        "could not join within {limit:?}: {}: try again while a member is running, or ask the sender for a new \
+         invitation, with an address that you can reach",
         outcomes(attempts, "nobody there admitted this member")
     )]
     NotReached {

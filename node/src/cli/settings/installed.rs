@@ -2,6 +2,7 @@
 //!
 //! A lock that is meant for one of them would exclude nobody if `folkmoot dev` granted it, just because they are down.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::directories::{self, entries};
@@ -19,5 +20,9 @@ pub(crate) fn traces() -> Vec<PathBuf> {
     let mut settings = entries(SERVICE_SETTINGS);
     settings.retain(|path| has_extension(path, "env") && !path.ends_with("example.env"));
     let sockets = directories::runtimes().flat_map(entries).filter(|path| has_extension(path, "sock")).collect();
-    [settings, entries(place::SERVICES), entries(SERVICE_DATA), saved::all(), sockets].concat()
+    // What this user may not read could hold anything.
+    let is_closed = |path: &PathBuf| path.read_dir().is_err_and(|error| error.kind() == ErrorKind::PermissionDenied);
+    let closed =
+        [SERVICE_SETTINGS, place::SERVICES, SERVICE_DATA].map(PathBuf::from).into_iter().filter(is_closed).collect();
+    [closed, settings, entries(place::SERVICES), entries(SERVICE_DATA), saved::all(), sockets].concat()
 }

@@ -60,6 +60,13 @@ pub(crate) fn all() -> Vec<PathBuf> {
     all
 }
 
+/// Lists their names for a person, if there are any.
+pub(crate) fn names() -> Option<String> {
+    let all = all();
+    let names: Vec<_> = all.iter().filter_map(|path| path.file_name()?.to_str()).collect();
+    (!names.is_empty()).then(|| names.join(", "))
+}
+
 /// The directory of a saved group, which no other process can open while this value lives.
 #[derive(Clone, Debug)]
 pub(crate) struct SavedGroup {

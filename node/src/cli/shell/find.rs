@@ -104,6 +104,17 @@ fn find_dev(target: &Target) -> Result<Option<(Member, PathBuf)>, AskError> {
     }
 }
 
+/// Tells a user whose chat has no locks how to reach the `folkmoot dev` that runs beside it.
+pub(super) fn point_to_dev(mut error: AskError) -> AskError {
+    if let AskError::Refused { code, message } = &mut error
+        && code == "no_locks"
+        && let Err(AskError::OnlyDev { choice, .. }) = find_dev(&Target::default())
+    {
+        *message += &format!("; for the group of `folkmoot dev`, add {choice}");
+    }
+    error
+}
+
 /// Says how to get a member where none answers.
 fn explain(error: AskError, target: &Target) -> AskError {
     let saved = saved::all();

@@ -13,7 +13,7 @@ use transport::clock::uptime;
 use transport::runtime::{block_on, timeout};
 
 use super::connection::ANSWER_TIMEOUT;
-use super::find::{find, through_restart};
+use super::find::{find, point_to_dev, through_restart};
 use super::member::Answer;
 use crate::LockOptions;
 use crate::cli::job::{Supervised, Tenure};
@@ -46,7 +46,7 @@ pub(crate) fn run(Locked { name, options, target, job }: Locked) -> Result<u8, F
     let job = Supervised::prepare(job, !io::stdin().is_terminal())?;
     diagnostics::start(0, false);
     // During the wait, a signal simply ends this process, and the member frees a lock that has had no handshake.
-    let mut held = acquire(&target, &name, options)?;
+    let mut held = acquire(&target, &name, options).map_err(point_to_dev)?;
     let listening = defer_interrupt().and_then(|interrupt| Ok((interrupt, Signals::listen(true)?)));
     let (interrupt, mut signals) =
         listening.map_err(|source| Failure::System { what: "listen for signals", source })?;

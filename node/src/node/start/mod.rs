@@ -71,7 +71,14 @@ pub(super) async fn start(
     if let Some((storage, _events)) = held.storage {
         storage.close().await;
     }
-    started
+    let (node, events) = started?;
+    if let Some(feature) = extras.needs_voters.filter(|_| extras.is_roaming)
+        && node.call(|cx| cx.member.group().charter().is_none()).await == Ok(true)
+    {
+        node.leave().await;
+        return Err(BuildError::NeedsVoters(feature));
+    }
+    Ok((node, events))
 }
 
 async fn start_holding(
@@ -115,6 +122,9 @@ async fn start_holding(
     });
     let readers = gateway_reader.into_iter().chain([reader]).chain(subscriber).collect();
 
+    if let Some(saved) = saved.as_ref().filter(|_| extras.is_roaming) {
+        seeds::dial_for_anybody(&mesh, saved);
+    }
     let member = new_member(config, &mesh, seeds, setup, saved);
     for (file, _) in stored_files.into_iter().filter(|(file, _)| member.chat().is_withdrawn(*file)) {
         shared.files.remove(file);

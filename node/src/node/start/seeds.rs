@@ -7,6 +7,9 @@ use super::ports;
 use crate::settings::config::Config;
 use crate::storage::Saved;
 
+/// The most remembered addresses at which a laptop accepts any member.
+const MAX_REASSIGNED: usize = 8;
+
 /// Listens under the identity that the disk has, or else under a new one. `joins` is true if any port will do.
 pub(crate) async fn listen(config: &Config, saved: Option<&Saved>, joins: bool) -> Result<(Mesh, Events), ListenError> {
     let new = transport::Config::new(config.name.as_str());
@@ -33,5 +36,15 @@ pub(crate) fn dial(mesh: &Mesh, seeds: &[Address], remembered: Vec<(PeerId, Addr
     for (peer, address) in remembered.into_iter().filter(|(_, address)| !seeds.contains(address)) {
         // An id from before members had keys changes with the upgrade, so only the address can identify its owner.
         if peer.uuid().get_version_num() == 8 { mesh.remember(peer, address) } else { mesh.add_seed(address) }
+    }
+}
+
+/// Dials the latest addresses of other members for whoever has them now, because a network hands them out anew.
+pub(crate) fn dial_for_anybody(mesh: &Mesh, saved: &Saved) {
+    let latest = saved.recovered.absent.iter().chain(&saved.peers).rev().take(MAX_REASSIGNED);
+    latest.for_each(|(_, address)| mesh.add_seed(address.clone()));
+    // Where two members have swapped, the other now has this member's address.
+    if let Some(former) = saved.address.as_ref().filter(|former| !mesh.addresses().contains(former)) {
+        mesh.add_seed(former.clone());
     }
 }

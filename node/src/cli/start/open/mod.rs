@@ -79,7 +79,8 @@ pub(super) fn complete(
     name: &Name,
     web_port: Option<u16>,
 ) -> Result<bool, Failure> {
-    let is_new = profile.is_pending && member.node.admitted_with().len() == 1;
+    let is_alone = member.node.admitted_with().len() == 1;
+    let is_new = profile.is_pending && is_alone;
     match saved.write(&Profile { is_pending: false, name: Some(name.to_string()), web_port, ..profile.clone() }) {
         // The earlier profile still opens the group.
         Err(failure) if !profile.is_pending => warn!("{}", failure.line()),
@@ -98,6 +99,11 @@ pub(super) fn complete(
         member.node.group(),
         saved.directory.display()
     )));
+    if is_alone && !is_new {
+        diagnostics::tell(
+            "nobody else is here yet: if others are online but not found, add --leader with the address of one",
+        );
+    }
     Ok(is_new)
 }
 
@@ -179,7 +185,6 @@ fn carry_out(
             leaders.extend(invitation.iter().flat_map(Invitation::addresses).cloned());
             // A member that remembers no peers must join through somebody, or it would start a second history.
             if profile.is_pending || !has_store {
-                profile.is_pending = true;
                 leaders.extend_from_slice(&profile.seeds);
             }
             use_secret(&secret_file, &mut options.wanted)?;

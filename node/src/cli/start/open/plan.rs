@@ -64,8 +64,8 @@ impl Refusal {
             ),
             Self::OtherGroup => format!(
                 "a group {group} is already saved in {directory}, and this invitation may be to another: leave it out to \
-                 resume, move that directory aside to join anew, or move only its file `secret` aside if the group has \
-                 changed its secret"
+                 resume, or move that directory aside to join anew; if it is the same group with a new secret, move \
+                 only the file `secret` aside, which shares your history with the inviter's group"
             ),
             Self::NoSecret => format!(
                 "the group {group} in {directory} has lost its secret: give --invite-file with a new invitation, or \

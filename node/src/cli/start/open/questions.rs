@@ -6,6 +6,7 @@ use crate::cli::admission::pasted;
 use crate::cli::logs::diagnostics;
 use crate::cli::process::exit::Failure;
 use crate::cli::process::signals::Signals;
+use crate::cli::settings::saved;
 use crate::platform::terminal;
 use crate::text::escape;
 
@@ -24,6 +25,10 @@ pub(super) async fn name(signals: &mut Signals) -> Result<Option<String>, Failur
 
 /// Asks until the answer is an invitation, or the wish to create the group.
 pub(super) async fn invitation(group: &str, signals: &mut Signals) -> Result<Answer, Failure> {
+    // A mistyped name leads here too.
+    if let Some(names) = saved::names() {
+        diagnostics::tell(&escape(&format!("{group} is not among your saved groups ({names})")));
+    }
     let question = format!("Paste an invitation (it stays hidden), or just press Enter to create {}:", escape(group));
     loop {
         match invitation::ask(&question, signals).await {
