@@ -23,6 +23,19 @@ pub fn history(peer: &Peer) -> Vec<Value> {
     entries.iter().filter(|entry| entry["index"].is_u64()).cloned().collect()
 }
 
+/// Waits until separate histories have merged into one with this many messages.
+///
+/// The number alone does not show that: each side may confirm the other's messages before one of them gives way.
+pub fn until_merged(mesh: &Cluster, messages: usize) {
+    let places = |peer: &Peer| -> Vec<_> {
+        history(peer).into_iter().map(|entry| (entry["index"].clone(), entry["id"].clone())).collect()
+    };
+    eventually_within(3 * PATIENCE, "all members have the same messages at the same indexes", || {
+        let histories: Vec<_> = mesh.live().into_iter().map(places).collect();
+        histories.iter().all(|history| history.len() == messages && *history == histories[0])
+    });
+}
+
 /// Waits until so many vote, as far as each knows.
 pub fn until_voters(mesh: &Cluster, voters: u64) {
     let knows = |peer: &&Peer| peer.ask(json!({"do": "status"}))["voters"].as_u64() == Some(voters);

@@ -5,8 +5,8 @@ use std::process::Command;
 use std::sync::Arc;
 
 use mesh_tests::http::Visitor;
-use mesh_tests::places::{eventually, eventually_within, history, place_of};
-use mesh_tests::{Cluster, PATIENCE, Peer, Process};
+use mesh_tests::places::{eventually, history, place_of, until_merged};
+use mesh_tests::{Cluster, Peer, Process};
 use serde_json::json;
 
 use super::Crew;
@@ -34,6 +34,7 @@ fn only_the_author_retracts_and_a_member_that_was_away_learns_it_from_any_other(
     let mut crew = Crew::of(&["alice", "bob", "carol"]);
     let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| crew.mesh.peer(name));
     let password = alice.say("hunter2");
+    place_of(bob, &password);
     place_of(carol, &alice.say("oops"));
     let retract = json!({"do": "retract", "message": password});
     assert_eq!(bob.ask(retract.clone())["code"], "not_author");
@@ -83,8 +84,9 @@ fn retractions_and_replies_survive_a_merge_whichever_history_wins() {
         peer.ask(json!({"do": "retract", "message": password}));
     }
     crew.start("carol");
+    until_merged(&crew.mesh, 4);
     for peer in crew.mesh.live() {
-        eventually_within(3 * PATIENCE, "both sides' messages are confirmed, without the passwords", || {
+        eventually("both sides' messages are confirmed, without the passwords", || {
             let entries = history(peer);
             let replies = entries.iter().filter(|reply| entries.iter().any(|entry| entry["id"] == reply["reply_to"]));
             entries.iter().all(|entry| entry["index"].is_u64()) && (entries.len(), replies.count()) == (4, 2)

@@ -2,8 +2,7 @@
 
 #![cfg(test)]
 
-use mesh_tests::PATIENCE;
-use mesh_tests::places::{eventually_within, history, place_of};
+use mesh_tests::places::{place_of, until_merged};
 use serde_json::Value;
 
 use super::Crew;
@@ -21,8 +20,7 @@ fn an_export_since_a_time_equals_a_filtered_export_although_a_merge_has_mixed_th
     }
     // She has no disk, so she answers from memory.
     crew.mesh.start(crew.launch("carol")).ready();
-    let has_merged = || crew.mesh.live().iter().all(|peer| history(peer).len() == 6);
-    eventually_within(3 * PATIENCE, "the histories are merged", has_merged);
+    until_merged(&crew.mesh, 6);
     for name in ["alice", "bob", "carol"] {
         let export = |bounds: &[&str]| -> Vec<Value> {
             let output = crew.output(name, &[&["export", "--format", "jsonl"], bounds].concat());
