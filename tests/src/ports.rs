@@ -1,8 +1,10 @@
 //! Ports for peers that must be found at an address fixed beforehand. All others take any (`--port 0`).
 
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::process;
 use std::sync::atomic::{AtomicU16, Ordering};
+
+use socket2::{Domain, Socket, Type};
 
 /// Below the range from which the system takes ports for outgoing connections, so that none of those gets there first.
 const FIRST: u16 = 10_000;
@@ -31,6 +33,10 @@ pub fn free_row(count: u16) -> u16 {
     rows.find(|first| (*first..first + count).all(is_free)).expect("some row of ports is free")
 }
 
+/// Binds without listening. A process that another test is starting shares this socket until its `exec`, and a
+/// listening one would keep the port taken for that long.
 fn is_free(port: u16) -> bool {
-    TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok()
+    let probe = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket can be opened");
+    probe.set_reuse_address(true).expect("a new socket takes options");
+    probe.bind(&SocketAddr::from((Ipv4Addr::LOCALHOST, port)).into()).is_ok()
 }

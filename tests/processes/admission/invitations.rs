@@ -15,7 +15,7 @@ fn alice(folder: &Folder) -> (Cluster, SecretFile) {
     let (mut mesh, secret) = (Cluster::empty(), folder.secret("secret"));
     let alice = mesh.launch("alice").with("--secret-file", secret.path().display());
     let alice = alice.with("--data-dir", folder.path("alice").display());
-    mesh.start(alice).ready();
+    mesh.start(alice.port(mesh_tests::ports::free())).ready();
     (mesh, secret)
 }
 
@@ -164,7 +164,7 @@ fn a_one_time_invitation_lets_one_in_and_tells_the_second_that_somebody_was_quic
     assert!(nobody.code == 4 && nobody.stderr[0].contains("no member listens at"), "{nobody:?}");
 
     let alice = mesh.launch("alice").with("--secret-file", secret.path().display()).with("--control", text(&socket));
-    let alice = alice.with("--data-dir", folder.path("alice").display()).no_port();
+    let alice = alice.with("--data-dir", folder.path("alice").display()).port(mesh_tests::ports::free());
     mesh.start(alice.clone()).ready();
     let invited = node(&[&ask[..], &["--for", "30m"]].concat());
     assert_eq!((invited.code, invited.stdout.len()), (0, 1), "{invited:?}");

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use mesh_tests::{Cluster, Peer};
+use mesh_tests::{Cluster, Peer, ports};
 
 #[test]
 fn kill_the_leader_again_and_again_down_to_the_last_survivor() {
@@ -61,7 +61,7 @@ fn a_member_that_dies_is_gone_from_the_leaders_list() {
 
 #[test]
 fn restarted_under_the_same_name_and_port_it_is_a_newcomer() {
-    let mut mesh = Cluster::of(["alice", "bob", "carol"]);
+    let mut mesh = trio_on_reserved_ports();
     let (port, id) = (mesh.peer("alice").port(), mesh.peer("alice").id());
     mesh.peer("alice").kill();
     assert_eq!(mesh.agree().name, "bob");
@@ -75,7 +75,7 @@ fn restarted_under_the_same_name_and_port_it_is_a_newcomer() {
 
 #[test]
 fn a_restart_before_anybody_noticed_the_death_is_sorted_out() {
-    let mut mesh = Cluster::of(["alice", "bob", "carol"]);
+    let mut mesh = trio_on_reserved_ports();
     // Whoever hangs does not notice; it goes on when the dead one is back already.
     let (port, carol) = (mesh.peer("bob").port(), mesh.peer("carol"));
     carol.stop();
@@ -103,4 +103,15 @@ fn a_leader_that_dies_while_others_join_does_not_lose_them() {
     }
     assert_eq!(mesh.agree().name, "bob");
     mesh.all("alice is nobody's member", |peer: &Peer| !peer.view().members.values().any(|name| name == "alice"));
+}
+
+/// Starts three members on ports that the system will not give to another test while one of them is down.
+fn trio_on_reserved_ports() -> Cluster {
+    let mut mesh = Cluster::empty();
+    for name in ["alice", "bob", "carol"] {
+        mesh.start(mesh.through_first(name).port(ports::free())).ready();
+    }
+    mesh.agree();
+    mesh.all_linked();
+    mesh
 }

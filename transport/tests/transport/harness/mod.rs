@@ -9,6 +9,9 @@ pub mod raw;
 pub mod wire;
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -56,6 +59,19 @@ pub fn config(n: u128) -> Config {
     Config { identity: identity(n), heartbeat: HEARTBEAT, timeout: PATIENT, ..Config::new(format!("peer{n}")) }
 }
 
+/// Listens on a port that no test of this process has had before.
+///
+/// All tests share one group and the same identities. If the system chose the ports, a member that redials a dead peer
+/// could link to a member of another test.
+fn on_unused_port<T, E: Debug>(listen: impl Fn(SocketAddr) -> Result<T, E>) -> T {
+    const RETRIES: usize = 100;
+    static TRIED: AtomicU16 = AtomicU16::new(0);
+    // Each process has its own block, below the ports that the system hands out.
+    let first = 10_000 + (std::process::id() % 20) as u16 * 1_000;
+    let attempt = || listen(([127, 0, 0, 1], first + TRIED.fetch_add(1, Ordering::Relaxed)).into());
+    (0..RETRIES).find_map(|_| attempt().ok()).unwrap_or_else(|| attempt().unwrap())
+}
+
 /// A mesh, its events, and all that were seen.
 pub struct Member {
     pub mesh: Mesh,
@@ -69,7 +85,7 @@ impl Member {
     }
 
     pub fn start(config: Config) -> Self {
-        let (mesh, events) = block_on(Mesh::listen(config)).unwrap();
+        let (mesh, events) = on_unused_port(|listen| block_on(Mesh::listen(Config { listen, ..config.clone() })));
         Self { mesh, events, log: Vec::new() }
     }
 

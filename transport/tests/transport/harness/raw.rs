@@ -1,7 +1,7 @@
 //! A peer played by hand on a raw socket. `secure` seals what it says.
 
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{TcpListener, TcpStream};
 
 use overlay::{Address, PROTOCOL_VERSION, PeerId};
 use secure::{
@@ -169,7 +169,7 @@ pub struct RawListener {
 
 impl RawListener {
     pub fn new() -> Self {
-        let listener = TcpListener::bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+        let listener = super::on_unused_port(TcpListener::bind);
         listener.set_nonblocking(true).unwrap();
         Self { listener }
     }
