@@ -107,10 +107,10 @@ fn all_that_a_script_sends_at_once_is_done_in_order_before_it_ends() {
 #[test]
 fn users_are_lines_of_the_console_like_any_other_member() {
     let mesh = mesh(&["alice"]);
+    let mut dora = Client::join(mesh.peer("alice"), "dora");
     let console = mesh.through_first("carol");
     let bell = Arc::<Bell>::default();
     let console = Process::start("carol", &mut console.command(), Arc::clone(&bell), |_| ());
-    let mut dora = Client::join(mesh.peer("alice"), "dora");
     let shows = |line: &str| {
         let look = || console.stdout().iter().any(|shown| shown == line).then_some(());
         bell.wait(PATIENCE, look).unwrap_or_else(|| panic!("no `{line}` in {:?}", console.stdout()));

@@ -6,8 +6,8 @@ use mesh_tests::{Cluster, Event};
 fn a_newcomer_with_a_higher_priority_takes_over_after_its_hold() {
     let mut mesh = Cluster::of(["alice", "bob"]);
     let carol = mesh.through_first("carol").with("--priority", 5);
-    mesh.start(carol).ready();
-    assert_eq!(mesh.agree().name, "alice", "at first it follows");
+    let first = mesh.start(carol).wait("a leader", |event| event.is("leader"));
+    assert_eq!(first["name"], "alice", "at first it follows");
     for peer in mesh.live() {
         peer.wait("carol leads", leads("carol"));
     }

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use mesh_tests::places::until_voters;
 use mesh_tests::{Bell, Cluster, Launch, PATIENCE, Process};
 use rexpect::session::spawn_command;
 use rustix::process::Signal;
-use serde_json::json;
 
 #[test]
 fn a_newcomer_reads_what_was_said_before_between_two_heads() {
@@ -57,7 +57,7 @@ fn without_a_quorum_it_is_said_and_a_person_takes_over_in_two_steps() {
         let launch = mesh.launch(name).leader(&*address);
         mesh.start(launch).ready();
     }
-    until_three_vote(&mesh);
+    until_voters(&mesh, 3);
     alice.write(b"@takeover\nbefore\n");
     alice.complaint("nothing to take over", |line| line.contains("nothing to take over"));
     mesh.peer("Bob").hears("before");
@@ -94,7 +94,7 @@ fn in_a_terminal_a_notice_does_not_tear_the_line_being_typed() {
     let mut bob = spawn_command(command, Some(PATIENCE.as_millis() as u64)).expect("a terminal can be had");
     bob.exp_string("Bob> ").unwrap();
     mesh.peer("Alice").wait("joined", |event| event.is("joined") && event["name"] == "Bob");
-    until_three_vote(&mesh);
+    until_voters(&mesh, 3);
     bob.send("half a li").unwrap();
     bob.flush().unwrap();
     bob.exp_string("half a li").unwrap();
@@ -123,13 +123,4 @@ fn confirmed(mesh: &Cluster, name: &str, text: &str) -> u64 {
     let id = mesh.peer(name).say(text);
     let confirmed = mesh.peer(name).wait("confirmed", |event| event.is("confirmed") && event["id"] == *id);
     confirmed["index"].as_u64().expect("an index is a number")
-}
-
-/// Waits until three vote: where nobody has said anything, each place of the history is one voter more.
-fn until_three_vote(mesh: &Cluster) {
-    let began = Instant::now();
-    while mesh.live()[0].ask(json!({"do": "status"}))["confirmed"].as_u64() < Some(3) {
-        assert!(began.elapsed() < PATIENCE, "they are no three voters");
-        thread::sleep(Duration::from_millis(50));
-    }
 }

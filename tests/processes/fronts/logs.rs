@@ -206,9 +206,7 @@ fn a_disk_that_hangs_takes_neither_memory_nor_anybodys_time() {
         mesh.peer("Alice").say(&line);
     }
     let stderr = || mesh.peer("Alice").process().stderr();
-    mesh.peer("Alice").wait("it is said that lines are missing", |_| {
-        stderr().iter().any(|line| line.contains("chat.log takes nothing"))
-    });
+    mesh.peer("Alice").process().complaint("about missing lines", |line| line.contains("chat.log takes nothing"));
     assert_eq!(stderr().len(), 1, "once: {:?}", stderr());
     mesh.peer("Alice").leave();
     drop(held);

@@ -132,10 +132,12 @@ fn a_status_says_what_is_confirmed_and_who_is_linked_to_whom() {
 fn members_die_one_by_one_and_the_last_still_confirms() {
     let names = ["alice", "bob", "carol", "dave", "erin"];
     let mut mesh = Cluster::of(names);
+    until_voters(&mesh, 5);
     let first = mesh.peer("erin").say("five");
     place_of(mesh.peer("alice"), &first);
     for (left, dies) in names.iter().enumerate().skip(1).rev() {
         mesh.peer(dies).kill();
+        until_voters(&mesh, mesh.live().len() as u64);
         until_nobody_misses(&mesh);
         let id = mesh.peer(names[left - 1]).say(&format!("{dies} is dead"));
         let place = place_of(mesh.peer("alice"), &id);
@@ -163,6 +165,7 @@ fn leaders_die_one_by_one_and_the_last_of_two_confirms_no_more_until_it_takes_ov
         }
         mesh.peer(pair[0]).kill();
         assert_eq!(mesh.agree().name, pair[1]);
+        until_voters(&mesh, mesh.live().len() as u64);
         until_nobody_misses(&mesh);
     }
     let read = history(mesh.peer("dave"));

@@ -47,8 +47,11 @@ fn an_authors_lines_keep_their_order_and_their_ids_count_up() {
         mesh.peer("bob").tell(json!({"do": "say", "text": format!("b{n}")}));
     }
     for peer in mesh.peers() {
-        peer.hears(&format!("a{}", LINES - 1));
-        peer.hears(&format!("b{}", LINES - 1));
+        // A wait for every tenth line requires progress, but no particular speed.
+        for n in (9..LINES).step_by(10) {
+            peer.hears(&format!("a{n}"));
+            peer.hears(&format!("b{n}"));
+        }
         for (author, initial) in [("alice", "a"), ("bob", "b")] {
             let (texts, ids): (Vec<_>, Vec<_>) =
                 messages_of(peer, author).iter().map(|event| (event.text("text"), event.text("id"))).unzip();

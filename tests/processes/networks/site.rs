@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use mesh_tests::places::{eventually, until_voters};
 use mesh_tests::{Cluster, Network, PATIENCE, Peer};
 use serde_json::{Value, json};
 
@@ -12,10 +13,6 @@ pub(crate) const NAMES: [&str; 5] = ["alice", "bob", "carol", "dave", "erin"];
 
 /// The pause between two questions about a peer's links, which no event reports.
 const POLL: Duration = Duration::from_millis(50);
-
-/// The longest time that the members take to tell each other of their links, which no event reports. A fault may come
-/// after it. The members gather such news for some 10 ms.
-const SETTLED: Duration = Duration::from_millis(500);
 
 /// Rounds of lines, a moment apart: together they outlast the silence that is borne, and the hold of a higher rank.
 const ROUNDS: usize = 6;
@@ -44,7 +41,9 @@ impl Site {
         let mut site = Self { mesh, network, lines: Vec::new(), told: Vec::new() };
         assert_eq!(site.mesh.agree().name, names[0]);
         site.all_direct();
-        thread::sleep(SETTLED);
+        until_voters(&site.mesh, names.len() as u64);
+        // A member can route around a cut only over links that it has heard of.
+        eventually("all know of all links", || site.mesh.live().into_iter().all(sees_a_full_mesh));
         site.told = site.mesh.live().iter().map(|peer| told(peer).len()).collect();
         Some(site)
     }
@@ -144,6 +143,13 @@ impl Drop for Site {
             }
         }
     }
+}
+
+/// Returns true if a peer knows that every member is linked to every other.
+fn sees_a_full_mesh(peer: &Peer) -> bool {
+    let status = peer.ask(json!({"do": "status"}));
+    let rows = status["mesh"].as_array().expect("a status has the mesh");
+    rows.iter().enumerate().all(|(own, row)| (0..rows.len()).all(|other| other == own || row["linked"][other] == true))
 }
 
 /// Returns the lines of a peer about its group: all but messages, their places, and answers.

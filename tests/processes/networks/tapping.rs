@@ -61,7 +61,7 @@ fn the_wire_shows_no_text_no_name_no_group_and_no_secret() {
     mesh.peer("dave").hears(&format!("{WORD} of alice"));
     mesh.say_to_all("dave", &format!("{WORD} of dave"));
     tap.signal(Signal::TERM);
-    tap.ended();
+    tap.exit_code();
 
     let packets = fs::read(packets).unwrap();
     let crossed = |text: &str| packets.windows(text.len()).any(|part| part == text.as_bytes());
