@@ -51,7 +51,7 @@ pub fn isolated(test: impl FnOnce()) {
     assert!(output.status.success() && printed.contains(" 1 passed"), "{printed}");
 }
 
-fn is_on(variable: &str) -> bool {
+pub(crate) fn is_on(variable: &str) -> bool {
     env::var_os(variable).is_some_and(|value| value == "1")
 }
 

@@ -5,6 +5,7 @@ mod harness;
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Instant, SystemTime};
@@ -52,14 +53,17 @@ pub fn in_order<W: Ord, At: Copy + Ord>(last: &mut BTreeMap<W, At>, way: W, at: 
     *last
 }
 
-/// Returns the instant from which a run counts all others.
+/// Returns the instant from which a run counts all others. It never changes, so real time cannot leak into a test.
 pub fn start() -> Instant {
-    Instant::now()
+    static START: LazyLock<Instant> = LazyLock::new(Instant::now);
+    *START
 }
 
 /// Returns the seeds to play: `usual` ones that are the same each time, and `fresh` ones from the clock. The variables
 /// `NAME_SEEDS` and `NAME_FRESH` change these numbers. `NAME_SEED` is the first of the only ones, or the only one.
-/// Outside a campaign the defaults shrink: see [`rounds`].
+///
+/// A campaign plays the defaults in full, and `scripts/check endurance` a tenth of them. A plain `cargo test` plays a
+/// thirtieth of the usual seeds and no fresh ones, so its result is the same every time.
 pub fn seeds(name: &str, usual: u64, fresh: u64) -> Vec<u64> {
     let number = |what: &str| env::var(format!("{name}_{what}")).ok()?.parse::<u64>().ok();
     let count = number("SEEDS");
@@ -67,12 +71,14 @@ pub fn seeds(name: &str, usual: u64, fresh: u64) -> Vec<u64> {
         return (first..first + count.unwrap_or(1)).collect();
     }
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    let (first, fresh) =
-        (u64::try_from(since.as_millis()).unwrap_or_default(), number("FRESH").unwrap_or(rounds(fresh)));
+    let first = u64::try_from(since.as_millis()).unwrap_or_default();
+    let is_long = harness::is_on("MESH_CAMPAIGN") || harness::is_on("MESH_ENDURANCE");
+    let usual = count.unwrap_or(if is_long { rounds(usual) } else { usual.div_ceil(30) });
+    let fresh = number("FRESH").unwrap_or(if is_long { rounds(fresh) } else { 0 });
     if fresh > 0 {
         println!("fresh seeds, to replay: {name}_SEED={first} {name}_SEEDS={fresh}");
     }
-    (0..count.unwrap_or(rounds(usual))).chain(first..first + fresh).collect()
+    (0..usual).chain(first..first + fresh).collect()
 }
 
 /// Plays seeds on all processors at once, and returns the outcomes in the order of the seeds.
