@@ -1,5 +1,9 @@
 //! Streams that end, or that nobody reads.
 
+use std::io::{Read as _, Write as _};
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use mesh_tests::{Cluster, Process};
@@ -20,6 +24,7 @@ fn a_peer_whose_stdout_is_closed_leaves() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_peer_whose_stdout_is_not_read_goes_on_until_16_mib_wait() {
     let mesh = Cluster::of(["alice"]);
     let bob = Process::start_unread("bob", &mut mesh.through_first("bob").json());
@@ -80,4 +85,22 @@ fn a_signal_ends_a_peer_that_is_still_looking_for_a_group() {
     assert!(!bob.process().is_running(), "it waits out its join timeout");
     testkit::timing("exit on a signal while joining", began.elapsed(), Duration::from_secs(3));
     assert!(bob.events().iter().all(|event| event.is("bye")), "nothing on stdout before `ready`");
+}
+
+#[test]
+fn the_reason_for_a_failure_reaches_a_stderr_that_stalls_for_a_moment() {
+    let mesh = Cluster::of(["alice"]);
+    let (mut reader, mut stderr) = UnixStream::pair().unwrap();
+    stderr.set_nonblocking(true).unwrap();
+    while stderr.write(&[b' '; 1024]).is_ok() {}
+    stderr.set_nonblocking(false).unwrap();
+    let port = mesh.peer("alice").port();
+    let launch = mesh.launch("bob").port(port);
+    let mut bob = launch.json().stdin(Stdio::null()).stderr(OwnedFd::from(stderr)).spawn().unwrap();
+    // This is the stall itself, not a wait for something.
+    std::thread::sleep(Duration::from_millis(600));
+    let mut said = String::new();
+    reader.read_to_string(&mut said).unwrap();
+    assert_eq!(bob.wait().unwrap().code(), Some(5));
+    assert!(said.contains(&port.to_string()), "{:?}", said.trim());
 }

@@ -20,8 +20,9 @@ const QUIET: Duration = Duration::from_secs(10);
 /// The most different warnings that the program remembers. It always writes further ones.
 const REMEMBERED: usize = 64;
 
-/// The time for writing the last lines, which perhaps nobody reads.
-const LAST_LINES: Duration = Duration::from_millis(200);
+/// The time for writing the last lines, which perhaps nobody reads. They say why the program ends, so this must
+/// outlast the delays of an overloaded host.
+const LAST_LINES: Duration = Duration::from_secs(2);
 
 static LINES: Lines = Lines { queue: Queue::new(WAITING_BYTES), lost: Mutex::new(0) };
 
