@@ -144,6 +144,7 @@ fn a_python_client_that_is_refused_a_taken_name_tries_another() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_python_client_leaves_a_peer_that_hangs() {
     let mesh = mesh(&["alice", "bob"]);
     let Some(dora) = Chat::python("dora", &[mesh.peer("bob"), mesh.peer("alice")]) else { return };

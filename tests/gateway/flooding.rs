@@ -19,6 +19,7 @@ const SPAN: Duration = Duration::from_secs(4);
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn the_leaders_heartbeats_go_on_whatever_a_thousand_clients_send() {
     let floods = [
         ("lists", true, frame(LIST, b"")),

@@ -16,6 +16,7 @@ use super::{mesh, users_are};
 const LINES: usize = 400;
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_slow_reader_is_disconnected_with_an_error_and_nobody_waits() {
     let mesh = mesh(&["alice", "bob"]);
     let mut slow = Client::join(mesh.peer("bob"), "slow");
@@ -45,6 +46,7 @@ fn a_slow_reader_is_disconnected_with_an_error_and_nobody_waits() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_thousand_that_join_nothing_keep_nobody_out() {
     let mesh = mesh(&["alice"]);
     let port = mesh.peer("alice").gateway();
@@ -68,6 +70,7 @@ const BATCH: usize = 100;
 const MARK: u8 = 200;
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn whatever_clients_send_no_member_is_lost_and_no_memory() {
     let frames: usize = env::var("FUZZ_FRAMES").ok().and_then(|frames| frames.parse().ok()).unwrap_or(20_000);
     let seed = Seed::from_env("FUZZ_SEED");

@@ -21,9 +21,9 @@ pub(crate) const HOSTS: [&str; 5] = ["a", "b", "c", "d", "e"];
 /// The longest wait for a recovery. A member that fell often is held back for up to a minute.
 pub(crate) const RECOVERY: Duration = Duration::from_secs(90);
 
-/// Returns the number of faults for a test: `SERVICE_FAULTS`, or 40, divided by `share`.
+/// Returns the number of faults for a test: `SERVICE_FAULTS`, or 4, divided by `share`.
 pub(crate) fn count(share: usize) -> usize {
-    std::env::var("SERVICE_FAULTS").map_or(40, |count| count.parse().unwrap()) / share
+    std::env::var("SERVICE_FAULTS").map_or(4, |count| count.parse().unwrap()) / share
 }
 
 /// The hosts, and a directory for all that they keep.

@@ -99,6 +99,7 @@ fn outgrow_the_log(trio: &Trio) -> [Process; 3] {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn the_state_outlives_the_log_and_a_damaged_snapshot_is_not_believed() {
     let trio = Trio::new();
     let mut members = outgrow_the_log(&trio);
@@ -127,6 +128,7 @@ fn the_state_outlives_the_log_and_a_damaged_snapshot_is_not_believed() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn the_last_disk_passes_the_state_on_through_a_takeover() {
     let trio = Trio::new();
     let mut members = outgrow_the_log(&trio);

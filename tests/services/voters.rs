@@ -155,6 +155,7 @@ fn doctor_names_an_outdated_secret_instead_of_offering_a_takeover() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_voter_that_returns_by_snapshot_says_where_its_older_messages_are() {
     let trio = Trio::new();
     let _others = [0, 1].map(|at| trio.start(at, &["--voters", "3", "--keep", "1s"]));
@@ -182,6 +183,7 @@ fn a_voter_that_returns_by_snapshot_says_where_its_older_messages_are() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_member_that_lacks_the_promoted_secret_is_not_told_to_open_its_port() {
     let trio = Trio::new();
     let secret = |verb: &str| {

@@ -339,6 +339,15 @@ fn overlaps(model: Leases) -> bool {
 }
 
 #[test]
+fn jobs_never_overlap_without_an_upset() {
+    let checker = Leases::new(Budget { upsets: 0, ..SMALL }).checker().spawn_dfs().join();
+    checker.assert_no_discovery(EXCLUSIVE_JOB);
+    checker.assert_no_discovery(GROWING_TOKENS);
+    checker.assert_any_discovery(MOVED);
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn jobs_never_overlap_and_tokens_grow() {
     Leases::new(SMALL).checker().spawn_dfs().join().assert_properties();
 }
@@ -363,6 +372,7 @@ fn jobs_never_overlap_with_a_renewal_more() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn the_checker_finds_an_overlap_with_too_much_drift_or_a_broken_promise() {
     assert!(overlaps(Leases { drift: 20, ..Leases::new(SMALL) }));
     assert!(overlaps(Leases { ignores_promises: true, ..Leases::new(SMALL) }));

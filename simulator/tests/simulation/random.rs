@@ -58,6 +58,7 @@ fn whatever_happens_a_group_comes_to_rest_as_one() {
 /// removal. Then some lines arrive after the news that the rest of their session is lost. In the last, a peer that
 /// never answers must not use up all comparisons of the log.
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn rare_schedules_come_to_rest() {
     for seed in [901_003_014, 901_003_759, 901_017_151, 901_006_988, 908_008_678, 908_008_133, 909_010_665] {
         played(seed).unwrap();
@@ -66,6 +67,7 @@ fn rare_schedules_come_to_rest() {
 
 /// The leader has passed over the last lines of a dead author. A follower that never saw them must be told so.
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn lines_that_only_the_leader_knows_to_be_lost_are_reported() {
     played(910_008_945).unwrap();
 }
@@ -79,6 +81,7 @@ fn the_search_for_old_entries_may_delay_a_line() {
 /// A revocation is still spreading when the faults end (the first two), a recipient is renamed while a waiting message is
 /// under way (the next two), and the only holder of a message drops it along with a gap.
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn rare_schedules_with_the_chat_come_to_rest() {
     for seed in [942_002_218, 942_005_818, 942_003_371, 942_006_198, 942_001_804] {
         played(seed).unwrap();

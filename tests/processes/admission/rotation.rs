@@ -37,6 +37,7 @@ impl Talk {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn five_members_change_their_secret_one_by_one_and_lose_neither_a_line_nor_a_member() {
     let (folder, mut mesh) = (Folder::new(), Cluster::empty());
     let before = folder.secret("before");

@@ -14,6 +14,7 @@ fn a_program_without_a_leader_leaves_the_rows_of_failover_empty() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_program_that_delivers_has_latencies_beside_ours() {
     let rows = rows("latency");
     assert!(rows.iter().any(|row| row["name"].as_str().is_some_and(|name| name.starts_with("say"))), "{rows:?}");

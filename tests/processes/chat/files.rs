@@ -28,6 +28,7 @@ pub(super) fn has(crew: &Crew, name: &str, bytes: &[u8]) -> bool {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_latecomer_gets_a_file_although_its_sender_and_a_holder_die() {
     let mut crew = Crew::of(&["alice", "bob", "carol"]);
     // The largest file would keep the machine too busy for the tests beside this one.
@@ -94,6 +95,7 @@ fn what_does_not_fit_or_is_private_is_refused_and_nothing_is_overwritten() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_lost_copy_is_replaced_and_a_retraction_deletes_them_all() {
     let mut crew = Crew::of(&["alice", "bob", "carol"]);
     create(&crew, "dump", 1000);

@@ -121,6 +121,7 @@ fn discard_frees_the_space_at_one_member_and_the_file_stays_available() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_file_expires_at_one_member_only_and_no_repair_brings_it_back_after_a_restart() {
     let mut crew = Crew::of_hosts(&["alice"]);
     crew.start_with("bob", &["--file-expiry=1s"]);
@@ -138,6 +139,7 @@ fn a_file_expires_at_one_member_only_and_no_repair_brings_it_back_after_a_restar
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_voter_that_returns_by_snapshot_deletes_the_files_of_the_history_that_it_has_dropped() {
     let (mut crew, ports) = (Crew::of(&[]), [(); 3].map(|()| ports::free()));
     let voters = [("alice", "1s"), ("bob", "1s"), ("carol", "1h")];

@@ -159,6 +159,7 @@ fn a_growing_file_is_sent_as_it_was_but_a_rewritten_one_is_not() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_transfer_ends_when_its_member_hangs() {
     let crew = Crew::of(&["alice"]);
     create(&crew, "dump", 4 << 20);

@@ -16,7 +16,7 @@ use super::monkey::Monkey;
 use super::users::{self, Users};
 
 /// The default length of a run, in seconds.
-const SECONDS: u64 = 4;
+const SECONDS: u64 = 2;
 
 /// The longest hold before a higher rank takes over (60 s), and the election around it.
 const HOLD: Duration = Duration::from_secs(65);

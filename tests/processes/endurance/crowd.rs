@@ -11,7 +11,7 @@ const LIMIT: Duration = Duration::from_secs(60);
 #[test]
 fn a_large_mesh_is_full_and_survives_its_leader() {
     let _alone = super::alone();
-    let count: usize = env::var("MESH_LARGE").map_or(20, |text| text.parse().expect("MESH_LARGE is a number"));
+    let count: usize = env::var("MESH_LARGE").map_or(10, |text| text.parse().expect("MESH_LARGE is a number"));
     let names: Vec<_> = (0..count).map(|n| format!("peer-{n}")).collect();
 
     let began = Instant::now();

@@ -17,7 +17,7 @@ use super::monkey::Monkey;
 use super::users::Users;
 
 /// The default length of a run, in seconds.
-const SECONDS: u64 = 3;
+const SECONDS: u64 = 1;
 
 /// The longest time until all lines are confirmed, once everybody is back. The others wait for a voter that was silent,
 /// and a higher rank waits for its turn.

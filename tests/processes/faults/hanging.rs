@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use mesh_tests::{Cluster, PATIENCE};
+use mesh_tests::{Cluster, PATIENCE, Peer};
 
 /// The default `--timeout`, the 300 ms after it in which a hung leader is replaced, and what a busy machine adds.
 const REPLACED: Duration = Duration::from_millis(1_000 + 300 + 1_000);
@@ -43,15 +43,10 @@ fn a_hung_leader_is_replaced_then_follows_and_shows_once_what_it_missed() {
 fn a_leader_that_hung_for_a_moment_leads_again_after_its_hold() {
     let mesh = Cluster::of(["alice", "bob", "carol"]);
     mesh.peer("alice").stop();
-    mesh.peer("bob").wait("bob leads", |event| event.is("leader") && event["name"] == "bob");
+    let is_led_by = |peer: &Peer, name: &str| peer.view().leader.is_some_and(|leader| leader.name == name);
+    mesh.all("bob leads", |peer| is_led_by(peer, "bob"));
     mesh.peer("alice").resume();
-    let again = |event: &mesh_tests::Event| event.is("leader") && event["name"] == "alice";
-    let before = mesh.peer("carol").count(again);
-    let limit = PATIENCE;
-    let wanted = mesh.peer("carol").events().len();
-    if before < 2 {
-        mesh.peer("carol").wait_after(wanted, limit, "alice leads again", again);
-    }
+    mesh.all("alice leads again", |peer| is_led_by(peer, "alice"));
     assert_eq!(mesh.agree().name, "alice", "the oldest member ranks highest");
 }
 
@@ -88,6 +83,7 @@ fn a_member_away_for_so_long_that_it_was_dropped_is_a_member_again() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_slow_reader_does_not_hold_up_the_others() {
     let mesh = Cluster::of(["alice", "bob", "carol"]);
     mesh.peer("carol").stop();

@@ -27,6 +27,7 @@ fn a_sleeper_of_a_dead_group_takes_no_quorum_from_a_healthy_one() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_sleeper_that_led_a_dead_group_takes_no_quorum_from_a_healthy_one() {
     wakes_into_another_group([SLEEPER, "alice", "bob"]);
 }
@@ -37,6 +38,7 @@ fn a_sleeper_of_a_group_that_was_restarted_with_its_disks_is_a_member_as_before(
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_sleeper_that_led_a_group_that_was_restarted_with_its_disks_is_a_member_as_before() {
     wakes_into_its_own_group([SLEEPER, "alice", "bob"]);
 }

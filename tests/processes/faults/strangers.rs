@@ -34,11 +34,13 @@ const ONE_AGAIN: Duration = Duration::from_secs(30);
 const HEALTHY: [&str; 3] = ["alice", "bob", "carol"];
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_healthy_group_waits_for_no_stranger_that_hangs_until_it_votes_no_more_and_dies() {
     nobody_waits(|strangers| strangers.come_and_go(&["dora"], NO_VOTER));
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_healthy_group_waits_for_no_two_strangers_that_are_out_of_reach_for_a_while_and_die() {
     nobody_waits(|strangers| strangers.come_and_go(&["dora", "erin"], UNREACHABLE));
 }

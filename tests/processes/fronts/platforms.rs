@@ -97,6 +97,7 @@ fn idle_clients_leave_descriptors_for_members() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_burst_does_not_end_a_member_whose_reader_is_merely_slow() {
     let mesh = Cluster::of(["alice"]);
     let alice = mesh.peer("alice");

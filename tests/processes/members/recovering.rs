@@ -26,6 +26,7 @@ fn shell(lines: &str, home: &Path, member: &str) -> Outcome {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn two_long_histories_merge_without_loss_and_old_proposals_are_not_replayed() {
     let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
     let (mut bridge, mut said) = (stored(mesh.launch("carol"), home.path()), Vec::new());

@@ -8,27 +8,32 @@ fn a_member_that_is_cut_off_from_the_leader_follows_it_through_another() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn two_members_that_are_cut_off_from_each_other_talk_through_another() {
     nobody_notices(&NAMES[..4], &[("bob", "carol")], |site| site.network.cut("bob", "carol"));
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_link_that_works_from_the_leader_only_is_none() {
     nobody_notices(&NAMES[..3], &[("alice", "carol")], |site| site.network.cut_one_way("carol", "alice"));
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_link_that_works_to_the_leader_only_is_none() {
     nobody_notices(&NAMES[..3], &[("alice", "carol")], |site| site.network.cut_one_way("alice", "carol"));
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn two_sides_that_one_member_joins_stay_one_group() {
     let across = [("alice", "dave"), ("alice", "erin"), ("bob", "dave"), ("bob", "erin")];
     nobody_notices(&NAMES, &across, |site| site.network.split(&["alice", "bob"], &["dave", "erin"]));
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_chain_with_the_leader_at_its_end_stays_one_group() {
     let apart =
         [("alice", "carol"), ("alice", "dave"), ("alice", "erin"), ("bob", "dave"), ("bob", "erin"), ("carol", "erin")];

@@ -11,6 +11,7 @@ const FEW: [&str; 2] = ["alice", "bob"];
 const MANY: [&str; 3] = ["carol", "dave", "erin"];
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn each_side_calculates_the_one_with_a_quorum_decides_and_after_the_heal_all_know_the_same() {
     let Some(site) = Site::of(&NAMES) else { return };
     let mesh = &site.mesh;

@@ -127,6 +127,7 @@ fn another_implementation_of_the_standard_sees_a_member_and_neither_its_name_nor
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn false_announcements_hide_no_member_and_lead_to_one_complaint() {
     let Some(network) = Network::of(["alice", "bob", "eve"]) else { return };
     if !has_zeroconf() {

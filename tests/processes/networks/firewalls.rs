@@ -9,6 +9,7 @@ use mesh_tests::places::until_voters;
 const NO_DIALS: &str = "tcp flags == syn drop";
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn resets_do_not_split_a_group_for_good() {
     let Some(Site { network, mesh, .. }) = &Site::of(&NAMES[..3]) else { return };
     until_voters(mesh, 3);
@@ -41,6 +42,7 @@ fn a_silent_connection_resumes_where_no_new_one_can_be_made() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn tcp_gets_the_time_to_recover_from_an_mtu_black_hole() {
     let Some(Site { network, mesh, .. }) = &Site::of(&NAMES[..2]) else { return };
     network.run_at("alice", "sysctl -w net.ipv4.tcp_mtu_probing=1");
@@ -66,6 +68,7 @@ fn a_newcomer_behind_an_mtu_black_hole_is_told_so() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn members_behind_nat_are_warned_and_the_doctor_names_the_host_they_depend_on() {
     let Some(network) = Network::of(NAMES[..3].iter().copied()) else { return };
     let (mut mesh, home) = (Cluster::empty(), tempfile::tempdir().unwrap());

@@ -25,6 +25,7 @@ fn of_two_groups_founded_apart_the_larger_stands_and_not_the_older() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn an_older_group_that_lost_a_member_gives_way_to_a_larger_one() {
     let Some(sides) = Sides::found(&NEWER[..3]) else { return };
     sides.mesh.peer("carol").kill();
@@ -33,6 +34,7 @@ fn an_older_group_that_lost_a_member_gives_way_to_a_larger_one() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn an_older_group_without_a_quorum_gives_way_to_a_smaller_one_that_has_one() {
     let Some(sides) = Sides::found(&NEWER[..2]) else { return };
     let dead = ["alice", "bob"].map(|name| sides.mesh.peer(name));

@@ -15,6 +15,7 @@ fn a_leader_whose_cable_is_pulled_is_replaced_and_is_a_member_again_with_it_back
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn two_whose_cables_are_pulled_at_once_are_both_missed_and_both_come_back() {
     pulled(&["alice", "bob"], "carol");
 }

@@ -16,6 +16,7 @@ fn each_side_has_a_leader_and_after_the_heal_all_have_one_and_every_line_once() 
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn two_sides_that_dropped_each_other_become_one_group_all_the_same() {
     split_and_heal(ROUNDS_TO_BE_DROPPED);
 }

@@ -69,6 +69,7 @@ fn after_a_wrong_takeover_all_are_given_greater_fences_than_either_side_was() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn where_two_foundations_meet_nobody_is_given_a_lesser_fence_than_before() {
     for (older, newer) in [(2, 4), (3, 2)] {
         let names = ["ann", "bob", "carol", "dora", "erin", "fay"];

@@ -10,6 +10,7 @@ use rustix::process::Signal;
 use serde_json::json;
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn without_a_quorum_nothing_is_decided_and_whoever_asks_is_told_so() {
     let mesh = Cluster::of(["alice", "bob", "carol"]);
     until_voters(&mesh, 3);

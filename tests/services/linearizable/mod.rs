@@ -84,6 +84,7 @@ fn three_members_are_linearizable() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn five_members_are_linearizable() {
     let Some(site) = Site::of(5) else { return };
     assert_eq!(objection(&site, "get", suffer), None);
@@ -101,6 +102,7 @@ fn read_at_a_deposed_leader(fleet: &Fleet<'_, Store<'_>>, store: &Store<'_>, rea
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn the_checker_objects_to_local_reads() {
     let Some(site) = Site::of(3) else { return };
     assert!(objection(&site, "peek", |fleet, store| read_at_a_deposed_leader(fleet, store, "peek")).is_some());

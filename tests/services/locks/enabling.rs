@@ -14,6 +14,7 @@ use crate::faults::RECOVERY;
 use crate::trio::{Trio, event, fails, spawn};
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_group_that_has_deleted_history_gains_locks_and_a_blank_member_gets_the_keys() {
     let (trio, apis) = (Trio::new(), [(); 3].map(|()| Api(ports::free())));
     let mut members = trio.found(&["--keep", "1s"]);

@@ -27,6 +27,7 @@ const RESPAWN: Duration = Duration::from_millis(200);
 struct Members<'a>(&'a Site);
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn keys_are_linearizable_and_locked_jobs_never_overlap() {
     let (Some(site), seed) = (&Site::of(3), Seed::from_env("SERVICE_SEED")) else { return };
     println!("SERVICE_SEED={}", seed.number());

@@ -75,6 +75,7 @@ fn keeps_its_snapshots(rack: &mut Rack) -> bool {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn state_beyond_the_log_survives_only_if_its_snapshots_are_synced() {
     for (mut rack, survives) in [(Rack::of(3), true), (ignoring("*/data/state/*"), false)] {
         rack.start(Rack::kv);
@@ -120,6 +121,7 @@ fn keeps_a_sent_file(rack: &mut Rack) -> bool {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_sent_file_survives_only_if_it_is_synced() {
     assert!(keeps_a_sent_file(&mut Rack::of(3)));
     assert!(!keeps_a_sent_file(&mut ignoring("*/data/files/*")));

@@ -22,6 +22,7 @@ fn interrupted_start(sync: usize) -> Option<Rack> {
 
 /// It tries every sixth sync, or all of them if `POWER_LOSSES` is set.
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_first_start_may_be_killed_or_lose_power_at_any_sync() {
     let step = if std::env::var_os("POWER_LOSSES").is_some() { 1 } else { 6 };
     for loses_power in [false, true] {
@@ -61,6 +62,7 @@ fn until_killed(rack: &mut Rack) {
 
 /// A member may trim its log up to the snapshot that it has loaded.
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_snapshot_whose_writer_was_killed_survives_once_it_is_loaded() {
     let saving_nothing = |rack: &Rack, host: &str| {
         let mut command = rack.kv(host);

@@ -13,6 +13,7 @@ use crate::jobs::{is_gone, pids};
 use crate::trio::{Trio, fails, spawn};
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_check_that_hangs_floods_or_is_missing_bars_its_member_which_keeps_voting() {
     for (check, why) in [
         ("sleep 600", "took longer than 1s"),
@@ -55,6 +56,7 @@ fn the_children_of_a_check_leave_neither_a_process_nor_a_zombie() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_check_that_is_still_starting_processes_at_its_deadline_leaves_none() {
     let trio = Trio::new();
     let check = "[ ! -e children ] || { : >again; exit; }; while :; do setsid sleep 60 & echo $! >>children; done";

@@ -27,6 +27,7 @@ fn is_waiting(caller: &Process) -> bool {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_claim_outlasts_the_long_timeout_of_a_hung_leader() {
     let trio = Trio::new();
     let [alice, _bob, _carol] = trio.found(&["--timeout", "8s"]);
@@ -93,6 +94,7 @@ fn many_running_jobs_leave_room_for_questions() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn doctor_warns_before_new_keys_are_refused() {
     let trio = Trio::new();
     let _alice = solo(&trio);

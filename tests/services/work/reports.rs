@@ -8,6 +8,7 @@ use super::STAYS;
 use crate::trio::{Trio, event, spawn};
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn every_member_says_that_a_job_runs_nowhere_and_why() {
     let trio = Trio::new();
     let _workers = [0, 1].map(|at| trio.start_job(at, &["--restart", "on-failure"], &["sh", "-c", "exit 3"]));

@@ -47,6 +47,7 @@ fn a_founder_that_restarts_does_not_claim_to_have_founded_the_group_again() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_job_with_a_long_timeout_outlasts_a_silence_of_more_than_five_seconds() {
     let (trio, silence) = (Trio::new(), Duration::from_millis(6_500));
     let [alice, others @ ..] = [0, 1, 2].map(|at| trio.start_job(at, &["--timeout", "30s"], &STAYS));

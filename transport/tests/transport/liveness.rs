@@ -125,6 +125,7 @@ fn a_peer_that_left_is_not_dialled_again() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_peer_that_is_heard_but_does_not_hear_is_silent_after_the_timeout() {
     let mut a = Member::brisk(1);
     let mut b = Member::brisk(3);
@@ -139,6 +140,7 @@ fn a_peer_that_is_heard_but_does_not_hear_is_silent_after_the_timeout() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_link_on_which_nothing_is_said_stays() {
     let (mut a, mut b) = (Member::brisk(1), Member::brisk(2));
     link(&mut a, &mut b);

@@ -94,6 +94,7 @@ fn omnipaxos_constrained_election() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn omnipaxos_chained() {
     nobody_notices(3, &[(0, 1), (1, 2)], secs(30));
     nobody_notices(5, &[(0, 1), (1, 2), (2, 3), (3, 4)], secs(30));
@@ -170,6 +171,7 @@ fn a_pair_that_comes_and_goes_is_noticed_by_nobody() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn whatever_links_are_cut_at_once_nobody_notices() {
     let seeds: Vec<_> = (0..testkit::rounds(60)).collect();
     testkit::play(&seeds, |seed| {
