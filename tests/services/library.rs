@@ -11,7 +11,7 @@ use mesh_tests::places::eventually;
 use node::runtime::{block_on, timeout};
 use node::{Builder, Bytes, Config, Entry, Node, StateMachine, SubmitError, Unavailable};
 
-use crate::load::Kind;
+use crate::load::on_own_event_loop;
 use crate::trio::{NAMES, Trio};
 
 pub(crate) fn builder(trio: &Trio, at: usize) -> Builder {
@@ -36,62 +36,65 @@ async fn found(trio: &Trio, stop_after: Duration) -> [Node; 3] {
 
 #[test]
 fn a_handover_waits_for_the_guard() {
-    let _turn = Kind::InProcess.wait();
-    let trio = Trio::new();
-    block_on(async {
-        let [alice, bob, _carol] = found(&trio, Duration::from_secs(30)).await;
-        let guard = alice.leading().await.unwrap();
-        let fence = guard.fence();
-        assert!(guard.is_valid() && guard.valid_until() > Instant::now());
-        let stopping = async {
-            guard.lost().await;
-            assert!(!guard.is_valid() && guard.valid_until() <= Instant::now());
-            assert!(timeout(Duration::from_millis(1500), bob.leading()).await.is_none(), "the guard still exists");
-            drop(guard);
-            bob.leading().await.unwrap()
-        };
-        let (leader, next) = soon(join(alice.step_down(None), stopping)).await;
-        assert!(leader.unwrap().name == *bob.name() && next.fence() > fence);
+    on_own_event_loop(|| {
+        let trio = Trio::new();
+        block_on(async {
+            let [alice, bob, _carol] = found(&trio, Duration::from_secs(30)).await;
+            let guard = alice.leading().await.unwrap();
+            let fence = guard.fence();
+            assert!(guard.is_valid() && guard.valid_until() > Instant::now());
+            let stopping = async {
+                guard.lost().await;
+                assert!(!guard.is_valid() && guard.valid_until() <= Instant::now());
+                assert!(timeout(Duration::from_millis(1500), bob.leading()).await.is_none(), "the guard still exists");
+                drop(guard);
+                bob.leading().await.unwrap()
+            };
+            let (leader, next) = soon(join(alice.step_down(None), stopping)).await;
+            assert!(leader.unwrap().name == *bob.name() && next.fence() > fence);
+        });
     });
 }
 
 #[test]
 fn a_takeover_with_the_right_names_and_too_few_disks_mentions_the_disks() {
-    let _turn = Kind::InProcess.wait();
-    let trio = Trio::new();
-    let others = [1, 2].map(|at| trio.start(at, &["--voters", "3"]));
-    let alice = block_on(soon(builder(&trio, 0).start())).unwrap().0;
-    drop(block_on(soon(alice.leading())).unwrap());
-    drop(others);
-    eventually("the refusal names the cause", || {
-        let refusal = block_on(alice.takeover(vec!["bob".into(), "carol".into()])).unwrap_err();
-        refusal.to_string().contains("members with data directories")
+    on_own_event_loop(|| {
+        let trio = Trio::new();
+        let others = [1, 2].map(|at| trio.start(at, &["--voters", "3"]));
+        let alice = block_on(soon(builder(&trio, 0).start())).unwrap().0;
+        drop(block_on(soon(alice.leading())).unwrap());
+        drop(others);
+        eventually("the refusal names the cause", || {
+            let refusal = block_on(alice.takeover(vec!["bob".into(), "carol".into()])).unwrap_err();
+            refusal.to_string().contains("members with data directories")
+        });
     });
 }
 
 #[test]
 fn a_handler_that_blocks_keeps_its_lease_and_other_requests_are_served_elsewhere() {
-    let _turn = Kind::InProcess.wait();
-    let trio = Trio::new();
-    block_on(async {
-        let [alice, bob, _carol] = found(&trio, Duration::ZERO).await;
-        let ((release, released), (enter, entered)) = (mpsc::channel::<()>(), futures::channel::mpsc::unbounded());
-        let released = Mutex::new(released);
-        let blocking = move |_| {
-            enter.unbounded_send(()).unwrap();
-            let _ = released.lock().unwrap().recv_timeout(PATIENCE);
-            async { Ok(Bytes::from("done")) }
-        };
-        alice.handle_requests("slow", blocking).await.unwrap();
-        let (mut requests, guard) = (alice.requests("echo").await.unwrap(), alice.leading().await.unwrap());
-        let meanwhile = async {
-            entered.into_future().await;
-            assert!(timeout(Duration::from_millis(2500), guard.lost()).await.is_none(), "the lease was lost");
-            let echo = requests.next().map(|request| request.unwrap().respond(Ok("echo".into())));
-            assert_eq!(join(bob.request("echo", Bytes::new()), echo).await.0.unwrap(), "echo");
-            drop(release);
-        };
-        assert_eq!(soon(join(bob.request("slow", Bytes::new()), meanwhile)).await.0.unwrap(), "done");
+    on_own_event_loop(|| {
+        let trio = Trio::new();
+        block_on(async {
+            let [alice, bob, _carol] = found(&trio, Duration::ZERO).await;
+            let ((release, released), (enter, entered)) = (mpsc::channel::<()>(), futures::channel::mpsc::unbounded());
+            let released = Mutex::new(released);
+            let blocking = move |_| {
+                enter.unbounded_send(()).unwrap();
+                let _ = released.lock().unwrap().recv_timeout(PATIENCE);
+                async { Ok(Bytes::from("done")) }
+            };
+            alice.handle_requests("slow", blocking).await.unwrap();
+            let (mut requests, guard) = (alice.requests("echo").await.unwrap(), alice.leading().await.unwrap());
+            let meanwhile = async {
+                entered.into_future().await;
+                assert!(timeout(Duration::from_millis(2500), guard.lost()).await.is_none(), "the lease was lost");
+                let echo = requests.next().map(|request| request.unwrap().respond(Ok("echo".into())));
+                assert_eq!(join(bob.request("echo", Bytes::new()), echo).await.0.unwrap(), "echo");
+                drop(release);
+            };
+            assert_eq!(soon(join(bob.request("slow", Bytes::new()), meanwhile)).await.0.unwrap(), "done");
+        });
     });
 }
 
@@ -116,23 +119,24 @@ impl StateMachine for Count {
 
 #[test]
 fn without_a_quorum_writes_are_not_applied_and_only_local_reads_answer() {
-    let _turn = Kind::InProcess.wait();
-    let trio = Trio::new();
-    block_on(async {
-        let start = |at| builder(&trio, at).start_with(Count(0)).map(Result::unwrap);
-        let ((alice, mut events, count), (bob, _, at_bob), (carol, ..)) =
-            soon(join3(start(0), start(1), start(2))).await;
-        assert_eq!(count.submit(1, Bytes::new()).await, Ok(1));
-        assert_eq!(at_bob.read(|count| count.0).await, Ok(1));
-        let too_long = count.submit(1, vec![0; 1 << 20].into()).await;
-        assert_eq!(too_long, Err(SubmitError::NotApplied(Unavailable::TooLong(1 << 20))));
-        bob.leave().await;
-        carol.leave().await;
-        while alice.status().await.unwrap().quorum {
-            soon(events.next()).await;
-        }
-        let refused = join(count.submit(1, Bytes::new()), count.read(|count| count.0)).await;
-        assert_eq!(refused, (Err(SubmitError::NotApplied(Unavailable::NoQuorum)), Err(Unavailable::NoQuorum)));
-        assert_eq!(count.read_local(|count| count.0).await.unwrap().0, 1);
+    on_own_event_loop(|| {
+        let trio = Trio::new();
+        block_on(async {
+            let start = |at| builder(&trio, at).start_with(Count(0)).map(Result::unwrap);
+            let ((alice, mut events, count), (bob, _, at_bob), (carol, ..)) =
+                soon(join3(start(0), start(1), start(2))).await;
+            assert_eq!(count.submit(1, Bytes::new()).await, Ok(1));
+            assert_eq!(at_bob.read(|count| count.0).await, Ok(1));
+            let too_long = count.submit(1, vec![0; 1 << 20].into()).await;
+            assert_eq!(too_long, Err(SubmitError::NotApplied(Unavailable::TooLong(1 << 20))));
+            bob.leave().await;
+            carol.leave().await;
+            while alice.status().await.unwrap().quorum {
+                soon(events.next()).await;
+            }
+            let refused = join(count.submit(1, Bytes::new()), count.read(|count| count.0)).await;
+            assert_eq!(refused, (Err(SubmitError::NotApplied(Unavailable::NoQuorum)), Err(Unavailable::NoQuorum)));
+            assert_eq!(count.read_local(|count| count.0).await.unwrap().0, 1);
+        });
     });
 }

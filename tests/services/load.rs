@@ -33,3 +33,9 @@ impl Drop for Turn {
         ENDED.notify_all();
     }
 }
+
+/// Runs a test that embeds members in a process of its own, since the members of a process share an event loop.
+pub(crate) fn on_own_event_loop(test: impl FnOnce()) {
+    let _turn = Kind::InProcess.wait();
+    testkit::isolated(test);
+}

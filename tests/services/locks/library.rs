@@ -10,32 +10,35 @@ use rustix::process::Signal;
 
 use super::solo;
 use crate::library::{builder, soon};
-use crate::load::Kind;
+use crate::load::on_own_event_loop;
 use crate::trio::{Trio, fails, spawn};
 
 #[test]
 fn a_lock_passes_on_when_its_guard_is_dropped_and_ends_with_its_member() {
-    let (_turn, trio, mut options) = (Kind::InProcess.wait(), Trio::new(), LockOptions::default());
-    options.ttl *= 100;
-    block_on(async {
-        let start = |at| builder(&trio, at).locks(true).start().map(|started| started.unwrap().0);
-        let (alice, bob, carol) = soon(join3(start(0), start(1), start(2))).await;
-        let first = soon(bob.lock_with("a", options)).await.unwrap();
-        assert!(alice.lock_with("a", options).now_or_never().is_none(), "it waits, and then leaves the queue");
-        let fence = first.fence();
-        drop(first);
-        let second = soon(carol.lock_with("a", options)).await.unwrap();
-        assert!(second.is_valid() && fence < second.fence());
-        options.waits = false;
-        assert_eq!(
-            alice.lock_with("a", options).await.unwrap_err(),
-            LockError::Refused(LockRefusal::Held("carol".into()))
-        );
-        assert!(second.release().await);
-        let third = bob.lock_with("a", options).await.unwrap();
-        bob.leave().await;
-        soon(third.lost()).await;
-        assert_eq!(alice.locks().await.unwrap()[0].holder, "bob", "its work may still be stopping");
+    on_own_event_loop(|| {
+        let trio = Trio::new();
+        let mut options = LockOptions::default();
+        options.ttl *= 100;
+        block_on(async {
+            let start = |at| builder(&trio, at).locks(true).start().map(|started| started.unwrap().0);
+            let (alice, bob, carol) = soon(join3(start(0), start(1), start(2))).await;
+            let first = soon(bob.lock_with("a", options)).await.unwrap();
+            assert!(alice.lock_with("a", options).now_or_never().is_none(), "it waits, and then leaves the queue");
+            let fence = first.fence();
+            drop(first);
+            let second = soon(carol.lock_with("a", options)).await.unwrap();
+            assert!(second.is_valid() && fence < second.fence());
+            options.waits = false;
+            assert_eq!(
+                alice.lock_with("a", options).await.unwrap_err(),
+                LockError::Refused(LockRefusal::Held("carol".into()))
+            );
+            assert!(second.release().await);
+            let third = bob.lock_with("a", options).await.unwrap();
+            bob.leave().await;
+            soon(third.lost()).await;
+            assert_eq!(alice.locks().await.unwrap()[0].holder, "bob", "its work may still be stopping");
+        });
     });
 }
 
