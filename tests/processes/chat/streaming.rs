@@ -142,6 +142,7 @@ fn an_upload_that_breaks_off_frees_its_space_and_refused_bytes_are_no_commands()
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_growing_file_is_sent_as_it_was_but_a_rewritten_one_is_not() {
     for (is_rewritten, expected) in [(false, 4 << 20), (true, (4 << 20) - (64 << 10))] {
         let crew = Crew::of(&[]);

@@ -68,6 +68,7 @@ fn a_hung_member_is_told_of_as_failed_and_comes_back() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_member_away_for_so_long_that_it_was_dropped_is_a_member_again() {
     let mesh = Cluster::of(["alice", "bob", "carol"]);
     mesh.peer("alice").stop();

@@ -39,6 +39,7 @@ fn each_way_to_leave_says_bye_and_why() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_member_can_leave_though_others_hang() {
     for leaver in ["alice", "carol"] {
         let mesh = Cluster::of(["alice", "bob", "carol"]);

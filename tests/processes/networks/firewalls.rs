@@ -55,6 +55,7 @@ fn tcp_gets_the_time_to_recover_from_an_mtu_black_hole() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_newcomer_behind_an_mtu_black_hole_is_told_so() {
     let Some(network) = Network::of(NAMES[..2].iter().copied()) else { return };
     let mut mesh = Cluster::empty();
