@@ -172,13 +172,28 @@ pub(crate) fn reclaim(path: &Path) {
 ///
 /// There is a file already, or the disk takes none.
 pub(crate) fn create(path: &Path, text: &str) -> Result<(), PrivateFileError> {
-    // The empty file takes the place, and the whole one replaces it.
+    if link_whole(path, text).is_ok() {
+        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        return sync_directory(folder).map_err(system(path));
+    }
+    // Some file systems have no hard links. There an empty file takes the place, and the whole one replaces it.
     let taken = private_file().write(true).create_new(true).open(path);
     taken.map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => PrivateFileError::Exists(path.to_owned()),
         _ => system(path)(error),
     })?;
     replace(path, text).inspect_err(|_| _ = fs::remove_file(path))
+}
+
+/// Gives a file its name only once it is complete, so that a crash cannot leave an empty one in the way.
+fn link_whole(path: &Path, text: &str) -> io::Result<()> {
+    let beside = path.with_file_name(format!(".{:016x}.unfinished", rand::random::<u64>()));
+    let mut file = private_file().write(true).create_new(true).open(&beside)?;
+    let linked =
+        file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).and_then(|()| fs::hard_link(&beside, path));
+    drop(file);
+    let _ = fs::remove_file(&beside);
+    linked
 }
 
 /// Replaces the content of a file at once, so that no reader finds half of it. Owner and permissions stay.
@@ -229,6 +244,21 @@ mod tests {
 
     fn read(path: &Path) -> Result<Zeroizing<String>, String> {
         PrivateFile::open(path).and_then(|file| file.read(10)).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn a_new_file_is_never_seen_empty() {
+        let folder = tempfile::tempdir().unwrap();
+        for number in 0..10 {
+            let path = folder.path().join(number.to_string());
+            std::thread::scope(|scope| {
+                let writer = scope.spawn(|| create(&path, "whole").unwrap());
+                while !writer.is_finished() {
+                    assert_ne!(fs::read(&path).ok(), Some(Vec::new()));
+                }
+            });
+        }
+        assert_eq!(fs::read_dir(&folder).unwrap().count(), 10);
     }
 
     #[test]
