@@ -172,7 +172,9 @@ impl Reader<'_> {
         while let Some(c) = self.next_if(|c| !is_break(c)) {
             if c == '\\' {
                 let is_meant = |next| match next {
-                    '\\' | '$' | '`' | '#' | '\n' | '\r' => true,
+                    '\\' | '#' | '\n' | '\r' => true,
+                    // The shell that runs a command would expand these.
+                    '$' | '`' => !is_command || quote != Some('"'),
                     '"' | '\'' => quote.is_none(),
                     _ => is_blank(next) && !is_command,
                 };
@@ -199,7 +201,9 @@ impl Reader<'_> {
     fn check_continued_lines(&mut self, first: usize, source: &str) {
         for (number, (line, next)) in (first..).zip(source.lines().zip(source.lines().skip(1))) {
             let has_backslash = line.ends_with('\\');
-            let what = if looks_like_setting(next) {
+            // The last line of a key in Base64 may end in padding.
+            let is_padded = !has_backslash && !next.trim_end().trim_end_matches(['=', '"', '\'']).contains('=');
+            let what = if looks_like_setting(next) && !is_padded {
                 "setting"
             } else if has_backslash && next.trim_start().starts_with(['#', ';']) {
                 "comment"
@@ -270,6 +274,7 @@ mod tests {
             ("A=b \"c\"", "b \"c\""),
             ("A=b\\\nc\\ ", "bc "),
             ("# it's\n; A=x\nA=$HOME#1", "$HOME#1"),
+            ("A=\"abcd\nZm9vYg==\n\"", "abcd\nZm9vYg==\n"),
             ("A=", ""),
         ] {
             let (assignments, mistakes) = parse(text);
@@ -315,6 +320,7 @@ mod tests {
             ("A=b\\ \n c=d", "b ", "does not continue"),
             (r"A=printf 'b\n'", "printf 'bn'", "removes"),
             (r#"A=curl -d "{\"b\":1}""#, r#"curl -d "{"b":1}""#, "removes"),
+            (r#"FOLKMOOT_HOST_CHECK=awk "{print \$5}""#, r#"awk "{print $5}""#, "removes"),
             (r"FOLKMOOT_JOB=ls my\ files", "ls my files", "removes"),
             ("A='b' \"c\"", "bc", "drops the space"),
             ("A=\"/my job\" -v", "/my job-v", "drops the space"),

@@ -95,6 +95,11 @@ pub(super) fn translate_call(tag: &str) -> Option<String> {
         "!here" => "here",
         _ if target.contains(char::is_whitespace) => return None,
         _ if label.is_empty() => target.strip_prefix('@')?,
+        // Slack's own ids have no lower-case letters. Anything else may be the name of a member, and so may the label.
+        _ if target.starts_with('@') && target.contains(char::is_lowercase) => {
+            let label = label.trim_start_matches('@');
+            return Some(if target[1..] == *label { target.into() } else { format!("{target} (@{label})") });
+        }
         _ if target.starts_with('@') || target.starts_with("!subteam^") => label.trim_start_matches('@'),
         _ => return None,
     };

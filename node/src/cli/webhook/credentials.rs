@@ -64,10 +64,30 @@ fn host_start(url: &str) -> Option<usize> {
     let authority = &url[..authority_end(0)];
     let (user, password) = authority.split_once(':').filter(|_| !url.starts_with('['))?;
     // What can be no port is a password, and goes on beyond a slash.
-    let may_be_port = password.split(is_separator).next().is_some_and(|port| port.chars().all(|c| c.is_ascii_digit()));
-    let end = if may_be_port { authority.len() } else { authority_end(url.find('@')?) };
-    let mut signs = url[..end].rmatch_indices('@').map(|(at, _)| at).filter(|at| *at > user.len());
+    let port = password.split(is_separator).next().unwrap_or_default();
+    let is_drive = user.len() == 1 && port.is_empty();
+    let may_be_port = is_drive || !port.is_empty() && port.chars().all(|c| c.is_ascii_digit());
+    let signs = || url.match_indices('@').map(|(at, _)| at).filter(|at| *at > user.len());
+    let mut end = authority.len();
+    let mut beyond = signs().filter(|at| *at > authority.len() && !may_be_port);
+    if let Some(at) = beyond.next().filter(|at| !is_in_path_or_query(&url[..*at])) {
+        // In `app:P@ss#word@db/shop`, what looks like the host `ss` is still a part of the password.
+        let is_cut_short = |(_, host): (_, &str)| {
+            !host.contains(['.', ':']) && !url[..at].ends_with('/') && has_port_or_path(&url[at + 1..])
+        };
+        if password.rsplit_once('@').is_none_or(is_cut_short) {
+            end = authority_end(at);
+        }
+    }
+    // An image's digest follows its tag as a host follows a password.
+    let mut signs = signs().rev().filter(|at| *at < end && !url[*at..].starts_with("@sha256:"));
     signs.find(|at| has_port_or_path(&url[at + 1..]) || !runs_into_prose(&url[..*at])).map(|at| at + 1)
+}
+
+/// Returns true if the `@` that follows is like those in `api:None/users?mail=ann@example.org` and `api:None/v1/@me`.
+fn is_in_path_or_query(before: &str) -> bool {
+    let is_in_query = before.split_once('?').is_some_and(|(path, query)| path.contains('/') && query.contains('='));
+    is_in_query || before.strip_suffix('/').is_some_and(|path| path.contains('/'))
 }
 
 /// Returns true if the URL has ended before the `@` that follows, as in `db,@bob` or `db:80,ops@example.org`.

@@ -390,6 +390,7 @@ fn a_slack_mention_calls_whatever_stands_beside_it() {
 fn tags_are_set_apart_only_where_they_would_run_together() {
     for (source, wanted) in [
         ("<@bob><@carol>", "@bob @carol"),
+        ("<@carol|oncall> <@bob|bob>", "@carol (@oncall) @bob"),
         ("(<@bob>), _<@ann>_ *<!here>*: <@al>.", "(@bob), _@ann_ **@here**: @al."),
         ("@bob<http://a><http://b>,@ann", "@bob http://a http://b ,@ann"),
     ] {
@@ -407,6 +408,14 @@ fn a_password_is_hidden_whatever_its_punctuation() {
         }
     }
     assert_eq!(shown("pg://app:1234,5@db/shop,pg://app:12;@db:1"), "pg://db/shop,pg://db:1");
+    for password in ["P@ss#word", "P@ss/word", "#word", "/word", "(ab#word"] {
+        assert_eq!(shown(format!("pg://app:{password}@db/shop")), "pg://db/shop");
+    }
+    for text in
+        ["Get http://api:None/users?mail=ann@example.org", "http://api:None/v1/@me", "docker://alpine:3@sha256:ab"]
+    {
+        assert_eq!(shown(text), text);
+    }
     for text in ["http://db:80,down,ops@example.org", "http://[::1]:80,@bob", "http://db:80，@bob", "file://C:/a@b"] {
         assert_eq!(shown(text), text);
     }

@@ -176,7 +176,7 @@ fn check_fit(
     }
 }
 
-#[cfg(all(test, unix))]
+#[cfg(test)]
 mod tests {
     use super::*;
 
