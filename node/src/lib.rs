@@ -114,6 +114,8 @@ pub mod fuzz {
     #[cfg(feature = "cli")]
     pub use crate::cli::fuzz_consul as consul;
     #[cfg(feature = "cli")]
+    pub use crate::cli::fuzz_pem as pem;
+    #[cfg(feature = "cli")]
     pub use crate::cli::settings::env_file::fuzz as settings;
     #[cfg(feature = "cli")]
     pub use crate::cli::webhook::fuzz as webhook;

@@ -32,10 +32,10 @@ use options::{Mode, Options, Parsed};
 use process::exit::Failure;
 use process::panics;
 use process::signals::Signals;
-use settings::{Admission, Origin};
+use settings::Origin;
 use stdio::{stderr, stdout};
 #[cfg(any(test, fuzzing))]
-pub use web::consul::fuzz as fuzz_consul;
+pub use web::{consul::fuzz as fuzz_consul, fuzz_pem};
 
 use crate::{Shortage, platform};
 
@@ -101,7 +101,7 @@ fn run_member(mut options: Options, job: Option<Supervised>) -> Result<u8, Failu
             if start::open::prepare(opening, &mut options, &mut signals).await?.is_break() {
                 return Ok(0);
             }
-            is_guest = matches!(options.wanted.admission, Admission::Invitation(_));
+            is_guest = matches!(&options.wanted.origin, Origin::Saved(_, profile) if profile.invitation.is_some());
         }
         let start: session::Start = |wanted| Box::pin(start::start(wanted));
         match (job, options.mode) {

@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
+use secure::Invitation;
+
 use super::help::GROUPS;
 use super::values::zoned;
 use super::*;
 use crate::cli::settings::place::Place;
-use crate::{Address, Secret, SecretFile};
+use crate::cli::settings::{Admission, Wanted};
+use crate::{Address, Builder, Secret, SecretFile, Secrets};
 
 fn parsed(arguments: &str) -> Result<Parsed, Failure> {
     parse(["node"].into_iter().chain(arguments.split_whitespace()).map(OsString::from), [])
@@ -88,7 +91,7 @@ fn what_is_wrong_is_said_on_one_line_with_the_option_and_the_value() {
         ("--secret-file=", "an empty text"),
         ("secret", "see node secret --help"),
         ("secret drop x y", "not the id of a secret"),
-        ("invite", "--secret-file"),
+        ("invite --data-dir d", "--secret-file"),
         ("--data-dir=", "--data-dir"),
         ("--data-dir", "--data-dir"),
         ("--data-dir a --data-dir b", "--data-dir"),

@@ -42,6 +42,8 @@ use transport::PlainListener;
 
 use self::tls::Tls;
 pub(crate) use self::tls::check_certificate;
+#[cfg(any(test, fuzzing))]
+pub use self::tls::pem::fuzz as fuzz_pem;
 use crate::cli::display::links::set_links;
 use crate::cli::process::exit::Failure;
 use crate::cli::settings::PageSettings;
