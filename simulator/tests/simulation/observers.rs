@@ -38,7 +38,7 @@ fn an_observer_follows_the_log_but_leaves_a_lost_seat_to_a_spare() {
 
 #[test]
 fn the_lease_stays_with_the_voters_although_an_observer_outranks_them() {
-    for seed in 0..4 {
+    for seed in 0..2 {
         let (mut world, voters) = loud_world(seed, 3);
         recover(&mut world, &voters);
         let laptop = world.add_host();

@@ -126,6 +126,7 @@ fn several_members_are_told_apart_and_a_script_learns_which_one_leads() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn events_warns_of_a_stopped_member_and_goes_on_afterwards() {
     let (here, mut mesh) = (Here::new(), Cluster::empty());
     mesh.start(here.launch(mesh.launch("alice"))).ready();
@@ -254,6 +255,7 @@ fn a_program_speaks_json_beside_others_and_one_too_many_is_told_so() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_program_that_does_not_read_its_events_is_cut_off_and_the_chat_goes_on() {
     let here = Here::new();
     let path = here.path().join("a.sock");
