@@ -1,39 +1,33 @@
 //! A laptop that opens the group of a release, which knows nothing of observers.
 
-use mesh_tests::places::{eventually, place_of};
-use mesh_tests::{Cluster, write_private};
-use node::{Secret, SecretFile, Secrets};
+use mesh_tests::places::eventually;
+use mesh_tests::program;
+use rustix::process::Signal;
 use serde_json::json;
 
 use crate::release::V0_1_2;
+use crate::trio::{Trio, start, stop};
 
 #[test]
 fn a_released_leader_gives_a_laptop_no_seat_and_does_not_miss_its_locks() {
-    for (release, locks) in V0_1_2.and_later().flat_map(|release| [(release, 0), (release, 1)]) {
-        let [data, home] = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        SecretFile::create(data.path().join("secret"), Secrets::new(Secret::random())).unwrap();
-        let mut mesh = Cluster::empty();
-        let server = mesh.launch("server").using(&release.node()).env("FOLKMOOT_LOCKS", locks);
-        let server = mesh.start(server.with("--voters", 1).with("--data-dir", data.path().display()));
-        eventually("it is at level 2", || server.ask(json!({"do": "status"}))["level"] == 2);
-        let invitation = home.path().join("invitation");
-        write_private(&invitation, server.ask(json!({"do": "invite"})).text("invitation"));
-        let laptop = mesh.launch("ana").opening_in(home.path()).with("--invite-file", invitation.display());
-        let ana = mesh.start(laptop.with("--bind", "127.0.0.1").switch("--discover=false"));
-        // The second message follows whatever the laptop reports once it has the log.
-        for text in ["one", "two"] {
-            place_of(ana, &ana.say(text));
-        }
+    for (release, locks) in V0_1_2.and_later().flat_map(|release| [(release, ""), (release, "--locks")]) {
+        let trio = Trio::found_with([&*release.node(); 3], |_| locks.into());
+        eventually("the group is at level 2", || trio.ask("alice", "status")["level"] == 2);
+        let options = "open --headless --data-dir ana --secret-file secret --bind 127.0.0.1 --discover=false";
+        let _ana = start("ana", trio.member("ana", program::node(), options).args(["--leader", &trio.address(0)]));
+        eventually("the laptop has the log", || {
+            trio.ask("alice", "status")["confirmed"].as_u64() <= trio.ask("ana", "status")["confirmed"].as_u64()
+        });
 
-        let server = mesh.peer("server");
-        let refusal = server.ask(json!({"do": "voters", "count": 3}));
-        assert!(refusal.text("message").contains("start 2 more"), "{refusal:?}");
-        let diagnosis = server.ask(json!({"do": "doctor"}));
+        let refusal = trio.ask("alice", "voters 5");
+        assert!(refusal["message"].as_str().unwrap().contains("start 2 more"), "{refusal}");
+        let diagnosis = trio.ask("alice", "doctor");
         let mut kinds = diagnosis["findings"].as_array().unwrap().iter().map(|finding| &finding["kind"]);
-        assert!(kinds.all(|kind| kind == "mixed_versions" || kind == "slow_disk"), "{diagnosis:?}");
-        // A sole voter that leaves would pass its seat to a spare.
-        server.leave();
-        let news = mesh.peer("ana").wait("no quorum", |event| event.is("quorum") && event["held"] == false);
-        assert_eq!(news["missing"], json!(["server"]));
+        // A busy machine has slow disks and links, whoever joins.
+        let is_of_load = |kind: &str| ["slow_disk", "lossy_link"].contains(&kind);
+        assert!(kinds.all(|kind| kind == "mixed_versions" || kind.as_str().is_some_and(is_of_load)), "{diagnosis}");
+        // A voter that leaves would pass its seat to a spare.
+        stop(trio.voter(2), Signal::TERM);
+        eventually("the seat stays empty", || trio.ask("alice", "status")["missing"] == json!(["carol"]));
     }
 }
