@@ -46,6 +46,16 @@ pub fn decided(directory: &Path) -> Result<u64, BackupError> {
     reading(directory, |source| Ok(columns::log(source)?.bounds.decided))
 }
 
+/// Returns the last index that a data directory has stored. The mark of [`decided`] entries is written lazily, so after a
+/// crash the entries beyond it may have been confirmed too.
+///
+/// # Errors
+///
+/// The directory has no readable history.
+pub fn accepted(directory: &Path) -> Result<u64, BackupError> {
+    reading(directory, |source| Ok(columns::log(source)?.bounds.last))
+}
+
 /// Writes a backup of a data directory, which may be in use, and returns its last index. Every entry is checked on the
 /// way. `progress` gets the number of entries copied and their total.
 ///

@@ -1,5 +1,6 @@
 //! What an operator meets: `init`, `check`, completions, and a member under a service manager.
 
+mod backing_up;
 mod completing;
 mod reporting;
 mod setting_up;

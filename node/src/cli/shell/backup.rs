@@ -31,7 +31,7 @@ pub(super) fn run(target: &Target, from: Option<&Path>, path: &Path, json: bool)
             let why = "it has no confirmed history: back up another member";
             return Err(BackupError::Copy(directory.into(), why.into()).into());
         }
-        Some(directory) => copy(directory, file, &scratch)?,
+        Some(directory) => of_directory(directory, file, &scratch)?,
         None => of_member(&mut find(target)?.for_transfer()?, file, &scratch)?,
     };
     let path = path.to_string_lossy();
@@ -78,6 +78,19 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
         stderr::write("the member's disk is behind, so the backup lacks the latest messages");
     } else if may_be_behind {
         stderr::write("the member is not ready, so the backup may lack the latest changes: see `folkmoot doctor`");
+    }
+    Ok(index)
+}
+
+/// Like [`of_member`], with only the directory to say what is confirmed.
+fn of_directory(directory: &Path, file: Option<&Path>, scratch: &Path) -> Result<u64, Failure> {
+    let accepted = backup::accepted(directory)?;
+    let index = copy(directory, file, scratch)?;
+    if index < accepted {
+        stderr::write(&format!(
+            "the backup may lack the latest changes, because the directory has not marked its entries after #{index} \
+             as confirmed: keep the directory, start its member, and back up without --from"
+        ));
     }
     Ok(index)
 }

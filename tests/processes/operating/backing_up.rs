@@ -1,0 +1,32 @@
+//! `folkmoot backup --from`, which has no member to ask what is confirmed.
+
+use std::fs;
+
+use mesh_tests::places::{eventually, until_voters};
+use mesh_tests::{Cluster, Outcome, program};
+
+#[test]
+fn a_backup_of_a_directory_says_when_it_leaves_entries_out() {
+    let home = tempfile::tempdir().unwrap();
+    let mut mesh = Cluster::empty();
+    // The long timeout keeps the leader appending while the others are stopped.
+    for name in ["alice", "bob", "carol"] {
+        let launch = mesh.through_first(name).with("--timeout", "1m");
+        mesh.start(launch.with("--data-dir", home.path().join(name).display())).ready();
+    }
+    until_voters(&mesh, 3);
+    let back_up = || {
+        let _ = fs::remove_file(home.path().join("copy.db"));
+        let mut command = program::clean(program::node());
+        Outcome::of("backup", command.args(["backup", "copy.db", "--from", "alice"]).current_dir(&home))
+    };
+    eventually("a whole backup has no warning", || back_up().stderr.is_empty());
+
+    mesh.peer("bob").stop();
+    mesh.peer("carol").stop();
+    mesh.peer("alice").say("stored, but not marked as confirmed");
+    eventually("the backup warns", || {
+        let outcome = back_up();
+        outcome.code == 0 && outcome.stderr.concat().contains("may lack the latest changes")
+    });
+}
