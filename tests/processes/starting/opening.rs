@@ -159,3 +159,24 @@ fn a_one_time_invitation_serves_its_first_user_again_and_nobody_else() {
     assert_says(&invited(&eve, "eve").run(), 4, "used this invitation already");
     assert_says(&eve.open(mesh.launch("eve")).run(), 2, "there is no saved group");
 }
+
+#[test]
+fn an_interrupted_join_is_never_taken_for_a_new_group() {
+    let [ana, ben] = [User::new(), User::new()];
+    let mut mesh = Cluster::empty();
+    let invitation = mesh.start(ana.open(mesh.launch("ana")).switch("--new")).ready().text("invitation");
+    let launch = ben.open(mesh.launch("ben"));
+    let invited = launch.clone().with("--invite-file", ben.receive(&invitation));
+    let joined = mesh.start(invited.clone());
+    place_of(joined, &joined.say("hello"));
+    joined.leave();
+    mesh.peer("ana").leave();
+    // This is what a kill leaves between the admission and the saving of the secret.
+    let saved = ben.saved(mesh.group());
+    let profile = fs::read_to_string(saved.join("open.json")).unwrap();
+    fs::write(saved.join("open.json"), profile.replace(r#""is_pending": false"#, r#""is_pending": true"#)).unwrap();
+    fs::remove_file(saved.join("secret")).unwrap();
+
+    assert_says(&launch.switch("--new").run(), 2, "already exists");
+    assert_says(&invited.run(), 0, "nobody else is here yet");
+}

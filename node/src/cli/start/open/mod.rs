@@ -21,7 +21,7 @@ use crate::cli::settings::place::{self, Place};
 use crate::cli::settings::saved::{Profile, SavedGroup};
 use crate::cli::settings::{Admission, Origin, USUAL_SECRET_FILE, Wanted, directories};
 use crate::text::escape;
-use crate::{Name, Secret, SecretFile, Secrets};
+use crate::{Name, Secret, SecretFile, Secrets, backup};
 
 /// Completes the options, with questions the first time. Breaks if the user gives up.
 ///
@@ -80,7 +80,7 @@ pub(super) fn complete(
     web_port: Option<u16>,
 ) -> Result<bool, Failure> {
     let is_alone = member.node.admitted_with().len() == 1;
-    let is_new = profile.is_pending && is_alone;
+    let is_new = profile.is_pending && profile.seeds.is_empty() && is_alone;
     match saved.write(&Profile { is_pending: false, name: Some(name.to_string()), web_port, ..profile.clone() }) {
         // The earlier profile still opens the group.
         Err(failure) if !profile.is_pending => warn!("{}", failure.line()),
@@ -127,7 +127,9 @@ impl Contents {
         let is_for_joining = !profile.seeds.is_empty() || secret_file.is_some() && !is_new;
         let secret_file = secret_file.clone().or(profile.secret_file.clone());
         let secret_file = secret_file.unwrap_or_else(|| directory.join(USUAL_SECRET_FILE));
-        let found = match (profile.is_pending, secret_file.exists()) {
+        // A join may have been interrupted after the group's history had arrived.
+        let has_joined = || !profile.seeds.is_empty() && backup::decided(directory).is_ok_and(|index| index > 0);
+        let found = match (profile.is_pending && !has_joined(), secret_file.exists()) {
             (true, true) if is_for_joining => Found::Secret,
             (true, _) => Found::Nothing,
             (false, true) => Found::Group,
