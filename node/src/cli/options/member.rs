@@ -84,7 +84,8 @@ impl Options {
 
     /// Checks that an invitation is to the wanted group.
     pub(crate) fn check_group(&self, invitation: &Invitation) -> Result<(), Failure> {
-        let (asked, group) = (&self.wanted.builder.config.group, invitation.group());
+        let asked = &self.wanted.builder.config.group;
+        let group = invitation.group();
         if ![Config::DEFAULT_GROUP, group].contains(&asked.as_str()) {
             return Err(Failure::Arguments(format!(
                 "the invitation is to the group `{group}`: leave out --group {asked}"

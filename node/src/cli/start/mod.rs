@@ -94,16 +94,7 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
         let events = calls.try_recv().map_err(|_| Failure::Fault)?;
         notify::start(command, events, &node, callee.clone(), config.data_dir.as_deref())?;
     }
-    let file = match admission {
-        Admission::Open => None,
-        Admission::SecretFile(file) => Some(file),
-        // A saved group is of no use without its secret.
-        Admission::Invitation(guest) if matches!(origin, Origin::Saved(..)) => {
-            guest.secret_file.map(|path| joining::write(&path, &config)).transpose()?
-        }
-        Admission::Invitation(guest) => joining::keep(guest.secret_file, &config),
-    };
-    follow_files(file, allow_file, hangups, &node)?;
+    follow_files(secret_file(admission, &origin, &config)?, allow_file, hangups, &node)?;
     if let Some(page) = page {
         page.serve(&node).await?;
     }
@@ -148,6 +139,19 @@ fn listen_for_consul(mut settings: ConsulSettings) -> Result<Consul, Failure> {
         }
         outcome => outcome,
     }
+}
+
+/// Returns the secret file of a member that has been admitted. An invited one writes it first.
+fn secret_file(admission: Admission, origin: &Origin, config: &Config) -> Result<Option<SecretFile>, Failure> {
+    Ok(match admission {
+        Admission::Open => None,
+        Admission::SecretFile(file) => Some(file),
+        // A saved group is of no use without its secret.
+        Admission::Invitation(guest) if matches!(origin, Origin::Saved(..)) => {
+            guest.secret_file.map(|path| joining::write(&path, config)).transpose()?
+        }
+        Admission::Invitation(guest) => joining::keep(guest.secret_file, config),
+    })
 }
 
 /// Keeps a member up to date with its secret file and its allow list.
