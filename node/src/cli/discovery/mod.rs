@@ -232,7 +232,9 @@ impl Neighbours {
     /// Tells the person about a neighbour that does not answer, once for each, and rarely for a flood of them.
     fn complain(&mut self, instance: &str, error: &str) {
         let is_due = self.complained.is_none_or(|last| last.elapsed() >= COMPLAINT_PAUSE);
-        if let Some(neighbour) = self.known.get_mut(instance).filter(|neighbour| is_due && !neighbour.is_reported) {
+        // One that has answered before has died or moved, and its announcement lingers. No firewall is to blame.
+        let is_news = |neighbour: &&mut Neighbour| is_due && !neighbour.is_reported && neighbour.id.is_none();
+        if let Some(neighbour) = self.known.get_mut(instance).filter(is_news) {
             neighbour.is_reported = true;
             self.complained = Some(Instant::now());
             diagnostics::tell(error);
