@@ -10,6 +10,8 @@ use transport::runtime;
 
 use crate::admission::private_file::{PrivateFile, PrivateFileError};
 
+const LOG_TARGET: &str = "node::admission::followed";
+
 /// The pause between two looks at a file. A member notices a change within 5 s, even if it is busy.
 const READ_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -69,7 +71,7 @@ impl<C: Content> Followed<C> {
             Err(error) => {
                 let trouble = Some(error.to_string());
                 if self.trouble != trouble {
-                    warn!(%error, "the {} stay as they were", C::NAME);
+                    warn!(target: LOG_TARGET, %error, "the {} stay as they were", C::NAME);
                     self.trouble = trouble;
                 }
                 return false;
@@ -78,7 +80,7 @@ impl<C: Content> Followed<C> {
         self.trouble = None;
         let has_changed = !found.is_same(&self.content);
         if has_changed {
-            info!(path = %self.path.display(), ?found, "other {}", C::NAME);
+            info!(target: LOG_TARGET, path = %self.path.display(), ?found, "other {}", C::NAME);
             self.content = found;
         }
         has_changed

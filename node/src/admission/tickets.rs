@@ -13,6 +13,8 @@ use transport::{Mesh, Ticket, TicketState, runtime};
 
 use crate::admission::private_file::{self, PrivateFile, PrivateFileError};
 
+const LOG_TARGET: &str = "node::admission::tickets";
+
 /// The longest such file in bytes: 128 tickets of at most 100 bytes, and a comment.
 const MAX_BYTES: usize = 16 * 1024;
 
@@ -50,7 +52,7 @@ pub(crate) async fn keep(directory: PathBuf, mesh: Mesh) -> oneshot::Receiver<()
     let file = path.clone();
     match on_a_thread(&path, move || restore(&file)).await {
         Ok(tickets) => tickets.into_iter().for_each(|ticket| _ = mesh.add_ticket(ticket)),
-        Err(error) => warn!(%error, "earlier one-time invitations no longer work"),
+        Err(error) => warn!(target: LOG_TARGET, %error, "earlier one-time invitations no longer work"),
     }
     let (running, ended) = oneshot::channel();
     runtime::spawn_on_event_loop(save_changes(path, mesh).map(|()| drop(running)));
@@ -65,7 +67,7 @@ async fn save_changes(path: PathBuf, mesh: Mesh) {
         let saved = mesh.save_tickets(|tickets| on_a_thread(&path, move || write(&file, &tickets))).await;
         // A bearer keeps asking, and each question causes another attempt.
         if !has_failed && let Err(error) = &saved {
-            warn!(%error, "one-time invitations admit nobody until their file can be written");
+            warn!(target: LOG_TARGET, %error, "one-time invitations admit nobody until their file can be written");
         }
         has_failed = saved.is_err();
     }

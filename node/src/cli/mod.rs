@@ -39,6 +39,8 @@ pub use web::{consul::fuzz as fuzz_consul, fuzz_pem};
 
 use crate::{Shortage, platform};
 
+const LOG_TARGET: &str = "node::cli";
+
 /// Runs the program with the arguments and environment of this process.
 pub fn main() -> ExitCode {
     panics::end_the_process();
@@ -80,7 +82,7 @@ fn run_member(mut options: Options, job: Option<Supervised>) -> Result<u8, Failu
         platform::terminal::prepare_for_editor().map_err(|source| Failure::System { what: "block signals", source })?;
     }
     diagnostics::start(options.verbosity, options.wants_colours());
-    options.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+    options.warnings.iter().for_each(|warning| tracing::warn!(target: LOG_TARGET, "{warning}"));
     Shortage::check()?;
     let _logs = options.log_dir.as_deref().map(|directory| logs::open(directory, options.log_mode)).transpose()?;
     let is_dev = matches!(options.wanted.origin, Origin::Dev);

@@ -42,6 +42,8 @@ use crate::status::reports::Report;
 use crate::storage::{Done, Job, Storage};
 use crate::time::clock::{alarm, now};
 
+const LOG_TARGET: &str = "node::driver";
+
 /// The longest time for a goodbye. With a leader's handover, it is well below the two seconds for leaving.
 const GOODBYE: Duration = Duration::from_secs(1);
 
@@ -249,7 +251,7 @@ impl Driver {
             // These change the health of the disk, which `drive_storage` reports.
             store::Event::WriteFailed { .. } | store::Event::Recovered => {}
             store::Event::Damaged { what } => {
-                tracing::error!(what, "this member leaves, because of its data directory");
+                tracing::error!(target: LOG_TARGET, what, "this member leaves, because of its data directory");
                 self.outputs.readers.push(Event::Disk { trouble: Some(what) });
                 self.exit(ByeReason::Fault, None);
             }
@@ -352,7 +354,7 @@ impl Driver {
                 if self.outputs.replies.is_starting() {
                     self.exit(ByeReason::Left, Some(failure));
                 } else {
-                    tracing::error!("this member leaves: {failure}");
+                    tracing::error!(target: LOG_TARGET, "this member leaves: {failure}");
                     self.exit(ByeReason::Fault, None);
                 }
             }

@@ -17,6 +17,8 @@ use super::outputs::Outputs;
 use crate::status::diagnosis::{Finding, Host, black_hole_to_group, blame_secrets, diagnose};
 use crate::status::{capacity, locks, voters, work};
 
+const LOG_TARGET: &str = "node::driver::monitor";
+
 /// The least time between two samples. They happen when the driver wakes anyway.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(900);
 
@@ -111,7 +113,7 @@ impl Monitor {
                 _ = self.own_addresses.insert(address.clone())
             }
             DialError::Version { .. } if is_member && self.other_versions.insert(address.clone()) => {
-                warn!("going on without the member at {address}: {error}");
+                warn!(target: LOG_TARGET, "going on without the member at {address}: {error}");
             }
             _ => {}
         }
@@ -146,7 +148,7 @@ impl Monitor {
         for text in findings.map(Finding::to_string) {
             let count = before.get(&text).map_or(1, |count| count.saturating_add(1));
             if count == 2 {
-                warn!("{}", group::text::escape(&text));
+                warn!(target: LOG_TARGET, "{}", group::text::escape(&text));
             }
             self.warnings.insert(text, count);
         }

@@ -23,6 +23,8 @@ use crate::services::handlers::Fence;
 use crate::status::reports::Report;
 use crate::storage::Storage;
 
+const LOG_TARGET: &str = "node::driver::outputs";
+
 /// The guard against a panic of the driver. Nobody waits for the driver then, and the others see this member end.
 pub(super) struct Abort {
     mesh: Mesh,
@@ -158,7 +160,14 @@ impl Outputs {
         }
         let frame = match message.to_frame() {
             Ok(frame) => frame,
-            Err(error) => return tracing::error!(%error, kind = message.kind(), "a message that cannot be sent"),
+            Err(error) => {
+                return tracing::error!(
+                    target: LOG_TARGET,
+                    %error,
+                    kind = message.kind(),
+                    "a message that cannot be sent"
+                );
+            }
         };
         if message.class() == Class::Urgent {
             return self.mesh.multicast_urgent(&to, &frame);
@@ -173,7 +182,7 @@ impl Outputs {
         for (to, frames) in std::mem::take(&mut self.bulk).writes() {
             let mut batch = Batch::default();
             for error in frames.filter_map(|frame| batch.push(&[frame]).err()) {
-                tracing::error!(%error, "a message that cannot be sent");
+                tracing::error!(target: LOG_TARGET, %error, "a message that cannot be sent");
             }
             self.mesh.multicast(to, batch);
         }

@@ -38,6 +38,8 @@ pub(crate) use self::words::shows;
 use crate::admission::gateway_token::GatewayToken;
 use crate::clients::queue::{Queue, Receipt};
 
+const LOG_TARGET: &str = "node::gateway";
+
 /// The most clients that one peer serves.
 const MAX_CLIENTS: usize = 1_000;
 
@@ -265,7 +267,7 @@ impl Gateway {
             let Some(seat) = self.seats.get_mut(&id) else { continue };
             seat.due = None;
             if let Some(last) = seat.client.handle_timeout(now) {
-                debug!(client = %id, "it took too long");
+                debug!(target: LOG_TARGET, client = %id, "it took too long");
                 self.reply(id, last);
             }
             self.advance(id, now);

@@ -20,6 +20,8 @@ use crate::clients::descriptors;
 use crate::clients::queue::{Drain, Queue, queue};
 use crate::messaging::user::Users;
 
+const LOG_TARGET: &str = "node::gateway::server";
+
 /// The most connections: those of all clients, and some more that get their last frames. One more closes the oldest of
 /// these, so strangers who do not hang up cannot keep users out.
 const MAX_CONNECTIONS: usize = MAX_CLIENTS + 64;
@@ -51,7 +53,7 @@ pub(super) async fn serve(listener: PlainListener, users: Users, inputs: Sender<
         };
         while open.len() >= lingering && make_room(&mut open) {}
         if open.len() >= MAX_CONNECTIONS {
-            debug!(%from, "too many connections at once: this one is closed");
+            debug!(target: LOG_TARGET, %from, "too many connections at once: this one is closed");
             continue;
         }
         let (queue, drain) = queue();
@@ -81,12 +83,12 @@ async fn attend(
     inputs: Sender<Input>,
     end: Arc<oneshot::Sender<()>>,
 ) {
-    debug!(client = %id, %from, "a client");
+    debug!(target: LOG_TARGET, client = %id, %from, "a client");
     if inputs.send(Input::Arrived(id, from, queue)).await.is_ok() {
         let writing = write(&stream, &drain).map(|()| drop(end));
         futures::join!(read(id, &stream, &inputs, &drain), writing);
     }
-    debug!(client = %id, "a client is gone");
+    debug!(target: LOG_TARGET, client = %id, "a client is gone");
 }
 
 /// Forwards a client's bytes, at the pace that the gateway allows.
@@ -118,7 +120,7 @@ async fn write(stream: &PlainStream, drain: &Drain) {
         let mut receipts = Vec::new();
         while let Some(batch) = drain.next(&mut receipts).await {
             if let Err(error) = stream.write_all(&batch).await {
-                debug!(%error, "a client's connection broke");
+                debug!(target: LOG_TARGET, %error, "a client's connection broke");
                 stream.abort();
                 break;
             }

@@ -15,6 +15,8 @@ use crate::status::Status;
 use crate::status::diagnosis::{Finding, FindingKind};
 use crate::status::reports::Details;
 
+const LOG_TARGET: &str = "node::node::inspect";
+
 impl Node {
     /// Returns the status of this peer.
     ///
@@ -132,7 +134,7 @@ impl Node {
             cx.member.handle_audit(expected, found).then(|| {
                 let (kind, name) = (FindingKind::DamagedSnapshot, cx.member.group().name());
                 let problem = format!("{name} is saving its state again: {why}");
-                warn!("{problem}");
+                warn!(target: LOG_TARGET, "{problem}");
                 Finding { kind, members: vec![name.clone()], problem, remedy: kind.remedy() }
             })
         })

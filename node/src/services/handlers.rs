@@ -18,6 +18,8 @@ use overlay::PeerId;
 use serde::{Serialize, Serializer};
 use transport::runtime;
 
+const LOG_TARGET: &str = "node::services::handlers";
+
 /// The ballot of a leader. Of two leaders, the later has the greater one.
 ///
 /// A resource outside of the group should remember the greatest fence, and refuse requests with a lesser one. A leader
@@ -201,5 +203,8 @@ fn start_thread() -> Option<mpsc::UnboundedSender<BoxFuture<'static, ()>>> {
     let serving =
         work.for_each_concurrent(None, |work: BoxFuture<'static, ()>| AssertUnwindSafe(work).catch_unwind().map(drop));
     let started = thread::Builder::new().name("handlers".into()).spawn(|| runtime::block_on(serving));
-    started.inspect_err(|error| tracing::warn!(%error, "a request cannot be served")).ok().map(|_| sender)
+    started
+        .inspect_err(|error| tracing::warn!(target: LOG_TARGET, %error, "a request cannot be served"))
+        .ok()
+        .map(|_| sender)
 }

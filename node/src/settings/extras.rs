@@ -16,6 +16,8 @@ use crate::settings::config::Config;
 use crate::settings::error::BuildError;
 use crate::storage::{Saved, Seen};
 
+const LOG_TARGET: &str = "node::settings::extras";
+
 /// All events of a run, and the messages that earlier runs have seen, if there were any.
 pub(crate) type EarlyEvents = (Events, Option<Seen>);
 
@@ -116,7 +118,7 @@ impl Extras {
     }
 
     pub(crate) fn report(&self, obstacle: &Obstacle, description: &str) {
-        tracing::warn!("{}", group::text::escape(description));
+        tracing::warn!(target: LOG_TARGET, "{}", group::text::escape(description));
         self.on_obstacle.iter().for_each(|listener| (listener.0)(obstacle, description));
     }
 }

@@ -10,6 +10,8 @@ use overlay::PeerId;
 use store::{Expired, Keep, Store};
 use tracing::warn;
 
+const LOG_TARGET: &str = "node::storage::jobs";
+
 #[derive(Debug)]
 pub(crate) enum Job {
     /// Read the entries that a peer lacks. After an error there are none, and the peer will ask again.
@@ -75,14 +77,15 @@ impl Job {
             (|index| store.entries_after(index, MAX_MESSAGE_ENTRIES, MAX_MESSAGE_BYTES), store.upkeep());
         match self {
             Self::ReadForPeer(read) => then(entries_after(read.from), move |entries| {
-                let entries =
-                    entries.inspect_err(|error| warn!(%error, "cannot read the lines that another member lacks"));
+                let entries = entries.inspect_err(
+                    |error| warn!(target: LOG_TARGET, %error, "cannot read the lines that another member lacks"),
+                );
                 Done::ReadForPeer(read, entries.unwrap_or_default())
             }),
             Self::ReadDisplaced(read) => then(store.displaced_after(read.after), move |page| {
                 Done::ReadDisplaced(
                     read,
-                    page.inspect_err(|error| warn!(%error, "cannot read displaced messages")).ok(),
+                    page.inspect_err(|error| warn!(target: LOG_TARGET, %error, "cannot read displaced messages")).ok(),
                 )
             }),
             Self::ReadForState(index) => then(entries_after(index), |entries| {

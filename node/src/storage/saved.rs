@@ -13,6 +13,8 @@ use tracing::warn;
 
 use super::roster;
 
+const LOG_TARGET: &str = "node::storage::saved";
+
 /// The number of last entries to search for the messages that are shown again after a restart.
 const LOOK_BACK: u64 = 400;
 
@@ -93,7 +95,9 @@ impl Seen {
 async fn recent_messages(store: &Store, base: u64, confirmed: u64) -> Vec<(Index, Say)> {
     let from = base.max(confirmed.saturating_sub(LOOK_BACK));
     let entries = store.entries_after(from, LOOK_BACK as usize, MAX_MESSAGE_BYTES).await;
-    let entries = entries.inspect_err(|error| warn!(%error, "the last lines are not shown again")).unwrap_or_default();
+    let entries = entries
+        .inspect_err(|error| warn!(target: LOG_TARGET, %error, "the last lines are not shown again"))
+        .unwrap_or_default();
     let indexed = (from + 1..=confirmed).filter_map(Index::new).zip(entries.iter());
     let messages = indexed.filter_map(|(index, entry)| match &*entry {
         Entry::Line(say) if extension::is_chat(&say.body) => Some((index, say.clone())),

@@ -13,6 +13,8 @@ use group::extension::header;
 use overlay::{Class, PeerId};
 use transport::{Batch, Mesh, runtime};
 
+const LOG_TARGET: &str = "node::transfer::exchange";
+
 /// The most requests of one kind that wait here. Further ones are dropped, and their senders ask elsewhere.
 const MAX_REQUESTS: usize = 1024;
 
@@ -93,7 +95,7 @@ impl Exchange {
         let mut batch = Batch::default();
         match batch.push(&parts) {
             Ok(()) => self.mesh.multicast(to, batch),
-            Err(error) => tracing::error!(%error, tag, "an envelope cannot be sent"),
+            Err(error) => tracing::error!(target: LOG_TARGET, %error, tag, "an envelope cannot be sent"),
         }
     }
 

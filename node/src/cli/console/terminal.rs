@@ -27,6 +27,8 @@ use crate::cli::stdio::stdin::{Input, MAX_LINES_WAITING};
 use crate::cli::stdio::stdout::Output;
 use crate::platform::terminal::{Settings, discard_rest_of_paste, receive_resizes};
 
+const LOG_TARGET: &str = "node::cli::console::terminal";
+
 /// How long the editor waits for the rest of an escape sequence.
 const ESCAPE_TIMEOUT_MS: u16 = 250;
 
@@ -163,7 +165,7 @@ fn edit(
                 Input::NotUtf8
             }
             Err(error) => {
-                tracing::warn!(%error, "cannot read the terminal: the input ends here");
+                tracing::warn!(target: LOG_TARGET, %error, "cannot read the terminal: the input ends here");
                 Input::End
             }
         };

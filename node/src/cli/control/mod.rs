@@ -24,6 +24,8 @@ use crate::cli::settings::place::{self, Place};
 use crate::platform::socket::Socket;
 use crate::{Config, Name, Node};
 
+const LOG_TARGET: &str = "node::cli::control";
+
 /// The time for the last lines to clients, once the member has left.
 const LAST_LINES: Duration = Duration::from_millis(50);
 
@@ -54,8 +56,13 @@ impl Control {
     /// thread for it, the member does without.
     pub(crate) fn start(opened: Option<Socket>, place: &Place, node: &Node) -> Option<Self> {
         let usual = || if *place == Place::Usual { open_usual(node.group(), node.name()) } else { None };
-        let complain =
-            |error: &io::Error| tracing::warn!(%error, "nobody can ask this member: look at ulimit -u and -n");
+        let complain = |error: &io::Error| {
+            tracing::warn!(
+                target: LOG_TARGET,
+                %error,
+                "nobody can ask this member: look at ulimit -u and -n"
+            )
+        };
         Self::serve(opened.or_else(usual)?, node.clone()).inspect_err(complain).ok()
     }
 
@@ -99,7 +106,11 @@ fn open_usual(group: &str, name: &Name) -> Option<Socket> {
     let path = place::usual(group, name.as_str())?;
     let complain = |error: &io::Error| {
         let path = path.display();
-        tracing::warn!(%error, "there is no control socket at {path}: choose another place with --control, or `none`");
+        tracing::warn!(
+            target: LOG_TARGET,
+            %error,
+            "there is no control socket at {path}: choose another place with --control, or `none`"
+        );
     };
     Socket::bind(&path).inspect_err(complain).ok()
 }

@@ -16,6 +16,8 @@ use crate::Node;
 use crate::cli::command::json::{Wishes, error};
 use crate::platform::socket::Socket;
 
+const LOG_TARGET: &str = "node::cli::control::server";
+
 /// The most clients at once, beside those that hold a guard or a run. They are programs of one user, who has few.
 const MAX_CLIENTS: usize = 32;
 
@@ -72,9 +74,13 @@ pub(super) async fn refuse(listener: UnixListener, why: impl Fn() -> String) {
 fn restore(socket: &Weak<Mutex<Socket>>, is_lost: &mut bool) -> Option<UnixListener> {
     let restored = socket.upgrade()?.lock().ok()?.restore();
     match &restored {
-        Ok(Some(_)) => tracing::warn!("the control socket was deleted and has been created again"),
+        Ok(Some(_)) => tracing::warn!(target: LOG_TARGET, "the control socket was deleted and has been created again"),
         Err(error) if !*is_lost => {
-            tracing::warn!(%error, "the control socket is gone: choose a lasting path with --control")
+            tracing::warn!(
+                target: LOG_TARGET,
+                %error,
+                "the control socket is gone: choose a lasting path with --control"
+            )
         }
         _ => {}
     }
@@ -84,5 +90,5 @@ fn restore(socket: &Weak<Mutex<Socket>>, is_lost: &mut bool) -> Option<UnixListe
 
 async fn attend(stream: UnixStream, node: &Node, holders: &Holders, closed: &Receiver<Infallible>) {
     let outcome = Client::new(&stream, node, holders).run(closed).await;
-    tracing::debug!(?outcome, "a client of the control socket is gone");
+    tracing::debug!(target: LOG_TARGET, ?outcome, "a client of the control socket is gone");
 }

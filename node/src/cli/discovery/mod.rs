@@ -26,6 +26,8 @@ use crate::cli::logs::diagnostics;
 use crate::cli::process::exit::Failure;
 use crate::{Address, Config, Node, PeerId, Secret, runtime, text};
 
+const LOG_TARGET: &str = "node::cli::discovery";
+
 /// The longest search before a member founds a group.
 const SEARCH: Duration = Duration::from_millis(1500);
 
@@ -77,7 +79,10 @@ impl Search {
     pub(crate) async fn run(settings: &Settings, config: &mut Config) -> Result<Option<Self>, Failure> {
         match Self::find(settings, config).await {
             Err(why) if settings.is_implied => {
-                warn!("cannot search the local network: {why}: if addresses have changed, use --leader HOST:PORT");
+                warn!(
+                    target: LOG_TARGET,
+                    "cannot search the local network: {why}: if addresses have changed, use --leader HOST:PORT"
+                );
                 Ok(None)
             }
             outcome => outcome.map(Some).map_err(Failure::Discovery),
@@ -261,7 +266,9 @@ impl Follower {
             if tags != announced || self.node.leader().await.ok()?.is_none_or(|leader| leader.me) {
                 match self.neighbours.network.announce(self.node.port(), &tags) {
                     Ok(()) => announced = tags,
-                    Err(error) => warn!(%error, "others cannot find this member: give them its address"),
+                    Err(error) => {
+                        warn!(target: LOG_TARGET, %error, "others cannot find this member: give them its address")
+                    }
                 }
             }
             self.ask_absent().await?;

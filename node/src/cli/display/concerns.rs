@@ -8,6 +8,8 @@ use tracing::warn;
 use crate::text::escape;
 use crate::{Finding, FindingKind, Name, Timestamp};
 
+const LOG_TARGET: &str = "node::cli::display::concerns";
+
 /// One process has one member.
 static CONCERNS: Mutex<Concerns> = Mutex::new(Concerns { open: BTreeMap::new(), certificate_expiry: None });
 
@@ -21,7 +23,7 @@ pub(crate) fn set(kind: FindingKind, concern: Option<String>) {
     let open = &mut lock().open;
     let before = open.remove(&kind);
     if let Some(problem) = concern.as_ref().filter(|_| concern != before) {
-        warn!("{}: {}", escape(problem), kind.remedy());
+        warn!(target: LOG_TARGET, "{}: {}", escape(problem), kind.remedy());
     }
     open.extend(concern.map(|concern| (kind, concern)));
 }

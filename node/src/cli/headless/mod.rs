@@ -21,6 +21,8 @@ use crate::platform::process::is_managed;
 use crate::text::escape;
 use crate::{Event, Node, Update};
 
+const LOG_TARGET: &str = "node::cli::headless";
+
 /// Joins the group, stays, and leaves.
 pub(crate) async fn run(start: Start, options: Options, mut signals: Signals) -> Result<(), Failure> {
     let output = Output::nowhere();
@@ -74,15 +76,17 @@ impl Silent {
 impl FrontEnd for Silent {
     fn show(&mut self, update: Update) {
         match update {
-            Update::Report(report) => tracing::warn!("{report}"),
+            Update::Report(report) => tracing::warn!(target: LOG_TARGET, "{report}"),
             Update::Event(Event::Disk { trouble: Some(trouble) }) => {
-                tracing::warn!("{}", notices::disk_trouble(&trouble));
+                tracing::warn!(target: LOG_TARGET, "{}", notices::disk_trouble(&trouble));
             }
             Update::Event(Event::Disk { trouble: None }) => state::notice(notices::DISK_WORKS),
-            Update::Event(Event::Alarm(detail)) => tracing::error!("the history is inconsistent: {}", escape(&detail)),
+            Update::Event(Event::Alarm(detail)) => {
+                tracing::error!(target: LOG_TARGET, "the history is inconsistent: {}", escape(&detail))
+            }
             Update::Event(Event::Leader(_) | Event::Quorum { .. } | Event::Joined { .. } | Event::Left { .. })
             | Update::Lease { .. } => _ = self.changes.try_send(()),
-            update => tracing::debug!(?update, "event"),
+            update => tracing::debug!(target: LOG_TARGET, ?update, "event"),
         }
     }
 

@@ -14,6 +14,8 @@ use crate::platform::process::{is_managed, report_ready};
 use crate::text::escape;
 use crate::{Ended, Node, WorkStatus};
 
+const LOG_TARGET: &str = "node::cli::headless::state";
+
 /// The wait after a change, in which those that follow from it arrive.
 const SETTLING: Duration = Duration::from_millis(300);
 
@@ -36,11 +38,11 @@ pub(super) async fn report(node: Node, changes: Receiver<()>) {
         let Ok(state) = look(&node).await else { return };
         for (before, now) in reported.iter().zip(&state).filter(|(before, now)| before != now) {
             match (before.is_trouble, now.is_trouble) {
-                (_, true) => warn!("{}", now.text),
+                (_, true) => warn!(target: LOG_TARGET, "{}", now.text),
                 _ if now.text.is_empty() => {}
                 (true, false) => notice(&now.text),
                 (false, false) if is_managed() || *journal::IS_STDERR => notice(&now.text),
-                (false, false) => info!("{}", now.text),
+                (false, false) => info!(target: LOG_TARGET, "{}", now.text),
             }
         }
         if state != reported {

@@ -15,6 +15,8 @@ use crate::cli::process::signals::Signals;
 use crate::platform;
 use crate::platform::orders::{Cause, Line, Order, Report};
 
+const LOG_TARGET: &str = "node::cli::job::attendant";
+
 /// The time in which a killed job must be gone. Freeing much memory on a busy host takes seconds.
 const DYING: Duration = Duration::from_secs(15);
 
@@ -125,7 +127,7 @@ impl<'a, T: Tenure> Attendant<'a, T> {
     async fn handle_report(&mut self, report: Report) -> Option<End> {
         match report {
             Report::Started(id) => {
-                info!(id, fence = self.tenure.token(), "the command runs");
+                info!(target: LOG_TARGET, id, fence = self.tenure.token(), "the command runs");
                 self.head = Some(id);
             }
             Report::Stopping(kill_at) if self.stage == Stage::Running => self.stage = Stage::Terminating(kill_at),
@@ -163,7 +165,10 @@ impl<'a, T: Tenure> Attendant<'a, T> {
     async fn give_up(&mut self, why: &str) {
         self.stage = Stage::Unstoppable;
         let head = self.head.map(|head| format!(", in or below process group {head}")).unwrap_or_default();
-        error!("cannot stop the command: {why}. A successor starts anyway, so end its processes now{head}");
+        error!(
+            target: LOG_TARGET,
+            "cannot stop the command: {why}. A successor starts anyway, so end its processes now{head}"
+        );
         self.tenure.set_stuck(true).await;
     }
 

@@ -27,6 +27,8 @@ use crate::platform::socket::UnixStream;
 use crate::text::escape;
 use crate::{Leading, Node};
 
+const LOG_TARGET: &str = "node::cli::job";
+
 /// The pause before a job starts again.
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
 
@@ -94,7 +96,10 @@ impl Supervised {
             };
             let Ok(guard) = guard else { return Ok(None) };
             if stopped_under == Some(guard.fence()) {
-                warn!("the command was stopped because its supervisor heard too late that the lease went on");
+                warn!(
+                    target: LOG_TARGET,
+                    "the command was stopped because its supervisor heard too late that the lease went on"
+                );
                 let _ = node.forfeit(guard).await;
                 continue;
             }
@@ -113,10 +118,13 @@ impl Supervised {
                         return Ok(Some(code));
                     }
                     if code != 0 {
-                        warn!("the command ended with {code}, and starts again here or on another member");
+                        warn!(
+                            target: LOG_TARGET,
+                            "the command ended with {code}, and starts again here or on another member"
+                        );
                     } else if is_brief_success && !has_warned {
                         has_warned = true;
-                        warn!("{ENDS_AT_ONCE}");
+                        warn!(target: LOG_TARGET, "{ENDS_AT_ONCE}");
                     }
                 }
                 End::Unstartable(source) => {
@@ -127,7 +135,7 @@ impl Supervised {
                     if conclude(guard, Ending::new(Some(reason), failure.code(), job.restart)).is_some() {
                         return Err(failure);
                     }
-                    warn!("{}", escape(&failure.to_string()));
+                    warn!(target: LOG_TARGET, "{}", escape(&failure.to_string()));
                 }
             }
             select_biased! {
@@ -141,7 +149,7 @@ impl Supervised {
 /// Tells the operator and the group how a run has ended. Returns the exit code if the member should leave.
 fn conclude(guard: Leading, Ending { failure, advice, exit }: Ending) -> Option<u8> {
     if let Some(advice) = advice {
-        warn!("{advice}");
+        warn!(target: LOG_TARGET, "{advice}");
     }
     if let Some(failure) = failure {
         guard.end_with(failure);

@@ -11,6 +11,8 @@ use crate::Timestamp;
 use crate::file_id::FileId;
 use crate::platform::files::{replace_link, set_mode};
 
+const LOG_TARGET: &str = "node::cli::logs::file";
+
 /// The length of the day in a [`Timestamp`].
 const DAY: usize = "2026-11-21".len();
 
@@ -76,10 +78,10 @@ impl DailyFile {
         }
         *self = Self::open_today(&self.directory, self.name, self.mode)?;
         if !is_there {
-            warn!("{}.log was removed or replaced while it was written: it begins anew", self.name);
+            warn!(target: LOG_TARGET, "{}.log was removed or replaced while it was written: it begins anew", self.name);
         }
         if let Err(error) = self.lead() {
-            warn!(%error, "{}.log does not lead to {}", self.name, self.file_name);
+            warn!(target: LOG_TARGET, %error, "{}.log does not lead to {}", self.name, self.file_name);
         }
         Ok(())
     }

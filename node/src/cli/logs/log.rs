@@ -13,6 +13,8 @@ use super::file::DailyFile;
 use crate::Timestamp;
 use crate::cli::stdio::queue::Queue;
 
+const LOG_TARGET: &str = "node::cli::logs::log";
+
 /// The most bytes that may wait for the disk: minutes of a lively chat, and little for any machine.
 const WAITING_BYTES: usize = 4 << 20;
 
@@ -47,7 +49,10 @@ impl Log {
         let Some(line) = line(SystemTime::now().into()) else { return };
         if !self.lines.push(&line) && !self.is_full.swap(true, Ordering::Relaxed) {
             let name = self.name;
-            warn!("{name}.log takes nothing: lines are missing in it from here on, for {WAITING_BYTES} bytes wait");
+            warn!(
+                target: LOG_TARGET,
+                "{name}.log takes nothing: lines are missing in it from here on, for {WAITING_BYTES} bytes wait"
+            );
         }
     }
 
@@ -58,15 +63,15 @@ impl Log {
             let written = file.append(lines);
             match &written {
                 Err(error) if !is_failing => {
-                    warn!(%error, "{name}.log takes nothing: lines are missing in it from here on");
+                    warn!(target: LOG_TARGET, %error, "{name}.log takes nothing: lines are missing in it from here on");
                 }
-                Ok(()) if is_failing => warn!("{name}.log takes lines again"),
+                Ok(()) if is_failing => warn!(target: LOG_TARGET, "{name}.log takes lines again"),
                 _ => {}
             }
             is_failing = written.is_err();
             let is_last = self.lines.bytes() == lines.len();
             if is_last && self.is_full.swap(false, Ordering::Relaxed) {
-                warn!("{name}.log takes lines again");
+                warn!(target: LOG_TARGET, "{name}.log takes lines again");
             }
             // Some lost lines are no reason to stop.
             Ok(())

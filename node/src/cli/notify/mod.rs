@@ -26,6 +26,8 @@ use crate::{
     Event, FindingKind, HistoryError, Message, MessageId, Node, Person, Query, Update, Updates, platform, runtime,
 };
 
+const LOG_TARGET: &str = "node::cli::notify";
+
 /// The most calls that wait in each queue.
 const MAX_WAITING: usize = 1024;
 
@@ -333,7 +335,11 @@ impl Pager {
         let failure = wait(&mut child)?;
         let said = failure.as_ref().and_then(|_| output.recv_timeout(HEAD_START).ok()).unwrap_or_default();
         if !said.trim_ascii().is_empty() {
-            tracing::warn!("the --notify command said: {}", escape(&String::from_utf8_lossy(said.trim_ascii())));
+            tracing::warn!(
+                target: LOG_TARGET,
+                "the --notify command said: {}",
+                escape(&String::from_utf8_lossy(said.trim_ascii()))
+            );
         }
         talking.map(|_| failure)
     }

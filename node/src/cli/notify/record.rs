@@ -16,6 +16,8 @@ use crate::admission::private_file;
 use crate::time::clock::now;
 use crate::{Message, MessageId};
 
+const LOG_TARGET: &str = "node::cli::notify::record";
+
 /// The record's name in the data directory.
 const FILE: &str = "calls";
 
@@ -124,7 +126,11 @@ fn earliest() -> u64 {
 fn read(path: &Path) -> Option<Contents> {
     let contents = fs::read(path).ok().and_then(|bytes| serde_json::from_slice::<Contents>(&bytes).ok());
     if contents.is_none() && path.exists() {
-        warn!("cannot read {}: check the chat for calls that the last run did not page", path.display());
+        warn!(
+            target: LOG_TARGET,
+            "cannot read {}: check the chat for calls that the last run did not page",
+            path.display()
+        );
     }
     contents
 }
@@ -133,7 +139,7 @@ fn write(path: &Path, contents: &Mutex<Contents>) {
     let text = serde_json::to_string(&*lock(contents)).expect("its keys are strings");
     let written = if path.exists() { private_file::replace(path, &text) } else { private_file::create(path, &text) };
     if let Err(error) = written {
-        warn!("a restart may repeat or miss pages: {error}");
+        warn!(target: LOG_TARGET, "a restart may repeat or miss pages: {error}");
     }
 }
 

@@ -24,6 +24,8 @@ use crate::mention::Callee;
 use crate::time::timer::Timer;
 use crate::{Address, ByeReason, Event, Events, Node, StartError, Update, Updates};
 
+const LOG_TARGET: &str = "node::cli::session";
+
 /// The longest time for leaving, whatever the others do: 2 s, less the time for ending the process.
 const LEAVING: Duration = Duration::from_millis(1900);
 
@@ -122,7 +124,7 @@ pub(crate) async fn run(
     let events = Box::pin(events.updates()).fuse();
     let mut session = Session { node, events, input: input.fuse(), output, tasks: Tasks::default() };
     let why = session.talk(&mut signals, face).await;
-    tracing::info!(?why, "leaving");
+    tracing::info!(target: LOG_TARGET, ?why, "leaving");
     session.leave(&why, &mut signals, face).await;
     fate_of(&why)
 }

@@ -11,6 +11,8 @@ use crate::services::checks::{Check, Checks};
 use crate::text::escape;
 use crate::{Config, platform};
 
+const LOG_TARGET: &str = "node::cli::start::checks";
+
 /// Returns the checks.
 ///
 /// # Errors
@@ -52,6 +54,7 @@ fn check(kind: &'static str, command: String, variables: Vec<(&'static str, Stri
         };
         if !was_failing && !stderr.trim_ascii().is_empty() {
             warn!(
+                target: LOG_TARGET,
                 "the {kind} check failed ({reason}), and said: {}",
                 escape(&String::from_utf8_lossy(stderr.trim_ascii()))
             );

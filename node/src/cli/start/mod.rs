@@ -32,6 +32,8 @@ use crate::settings::extras::Listener;
 use crate::text::escape;
 use crate::{AllowFile, BuildError, Builder, Config, Events, Node, SecretFile, StartError, runtime};
 
+const LOG_TARGET: &str = "node::cli::start";
+
 /// The answer to a service manager's SIGHUP. A file that is not usable gets a warning of its own.
 const RELOADING: &str = "reading the secret, the allow list and the certificate again; other settings need a restart";
 
@@ -62,7 +64,7 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     builder.extras.early_subscriber = notify.is_some().then_some(subscriber);
     let config = &mut builder.config;
     if config.insecure && config.has_secret() {
-        warn!("--insecure does nothing beside a secret: leave it out");
+        warn!(target: LOG_TARGET, "--insecure does nothing beside a secret: leave it out");
     }
     let socket = control::open(&place)?;
     let page = page.map(listen_for_page).transpose()?;

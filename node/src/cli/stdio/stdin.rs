@@ -9,6 +9,8 @@ use futures::channel::mpsc;
 
 use crate::admission::input::{BOM, Utf16};
 
+const LOG_TARGET: &str = "node::cli::stdio::stdin";
+
 /// The longest line that the reader keeps, in bytes: 16 times the longest text, since JSON may escape every character.
 pub(crate) const MAX_LINE_BYTES: usize = 1 << 20;
 
@@ -97,7 +99,7 @@ fn next(reader: &mut impl BufRead) -> Input {
                 continue;
             }
             Err(error) => {
-                tracing::warn!(%error, "cannot read stdin: the input ends here");
+                tracing::warn!(target: LOG_TARGET, %error, "cannot read stdin: the input ends here");
                 return Input::End;
             }
         };

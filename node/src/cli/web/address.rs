@@ -8,6 +8,8 @@ use super::tls::Tls;
 use crate::Token;
 use crate::cli::display::links::Links;
 
+const LOG_TARGET: &str = "node::cli::web::address";
+
 /// The file in the data directory. Only its owner can read it.
 const FILE: &str = "web-link";
 
@@ -45,7 +47,11 @@ pub(super) fn links(owner: Token, page: SocketAddr, advertised: Option<&str>, tl
 pub(super) fn keep(links: &Links, guests: Token, data_dir: &Path) {
     // The program creates all files for their owner alone.
     if let Err(error) = fs::write(data_dir.join(FILE), format!("{}\n{}\n", links.owner, links.for_guests(guests))) {
-        tracing::warn!(%error, "the links to the page cannot be kept: the owner's changes with the next start");
+        tracing::warn!(
+            target: LOG_TARGET,
+            %error,
+            "the links to the page cannot be kept: the owner's changes with the next start"
+        );
     }
 }
 

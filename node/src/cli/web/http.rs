@@ -17,6 +17,8 @@ use transport::{PlainStream, runtime};
 use super::connection::{Clock, Connection};
 use super::tls::{self, Tls};
 
+const LOG_TARGET: &str = "node::cli::web::http";
+
 /// The longest time for the head of a connection's first request, the silence before it included.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -57,10 +59,10 @@ pub(super) async fn serve<F, B>(
                 outcome = Some((&mut connection).await);
             }
             if let Some(Err(error)) = outcome {
-                debug!(%from, %error, "an HTTP connection ended");
+                debug!(target: LOG_TARGET, %from, %error, "an HTTP connection ended");
             }
         }
-        failed => debug!(%from, error = ?failed.and_then(Result::err), "a TLS handshake failed"),
+        failed => debug!(target: LOG_TARGET, %from, error = ?failed.and_then(Result::err), "a TLS handshake failed"),
     }
     // Some clients read to the end of the stream, and must not wait out the lingering.
     stream.end();

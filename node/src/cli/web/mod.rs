@@ -50,6 +50,8 @@ use crate::cli::settings::PageSettings;
 use crate::cli::settings::public_url::PublicUrl;
 use crate::{Node, Token};
 
+const LOG_TARGET: &str = "node::cli::web";
+
 /// The socket of a page whose member may not have started yet.
 pub(crate) struct Page {
     listener: PlainListener,
@@ -100,6 +102,7 @@ impl Page {
         let host = links.page.parse().map(|page: PublicUrl| page.host).unwrap_or_default();
         if url.is_none() && self.tls.as_ref().is_some_and(|tls| !tls.covers(&host)) {
             tracing::warn!(
+                target: LOG_TARGET,
                 "the certificate is not valid for {host}, so browsers and senders will refuse this page's URLs: give --web-url a name that it covers"
             );
         }

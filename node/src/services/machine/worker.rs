@@ -23,6 +23,8 @@ use super::waiting::{Query, Reply, Waiting};
 use super::{Replicated, StateMachine, Unavailable};
 use crate::transfer::exchange::{Asked, Exchange};
 
+const LOG_TARGET: &str = "node::services::machine::worker";
+
 /// The longest time between two checks of the callers' deadlines.
 const TICK: Duration = Duration::from_millis(250);
 
@@ -119,7 +121,13 @@ impl<M: StateMachine> Worker<M> {
             match outcome {
                 Ok(Some(outcome)) => drop(block_on(driver.send(Input::Outcome(outcome)))),
                 Ok(None) => {}
-                Err(error) => return error!(%error, "the state machine has stopped, because it cannot load a snapshot"),
+                Err(error) => {
+                    return error!(
+                        target: LOG_TARGET,
+                        %error,
+                        "the state machine has stopped, because it cannot load a snapshot"
+                    );
+                }
             }
             let now = Instant::now();
             self.waiting.review((&self.machine, self.progress.position().index()), now);

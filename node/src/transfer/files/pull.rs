@@ -18,6 +18,8 @@ use super::holders::{ask, survey};
 use crate::transfer::download::Pipeline;
 use crate::transfer::exchange::Exchange;
 
+const LOG_TARGET: &str = "node::transfer::files::pull";
+
 /// The most searches for a holder in a row without a chunk. Links may be coming up, so one is not enough.
 const MAX_SEARCHES: u32 = 8;
 
@@ -129,9 +131,18 @@ impl Sources<'_> {
     /// Stops using the present source, for good if it `is_wrong` rather than out of reach.
     fn give_up(&mut self, is_wrong: bool) {
         if self.blobs.take().is_some() {
-            warn!(file = %self.id, "this member's copy of a file is damaged or gone: asking another");
+            warn!(
+                target: LOG_TARGET,
+                file = %self.id,
+                "this member's copy of a file is damaged or gone: asking another"
+            );
         } else if let Some(holder) = self.holder.take().filter(|_| is_wrong) {
-            warn!(file = %self.id, %holder, "a member's copy of a file is damaged or gone: asking another");
+            warn!(
+                target: LOG_TARGET,
+                file = %self.id,
+                %holder,
+                "a member's copy of a file is damaged or gone: asking another"
+            );
             self.distrusted.insert(holder);
         }
     }

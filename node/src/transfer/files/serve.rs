@@ -18,6 +18,8 @@ use super::error::FileError;
 use super::pull::Pull;
 use crate::transfer::exchange::Asked;
 
+const LOG_TARGET: &str = "node::transfer::files::serve";
+
 /// The most questions that are being answered. Each holds one chunk at most.
 const MAX_ANSWERING: usize = 64;
 
@@ -49,7 +51,7 @@ pub(super) async fn serve(files: Arc<Files>) {
         runtime::block_on(all.for_each_concurrent(MAX_ANSWERING, |asked| server.answer(asked)));
     };
     if let Err(error) = runtime::spawn_blocking(serving).await {
-        warn!(%error, "this member cannot pass on files");
+        warn!(target: LOG_TARGET, %error, "this member cannot pass on files");
     }
 }
 
@@ -100,7 +102,11 @@ impl Server {
             }
             return (copy.seen.1.elapsed() < STALL_TIMEOUT).then(|| copy.clone());
         }
-        self.files.blobs.check(size).inspect_err(|error| info!(file = %id, %error, "no copy here")).ok()?;
+        self.files
+            .blobs
+            .check(size)
+            .inspect_err(|error| info!(target: LOG_TARGET, file = %id, %error, "no copy here"))
+            .ok()?;
         let (files, all, done) = (self.files.clone(), self.copies.clone(), Arc::<AtomicU64>::default());
         let progress = done.clone();
         let copying = async move {
@@ -112,7 +118,9 @@ impl Server {
                 runtime::sleep(linger).await;
                 all.lock().unwrap_or_else(PoisonError::into_inner).remove(&id);
             });
-            stored.inspect_err(|error| warn!(file = %id, %error, "a file was not copied here")).is_ok()
+            stored
+                .inspect_err(|error| warn!(target: LOG_TARGET, file = %id, %error, "a file was not copied here"))
+                .is_ok()
         };
         let copy = Copy { done, seen: (0, Instant::now()), is_stored: copying.boxed().shared() };
         runtime::spawn_on_event_loop(copy.is_stored.clone().map(drop));

@@ -23,6 +23,8 @@ use crate::cli::settings::{Admission, Origin, USUAL_SECRET_FILE, Wanted, directo
 use crate::text::escape;
 use crate::{Name, Secret, SecretFile, Secrets, backup};
 
+const LOG_TARGET: &str = "node::cli::start::open";
+
 /// Completes the options, with questions the first time. Breaks if the user gives up.
 ///
 /// # Errors
@@ -83,11 +85,11 @@ pub(super) fn complete(
     let is_new = profile.is_pending && profile.seeds.is_empty() && is_alone;
     match saved.write(&Profile { is_pending: false, name: Some(name.to_string()), web_port, ..profile.clone() }) {
         // The earlier profile still opens the group.
-        Err(failure) if !profile.is_pending => warn!("{}", failure.line()),
+        Err(failure) if !profile.is_pending => warn!(target: LOG_TARGET, "{}", failure.line()),
         written => written?,
     }
     if let Some(Err(error)) = member.socket.as_deref().map(|socket| saved.link_socket(socket)) {
-        warn!(%error, "commands may need --control to find this member");
+        warn!(target: LOG_TARGET, %error, "commands may need --control to find this member");
     }
     let verb = match (is_new, profile.is_pending) {
         (true, _) => "created",
@@ -227,7 +229,7 @@ fn socket_for(directory: &Path) -> Place {
     match directories::create_runtime() {
         Ok(runtime) => Place::At(runtime.join(place::file_name(&directory.to_string_lossy(), ""))),
         Err(error) => {
-            warn!("commands such as `folkmoot status` will not find this member: {error}");
+            warn!(target: LOG_TARGET, "commands such as `folkmoot status` will not find this member: {error}");
             Place::Nowhere
         }
     }

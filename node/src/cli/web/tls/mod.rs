@@ -22,6 +22,8 @@ use crate::cli::display::concerns;
 use crate::cli::settings::TlsFiles;
 use crate::{FindingKind, Timestamp};
 
+const LOG_TARGET: &str = "node::cli::web::tls";
+
 /// The pause between two looks at the files.
 const READ_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -90,7 +92,7 @@ impl Tls {
             let Ok(outcome): io::Result<Result<_, String>> = runtime::spawn_blocking(load).await else { continue };
             let error = outcome.as_ref().err().cloned();
             if let Ok(Some((certificate, pem))) = outcome {
-                info!(expires = %certificate.validity.1, "the page has a new certificate");
+                info!(target: LOG_TARGET, expires = %certificate.validity.1, "the page has a new certificate");
                 (*self.0.lock().unwrap_or_else(PoisonError::into_inner), loaded) = (certificate.into(), pem.into());
             }
             // One failure may only mean that the second file is about to be written.
