@@ -1,10 +1,7 @@
-//! Who may join: secrets, invitations, allowed ids and tokens, and the private files that hold them.
+//! Admission to a group: secret files, invitations, and the commands for both.
 
-pub(crate) mod access;
-pub(crate) mod allow_file;
-pub(crate) mod followed;
-pub(crate) mod gateway_token;
-pub(crate) mod input;
-pub(crate) mod private_file;
-pub(crate) mod secret_file;
-pub(crate) mod tickets;
+pub(crate) mod following;
+pub(crate) mod invitation;
+pub(crate) mod joining;
+pub(crate) mod knock;
+pub(crate) mod pasted;

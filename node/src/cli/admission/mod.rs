@@ -1,7 +1,0 @@
-//! Admission to a group: secret files, invitations, and the commands for both.
-
-pub(crate) mod following;
-pub(crate) mod invitation;
-pub(crate) mod joining;
-pub(crate) mod knock;
-pub(crate) mod pasted;
