@@ -11,7 +11,7 @@ Facts are about public paths, not definitions. An item may move to another modul
 path, provided that CURRENT describes that crate too.
 
 The check is strict: it also reports a signature that became more general. It cannot see whether the future of an
-`async fn` is `Send`, which `node/tests` checks.
+`async fn` is `Send`, which `folkmoot/tests` checks.
 """
 
 import json

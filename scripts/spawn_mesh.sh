@@ -156,7 +156,7 @@ find_program() {
 
 # --- invitations -----------------------------------------------------------------------------------------------------
 
-# Creates the folder in which this user's members look for an invitation (see node/src/cli/start/demo.rs).
+# Creates the folder in which this user's members look for an invitation (see node/src/start/demo.rs).
 prepare_invitations() {
   local temporary=${TMPDIR:-} runtime stale
   [[ $temporary == /* ]] && (($(printf %s "$temporary" | wc -c) <= 60)) || temporary=/tmp

@@ -13,9 +13,10 @@
 use std::io::BufRead as _;
 
 use bytes::Bytes;
+use folkmoot::{Address, Config, Event, Index, Node, runtime};
+use futures::StreamExt as _;
+use futures::channel::mpsc;
 use futures::future::{Either, select};
-use futures::{StreamExt as _, channel::mpsc};
-use node::{Address, Config, Event, Index, Node, runtime};
 
 /// The kind of this program's entries. Other programs in the same group use other kinds.
 const ADD: u16 = 1;

@@ -13,9 +13,10 @@
 use std::io::BufRead as _;
 
 use bytes::Bytes;
+use folkmoot::{Address, Config, Job, Node, runtime};
+use futures::StreamExt as _;
+use futures::channel::mpsc;
 use futures::future::{Either, select};
-use futures::{StreamExt as _, channel::mpsc};
-use node::{Address, Config, Job, Node, runtime};
 
 /// This program's name for its request.
 const JOB: &str = "job";

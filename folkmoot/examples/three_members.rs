@@ -11,8 +11,8 @@ use std::error::Error;
 use std::time::Duration;
 
 use bytes::Bytes;
+use folkmoot::{Address, Config, Event, Events, Node, runtime};
 use futures::StreamExt;
-use node::{Address, Config, Event, Events, Node, runtime};
 
 fn main() -> Result<(), Box<dyn Error>> {
     runtime::block_on(async {

@@ -7,7 +7,7 @@
 //!
 //! ```
 //! use futures::StreamExt;
-//! use node::{Config, Event, Node, runtime};
+//! use folkmoot::{Config, Event, Node, runtime};
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! runtime::block_on(async {
@@ -34,17 +34,19 @@
 //! `say` and `cast` wait up to `timeout` when a peer's queue is full. A slow peer catches up later. Without
 //! [`Config::data_dir`] a member writes no file. It starts no thread beside the runtime's, except for a search, a host
 //! name, a gateway, files and request handlers. With a data directory, SQLite has threads of its own. The library prints nothing.
+//!
+//! # Logging
+//!
+//! Diagnostics go to `tracing`. This crate's targets begin with `node::`, like those of the program, so the filter
+//! `node=debug` selects them.
 
-// Public only so that both binaries can call it. It is not part of the API.
 mod admission;
-#[cfg(feature = "cli")]
-#[doc(hidden)]
-pub mod cli;
 mod clients;
-mod deprecated;
 mod driver;
 mod events;
 mod gateway;
+#[doc(hidden)]
+pub mod internal;
 mod messaging;
 mod node;
 mod notice;
@@ -62,7 +64,6 @@ pub use crate::admission::gateway_token::{GatewayToken, GatewayTokenError};
 pub use crate::admission::private_file::{PrivateFile, PrivateFileError};
 pub use crate::admission::secret_file::{SecretFile, SecretFileError};
 pub use crate::admission::tickets::InviteOnceError;
-pub use crate::deprecated::*;
 pub use crate::events::update::{Stage, Transfer, Update};
 pub use crate::events::{Events, Updates};
 pub use crate::messaging::inbox::{PrivateLine, PrivateLines};
@@ -111,14 +112,6 @@ pub use transport::{Traffic, runtime};
 #[cfg(any(test, fuzzing))]
 pub mod fuzz {
     pub use crate::admission::input::fuzz as input;
-    #[cfg(feature = "cli")]
-    pub use crate::cli::fuzz_consul as consul;
-    #[cfg(feature = "cli")]
-    pub use crate::cli::fuzz_pem as pem;
-    #[cfg(feature = "cli")]
-    pub use crate::cli::settings::env_file::fuzz as settings;
-    #[cfg(feature = "cli")]
-    pub use crate::cli::webhook::fuzz as webhook;
     pub use crate::gateway::fuzz::gateway;
 
     /// Reads any bytes as a snapshot of state, as the keyspace or an entry for it, as a candidacy for work, and as a tag.

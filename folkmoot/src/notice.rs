@@ -20,7 +20,6 @@ pub(crate) enum Notice {
     /// The outcome of a private message from this peer. `taken` is true if the program accepted it.
     Handed { sender: PeerId, id: MessageId, taken: bool },
     /// The member's reader has seen a private message.
-    #[cfg_attr(not(feature = "cli"), expect(dead_code))]
     Seen(MessageId),
     /// The upload with this number is stored as this file.
     Uploaded(u64, FileId),

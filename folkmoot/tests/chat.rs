@@ -3,8 +3,8 @@
 use std::io::Cursor;
 use std::time::Duration;
 
+use folkmoot::{Config, Event, Node, Update, runtime};
 use futures::{StreamExt as _, TryStreamExt as _};
-use node::{Config, Event, Node, Update, runtime};
 
 #[test]
 fn a_bot_replies_with_a_file_that_another_member_reads_and_then_retracts_it() {

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use folkmoot::{Config, Event, HistoryQuery, Index, Node, runtime};
 use futures::StreamExt as _;
 use futures::future::join;
-use node::{Config, Event, HistoryQuery, Index, Node, runtime};
 use rusqlite::{Connection, OpenFlags};
 
 /// How long the test may take on a machine that others use too.
@@ -99,7 +99,7 @@ fn a_user_may_leave_together_with_its_member() {
 }
 
 /// Programs spawn these futures on threaded runtimes, and rustdoc does not show whether they may.
-const _: fn(Node, node::User, Config) = |node, user, config| {
+const _: fn(Node, folkmoot::User, Config) = |node, user, config| {
     fn send(_: impl Send) {}
     let (name, bytes, id) = (|| node.name().clone(), bytes::Bytes::new, "".parse().expect("this never runs"));
     send((Node::start(config), node.say(""), node.say_all(Vec::new()), node.msg("", ""), node.cast(bytes())));

@@ -3,7 +3,7 @@
 use std::sync::mpsc;
 use std::time::Duration;
 
-use node::{Config, Node, runtime};
+use folkmoot::{Config, Node, runtime};
 
 #[test]
 fn a_spawned_task_can_block_on_its_member() {

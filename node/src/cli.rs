@@ -1,43 +1,18 @@
-//! The program `folkmoot`, also built as `node`: one member of a group chat that has no server.
-//!
-//! The program shows events and takes input; the library decides. The program holds no state of the group: everything
-//! that it prints comes from an event or from an answer of [`crate::Node`].
-
-mod admission;
-mod command;
-mod console;
-mod control;
-mod discovery;
-mod display;
-mod headless;
-mod job;
-mod json;
-mod logs;
-mod notify;
-mod options;
-mod process;
-mod session;
-pub(crate) mod settings;
-mod shell;
-mod start;
-mod stdio;
-mod web;
-pub(crate) mod webhook;
+//! The program's entry point, which chooses a subcommand or a front end.
 
 use std::process::ExitCode;
 
-use job::Supervised;
-use logs::diagnostics;
-use options::{Mode, Options, Parsed};
-use process::exit::Failure;
-use process::panics;
-use process::signals::Signals;
-use settings::Origin;
-use stdio::{stderr, stdout};
-#[cfg(any(test, fuzzing))]
-pub use web::{consul::fuzz as fuzz_consul, fuzz_pem};
+use folkmoot::Shortage;
 
-use crate::{Shortage, platform};
+use crate::job::Supervised;
+use crate::logs::{self, diagnostics};
+use crate::options::{self, Mode, Options, Parsed};
+use crate::process::exit::Failure;
+use crate::process::panics;
+use crate::process::signals::Signals;
+use crate::settings::Origin;
+use crate::stdio::{stderr, stdout};
+use crate::{console, headless, json, notify, platform, session, shell, start, web};
 
 const LOG_TARGET: &str = "node::cli";
 

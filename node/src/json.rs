@@ -1,18 +1,18 @@
 //! The interface for programs: newline-delimited JSON on stdin and stdout.
 
+use folkmoot::{Node, Update};
 use futures::{StreamExt as _, stream};
 
-use crate::cli::command::json::{EventLines, Request, Ways, bye, outcome, ready};
-use crate::cli::command::{CommandError, Outcome};
-use crate::cli::display::links::links;
-use crate::cli::options::Options;
-use crate::cli::process::exit::{ExitReason, Failure};
-use crate::cli::process::signals::Signals;
-use crate::cli::session::tasks::Tasks;
-use crate::cli::session::{self, FrontEnd, Start};
-use crate::cli::stdio::stdin::{self, Input};
-use crate::cli::stdio::stdout::Output;
-use crate::{Node, Update};
+use crate::command::json::{EventLines, Request, Ways, bye, outcome, ready};
+use crate::command::{CommandError, Outcome};
+use crate::display::links::links;
+use crate::options::Options;
+use crate::process::exit::{ExitReason, Failure};
+use crate::process::signals::Signals;
+use crate::session::tasks::Tasks;
+use crate::session::{self, FrontEnd, Start};
+use crate::stdio::stdin::{self, Input};
+use crate::stdio::stdout::Output;
 
 /// Joins the group, speaks JSON, and leaves. With `events_only` it does not read stdin.
 ///

@@ -82,6 +82,7 @@ fn the_libraries_can_be_packaged() {
     let libraries = [
         "chat",
         "election",
+        "folkmoot",
         "group",
         "history",
         "keyspace",

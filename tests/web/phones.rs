@@ -16,7 +16,7 @@ use crate::working::{click, drop_file};
 /// Many iPhones cannot be updated beyond iOS 15, and no such browser runs here.
 #[test]
 fn the_page_avoids_what_safari_15_lacks() {
-    for file in fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../node/src/cli/web/page")).unwrap() {
+    for file in fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../node/page")).unwrap() {
         let path = file.unwrap().path();
         let source = fs::read_to_string(&path).unwrap();
         for newer in ["(?<=", "(?<!", ".toReversed(", ".toSorted(", ".toSpliced(", "AbortSignal.", ".requestSubmit("] {

@@ -10,8 +10,8 @@ use std::error::Error;
 use std::io::{self, BufRead as _, Read, Write};
 use std::time::Duration;
 
+use folkmoot::{Config, Entry, Keep, Node, Replicated, StateMachine, Tag};
 use futures::{StreamExt as _, stream};
-use node::{Config, Entry, Keep, Node, Replicated, StateMachine, Tag};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -112,7 +112,7 @@ async fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     config.timeout = setting("KV_TIMEOUT_MS")?.map_or(config.timeout, Duration::from_millis);
     // Members on other machines need a secret.
     if let Some(path) = std::env::var_os("KV_SECRET_FILE") {
-        config.secrets = node::SecretFile::open(path)?.secrets().clone();
+        config.secrets = folkmoot::SecretFile::open(path)?.secrets().clone();
     }
     let listener = TcpListener::bind(clients).await?;
     let builder = Node::builder(config)
@@ -126,12 +126,12 @@ async fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
             accepted = listener.accept() => match accepted {
                 Ok((client, _)) => drop(tokio::spawn(serve(client, node.clone(), store.clone()))),
                 // Descriptors may be free again in a moment.
-                Err(_) => node::runtime::sleep(Duration::from_millis(100)).await,
+                Err(_) => folkmoot::runtime::sleep(Duration::from_millis(100)).await,
             },
             event = events.next() => match event {
-                Some(node::Event::Leader(Some(leader))) => println!("{} leads", leader.name),
-                Some(node::Event::Disk { trouble: Some(trouble) }) => eprintln!("kv: the disk takes no writes: {trouble}"),
-                Some(node::Event::Disk { trouble: None }) => eprintln!("kv: the disk takes writes again"),
+                Some(folkmoot::Event::Leader(Some(leader))) => println!("{} leads", leader.name),
+                Some(folkmoot::Event::Disk { trouble: Some(trouble) }) => eprintln!("kv: the disk takes no writes: {trouble}"),
+                Some(folkmoot::Event::Disk { trouble: None }) => eprintln!("kv: the disk takes writes again"),
                 Some(_) => {}
                 None => return Err("this member is no longer in its group".into()),
             },

@@ -57,7 +57,8 @@ impl GatewayToken {
     }
 
     /// Compares the token in a time that says nothing about it but its length.
-    pub(crate) fn is(&self, given: &[u8]) -> bool {
+    #[doc(hidden)]
+    pub fn is(&self, given: &[u8]) -> bool {
         // A client may have read the same file, byte order mark included.
         self.0.as_bytes().ct_eq(given.strip_prefix(BOM.as_bytes()).unwrap_or(given)).into()
     }

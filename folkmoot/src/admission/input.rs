@@ -5,18 +5,20 @@
 use secure::Zeroizing;
 
 /// The byte order mark.
-pub(crate) const BOM: &str = "\u{feff}";
+pub const BOM: &str = "\u{feff}";
 
 /// The byte order of UTF-16.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Utf16 {
+pub enum Utf16 {
+    /// The low byte comes first.
     Little,
+    /// The high byte comes first.
     Big,
 }
 
 impl Utf16 {
     /// Recognises UTF-16 by its byte order mark, or by two leading ASCII characters.
-    pub(crate) fn detect(start: &[u8]) -> Option<Self> {
+    pub fn detect(start: &[u8]) -> Option<Self> {
         match start {
             [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => Some(Self::Little),
             [0xfe, 0xff, ..] | [0, 1..=127, 0, 1..=127, ..] => Some(Self::Big),
@@ -24,13 +26,14 @@ impl Utf16 {
         }
     }
 
-    pub(crate) fn unit(self, bytes: [u8; 2]) -> u16 {
+    /// Decodes one code unit.
+    pub fn unit(self, bytes: [u8; 2]) -> u16 {
         if self == Self::Little { u16::from_le_bytes(bytes) } else { u16::from_be_bytes(bytes) }
     }
 }
 
 /// Decodes UTF-8 or UTF-16, and drops byte order marks, of which joined files have several. A lone CR ends a line.
-pub(crate) fn decode(bytes: &[u8]) -> Option<Zeroizing<String>> {
+pub fn decode(bytes: &[u8]) -> Option<Zeroizing<String>> {
     let mut raw = Zeroizing::new(String::with_capacity(2 * bytes.len()));
     if let Some(order) = Utf16::detect(bytes) {
         let (units, []) = bytes.as_chunks() else { return None };
@@ -46,8 +49,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<Zeroizing<String>> {
 }
 
 /// Returns an invitation or the words of a secret in lower case, with blanks for the quotes and punctuation around them.
-#[cfg(any(feature = "cli", test, fuzzing))]
-pub(crate) fn unquote(quoted: &str) -> Zeroizing<String> {
+pub fn unquote(quoted: &str) -> Zeroizing<String> {
     let clean = |c: char| if "\"'`<>()*.,;“”„‘’«»".contains(c) { ' ' } else { c.to_ascii_lowercase() };
     let mut text = Zeroizing::new(String::with_capacity(quoted.len()));
     text.extend(quoted.chars().filter(|c| !group::text::is_unseen(*c)).map(clean));
@@ -55,8 +57,7 @@ pub(crate) fn unquote(quoted: &str) -> Zeroizing<String> {
 }
 
 /// Removes the escape sequences with which programs colour their output. Any other stays, and is shown as text.
-#[cfg(any(feature = "cli", test, fuzzing))]
-pub(crate) fn without_colours(text: &str) -> String {
+pub fn without_colours(text: &str) -> String {
     let mut parts = text.split("\u{1b}[");
     let first = parts.next().unwrap_or_default().to_owned();
     parts.fold(first, |plain, part| {

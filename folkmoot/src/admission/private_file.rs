@@ -12,7 +12,7 @@ use store::platform::{private_file, sync_directory};
 use thiserror::Error;
 
 use crate::admission::input;
-use crate::platform::files;
+use crate::platform;
 
 /// The permissions that a private file must not have: writing by its group, reading and writing by others. Services
 /// often get their secrets through a group, so the group may read.
@@ -85,12 +85,13 @@ impl PrivateFile {
     }
 
     /// Opens a file that everybody may read, and nobody else may change.
-    pub(crate) fn open_readable(path: &Path) -> Result<Self, PrivateFileError> {
+    #[doc(hidden)]
+    pub fn open_readable(path: &Path) -> Result<Self, PrivateFileError> {
         Self::open_unless(FORBIDDEN_CHANGES, path)
     }
 
     fn open_unless(forbidden: u32, path: &Path) -> Result<Self, PrivateFileError> {
-        let opened = files::open_at_once(path);
+        let opened = platform::open_at_once(path);
         let (file, found) = opened.and_then(|file| file.metadata().map(|found| (file, found))).map_err(system(path))?;
         if found.is_dir() {
             return Err(PrivateFileError::Directory(path.to_owned()));
@@ -115,7 +116,7 @@ impl PrivateFile {
     pub fn read(self, most: usize) -> Result<Zeroizing<String>, PrivateFileError> {
         let Self { path, file, is_regular } = self;
         if !is_regular {
-            files::make_blocking(&file).map_err(system(&path))?;
+            platform::make_blocking(&file).map_err(system(&path))?;
         }
         // A buffer that grew would leave copies behind.
         let mut bytes = Zeroizing::new(Vec::with_capacity(most + 1));
@@ -145,10 +146,10 @@ fn system(path: &Path) -> impl FnOnce(io::Error) -> PrivateFileError {
 
 fn check(forbidden: u32, path: &Path, found: &Metadata) -> Result<(), PrivateFileError> {
     // Root can change every file anyway.
-    if let Some(owner) = files::other_owner(found).filter(|owner| *owner != 0) {
+    if let Some(owner) = platform::other_owner(found).filter(|owner| *owner != 0) {
         return Err(PrivateFileError::Owner { path: path.to_owned(), owner });
     }
-    if files::mode(found) & forbidden != 0 {
+    if platform::mode(found) & forbidden != 0 {
         return Err(PrivateFileError::Open(path.to_owned()));
     }
     Ok(())
@@ -156,13 +157,13 @@ fn check(forbidden: u32, path: &Path, found: &Metadata) -> Result<(), PrivateFil
 
 /// Takes back the group's write permission on a file that a member wrote itself. Kubernetes grants it at every start of
 /// a pod with `fsGroup`. If this fails, opening the file reports the mode.
-pub(crate) fn reclaim(path: &Path) {
+pub fn reclaim(path: &Path) {
     if let Ok(found) = fs::symlink_metadata(path)
         && found.is_file()
-        && files::other_owner(&found).is_none()
-        && files::mode(&found) & FORBIDDEN_MODE == 0o020
+        && platform::other_owner(&found).is_none()
+        && platform::mode(&found) & FORBIDDEN_MODE == 0o020
     {
-        let _ = files::set_mode(path, files::mode(&found) & !FORBIDDEN_MODE);
+        let _ = platform::set_mode(path, platform::mode(&found) & !FORBIDDEN_MODE);
     }
 }
 
@@ -171,7 +172,7 @@ pub(crate) fn reclaim(path: &Path) {
 /// # Errors
 ///
 /// There is a file already, or the disk takes none.
-pub(crate) fn create(path: &Path, text: &str) -> Result<(), PrivateFileError> {
+pub fn create(path: &Path, text: &str) -> Result<(), PrivateFileError> {
     if link_whole(path, text).is_ok() {
         let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
         return sync_directory(folder).map_err(system(path));
@@ -201,7 +202,7 @@ fn link_whole(path: &Path, text: &str) -> io::Result<()> {
 /// # Errors
 ///
 /// There is no file, or the disk takes no other.
-pub(crate) fn replace(path: &Path, text: &str) -> Result<(), PrivateFileError> {
+pub fn replace(path: &Path, text: &str) -> Result<(), PrivateFileError> {
     // A link stays a link.
     let whole = fs::canonicalize(path).map_err(system(path))?;
     // No person gives a file such a name.
@@ -220,7 +221,7 @@ fn write_beside(path: &Path, beside: &Path, text: &str) -> io::Result<()> {
     // A program that died may have left one behind. Nobody else's file may take the secrets.
     let _ = fs::remove_file(beside);
     let mut file = private_file().write(true).create_new(true).open(beside)?;
-    files::copy_access(&before, &file)?;
+    platform::copy_access(&before, &file)?;
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
     fs::rename(beside, path)?;

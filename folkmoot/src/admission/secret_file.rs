@@ -13,7 +13,7 @@ use crate::admission::private_file::{self, PrivateFile, PrivateFileError};
 /// A member follows its file with a loop like this one, so that a group can change its secret without a restart:
 ///
 /// ```no_run
-/// use node::{Config, Node, SecretFile, runtime};
+/// use folkmoot::{Config, Node, SecretFile, runtime};
 ///
 /// # async fn start() -> Result<(), Box<dyn std::error::Error>> {
 /// let mut file = SecretFile::open("secret")?;

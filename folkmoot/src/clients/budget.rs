@@ -15,20 +15,21 @@ const FRAME_COST: usize = 64;
 
 /// The used part of a client's allowance. The gateway does not read a client that has used too much.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Budget(TokenBucket);
+pub struct Budget(TokenBucket);
 
 impl Budget {
-    pub(crate) fn new(now: Instant) -> Self {
+    /// Creates a full budget.
+    pub fn new(now: Instant) -> Self {
         Self(TokenBucket::new(BYTES_A_SECOND, AT_ONCE, now))
     }
 
     /// Charges the client for a frame from it, or for an answer to it, of that length.
-    pub(crate) fn spend(&mut self, bytes: usize, now: Instant) {
+    pub fn spend(&mut self, bytes: usize, now: Instant) {
         self.0.spend(bytes.max(FRAME_COST), now);
     }
 
     /// Returns the time from which on the gateway reads the client again.
-    pub(crate) fn next_read(&self, now: Instant) -> Instant {
+    pub fn next_read(&self, now: Instant) -> Instant {
         self.0.ready_at(now)
     }
 }

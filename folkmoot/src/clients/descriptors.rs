@@ -3,14 +3,12 @@
 use crate::platform;
 
 /// Returns the most connections to the page.
-#[cfg(feature = "cli")]
-pub(crate) fn for_page() -> usize {
+pub fn for_page() -> usize {
     limit() / 2
 }
 
 /// Returns the most connections to the Consul API.
-#[cfg(feature = "cli")]
-pub(crate) fn for_consul() -> usize {
+pub fn for_consul() -> usize {
     limit() / 8
 }
 
@@ -20,5 +18,5 @@ pub(crate) fn for_strangers() -> usize {
 }
 
 fn limit() -> usize {
-    platform::files::limit().and_then(|limit| limit.try_into().ok()).unwrap_or(usize::MAX)
+    platform::limit().and_then(|limit| limit.try_into().ok()).unwrap_or(usize::MAX)
 }

@@ -1,5 +1,5 @@
 //! The limits and queues for any front end that serves clients over a socket.
 
 pub(crate) mod budget;
-pub(crate) mod descriptors;
+pub mod descriptors;
 pub(crate) mod queue;

@@ -119,7 +119,7 @@ impl Inputs {
         (calls, messages): (Receiver<Call>, Receiver<Submit>),
         users: UserInputs,
     ) -> Self {
-        let (work, timer, rest, command) = (FuturesUnordered::new(), Timer::new(), None, None);
+        let (work, timer, rest, command) = (FuturesUnordered::new(), Timer::default(), None, None);
         Self { storage, machine, work, links, calls, messages, rest, users, command, timer, is_abandoned: false }
     }
 

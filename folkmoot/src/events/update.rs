@@ -14,6 +14,8 @@ use crate::status::reports::Report;
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Update {
+    // The program drops variants that it does not know. Show a new one in `node/src/console/thread.rs` and
+    // `node/src/command/json/event.rs`.
     /// An event with nothing to add.
     Event(Event),
     /// An [`Event::Message`] that is a reply, brings a file or has a key.

@@ -122,7 +122,7 @@ impl FrontEnd {
             turn: Turn::default(),
             private: SelectAll::new(),
             requests: FuturesUnordered::new(),
-            timer: Timer::new(),
+            timer: Timer::default(),
         }
     }
 

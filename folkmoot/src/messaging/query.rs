@@ -40,6 +40,22 @@ pub struct Posts {
     pub more: bool,
 }
 
+impl Post {
+    /// Creates a post that is no reply and brings no file.
+    #[doc(hidden)]
+    pub fn plain(line: Line) -> Self {
+        Self { line, annotation: Annotation::default() }
+    }
+}
+
+impl Posts {
+    /// Creates a page.
+    #[doc(hidden)]
+    pub fn new(posts: Vec<Post>, more: bool) -> Self {
+        Self { posts, more }
+    }
+}
+
 impl Query {
     pub(crate) fn most(&self) -> usize {
         let (Self::Last(most)

@@ -26,7 +26,7 @@ const USER_QUEUE: usize = 256;
 ///
 /// ```
 /// use futures::StreamExt;
-/// use node::{Config, Node, runtime};
+/// use folkmoot::{Config, Node, runtime};
 ///
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// runtime::block_on(async {
@@ -178,7 +178,8 @@ impl User {
     }
 
     /// Removes the user for a reason that everybody hears.
-    pub(crate) fn end(&self, why: Unreachable) {
+    #[doc(hidden)]
+    pub fn end(&self, why: Unreachable) {
         self.place.end(why, None);
     }
 }

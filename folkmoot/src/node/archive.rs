@@ -153,7 +153,8 @@ impl Archive<'_> {
     }
 
     /// Reads the part of a file that `choose` picks by its size. The download has the size of the whole.
-    pub(crate) async fn fetch_range(
+    #[doc(hidden)]
+    pub async fn fetch_range(
         self,
         file: FileId,
         choose: impl FnOnce(u64) -> Range<u64> + Send + 'static,
@@ -193,8 +194,8 @@ impl Archive<'_> {
     }
 
     /// Returns true while the history lacks messages from before this member joined or returned.
-    #[cfg(feature = "cli")]
-    pub(crate) async fn is_catching_up(self) -> bool {
+    #[doc(hidden)]
+    pub async fn is_catching_up(self) -> bool {
         self.0.call(|cx| cx.member.group().is_catching_up()).await.unwrap_or(false)
     }
 

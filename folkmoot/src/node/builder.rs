@@ -24,8 +24,10 @@ use crate::settings::extras::{Extras, Listener};
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Builder {
-    pub(crate) config: Config,
-    pub(crate) extras: Extras,
+    #[doc(hidden)]
+    pub config: Config,
+    #[doc(hidden)]
+    pub extras: Extras,
 }
 
 impl Builder {

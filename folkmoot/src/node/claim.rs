@@ -49,7 +49,8 @@ impl Node {
     }
 
     /// Like [`claim`](Self::claim), but the turn is withdrawn if it is dropped before [`Turn::begin`].
-    pub(crate) async fn claim_without_beginning(&self, key: RunKey) -> Result<Claim, ClaimError> {
+    #[doc(hidden)]
+    pub async fn claim_without_beginning(&self, key: RunKey) -> Result<Claim, ClaimError> {
         let (node, (reply, verdict)) = (self.clone(), oneshot::channel::<Result<Verdict, ClaimError>>());
         let claimed = self.call(move |cx| {
             let claim = cx.outputs.replies.add(reply);
@@ -97,7 +98,8 @@ impl Turn {
     }
 
     /// Notes that the runner knows that it has won, so the key stays taken whatever becomes of the run.
-    pub(crate) fn begin(&mut self) {
+    #[doc(hidden)]
+    pub fn begin(&mut self) {
         if let Some(claim) = self.claim.filter(|_| !std::mem::replace(&mut self.has_begun, true)) {
             self.node.users.notices.send(Notice::TurnBegun(claim));
         }

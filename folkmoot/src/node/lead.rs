@@ -30,7 +30,7 @@ impl Node {
     /// that has work and can do it: see [`Leading::fail`] and [`Builder::host_check`](crate::Builder::host_check).
     ///
     /// ```no_run
-    /// # async fn serve(node: node::Node) -> Result<(), node::Ended> {
+    /// # async fn serve(node: folkmoot::Node) -> Result<(), folkmoot::Ended> {
     /// loop {
     ///     let guard = node.leading().await?;
     ///     println!("leading with the token {}", guard.fence());
@@ -92,14 +92,14 @@ impl Node {
     }
 
     /// Bars this member from work for a reason that no check shows, or lifts that.
-    #[cfg(feature = "cli")]
-    pub(crate) async fn set_obstruction(&self, reason: Option<String>) -> Result<(), Ended> {
+    #[doc(hidden)]
+    pub async fn set_obstruction(&self, reason: Option<String>) -> Result<(), Ended> {
         self.call(|cx| cx.member.set_obstruction(reason)).await
     }
 
     /// Ends the lease of a guard that is still valid, so that the next one has a greater token.
-    #[cfg(feature = "cli")]
-    pub(crate) async fn forfeit(&self, guard: Leading) -> Result<(), Ended> {
+    #[doc(hidden)]
+    pub async fn forfeit(&self, guard: Leading) -> Result<(), Ended> {
         self.call(move |cx| {
             if guard.is_valid() {
                 cx.member.group_mut().forfeit_lease(cx.now);
@@ -140,8 +140,8 @@ impl Node {
     }
 
     /// Returns true if the voters are fixed, and those in reach are a majority only with the member of this name.
-    #[cfg(feature = "cli")]
-    pub(crate) async fn needs_vote_of(&self, name: Name) -> Result<bool, Ended> {
+    #[doc(hidden)]
+    pub async fn needs_vote_of(&self, name: Name) -> Result<bool, Ended> {
         self.call(move |cx| {
             let (log, members) = (cx.member.group().history().log(), cx.member.group().members());
             let stays = |voter| members.iter().any(|member| member.id == voter && member.name.key() != name.key());

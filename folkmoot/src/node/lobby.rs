@@ -68,7 +68,8 @@ impl Lobby<'_> {
     }
 
     /// Does the same for a known guest. Returns the members not reached yet, and the number of retracted files.
-    pub(crate) async fn remove_guest(self, guest: Person) -> Result<(Vec<Name>, usize), Ended> {
+    #[doc(hidden)]
+    pub async fn remove_guest(self, guest: Person) -> Result<(Vec<Name>, usize), Ended> {
         let removed = self.0.call(move |cx| {
             let by = cx.member.group().name().clone();
             (
@@ -94,15 +95,16 @@ impl Lobby<'_> {
 }
 
 /// What a member that serves the page needs.
-#[cfg_attr(not(feature = "cli"), expect(dead_code))]
 impl Lobby<'_> {
     /// Makes the token that this member's guest URL had under version 0.1.0 work in the whole group.
-    pub(crate) async fn adopt_link(self, token: Token) -> Result<(), Ended> {
+    #[doc(hidden)]
+    pub async fn adopt_link(self, token: Token) -> Result<(), Ended> {
         self.0.call(move |cx| cx.member.chat_mut().adopt_link(token, cx.now.instant)).await
     }
 
     /// Returns a token for a new guest, who came with the token `link`.
-    pub(crate) async fn enrol(self, link: Token, name: Name) -> Result<Result<Token, Full>, Ended> {
+    #[doc(hidden)]
+    pub async fn enrol(self, link: Token, name: Name) -> Result<Result<Token, Full>, Ended> {
         let token = Token(rand::random());
         match self.0.call(move |cx| cx.member.chat_mut().enrol(token, link, name, cx.now.instant)).await? {
             Ok(receipt) => self.0.settle(receipt).await.map(|_| Ok(token)),
@@ -111,32 +113,39 @@ impl Lobby<'_> {
     }
 
     /// Records that this member serves a guest under a name, so that any other lets the guest go.
-    pub(crate) async fn host(self, person: Person, name: Name) -> Result<(), Ended> {
+    #[doc(hidden)]
+    pub async fn host(self, person: Person, name: Name) -> Result<(), Ended> {
         self.0.call(move |cx| _ = cx.member.chat_mut().host(person, name, cx.now.instant)).await
     }
 
     /// Returns the member that may return to a name, which guests are therefore refused.
-    pub(crate) async fn absent_owner(self, name: Name) -> Option<PeerId> {
+    #[doc(hidden)]
+    pub async fn absent_owner(self, name: Name) -> Option<PeerId> {
         self.0.call(move |cx| cx.member.absent_owner(&name)).await.ok()?
     }
 
     /// Brings a guest into the chat as a user of this member.
-    pub(crate) async fn seat(self, person: Person, name: Name) -> Result<(User, PrivateLines), UserRefusal> {
+    #[doc(hidden)]
+    pub async fn seat(self, person: Person, name: Name) -> Result<(User, PrivateLines), UserRefusal> {
         self.0.users.add(person.user_id(self.0.id(), rand::random()), name).await
     }
 
-    pub(crate) async fn revoke(self, person: Person) -> Result<(), Ended> {
+    /// Revokes a guest's token, and deletes nothing.
+    #[doc(hidden)]
+    pub async fn revoke(self, person: Person) -> Result<(), Ended> {
         let receipt = self.0.call(move |cx| cx.member.chat_mut().revoke(person, cx.now.instant)).await?;
         self.0.settle(receipt).await.map(drop)
     }
 
     /// Tells the other members where this one serves the page.
-    pub(crate) async fn serve_page(self, url: String) -> Result<(), Ended> {
+    #[doc(hidden)]
+    pub async fn serve_page(self, url: String) -> Result<(), Ended> {
         self.0.call(|cx| cx.member.chat_mut().serve_page(url)).await
     }
 
     /// Returns the reachable members that serve a page, each with its URL.
-    pub(crate) async fn pages(self) -> Result<Vec<(PeerId, String)>, Ended> {
+    #[doc(hidden)]
+    pub async fn pages(self) -> Result<Vec<(PeerId, String)>, Ended> {
         self.0.call(|cx| cx.member.chat().pages().clone().into_iter().collect()).await
     }
 }

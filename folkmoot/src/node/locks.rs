@@ -13,7 +13,7 @@ impl Node {
     /// guard at once, provided that clocks drift by less than 2 %. Dropping the future leaves the queue.
     ///
     /// ```no_run
-    /// # async fn migrate(node: node::Node) -> Result<(), node::LockError> {
+    /// # async fn migrate(node: folkmoot::Node) -> Result<(), folkmoot::LockError> {
     /// let lock = node.lock("migration").await?;
     /// println!("migrating with the token {}", lock.fence());
     /// lock.release().await;
@@ -60,7 +60,8 @@ impl Node {
         }
     }
 
-    pub(crate) async fn ask_keyspace(&self, request: Request) -> Result<Response, LockError> {
+    #[doc(hidden)]
+    pub async fn ask_keyspace(&self, request: Request) -> Result<Response, LockError> {
         self.ask(|cx, reply| cx.member.ask_keyspace(cx.outputs.replies.add(reply), request, cx.now)).await?
     }
 }

@@ -14,7 +14,6 @@ mod progress;
 mod removal;
 mod speaker;
 mod start;
-#[cfg(feature = "cli")]
 mod unseen;
 pub(crate) mod upload;
 mod voters;
@@ -51,6 +50,7 @@ use crate::messaging::user::{User, Users};
 use crate::settings::config::Config;
 use crate::settings::error::{BuildError, StartError};
 use crate::storage::Job;
+use crate::transfer::exchange::Exchange;
 
 /// The most entries in one answer.
 const MAX_ENTRIES: usize = 10_000;
@@ -67,7 +67,7 @@ pub struct Node {
     users: Users,
     casts: Arc<Casts>,
     mesh: Mesh,
-    pub(crate) shared: Shared,
+    shared: Shared,
 }
 
 /// The facts about a member that do not change while it runs.
@@ -183,6 +183,12 @@ impl Node {
     /// Returns the control of the incoming webhooks.
     pub fn hooks(&self) -> Hooks<'_> {
         Hooks(self)
+    }
+
+    /// Returns the requests between this member and the others.
+    #[doc(hidden)]
+    pub fn exchange(&self) -> &Arc<Exchange> {
+        &self.shared.exchange
     }
 
     /// Dials another address to join through. If a group of the same name and secret is there, the two become one.

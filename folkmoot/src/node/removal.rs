@@ -29,8 +29,8 @@ impl Node {
     }
 
     /// Returns `None` if the leader is too old to tell this member from another of that name.
-    #[cfg(feature = "cli")]
-    pub(crate) async fn remove_member(&self, peer: PeerId, name: Name) -> Result<Option<PeerId>, RemoveError> {
+    #[doc(hidden)]
+    pub async fn remove_member(&self, peer: PeerId, name: Name) -> Result<Option<PeerId>, RemoveError> {
         let asked = self.ask(move |cx, reply| {
             let id = cx.outputs.replies.add::<Result<PeerId, RemoveError>>(reply);
             if !cx.member.group_mut().remove_peer(id, peer, name, cx.now) {
@@ -43,7 +43,8 @@ impl Node {
         }
     }
 
-    pub(crate) async fn whom_to_remove(&self, given: &str) -> Result<Option<Removable>, Ended> {
+    #[doc(hidden)]
+    pub async fn whom_to_remove(&self, given: &str) -> Result<Option<Removable>, Ended> {
         let given = given.to_owned();
         self.call(move |cx| cx.member.whom_to_remove(&given)).await
     }

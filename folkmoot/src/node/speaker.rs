@@ -201,7 +201,8 @@ impl<'a> Speaker<'a> {
     }
 
     /// Sends the message for a file that any member has stored.
-    pub(crate) async fn announce(self, file: &Attachment) -> Result<MessageId, SayError> {
+    #[doc(hidden)]
+    pub async fn announce(self, file: &Attachment) -> Result<MessageId, SayError> {
         let (id, mut annotation) = (file.id, self.annotation());
         annotation.file = Some(file.clone());
         let message = self.submit(&file.text(), annotation.clone()).await?;

@@ -9,12 +9,14 @@ use crate::notice::Notice;
 
 impl Node {
     /// Like [`subscribe`](Self::subscribe), and also returns the unseen messages from before.
-    pub(crate) async fn subscribe_with_unseen(&self) -> Result<(Events, Vec<Private>), Ended> {
+    #[doc(hidden)]
+    pub async fn subscribe_with_unseen(&self) -> Result<(Events, Vec<Private>), Ended> {
         self.call(|cx| (cx.outputs.readers.subscribe(), cx.member.chat().unseen())).await
     }
 
     /// Lets the member forget a message, if it has kept it.
-    pub(crate) fn mark_seen(&self, id: MessageId) {
+    #[doc(hidden)]
+    pub fn mark_seen(&self, id: MessageId) {
         self.users.notices.send(Notice::Seen(id));
     }
 }

@@ -14,20 +14,26 @@ use crate::transfer::files::FileError;
 
 /// What is known about a file before it is read.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Offer<'a> {
-    pub(crate) author: Person,
-    pub(crate) name: &'a str,
-    pub(crate) size: u64,
-    pub(crate) reply_to: Option<MessageId>,
-    pub(crate) key: Option<MessageKey>,
+pub struct Offer<'a> {
+    /// Who sends it.
+    pub author: Person,
+    /// Its file name.
+    pub name: &'a str,
+    /// Its size in bytes.
+    pub size: u64,
+    /// The message that it answers.
+    pub reply_to: Option<MessageId>,
+    /// The key by which a repeated upload is recognised.
+    pub key: Option<MessageKey>,
 }
 
 /// A stored file. If this is dropped before a message [has announced it](Self::finish), all members free its space.
 #[derive(Debug)]
-pub(crate) struct Stored {
-    pub(crate) file: Attachment,
+pub struct Stored {
+    /// What its message will carry.
+    pub file: Attachment,
     /// The number of members that hold it.
-    pub(crate) copies: usize,
+    pub copies: usize,
     reservation: Reservation,
 }
 
@@ -40,7 +46,7 @@ struct Reservation {
 
 impl Stored {
     /// Stores a file at this member, and has others copy it. `reports` asks for updates about the progress.
-    pub(crate) async fn store(
+    pub async fn store(
         node: &Node,
         Offer { author, name, size, reply_to, key }: Offer<'_>,
         source: impl Read + Send + 'static,
@@ -79,7 +85,7 @@ impl Stored {
     }
 
     /// Notes that a message brings the file.
-    pub(crate) fn finish(mut self) {
+    pub fn finish(mut self) {
         self.reservation.is_announced = true;
     }
 }

@@ -19,7 +19,7 @@ pub(crate) fn make_blocking(file: &File) -> io::Result<()> {
 }
 
 /// Returns the owner of a file, unless that is this user.
-pub(crate) fn other_owner(found: &Metadata) -> Option<u32> {
+pub fn other_owner(found: &Metadata) -> Option<u32> {
     Some(found.uid()).filter(|owner| *owner != geteuid().as_raw())
 }
 
@@ -27,7 +27,8 @@ pub(crate) fn mode(found: &Metadata) -> u32 {
     found.mode()
 }
 
-pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
+/// Sets a file's permissions.
+pub fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(mode))
 }
 
@@ -46,15 +47,8 @@ pub(crate) fn copy_access(from: &Metadata, to: &File) -> io::Result<()> {
     to.set_permissions(from.permissions())
 }
 
-/// Points a symbolic link to a target in one step, by way of the unused path `new`.
-#[cfg(feature = "cli")]
-pub(crate) fn replace_link(link: &Path, target: &str, new: &Path) -> io::Result<()> {
-    std::os::unix::fs::symlink(target, new)?;
-    fs::rename(new, link)
-}
-
 /// Returns the bytes that this user may still write to a directory's disk, if the system says.
-pub(crate) fn free_space(directory: &Path) -> Option<u64> {
+pub fn free_space(directory: &Path) -> Option<u64> {
     statvfs(directory).ok().map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize))
 }
 
@@ -62,7 +56,3 @@ pub(crate) fn free_space(directory: &Path) -> Option<u64> {
 pub(crate) fn limit() -> Option<u64> {
     getrlimit(Resource::Nofile).current
 }
-
-/// The variable that names the user's home directory, and the path from there to the data of applications.
-#[cfg(feature = "cli")]
-pub(crate) const DATA_HOME: (&str, &str) = ("HOME", ".local/share");

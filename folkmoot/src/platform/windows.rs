@@ -12,7 +12,8 @@ pub(crate) fn make_blocking(_: &File) -> io::Result<()> {
     Ok(())
 }
 
-pub(crate) fn other_owner(_: &Metadata) -> Option<u32> {
+/// Returns `None`, because owners are not checked.
+pub fn other_owner(_: &Metadata) -> Option<u32> {
     None
 }
 
@@ -20,7 +21,8 @@ pub(crate) fn mode(_: &Metadata) -> u32 {
     0o600
 }
 
-pub(crate) fn set_mode(_: &Path, _: u32) -> io::Result<()> {
+/// Fails, because Windows has no file modes.
+pub fn set_mode(_: &Path, _: u32) -> io::Result<()> {
     Err(io::Error::new(io::ErrorKind::Unsupported, "Windows has no file modes: leave out --log-mode"))
 }
 
@@ -28,19 +30,11 @@ pub(crate) fn copy_access(_: &Metadata, _: &File) -> io::Result<()> {
     Ok(())
 }
 
-/// Symbolic links need a privilege, so there are none.
-#[cfg(feature = "cli")]
-pub(crate) fn replace_link(_: &Path, _: &str, _: &Path) -> io::Result<()> {
-    Ok(())
-}
-
-pub(crate) fn free_space(_: &Path) -> Option<u64> {
+/// Returns `None`, because free space is not measured.
+pub fn free_space(_: &Path) -> Option<u64> {
     None
 }
 
 pub(crate) fn limit() -> Option<u64> {
     None
 }
-
-#[cfg(feature = "cli")]
-pub(crate) const DATA_HOME: (&str, &str) = ("LOCALAPPDATA", "");

@@ -13,17 +13,20 @@ type Function = dyn Fn(Instant) -> Result<(), String> + Send + Sync;
 
 /// One check. It is locked while it runs, so one that hangs costs one thread however long that lasts.
 #[derive(Clone)]
-pub(crate) struct Check(Arc<Mutex<Box<Function>>>);
+pub struct Check(Arc<Mutex<Box<Function>>>);
 
 /// A member's checks.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Checks {
-    pub(crate) host: Option<Check>,
-    pub(crate) job: Option<Check>,
+pub struct Checks {
+    /// Tells whether this host could do the work.
+    pub host: Option<Check>,
+    /// Tells whether the running work is healthy.
+    pub job: Option<Check>,
 }
 
 impl Check {
-    pub(crate) fn new(function: impl Fn(Instant) -> Result<(), String> + Send + Sync + 'static) -> Self {
+    /// Wraps a function, which is given its deadline.
+    pub fn new(function: impl Fn(Instant) -> Result<(), String> + Send + Sync + 'static) -> Self {
         Self(Arc::new(Mutex::new(Box::new(function))))
     }
 

@@ -70,11 +70,13 @@ impl Leading {
         self.end_with(Failure::Transient(format!("its work failed ({reason})")));
     }
 
-    pub(crate) fn end_with(self, failure: Failure) {
+    #[doc(hidden)]
+    pub fn end_with(self, failure: Failure) {
         self.0.failure.get_or_init(|| failure);
     }
 
-    pub(crate) fn term(&self) -> &Term {
+    #[doc(hidden)]
+    pub fn term(&self) -> &Term {
         &self.0.term
     }
 }

@@ -60,6 +60,18 @@ pub(crate) struct Locks {
 }
 
 impl Lock {
+    /// Returns the time for which the lock is held.
+    #[doc(hidden)]
+    pub fn term(&self) -> &Term {
+        &self.term
+    }
+
+    /// Says whether the work will have stopped when this guard is dropped. If not, the lock is left to expire.
+    #[doc(hidden)]
+    pub fn set_stopped(&mut self, has_stopped: bool) {
+        self.ticket.has_stopped = has_stopped;
+    }
+
     /// Returns the fencing token. That of every later holder of this name is greater, whatever the clocks do. It is not
     /// comparable with a token of the leader's lease.
     pub fn fence(&self) -> Fence {

@@ -12,7 +12,7 @@ const MAX_NAP: Duration = Duration::from_millis(250);
 
 /// Clones are the same term.
 #[derive(Clone, Debug)]
-pub(crate) struct Term {
+pub struct Term {
     /// Its end on the clock that counts sleep. Once that has passed, it is never extended.
     until: Arc<Mutex<Instant>>,
     /// A channel that closes when the driver ends it.
@@ -36,13 +36,12 @@ impl Term {
     }
 
     /// Returns the end as an [uptime](clock::uptime), for another process. It errs on the early side.
-    #[cfg(feature = "cli")]
-    pub(crate) fn deadline(&self) -> Duration {
+    pub fn deadline(&self) -> Duration {
         clock::uptime() + self.remaining()
     }
 
     /// Waits for a part of the remaining time, or until the end. Returns true if it still holds.
-    pub(crate) async fn nap(&self) -> bool {
+    pub async fn nap(&self) -> bool {
         runtime::timeout((self.remaining() / 4).clamp(Duration::from_millis(1), MAX_NAP), self.ended.recv()).await;
         self.is_valid()
     }

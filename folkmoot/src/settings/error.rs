@@ -162,7 +162,7 @@ fn joining_remedy(attempts: &[(Address, Option<DialError>)]) -> &'static str {
 }
 
 /// Joins the outcomes for all addresses to one line for a person. `unadmitted` describes one without an error.
-pub(crate) fn outcomes(attempts: &[(Address, Option<DialError>)], unadmitted: &str) -> String {
+pub fn outcomes(attempts: &[(Address, Option<DialError>)], unadmitted: &str) -> String {
     let each = attempts.iter().map(|(address, error)| match error {
         Some(error) => format!("{address}: {error}"),
         None => format!("{address}: {unadmitted}"),

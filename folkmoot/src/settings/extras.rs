@@ -19,7 +19,7 @@ use crate::storage::{Saved, Seen};
 const LOG_TARGET: &str = "node::settings::extras";
 
 /// All events of a run, and the messages that earlier runs have seen, if there were any.
-pub(crate) type EarlyEvents = (Events, Option<Seen>);
+pub type EarlyEvents = (Events, Option<Seen>);
 
 /// The least size and age that may be kept.
 const MIN_KEEP: (u64, Duration) = (1 << 20, Duration::from_secs(1));
@@ -29,39 +29,47 @@ const CHECK_INTERVALS: RangeInclusive<Duration> = Duration::from_millis(10)..=Du
 
 /// See [`Builder`](crate::Builder).
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Extras {
+pub struct Extras {
     pub(crate) file_quota: Option<u64>,
     pub(crate) guest_quota: Option<u64>,
     pub(crate) file_expiry: Option<Duration>,
-    pub(crate) reading: Reading,
-    pub(crate) is_headless: bool,
+    /// How private messages reach the member's reader.
+    pub reading: Reading,
+    /// True if no person sits at the member.
+    pub is_headless: bool,
     /// True for the member of `folkmoot open`. Others discover its port, and it takes no seat unless it has `voters`.
-    pub(crate) is_roaming: bool,
-    pub(crate) voters: Option<usize>,
-    pub(crate) has_locks: bool,
-    pub(crate) stopping: Duration,
+    pub is_roaming: bool,
+    /// The number of fixed voters.
+    pub voters: Option<usize>,
+    /// True if the member keeps the keyspace of named locks.
+    pub has_locks: bool,
+    /// The longest time that its work takes to stop.
+    pub stopping: Duration,
     pub(crate) keep: Option<Keep>,
     pub(crate) tags: Vec<Tag>,
-    pub(crate) checks: Checks,
-    pub(crate) check_interval: Option<Duration>,
+    /// The health checks.
+    pub checks: Checks,
+    /// The time between two runs of a check.
+    pub check_interval: Option<Duration>,
     /// The file name of the job of `folkmoot run`.
-    pub(crate) program: Option<String>,
+    pub program: Option<String>,
     /// The feature that needs fixed voters, if any, for the error without them.
-    pub(crate) needs_voters: Option<&'static str>,
+    pub needs_voters: Option<&'static str>,
     /// Gets a second stream of events before the first event. A subscription after the start would miss some.
-    pub(crate) early_subscriber: Option<Sender<EarlyEvents>>,
-    pub(crate) on_obstacle: Option<Listener>,
+    pub early_subscriber: Option<Sender<EarlyEvents>>,
+    /// Is told why the member cannot join yet.
+    pub on_obstacle: Option<Listener>,
 }
 
 /// A function that gets each obstacle, and a description with its causes.
 #[derive(Clone)]
-pub(crate) struct Listener(pub(crate) Arc<Listen>);
+pub struct Listener(pub Arc<Listen>);
 
 type Listen = dyn Fn(&Obstacle, &str) + Send + Sync;
 
 impl Extras {
     /// Returns the member's part of the settings, after the checks that need no disk.
-    pub(crate) fn setup(&self, config: &Config) -> Result<Setup, BuildError> {
+    pub fn setup(&self, config: &Config) -> Result<Setup, BuildError> {
         let mut setup = Setup::default();
         (setup.service.voters, setup.service.stopping) =
             (self.voters.map(TryInto::try_into).transpose()?, self.stopping);

@@ -6,7 +6,7 @@ use group::Name;
 use super::diagnosis::{Finding, FindingKind};
 
 /// The part of a limit from which `doctor` warns.
-pub(crate) const WARN_FROM: f64 = 0.8;
+pub const WARN_FROM: f64 = 0.8;
 
 pub(crate) fn diagnose(me: &Name, usage: Vec<(Capacity, f64)>) -> impl Iterator<Item = Finding> {
     usage.into_iter().filter(|(_, used)| *used >= WARN_FROM).map(move |(capacity, _)| {
@@ -17,7 +17,7 @@ pub(crate) fn diagnose(me: &Name, usage: Vec<(Capacity, f64)>) -> impl Iterator<
 }
 
 /// Returns a limit's label for metrics, what it holds, and how to make room.
-pub(crate) fn describe(capacity: Capacity) -> (&'static str, &'static str, &'static str) {
+pub fn describe(capacity: Capacity) -> (&'static str, &'static str, &'static str) {
     match capacity {
         Capacity::Files => (
             "files",

@@ -81,6 +81,14 @@ pub enum FindingKind {
     DamagedSnapshot,
 }
 
+impl Finding {
+    /// Creates a finding with the usual remedy for its kind.
+    #[doc(hidden)]
+    pub fn new(kind: FindingKind, members: Vec<Name>, problem: String) -> Self {
+        Self { kind, members, problem, remedy: kind.remedy() }
+    }
+}
+
 impl FindingKind {
     /// Returns a key that sorts the most serious kinds first.
     pub(crate) fn urgency(self) -> impl Ord {
@@ -88,7 +96,8 @@ impl FindingKind {
         (self != Self::NoQuorum, self != Self::DamagedSnapshot, !is_about_work, self)
     }
 
-    pub(crate) fn remedy(self) -> &'static str {
+    #[doc(hidden)]
+    pub fn remedy(self) -> &'static str {
         match self {
             Self::NoQuorum => "bring the missing voters back, or type @takeover if they are gone for good",
             Self::AddressLost => "restart it with --bind 0.0.0.0, which follows changes of address",

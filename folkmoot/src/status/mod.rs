@@ -1,6 +1,6 @@
 //! A member's view of its links, its leader and its history.
 
-pub(crate) mod capacity;
+pub mod capacity;
 pub(crate) mod diagnosis;
 pub(crate) mod locks;
 pub(crate) mod reports;

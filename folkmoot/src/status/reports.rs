@@ -69,7 +69,8 @@ pub struct Details {
     pub failed_voters: Vec<Name>,
     /// The missing voters whose names belong to members with other ids, as after a restore or the loss of a disk.
     #[serde(skip)]
-    pub(crate) replaced_voters: Vec<Name>,
+    #[doc(hidden)]
+    pub replaced_voters: Vec<Name>,
     /// The state of `--locks`, if the group or any member in reach has that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub locks: Option<LockStatus>,

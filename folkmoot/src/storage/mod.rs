@@ -30,7 +30,8 @@ use self::health::Health;
 pub(crate) use self::jobs::{Done, Job};
 use self::overflow::Overflow;
 use self::pending::Pending;
-pub(crate) use self::saved::{Saved, Seen};
+pub(crate) use self::saved::Saved;
+pub use self::saved::Seen;
 use crate::status::reports::Disk;
 
 /// The longest delay before the disk has an unconfirmed message, or the mark of a confirmed one. If more messages follow,

@@ -64,7 +64,7 @@ impl Saved {
 /// The messages that earlier runs have stored, even if `--keep` has deleted them since. A session's messages arrive in
 /// order, so its next number stands for them all.
 #[derive(Clone, Debug)]
-pub(crate) struct Seen(BTreeMap<Session, u64>);
+pub struct Seen(BTreeMap<Session, u64>);
 
 impl Seen {
     /// Returns `None` if the member has never been in a group.
@@ -81,7 +81,8 @@ impl Seen {
         epoch.is_some().then_some(seen)
     }
 
-    pub(crate) fn contains(&self, id: MessageId) -> bool {
+    /// Returns true if an earlier run has seen this message.
+    pub fn contains(&self, id: MessageId) -> bool {
         self.0.get(&id.session).is_some_and(|next| id.number < *next)
     }
 

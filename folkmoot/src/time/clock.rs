@@ -8,7 +8,7 @@ use transport::clock;
 /// Returns the current time on both clocks, for the group. The instant counts the time for which the machine slept. So a
 /// member wakes like a process that was stopped, and knows that another may lead by now. The disk and the network go by
 /// [`Instant::now`].
-pub(crate) fn now() -> Now {
+pub fn now() -> Now {
     Now { instant: clock::now(), wall: SystemTime::now().into() }
 }
 

@@ -7,18 +7,20 @@ use std::time::Instant;
 use transport::runtime;
 
 /// A timer that stays while its deadline is the same, since a new one costs system calls.
-pub(crate) struct Timer {
+pub struct Timer {
     due: Option<Instant>,
     sleep: Pin<Box<dyn Future<Output = ()> + Send>>,
 }
 
-impl Timer {
-    pub(crate) fn new() -> Self {
+impl Default for Timer {
+    fn default() -> Self {
         Self { due: None, sleep: Box::pin(pending()) }
     }
+}
 
+impl Timer {
     /// Waits until a moment, or for ever without one.
-    pub(crate) async fn until(&mut self, due: Option<Instant>) {
+    pub async fn until(&mut self, due: Option<Instant>) {
         if self.due != due {
             self.due = due;
             self.sleep = match due {
@@ -27,6 +29,6 @@ impl Timer {
             };
         }
         self.sleep.as_mut().await;
-        *self = Self::new();
+        *self = Self::default();
     }
 }

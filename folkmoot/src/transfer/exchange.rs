@@ -26,14 +26,16 @@ const MAX_QUEUE_WAIT: Duration = Duration::from_secs(10);
 
 /// A request from another member.
 #[derive(Debug)]
-pub(crate) struct Asked {
+pub struct Asked {
     pub(crate) from: PeerId,
     number: u64,
-    pub(crate) content: Bytes,
+    /// The encoded request.
+    pub content: Bytes,
 }
 
+/// Sends requests, matches answers to them, and queues the requests of others.
 #[derive(Debug)]
-pub(crate) struct Exchange {
+pub struct Exchange {
     mesh: Mesh,
     state: Mutex<State>,
     services: BTreeMap<u16, (Sender<Asked>, Receiver<Asked>)>,
@@ -60,7 +62,7 @@ impl Exchange {
     }
 
     /// Sends a request at once. Resolves to `None` if it or its answer may be lost, or after `limit`.
-    pub(crate) fn ask(
+    pub fn ask(
         self: &Arc<Self>,
         peer: PeerId,
         (tag, content): (u16, &[u8]),
@@ -81,7 +83,8 @@ impl Exchange {
         }
     }
 
-    pub(crate) fn answer(&self, asked: &Asked, content: &[u8]) {
+    /// Sends the answer to a request.
+    pub fn answer(&self, asked: &Asked, content: &[u8]) {
         self.send(&[asked.from], TAG_ANSWER, &[&asked.number.to_be_bytes(), content]);
     }
 
@@ -100,11 +103,12 @@ impl Exchange {
     }
 
     /// Returns the requests with a tag. The stream ends when the member has left.
-    pub(crate) fn requests(&self, tag: u16) -> Receiver<Asked> {
+    pub fn requests(&self, tag: u16) -> Receiver<Asked> {
         self.services[&tag].1.clone()
     }
 
-    pub(crate) fn peers(&self) -> Vec<PeerId> {
+    /// Returns the reachable peers that understand requests.
+    pub fn peers(&self) -> Vec<PeerId> {
         self.state().peers.iter().copied().collect()
     }
 

@@ -2,10 +2,9 @@
 
 use std::pin::pin;
 
+use folkmoot::{AllowFile, Node, SecretFile};
 use futures::future::{Either, select};
 use futures::stream::{BoxStream, Fuse, StreamExt as _};
-
-use crate::{AllowFile, Node, SecretFile};
 
 /// Gives the member the secrets of its file whenever they change. A hangup makes it read the file at once.
 pub(crate) async fn follow(mut file: SecretFile, mut hangups: Fuse<BoxStream<'static, ()>>, node: Node) {

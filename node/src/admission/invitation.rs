@@ -2,14 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use folkmoot::PrivateFile;
+use folkmoot::internal::input;
 use secure::{Invitation, InviteError, TextError};
 
 use super::pasted;
-use crate::PrivateFile;
-use crate::admission::input;
-use crate::cli::process::exit::Failure;
-use crate::cli::process::signals::Signals;
 use crate::platform::terminal::{Hidden, has_more_input};
+use crate::process::exit::Failure;
+use crate::process::signals::Signals;
 
 /// The longest file with an invitation, in bytes.
 const MAX_FILE_BYTES: usize = 4096;

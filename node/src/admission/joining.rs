@@ -6,14 +6,14 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use folkmoot::{Address, Config, PeerId, Secret, SecretFile, SecretFileError, Secrets, StartError};
 use secure::{Identity, Invitation};
 use transport::runtime::sleep;
 use transport::{DialError, ListenError, Refusal};
 
 use super::knock::{first_answer, who_is_at};
-use crate::cli::logs::diagnostics;
-use crate::cli::process::exit::Failure;
-use crate::{Address, Config, PeerId, Secret, SecretFile, SecretFileError, Secrets, StartError};
+use crate::logs::diagnostics;
+use crate::process::exit::Failure;
 
 /// The pause before the next search for the member that invited.
 const RETRY: Duration = Duration::from_millis(250);

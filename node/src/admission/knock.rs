@@ -2,9 +2,8 @@
 
 use std::net::SocketAddr;
 
+use folkmoot::{Address, Config};
 use transport::{DialError, DialFailure, PeerInfo, knock, runtime};
-
-use crate::{Address, Config};
 
 /// Asks who listens at an address. Both ends prove that they have the secret, and the member proves its id.
 ///

@@ -3,15 +3,15 @@
 use std::io::{self, IsTerminal as _};
 use std::thread;
 
+use folkmoot::internal::input::{self, Utf16};
 use futures::channel::oneshot;
 use futures::future::{Either, select};
 use secure::Zeroizing;
 
-use crate::admission::input::{self, Utf16};
-use crate::cli::logs::diagnostics;
-use crate::cli::process::exit::Failure;
-use crate::cli::process::signals::Signals;
+use crate::logs::diagnostics;
 use crate::platform::terminal;
+use crate::process::exit::Failure;
+use crate::process::signals::Signals;
 
 /// The longest text in bytes: an invitation with four long addresses, broken into short lines.
 const MAX_BYTES: usize = 4096;

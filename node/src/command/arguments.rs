@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use crate::{Index, MessageId, Name, text};
+use folkmoot::{Index, MessageId, Name, text};
 
 /// The arguments of a command, in the form of a front end: programs name them, and a person types them in their order.
 ///

@@ -6,8 +6,8 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::backup::{self, BackupError};
-use crate::platform::files::free_space;
+use folkmoot::backup::{self, BackupError};
+use folkmoot::internal::free_space;
 
 /// The longest wait for a member's disk to mark all that the member has confirmed.
 const MARK_TIMEOUT: Duration = Duration::from_secs(5);

@@ -1,14 +1,13 @@
 //! The errors of commands, each with its code for programs.
 
-use thiserror::Error;
-
-use crate::text::{self, TextError};
-use crate::{
+use folkmoot::text::{self, TextError};
+use folkmoot::{
     AllowError, CalcError, ClaimError, Ended, FileError, FileId, Full, HistoryError, Hook, HookError, InviteOnceError,
     KeepError, LeaderError, LockError, LockRefusal, MsgError, Name, NameRefusal, PeerId, PostError, ProposeError,
     RemoveError, RemoveRefusal, SayError, StepDownError, TakeoverError, TopicError, UpgradeError, UserRefusal,
     VoteError, VotersError,
 };
+use thiserror::Error;
 
 /// The reasons why a command failed.
 #[derive(Debug, Error)]
@@ -49,7 +48,7 @@ pub(crate) enum CommandError {
     #[error(
         "nobody could use an invitation, because this member listens on {0}, which this machine no longer has: {1}"
     )]
-    AddressLost(crate::Address, &'static str),
+    AddressLost(folkmoot::Address, &'static str),
     #[error("this member has no --data-dir, so there is nothing to back up: ask one that has")]
     NoDisk,
     #[error("{0}")]

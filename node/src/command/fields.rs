@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use secure::Invitation;
-use serde::{Serialize, Serializer};
-use serde_json::json;
-
-use crate::{
+use folkmoot::{
     Annotation, Attachment, FileId, FileSpace, Hook, Kept, KeptState, Leader, Line, Member, Members, MessageId, Name,
     PeerId, Person, Post, Posts, Tags, Timestamp, Topic, text,
 };
+use secure::Invitation;
+use serde::{Serialize, Serializer};
+use serde_json::json;
 
 /// Serializes a leader. While nobody leads, `me` is false and all other fields are null.
 pub(super) fn of_leader<S: Serializer>(leader: &Option<Leader>, serializer: S) -> Result<S::Ok, S::Error> {
@@ -188,7 +187,7 @@ pub(super) fn of_space<S: Serializer>(space: &FileSpace, serializer: S) -> Resul
         files: Vec<Held<'a>>,
         more: bool,
     }
-    let FileSpace { used, quota, ref files, more } = *space;
+    let FileSpace { used, quota, ref files, more, .. } = *space;
     let files =
         files.iter().map(|file| Held { id: file.id, size: file.size, messages: entries(&file.posts) }).collect();
     Fields { used, quota, files, more }.serialize(serializer)

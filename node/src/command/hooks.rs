@@ -1,10 +1,11 @@
 //! The command `hook`.
 
+use folkmoot::Node;
+
 use super::arguments::HookCommand;
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
-use crate::Node;
-use crate::cli::display::links::links;
+use crate::display::links::links;
 
 impl HookCommand {
     pub(super) async fn run(self, node: &Node) -> Outcome {

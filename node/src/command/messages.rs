@@ -4,16 +4,16 @@ use std::fs::{self, File};
 use std::io;
 use std::path::PathBuf;
 
+use folkmoot::{
+    FileError, HistoryError, Index, Kept, KeptState, MessageId, Name, Node, Person, PostError, Posts, Query, SentFile,
+    Speaker, Timestamp,
+};
 use transport::runtime;
 
 use super::arguments::Target;
 use super::error::CommandError;
 use super::paging::{self, MAX_LINES};
 use super::reply::{Outcome, Reply};
-use crate::{
-    FileError, HistoryError, Index, Kept, KeptState, MessageId, Name, Node, Person, PostError, Posts, Query, SentFile,
-    Speaker, Timestamp,
-};
 
 pub(super) async fn post(node: &Node, speaker: Speaker<'_>, text: &str, reply_to: Option<Target>) -> Outcome {
     let reply_to = match reply_to {
@@ -49,7 +49,7 @@ pub(super) async fn send(speaker: Speaker<'_>, path: PathBuf) -> Outcome {
         size.and_then(|size| Ok((size, File::open(&path)?))).map_err(|error| FileError::Path(path, error))
     };
     let (size, source) = runtime::spawn_blocking(open).await.map_err(FileError::Thread)??;
-    let SentFile { file, message, copies } = speaker.send_file(&name, size, source).await?;
+    let SentFile { file, message, copies, .. } = speaker.send_file(&name, size, source).await?;
     Ok(Reply::Stored { file, message, copies })
 }
 
@@ -75,7 +75,7 @@ pub(super) async fn history(node: &Node, query: Query, since: Option<Timestamp>)
 
 pub(super) async fn find(node: &Node, id: MessageId) -> Outcome {
     let post = node.archive().find(id).await?.ok_or(PostError::Unknown(id))?;
-    Ok(Reply::History { posts: Posts { posts: vec![post], more: false }, first: None })
+    Ok(Reply::History { posts: Posts::new(vec![post], false), first: None })
 }
 
 async fn resolve(node: &Node, speaker: Speaker<'_>, target: Target) -> Result<MessageId, CommandError> {

@@ -21,18 +21,19 @@ pub(crate) mod typed;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use folkmoot::{
+    Delivery, FileId, Index, LockOptions, MessageId, MessageKey, Name, NameRefusal, Node, PeerId, Proposal,
+    ProposalState, Query, RunKey, Status, Timestamp, Token, User, UserRefusal, VoteError,
+};
+
 use self::arguments::HookCommand;
 pub(crate) use self::arguments::{Arguments, Motion, Target};
 pub(crate) use self::error::CommandError;
 use self::fields::Tagged;
 pub(crate) use self::reply::{Outcome, Reply};
 pub(crate) use self::table::{COMMANDS, DAY, Definition, Form, read};
-use crate::cli::display::links::links;
-use crate::cli::display::qr;
-use crate::{
-    Delivery, FileId, Index, LockOptions, MessageId, MessageKey, Name, NameRefusal, Node, PeerId, Proposal,
-    ProposalState, Query, RunKey, Status, Timestamp, Token, User, UserRefusal, VoteError,
-};
+use crate::display::links::links;
+use crate::display::qr;
 
 /// A command with its arguments.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,6 +1,6 @@
 //! Pages of the history, cut to a size that fits the output (pure).
 
-use crate::{Post, Posts};
+use folkmoot::{Post, Posts};
 
 /// The usual number of lines on a page.
 pub(crate) const USUAL_LINES: usize = 20;
@@ -45,8 +45,9 @@ fn fitting<'a>(lines: impl Iterator<Item = &'a Post>) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use folkmoot::{Line, Message, PeerId, Timestamp};
+
     use super::*;
-    use crate::{Line, Message, PeerId, Timestamp};
 
     fn page(texts: &[&str]) -> Posts {
         let (id, from_id) = (PeerId::random(), PeerId::random());
@@ -61,8 +62,7 @@ mod tests {
                 earlier: false,
             },
         };
-        let post = |line| Post { line, annotation: Default::default() };
-        Posts { posts: texts.iter().enumerate().map(line).map(post).collect(), more: false }
+        Posts::new(texts.iter().enumerate().map(line).map(Post::plain).collect(), false)
     }
 
     fn lengths(page: &Posts) -> Vec<usize> {

@@ -1,10 +1,11 @@
 //! Typed lines of another front end, which mean the same as on the console.
 
+use folkmoot::{Name, Node};
+
 use super::text::shown::Shown;
 use super::text::{format, phrases};
 use super::typed::{self, Typed};
-use crate::cli::command::Command;
-use crate::{Name, Node};
+use crate::command::Command;
 
 /// Reads a draft: see [`typed::parse_draft`]. If the client does not say whether the person `began_command`, only the
 /// commands that take a text may span several lines.

@@ -1,11 +1,11 @@
 //! The command `remove`, which says what a removal has done and what it has left open.
 
+use folkmoot::{Ended, Name, Node, PeerId, Person, RemoveError, RemoveRefusal};
 use member::Removable;
 
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
 use super::text::phrases::list;
-use crate::{Ended, Name, Node, PeerId, Person, RemoveError, RemoveRefusal};
 
 /// The notice about a removed guest.
 const GUEST_CLEARED: &str =

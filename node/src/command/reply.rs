@@ -1,5 +1,10 @@
 //! The outcome of a command, as fields for programs and as text for people.
 
+use folkmoot::text::{self, escape};
+use folkmoot::{
+    Address, Attachment, Details, Fence, FileSpace, Finding, HeldLock, Hook, Index, Kept, KeptState, Leader, Level,
+    MessageId, Name, Node, PeerId, Posts, Proposal, ProposalState, Status, Tags, Timestamp, Topic, WorkStatus,
+};
 use secure::Invitation;
 use serde::Serialize;
 
@@ -7,12 +12,7 @@ use super::error::CommandError;
 use super::fields::{self, Tagged};
 use super::text::shown::Shown;
 use super::text::{files, format, history, locks, notices, phrases, proposals};
-use crate::cli::display::qr;
-use crate::text::{self, escape};
-use crate::{
-    Address, Attachment, Details, Fence, FileSpace, Finding, HeldLock, Hook, Index, Kept, KeptState, Leader, Level,
-    MessageId, Name, Node, PeerId, Posts, Proposal, ProposalState, Status, Tags, Timestamp, Topic, WorkStatus,
-};
+use crate::display::qr;
 
 /// The outcome of a command.
 pub(crate) type Outcome = Result<Reply, CommandError>;

@@ -1,9 +1,10 @@
 //! The commands that report on the member and its group.
 
+use folkmoot::{Details, Finding, FindingKind, Node, Status};
+
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
-use crate::cli::display::concerns;
-use crate::{Details, Finding, FindingKind, Node, Status};
+use crate::display::concerns;
 
 pub(super) async fn leader(node: &Node) -> Outcome {
     let Status { leader, fence, .. } = node.status().await?;

@@ -4,12 +4,12 @@ use std::fmt::Display;
 use std::str::FromStr;
 use std::time::Duration;
 
+use folkmoot::{LockOptions, Query, Timestamp};
 use group::service::VoterCount;
 
 use super::arguments::{Arguments, Target};
 use super::paging::{MAX_LINES, USUAL_LINES};
 use super::{Command, Held, HookCommand, Promises, Streamed};
-use crate::{LockOptions, Query, Timestamp};
 
 /// The definition of a command.
 pub(crate) struct Definition {
@@ -133,7 +133,7 @@ pub(crate) static COMMANDS: &[Definition] = &[
     define("allow", "ID", "lets a removed member back in; @status lists them", |given| {
         let id = given.name("id")?;
         let peer = id.parse().map_err(|_| {
-            format!("`{}` is not an id: @status lists those of removed members", crate::text::escape(&id))
+            format!("`{}` is not an id: @status lists those of removed members", folkmoot::text::escape(&id))
         })?;
         Ok(Command::Allow { peer })
     })
@@ -273,7 +273,7 @@ fn history(given: &mut dyn Arguments) -> Result<Command, String> {
 }
 
 fn parse<T: FromStr<Err: Display>>(given: &str, what: &str) -> Result<T, String> {
-    given.parse().map_err(|why| format!("`{}` is not {what}: {why}", crate::text::quote(given)))
+    given.parse().map_err(|why| format!("`{}` is not {what}: {why}", folkmoot::text::quote(given)))
 }
 
 /// Returns the number of lines to return, at most [`MAX_LINES`].

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
-
-use super::*;
-use crate::{
+use folkmoot::{
     AcceptedSecret, BarredPeer, Leader, Line, Link, Member, Members, Message, PeerId, Post, Posts, Row, SecretId,
     Timestamp, Traffic, Via,
 };
+use serde_json::{Value, json};
+
+use super::*;
 
 const ID: &str = "01890a5d-ac96-774b-bcce-b302099a8057";
 
@@ -37,7 +37,7 @@ fn has(reply: Reply, fields: Value) {
 
 #[test]
 fn the_guide_lists_every_command() {
-    let guide = include_str!("../../../../docs/guide/commands.md");
+    let guide = include_str!("../../../docs/guide/commands.md");
     for Form { name, .. } in COMMANDS.iter().map(|command| &command.form) {
         assert!(guide.contains(&format!(r#"`{{"do":"{name}""#)), "{name}");
     }
@@ -98,10 +98,10 @@ fn a_page_has_null_for_the_place_of_what_is_not_confirmed() {
         let (from, text) = (name("bob"), "Hi".into());
         Line { index, message: Message { id: message_id(), from, from_id: id(), text, sent_at: at(), earlier: false } }
     };
-    let posts = [Index::new(812), None].map(|index| Post { line: line(index), annotation: Default::default() }).into();
+    let posts = [Index::new(812), None].map(|index| Post::plain(line(index))).into();
     let shown = |index: Value| json!({ "index": index, "id": format!("{ID}:7"), "from": "bob", "from_id": ID, "text": "Hi", "sent_at": AT });
     has(
-        Reply::History { posts: Posts { posts, more: true }, first: None },
+        Reply::History { posts: Posts::new(posts, true), first: None },
         json!({ "entries": [shown(json!(812)), shown(Value::Null)], "more": true }),
     );
 }

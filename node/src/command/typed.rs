@@ -3,8 +3,9 @@
 use std::iter::once;
 use std::path::PathBuf;
 
-use crate::cli::command::{self, Arguments, COMMANDS, Command, Form, Motion, Target};
-use crate::{Index, Name, mention, text};
+use folkmoot::{Index, Name, mention, text};
+
+use crate::command::{self, Arguments, COMMANDS, Command, Form, Motion, Target};
 
 /// The meaning of a typed line.
 #[derive(Clone, PartialEq, Eq, Debug)]

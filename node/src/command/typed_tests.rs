@@ -1,7 +1,8 @@
 //! Tests of typed lines.
 
+use folkmoot::Query;
+
 use super::*;
-use crate::Query;
 
 fn say(text: &str) -> Typed {
     Typed::Command(Command::Say { text: text.into() })

@@ -1,8 +1,9 @@
 //! The completion of words with Tab (pure).
 
-use crate::Name;
-use crate::cli::command::Form;
-use crate::cli::command::typed::forms;
+use folkmoot::Name;
+
+use crate::command::Form;
+use crate::command::typed::forms;
 
 /// The most names that a completion lists. If more names match, it lists none: another letter leaves fewer.
 const MAX_LISTED: usize = 40;

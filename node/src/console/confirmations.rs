@@ -7,8 +7,9 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crate::cli::command::text::phrases::count;
-use crate::{Index, MessageId};
+use folkmoot::{Index, MessageId};
+
+use crate::command::text::phrases::count;
 
 /// The time that lines may wait, or a quorum may be missing, before a notice. Recovery from a death takes less.
 pub(super) const DELAYED_AFTER: Duration = Duration::from_secs(2);

@@ -2,13 +2,14 @@
 
 use std::time::{Duration, Instant};
 
+use folkmoot::mention::{self, Callee};
+use folkmoot::{Event, Name, PeerId};
+
 use super::confirmations::WaitingLines;
 use super::quorum::Quorum;
-use crate::cli::command::text::format;
-use crate::cli::command::text::proposals::Read;
-use crate::cli::command::text::shown::Shown;
-use crate::mention::{self, Callee};
-use crate::{Event, Name, PeerId};
+use crate::command::text::format;
+use crate::command::text::proposals::Read;
+use crate::command::text::shown::Shown;
 
 /// The silence that ends the lines from before the member joined. They come all at once.
 const EARLIER_ENDS: Duration = Duration::from_millis(100);
@@ -107,8 +108,9 @@ impl Conversation {
 
 #[cfg(test)]
 mod tests {
+    use folkmoot::{Index, Message, MessageId, Timestamp};
+
     use super::*;
-    use crate::{Index, Message, MessageId, Timestamp};
 
     const ID: &str = "01890a5d-ac96-774b-bcce-b302099a8057";
 

@@ -6,7 +6,7 @@
 use rustyline::GraphemeClusterMode;
 use unicode_segmentation::UnicodeSegmentation as _;
 
-use crate::cli::command::text::layout::TAB_STOP;
+use crate::command::text::layout::TAB_STOP;
 
 /// What the editor has drawn.
 #[derive(Default, Debug)]

@@ -22,6 +22,7 @@ use std::pin::pin;
 use std::time::Instant;
 
 use conversation::Conversation;
+use folkmoot::{Event, Name, Node, PeerId, StartError, Update, text};
 use futures::StreamExt as _;
 use futures::channel::mpsc;
 use futures::future::{Either, select};
@@ -30,23 +31,22 @@ use printer::Printer;
 use terminal::Terminal;
 use thread::Thread;
 
-use crate::cli::command::plain::{invitation, known_names};
-use crate::cli::command::text::format::{self, Ids};
-use crate::cli::command::text::paint::Paint;
-use crate::cli::command::text::shown::Shown;
-use crate::cli::command::typed::{Typed, parse_among, parse_piped};
-use crate::cli::command::{Command, Outcome, reply};
-use crate::cli::display::clock::{Clock, now};
-use crate::cli::display::links::links;
-use crate::cli::logs::diagnostics;
-use crate::cli::options::Options;
-use crate::cli::process::exit::{ExitReason, Failure};
-use crate::cli::process::signals::Signals;
-use crate::cli::session::tasks::Tasks;
-use crate::cli::session::{self, FrontEnd, Member, Start};
-use crate::cli::stdio::stdin::{self, Input, MAX_LINE_BYTES};
-use crate::cli::stdio::stdout::Output;
-use crate::{Event, Name, Node, PeerId, StartError, Update, text};
+use crate::command::plain::{invitation, known_names};
+use crate::command::text::format::{self, Ids};
+use crate::command::text::paint::Paint;
+use crate::command::text::shown::Shown;
+use crate::command::typed::{Typed, parse_among, parse_piped};
+use crate::command::{Command, Outcome, reply};
+use crate::display::clock::{Clock, now};
+use crate::display::links::links;
+use crate::logs::diagnostics;
+use crate::options::Options;
+use crate::process::exit::{ExitReason, Failure};
+use crate::process::signals::Signals;
+use crate::session::tasks::Tasks;
+use crate::session::{self, FrontEnd, Member, Start};
+use crate::stdio::stdin::{self, Input, MAX_LINE_BYTES};
+use crate::stdio::stdout::Output;
 
 /// Joins the group, talks with the person, and leaves.
 ///

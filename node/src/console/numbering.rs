@@ -3,8 +3,9 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use crate::cli::command::text::shown::Shown;
-use crate::{Event, MessageId};
+use folkmoot::{Event, MessageId};
+
+use crate::command::text::shown::Shown;
 
 /// The longest wait. A message that takes longer is shown without an index.
 const MAX_WAIT: Duration = Duration::from_millis(300);
@@ -54,9 +55,10 @@ impl Numbering {
 
 #[cfg(test)]
 mod tests {
+    use folkmoot::{Index, Message, PeerId, Timestamp};
+
     use super::*;
-    use crate::cli::command::text::format;
-    use crate::{Index, Message, PeerId, Timestamp};
+    use crate::command::text::format;
 
     fn id(number: u64) -> MessageId {
         format!("{}:{number}", uuid::Uuid::nil()).parse().unwrap()

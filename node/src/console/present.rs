@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::{Event, Member, Name, PeerId};
+use folkmoot::{Event, Member, Name, PeerId};
 
 /// The members and the users of gateways that are present. Clones share the same list.
 #[derive(Clone, Debug, Default)]
@@ -39,8 +39,9 @@ impl Present {
 
 #[cfg(test)]
 mod tests {
+    use folkmoot::{LeftReason, Via};
+
     use super::*;
-    use crate::{LeftReason, Via};
 
     #[test]
     fn whoever_is_here_has_a_name_to_complete_and_oneself_has_none() {

@@ -1,10 +1,10 @@
 //! The output for a person: plain lines through pipes, painted lines on a terminal.
 
-use crate::cli::command::text::paint::Paint;
-use crate::cli::command::text::shown::Shown;
-use crate::cli::display::clock::now;
-use crate::cli::stdio::stderr;
-use crate::cli::stdio::stdout::{Output, columns};
+use crate::command::text::paint::Paint;
+use crate::command::text::shown::Shown;
+use crate::display::clock::now;
+use crate::stdio::stderr;
+use crate::stdio::stdout::{Output, columns};
 
 /// A printer for a person. Clones print to the same place.
 #[derive(Clone)]

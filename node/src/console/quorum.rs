@@ -2,9 +2,10 @@
 
 use std::time::Instant;
 
+use folkmoot::Name;
+
 use super::confirmations::DELAYED_AFTER;
-use crate::Name;
-use crate::cli::command::text::phrases::list;
+use crate::command::text::phrases::list;
 
 /// The quorum, as far as a person knows of it.
 #[derive(Debug, Default)]

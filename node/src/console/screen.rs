@@ -1,14 +1,13 @@
 //! The screen that the line editor and the printer share.
 
-use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{io, thread};
 
 use super::draft::Draft;
 use super::prompt::{Gate, Turn};
-use crate::cli::stdio::stdout::columns;
 use crate::platform::terminal::write;
+use crate::stdio::stdout::columns;
 
 /// How long the printer leaves the editor to finish drawing. The editor announces a change before it draws it, and does
 /// not say when it is done.

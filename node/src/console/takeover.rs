@@ -2,8 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use crate::cli::command::text::phrases::{count, list};
-use crate::{Name, Status};
+use folkmoot::{Name, Status};
+
+use crate::command::text::phrases::{count, list};
 
 /// The time that the person has for the second command.
 const VALID: Duration = Duration::from_secs(60);
@@ -85,8 +86,9 @@ fn folded<'a>(words: impl Iterator<Item = &'a str>) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use folkmoot::{Leader, PeerId, Timestamp, Traffic};
+
     use super::*;
-    use crate::{Leader, PeerId, Timestamp, Traffic};
 
     fn name(name: &str) -> Name {
         name.parse().unwrap()

@@ -23,9 +23,9 @@ use super::complete;
 use super::draft::Draft;
 use super::present::Present;
 use super::screen::Screen;
-use crate::cli::stdio::stdin::{Input, MAX_LINES_WAITING};
-use crate::cli::stdio::stdout::Output;
 use crate::platform::terminal::{Settings, discard_rest_of_paste, receive_resizes};
+use crate::stdio::stdin::{Input, MAX_LINES_WAITING};
+use crate::stdio::stdout::Output;
 
 const LOG_TARGET: &str = "node::cli::console::terminal";
 

@@ -3,9 +3,10 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use crate::cli::command::text::notices;
-use crate::cli::command::text::shown::Shown;
-use crate::{Event, Message, MessageId, Name, PeerId, Person, Update, text};
+use folkmoot::{Event, Message, MessageId, Name, PeerId, Person, Update, text};
+
+use crate::command::text::notices;
+use crate::command::text::shown::Shown;
 
 /// The number of messages that the console can quote, or report as retracted.
 const MAX_REMEMBERED: usize = 1000;
@@ -62,6 +63,7 @@ impl Thread {
             }
             Update::Report(report) => (Some(Shown::Complaint(report.to_string())), None),
             Update::Transfer(_) | Update::Guests | Update::Pages | Update::Lease { .. } => (None, None),
+            _ => (None, None),
         }
     }
 
@@ -121,8 +123,9 @@ impl Thread {
 
 #[cfg(test)]
 mod tests {
+    use folkmoot::{Annotation, LeftReason, Timestamp, Token, Via};
+
     use super::*;
-    use crate::{Annotation, LeftReason, Timestamp, Token, Via};
 
     fn message(number: u64, text: &str) -> Message {
         let (id, from) = (format!("{}:{number}", uuid::Uuid::nil()).parse().unwrap(), "al".parse().unwrap());

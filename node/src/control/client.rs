@@ -5,6 +5,7 @@ use std::io;
 use std::pin::pin;
 
 use async_channel::Receiver;
+use folkmoot::{Event, Node, Status, Update, Updates};
 use futures::future::{Fuse, FusedFuture as _, LocalBoxFuture, pending};
 use futures::io::BufReader;
 use futures::{AsyncBufReadExt as _, AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased};
@@ -13,13 +14,12 @@ use transport::runtime::{self, UnixStream};
 
 use super::held::{Holders, Holdings};
 use super::streams::{self, Piece, Transfer};
-use crate::cli::command::json::{EventLines, Object, Request, line};
-use crate::cli::command::text::notices;
-use crate::cli::command::{Command, Held};
-use crate::cli::display::announcement::{self, Reporter};
-use crate::cli::stdio::stdin::{Input, Partial};
-use crate::cli::stdio::stdout::MAX_WAITING_BYTES;
-use crate::{Event, Node, Status, Update, Updates};
+use crate::command::json::{EventLines, Object, Request, line};
+use crate::command::text::notices;
+use crate::command::{Command, Held};
+use crate::display::announcement::{self, Reporter};
+use crate::stdio::stdin::{Input, Partial};
+use crate::stdio::stdout::MAX_WAITING_BYTES;
 
 /// A client, and what it has not read yet.
 pub(super) struct Client<'a> {

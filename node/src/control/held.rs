@@ -5,16 +5,16 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use folkmoot::internal::Term;
+use folkmoot::{Claim, Fence, Leading, Lock, LockError, LockOptions, LockRefusal, Node, Run, RunKey, RunState, Turn};
 use futures::future::pending;
 use member::work::Failure;
 use serde_json::{Value, json};
 use transport::runtime::{UnixStream, sleep};
 
-use crate::cli::command::json::{Object, Wishes, answer, error, line};
-use crate::cli::command::{CommandError, Held, Promises};
+use crate::command::json::{Object, Wishes, answer, error, line};
+use crate::command::{CommandError, Held, Promises};
 use crate::platform::socket::has_peer_exited;
-use crate::services::term::Term;
-use crate::{Claim, Fence, Leading, Lock, LockError, LockOptions, LockRefusal, Node, Run, RunKey, RunState, Turn};
 
 /// The most clients that hold something or wait for it. They stay for long, so they have room of their own.
 const MAX_HOLDERS: usize = 256;
@@ -65,7 +65,7 @@ impl Holdings {
             Held::Alive => {
                 let Inner { heartbeat, lock, .. } = &mut *self.0.borrow_mut();
                 heartbeat.iter_mut().for_each(|(at, _)| *at = Instant::now());
-                lock.iter_mut().for_each(|lock| lock.ticket.has_stopped = false);
+                lock.iter_mut().for_each(|lock| lock.set_stopped(false));
                 Ok(answer("reply", &wishes, json!({})))
             }
             Held::Release(failure) => self.release(failure).await.map(|fields| answer("reply", &wishes, fields)),
@@ -85,7 +85,7 @@ impl Holdings {
         let Some((fence, term)) = self.0.borrow().reported.clone() else { return pending().await };
         let is_silent = self.0.borrow().heartbeat.is_some_and(|(at, limit)| at.elapsed() > limit);
         // A late handshake may be on its way, so the last deadline must hold.
-        let expire = |mut lock: Lock| lock.ticket.has_stopped = false;
+        let expire = |mut lock: Lock| lock.set_stopped(false);
         let is_abandoned = self.0.borrow_mut().lock.take_if(|_| is_silent).map(expire).is_some();
         let is_held = !is_abandoned && term.nap().await;
         self.0.borrow_mut().reported.take_if(|_| !is_held);
@@ -154,9 +154,9 @@ impl Holdings {
             lock => lock?,
         };
         // Once the client's work has begun, it may outlast the connection, until the deadline that it was given.
-        lock.ticket.has_stopped = promises.handshake;
+        lock.set_stopped(promises.handshake);
         self.0.borrow_mut().heartbeat = promises.heartbeat.then(|| (Instant::now(), options.ttl + options.stop_after));
-        let line = self.report(lock.fence, &lock.term, wishes);
+        let line = self.report(lock.fence(), lock.term(), wishes);
         self.0.borrow_mut().lock = Some(lock);
         Ok(line)
     }
@@ -189,6 +189,7 @@ impl Holdings {
                     json!({ "won": false, "runner": runner, "since": since, "state": state, "code": code }),
                 )
             }
+            other => return Err(CommandError::Invalid(format!("the claim has an unknown outcome: {other:?}"))),
         })
     }
 

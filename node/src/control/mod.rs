@@ -1,7 +1,7 @@
 //! The control socket, over which programs of the same user ask a running member.
 //!
 //! The member serves it on a thread of its own, and uses [`Node`] as any other program could. A question does not join
-//! the group and announces nothing. The lines are those of [`json`](crate::cli::json).
+//! the group and announces nothing. The lines are those of [`json`](crate::json).
 
 mod client;
 mod held;
@@ -9,20 +9,19 @@ mod server;
 mod streams;
 
 use std::convert::Infallible;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver};
 use std::sync::{Arc, Mutex};
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
 use async_channel::Sender;
+use folkmoot::{Config, Name, Node};
 use transport::runtime::block_on;
 
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::place::{self, Place};
 use crate::platform::socket::Socket;
-use crate::{Config, Name, Node};
+use crate::process::exit::Failure;
+use crate::settings::place::{self, Place};
 
 const LOG_TARGET: &str = "node::cli::control";
 

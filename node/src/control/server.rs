@@ -6,14 +6,14 @@ use std::sync::{Mutex, Weak};
 use std::time::{Duration, Instant};
 
 use async_channel::Receiver;
+use folkmoot::Node;
 use futures::stream::FuturesUnordered;
 use futures::{AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased};
 use transport::runtime::{UnixListener, UnixStream, sleep_until};
 
 use super::client::Client;
 use super::held::Holders;
-use crate::Node;
-use crate::cli::command::json::{Wishes, error};
+use crate::command::json::{Wishes, error};
 use crate::platform::socket::Socket;
 
 const LOG_TARGET: &str = "node::cli::control::server";

@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 use async_channel::{Receiver, Sender};
 use bytes::{Buf as _, Bytes};
 use chat::file::CHUNK_BYTES;
+use folkmoot::{FileError, FileId, Node, SentFile};
 use futures::{AsyncBufRead, AsyncBufReadExt as _, StreamExt as _};
 use serde_json::{Value, json};
 use transport::runtime;
 
-use crate::cli::command::json::{Wishes, answer, error, outcome};
-use crate::cli::command::{CommandError, Reply, Streamed, backup};
-use crate::{FileError, FileId, Node, SentFile};
+use crate::command::json::{Wishes, answer, error, outcome};
+use crate::command::{CommandError, Reply, Streamed, backup};
 
 /// The longest silence within an upload. Meanwhile it holds one of the member's few turns to write a file.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(30);
@@ -61,7 +61,7 @@ pub(super) fn begin(command: Streamed, wishes: Wishes, node: &Node) -> (Transfer
             Streamed::Upload { name, size } => {
                 let sent =
                     node.speaker().send_file(&name, size, Source { left, chunks: received, rest: Bytes::new() }).await;
-                let stored = |SentFile { file, message, copies }| Reply::Stored { file, message, copies };
+                let stored = |SentFile { file, message, copies, .. }| Reply::Stored { file, message, copies };
                 return outcome(&wishes, &sent.map(stored).map_err(Into::into), node);
             }
             Streamed::Download { file, offset } => download(node, file, offset, &sender).await,

@@ -12,6 +12,7 @@ use std::pin::pin;
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
+use folkmoot::{Address, Config, Node, PeerId, Secret, runtime, text};
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, select};
 use futures::stream::{FuturesOrdered, FuturesUnordered, StreamExt as _};
@@ -21,10 +22,9 @@ use transport::runtime::timeout;
 use transport::{DialError, PeerInfo, Refusal};
 
 use self::network::{Change, Network};
-use crate::cli::admission::knock::who_is_at;
-use crate::cli::logs::diagnostics;
-use crate::cli::process::exit::Failure;
-use crate::{Address, Config, Node, PeerId, Secret, runtime, text};
+use crate::admission::knock::who_is_at;
+use crate::logs::diagnostics;
+use crate::process::exit::Failure;
 
 const LOG_TARGET: &str = "node::cli::discovery";
 

@@ -5,11 +5,10 @@ use std::net::{IpAddr, SocketAddr, SocketAddrV6};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use folkmoot::Config;
 use mdns_sd::{
     Error, IfKind, IfPredicate, Receiver, ResolvedService, ScopedIp, ServiceDaemon, ServiceEvent, ServiceInfo,
 };
-
-use crate::Config;
 
 /// The type of the service.
 const SERVICE: &str = "_folkmoot._tcp.local.";

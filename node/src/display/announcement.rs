@@ -1,7 +1,7 @@
 //! The announcements about members, and the public conversation as somebody outside of the group reads it.
 
-use crate::text::escape;
-use crate::{Event, LeftReason, Name, PeerId};
+use folkmoot::text::escape;
+use folkmoot::{Event, LeftReason, Name, PeerId};
 
 /// The member that reports events.
 #[derive(Debug)]

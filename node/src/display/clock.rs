@@ -2,11 +2,10 @@
 
 use std::time::{Duration, SystemTime};
 
+use folkmoot::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{Span, SpanRelativeTo};
-
-use crate::Timestamp;
 
 /// A clock that shows the time of day in one time zone.
 #[derive(Clone, Debug)]

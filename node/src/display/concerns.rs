@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use folkmoot::text::escape;
+use folkmoot::{Finding, FindingKind, Name, Timestamp};
 use tracing::warn;
-
-use crate::text::escape;
-use crate::{Finding, FindingKind, Name, Timestamp};
 
 const LOG_TARGET: &str = "node::cli::display::concerns";
 
@@ -41,7 +40,7 @@ pub(crate) fn set_certificate_expiry(time: Timestamp) {
 
 /// Returns the concerns as findings about the member `me`.
 pub(crate) fn findings(me: &Name) -> Vec<Finding> {
-    let finding = |(kind, problem)| Finding { kind, members: vec![me.clone()], problem, remedy: kind.remedy() };
+    let finding = |(kind, problem)| Finding::new(kind, vec![me.clone()], problem);
     lock().open.clone().into_iter().map(finding).collect()
 }
 

@@ -2,7 +2,7 @@
 
 use std::sync::OnceLock;
 
-use crate::Token;
+use folkmoot::Token;
 
 /// The links to the page. One process has one member, and a member one page.
 static LINKS: OnceLock<Links> = OnceLock::new();

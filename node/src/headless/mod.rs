@@ -3,23 +3,23 @@
 mod state;
 
 use async_channel::Sender;
+use folkmoot::text::escape;
+use folkmoot::{Event, Node, Update};
 use futures::future::join;
 use futures::{FutureExt as _, StreamExt as _, stream};
 
-use crate::cli::command::plain;
-use crate::cli::command::text::notices;
-use crate::cli::job::Supervised;
-use crate::cli::logs::diagnostics;
-use crate::cli::options::Options;
-use crate::cli::process::exit::{ExitReason, Failure};
-use crate::cli::process::signals::Signals;
-use crate::cli::session::tasks::Tasks;
-use crate::cli::session::{self, FrontEnd, Start};
-use crate::cli::stdio::stdin::Input;
-use crate::cli::stdio::stdout::Output;
+use crate::command::plain;
+use crate::command::text::notices;
+use crate::job::Supervised;
+use crate::logs::diagnostics;
+use crate::options::Options;
 use crate::platform::process::is_managed;
-use crate::text::escape;
-use crate::{Event, Node, Update};
+use crate::process::exit::{ExitReason, Failure};
+use crate::process::signals::Signals;
+use crate::session::tasks::Tasks;
+use crate::session::{self, FrontEnd, Start};
+use crate::stdio::stdin::Input;
+use crate::stdio::stdout::Output;
 
 const LOG_TARGET: &str = "node::cli::headless";
 

@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use async_channel::Receiver;
+use folkmoot::text::escape;
+use folkmoot::{Ended, Node, WorkStatus};
 use tracing::{info, warn};
 use transport::runtime::{sleep, timeout};
 
-use crate::cli::command::text::format;
-use crate::cli::display::clock;
-use crate::cli::logs::diagnostics::tell;
-use crate::cli::stdio::journal::{self, Priority};
+use crate::command::text::format;
+use crate::display::clock;
+use crate::logs::diagnostics::tell;
 use crate::platform::process::{is_managed, report_ready};
-use crate::text::escape;
-use crate::{Ended, Node, WorkStatus};
+use crate::stdio::journal::{self, Priority};
 
 const LOG_TARGET: &str = "node::cli::headless::state";
 

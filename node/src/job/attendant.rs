@@ -10,10 +10,10 @@ use tracing::{error, info};
 use transport::clock::uptime;
 use transport::runtime::{sleep, timeout};
 
-use crate::cli::process::exit::Failure;
-use crate::cli::process::signals::Signals;
 use crate::platform;
 use crate::platform::orders::{Cause, Line, Order, Report};
+use crate::process::exit::Failure;
+use crate::process::signals::Signals;
 
 const LOG_TARGET: &str = "node::cli::job::attendant";
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use member::work::Failure;
 
-use crate::cli::options::Restart;
+use crate::options::Restart;
 use crate::platform::orders::Cause;
 
 /// A command that leaves processes behind within this time has only started those, and has done no work of its own.

@@ -10,6 +10,8 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use folkmoot::text::escape;
+use folkmoot::{Leading, Node};
 use futures::{FutureExt as _, StreamExt as _, select_biased};
 use tracing::warn;
 use transport::runtime::sleep;
@@ -17,15 +19,13 @@ use transport::runtime::sleep;
 pub(crate) use self::attendant::Tenure;
 use self::attendant::{Attendant, End};
 use self::ending::Ending;
-use crate::cli::logs::diagnostics;
-use crate::cli::options::{CommandLine, Job};
-use crate::cli::process::exit::Failure;
-use crate::cli::process::signals::Signals;
+use crate::logs::diagnostics;
+use crate::options::{CommandLine, Job};
 use crate::platform;
 use crate::platform::orders::{Cause, Line, Order, Report};
 use crate::platform::socket::UnixStream;
-use crate::text::escape;
-use crate::{Leading, Node};
+use crate::process::exit::Failure;
+use crate::process::signals::Signals;
 
 const LOG_TARGET: &str = "node::cli::job";
 

@@ -1,7 +1,8 @@
 //! The lines of `chat.log`: `TIME [Bob] Hi`, `TIME **Bob is joining the chat**`, and so on.
 
-use crate::cli::display::announcement::{self, Reporter};
-use crate::{Event, Timestamp};
+use folkmoot::{Event, Timestamp};
+
+use crate::display::announcement::{self, Reporter};
 
 /// Returns the member if the event is an arrival.
 pub(super) fn who_joined(event: &Event) -> Option<Reporter> {
@@ -17,10 +18,10 @@ pub(super) fn line(event: &Event, me: Option<&Reporter>, now: Timestamp) -> Opti
 
 #[cfg(test)]
 mod tests {
+    use folkmoot::{Leader, LeftReason, Message, MessageId, PeerId, Private};
     use uuid::Uuid;
 
     use super::*;
-    use crate::{Leader, LeftReason, Message, MessageId, PeerId, Private};
 
     fn id() -> MessageId {
         format!("{}:0", Uuid::nil()).parse().unwrap()
@@ -40,7 +41,7 @@ mod tests {
 
     #[test]
     fn each_public_event_is_one_line_with_its_time() {
-        let (id, name) = (PeerId::new(Uuid::nil()), "Bob".parse::<crate::Name>().unwrap());
+        let (id, name) = (PeerId::new(Uuid::nil()), "Bob".parse::<folkmoot::Name>().unwrap());
         let left = Event::Left { id, name: name.clone(), reason: LeftReason::Failed, detail: "silent".into() };
         let renamed = Event::Renamed { id, from: name.clone(), to: "Bob-2".parse().unwrap() };
         let leader = Leader { id, name, epoch: 1, me: true, reason: String::new(), since: Timestamp::default() };
@@ -48,7 +49,7 @@ mod tests {
             (said("Hi", false), "[Bob] Hi"),
             (said("a\nb\u{1b}[2J", false), "[Bob] a\\nb\\u{1b}[2J"),
             (left, "**Bob is gone: silent**"),
-            (Event::Bye(crate::ByeReason::Left), "**Al is leaving the chat**"),
+            (Event::Bye(folkmoot::ByeReason::Left), "**Al is leaving the chat**"),
             (renamed, "**Bob is now called Bob-2**"),
             (Event::Leader(Some(leader)), "**Bob is now the leader**"),
         ] {
@@ -58,7 +59,7 @@ mod tests {
 
     #[test]
     fn what_is_private_or_was_said_before_is_not_written() {
-        let name: crate::Name = "Bob".parse().unwrap();
+        let name: folkmoot::Name = "Bob".parse().unwrap();
         let (from, to, from_id) = (name.clone(), name, PeerId::new(Uuid::nil()));
         let private = Private { id: id(), from, from_id, to, text: "psst".into(), sent_at: Timestamp::default() };
         assert_eq!(written(&Event::Private(private)), None);

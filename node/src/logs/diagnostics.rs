@@ -10,10 +10,10 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer as _};
 
-use crate::cli::logs;
-use crate::cli::stdio::journal::{self, Priority};
-use crate::cli::stdio::stderr;
-use crate::cli::stdio::stdout::Output;
+use crate::logs;
+use crate::stdio::journal::{self, Priority};
+use crate::stdio::stderr;
+use crate::stdio::stdout::Output;
 
 /// The output for diagnostics while a person types on the terminal that stderr is.
 static ABOVE_THE_PROMPT: OnceLock<Output> = OnceLock::new();

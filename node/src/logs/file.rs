@@ -5,11 +5,12 @@ use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use folkmoot::Timestamp;
+use folkmoot::file_id::FileId;
+use folkmoot::internal::set_mode;
 use tracing::warn;
 
-use crate::Timestamp;
-use crate::file_id::FileId;
-use crate::platform::files::{replace_link, set_mode};
+use crate::platform::files::replace_link;
 
 const LOG_TARGET: &str = "node::cli::logs::file";
 

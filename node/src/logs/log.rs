@@ -1,17 +1,16 @@
 //! One log: the lines on their way to its disk, which may hang. Lines that find no room are lost.
 
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread;
 use std::time::{Duration, SystemTime};
+use std::{io, thread};
 
+use folkmoot::Timestamp;
 use tracing::warn;
 
 use super::file::DailyFile;
-use crate::Timestamp;
-use crate::cli::stdio::queue::Queue;
+use crate::stdio::queue::Queue;
 
 const LOG_TARGET: &str = "node::cli::logs::log";
 

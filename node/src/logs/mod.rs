@@ -14,13 +14,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
+use folkmoot::Event;
+use folkmoot::lock::{DirectoryLock, LockError};
 use thiserror::Error;
 
 pub(crate) use self::connections::layer;
 use self::log::Log;
-use crate::Event;
-use crate::cli::display::announcement::Reporter;
-use crate::lock::{DirectoryLock, LockError};
+use crate::display::announcement::Reporter;
 
 /// The lock file. A data directory has another one, since both may be the same directory.
 const LOCK: &str = "logs.lock";
@@ -70,7 +70,7 @@ pub(crate) fn open(directory: &Path, mode: Option<u32>) -> Result<Guard, LogErro
     let failed = |source| LogError::Unwritable { directory: directory.to_owned(), source };
     file::create_directory(directory, mode).map_err(failed)?;
     if mode.is_none() {
-        crate::lock::warn_if_open(directory);
+        folkmoot::lock::warn_if_open(directory);
     }
     let lock = DirectoryLock::take(&directory.join(LOCK)).map_err(|error| match error {
         LockError::Io(source) => failed(source),

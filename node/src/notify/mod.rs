@@ -12,19 +12,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use folkmoot::internal::{EarlyEvents, Seen};
+use folkmoot::mention::Callee;
+use folkmoot::text::escape;
+use folkmoot::{Event, FindingKind, HistoryError, Message, MessageId, Node, Person, Query, Update, Updates, runtime};
 use futures::StreamExt as _;
 
 use self::record::{Record, is_recent};
-use crate::cli::command::json::EventLines;
-use crate::cli::display::concerns;
-use crate::cli::process::exit::Failure;
-use crate::mention::Callee;
-use crate::settings::extras::EarlyEvents;
-use crate::storage::Seen;
-use crate::text::escape;
-use crate::{
-    Event, FindingKind, HistoryError, Message, MessageId, Node, Person, Query, Update, Updates, platform, runtime,
-};
+use crate::command::json::EventLines;
+use crate::display::concerns;
+use crate::platform;
+use crate::process::exit::Failure;
 
 const LOG_TARGET: &str = "node::cli::notify";
 

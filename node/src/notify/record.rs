@@ -9,12 +9,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{fs, io, thread};
 
+use folkmoot::internal::{now, private_file};
+use folkmoot::{Message, MessageId};
 use serde::{Deserialize, Serialize};
 use tracing::warn;
-
-use crate::admission::private_file;
-use crate::time::clock::now;
-use crate::{Message, MessageId};
 
 const LOG_TARGET: &str = "node::cli::notify::record";
 

@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 
+use folkmoot::internal::private_file;
+use folkmoot::{AllowFile, Secret, SecretFile, Secrets};
 use structopt::StructOpt;
 
 use super::values::path;
-use crate::admission::private_file;
-use crate::cli::admission::invitation::InvitationAt;
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::{Admission, USUAL_SECRET_FILE, Wanted};
-use crate::{AllowFile, Secret, SecretFile, Secrets};
+use crate::admission::invitation::InvitationAt;
+use crate::process::exit::Failure;
+use crate::settings::{Admission, USUAL_SECRET_FILE, Wanted};
 
 // A doc comment here would replace the description of the whole program.
 #[derive(StructOpt)]

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use folkmoot::{Config, Node};
 use structopt::StructOpt;
 use structopt::clap::AppSettings;
 
@@ -14,11 +15,10 @@ use super::page::PageOptions;
 use super::service::ServiceOptions;
 use super::values::{Age, Retention, age, command, mode, path, size};
 use super::{Mode, Options};
-use crate::cli::admission::invitation::InvitationAt;
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::place::Place;
-use crate::cli::settings::{Admission, Origin, Wanted};
-use crate::{Config, Node};
+use crate::admission::invitation::InvitationAt;
+use crate::process::exit::Failure;
+use crate::settings::place::Place;
+use crate::settings::{Admission, Origin, Wanted};
 
 const ABOUT: &str = "A group chat with no server: every member is linked to every other, one of them leads, and any of \
                      them may die.";

@@ -3,16 +3,16 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
+use folkmoot::Timestamp;
 use serde_json::{Value, json};
 use structopt::clap::{App, AppSettings, Arg, ArgMatches};
 use structopt::{StructOpt, StructOptInternal as _};
 
 use super::help::{HELP_WIDTH, SETTINGS};
 use super::values::{count, path, voters};
-use crate::Timestamp;
-use crate::cli::command::{COMMANDS, Definition};
-use crate::cli::display::clock;
-use crate::cli::settings::place::{Place, Target};
+use crate::command::{COMMANDS, Definition};
+use crate::display::clock;
+use crate::settings::place::{Place, Target};
 
 const ABOUT: &str = "Asks a member that you run on this machine. The other members do not notice. \
                      `folkmoot --help` lists further commands, such as init and join.";

@@ -3,12 +3,12 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 
+use folkmoot::{Builder, GatewayToken};
 use structopt::StructOpt;
 
 use super::values::{ip, path, port};
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::{ConsulSettings, TlsFiles};
-use crate::{Builder, GatewayToken};
+use crate::process::exit::Failure;
+use crate::settings::{ConsulSettings, TlsFiles};
 
 // A doc comment here would replace the description of the whole program.
 #[derive(StructOpt)]

@@ -2,8 +2,8 @@
 
 use super::arguments::Arguments;
 use super::member::Options;
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::Origin;
+use crate::process::exit::Failure;
+use crate::settings::Origin;
 
 pub(super) const HELP: &str = "\
 Runs a throwaway group of one on loopback, with locks, the Consul API and the

@@ -2,12 +2,12 @@
 
 use std::ffi::{OsStr, OsString};
 
+use folkmoot::Name;
+use folkmoot::text::quote;
 use structopt::StructOpt;
 use structopt::clap::{ArgMatches, Error, ErrorKind};
 
 use super::values::boolean;
-use crate::Name;
-use crate::text::quote;
 
 /// The beginning of the variables' names.
 pub(super) const PREFIX: &str = "FOLKMOOT_";

@@ -3,11 +3,11 @@
 use std::net::IpAddr;
 use std::path::PathBuf;
 
+use folkmoot::{Config, GatewayToken};
 use structopt::StructOpt;
 
 use super::values::{ip, path, port};
-use crate::cli::process::exit::Failure;
-use crate::{Config, GatewayToken};
+use crate::process::exit::Failure;
 
 // A doc comment here would replace the description of the whole program.
 #[derive(StructOpt)]

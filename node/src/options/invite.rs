@@ -2,12 +2,12 @@
 
 use std::path::PathBuf;
 
+use folkmoot::Address;
 use structopt::StructOpt;
 
 use super::values::{lifetime, member};
 use super::{HELP_WIDTH, SETTINGS, path};
-use crate::Address;
-use crate::cli::settings::place::Place;
+use crate::settings::place::Place;
 
 const ABOUT: &str = "Prints an invitation: one line with which a newcomer joins, by `folkmoot open` or \
                      `folkmoot join`. It asks a running member, unless it gets --secret-file. Anybody who \

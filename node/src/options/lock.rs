@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use folkmoot::LockOptions;
 use structopt::StructOpt;
 
 use super::help::{HELP_WIDTH, SETTINGS};
 use super::run::{CommandLine, Job, Restart};
 use super::target::TargetOptions;
 use super::values::{seconds, stopping_time};
-use crate::LockOptions;
-use crate::cli::settings::place::Target;
+use crate::settings::place::Target;
 
 const EXIT_CODES: &str = "\
 EXIT CODES:

@@ -4,15 +4,15 @@ use std::env;
 use std::path::PathBuf;
 use std::str::FromStr;
 
+use folkmoot::{Builder, Config, Name, Secrets};
 use secure::Invitation;
 
-use crate::cli::admission::invitation::InvitationAt;
-use crate::cli::admission::joining::{Guest, tell_that_it_has_the_secret};
-use crate::cli::process::exit::Failure;
-use crate::cli::process::program;
-use crate::cli::settings::{Admission, Wanted};
+use crate::admission::invitation::InvitationAt;
+use crate::admission::joining::{Guest, tell_that_it_has_the_secret};
 use crate::platform::process::is_managed;
-use crate::{Builder, Config, Name, Secrets};
+use crate::process::exit::Failure;
+use crate::process::program;
+use crate::settings::{Admission, Wanted};
 
 /// The interface of the member.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -27,6 +27,7 @@ pub(crate) mod variables;
 use std::ffi::OsString;
 use std::path::Path;
 
+use folkmoot::internal::input;
 use secure::is_confidential;
 use structopt::StructOpt;
 use structopt::clap::{Error, ErrorKind};
@@ -45,10 +46,9 @@ use self::run::{JobArguments, OnceArguments};
 pub(crate) use self::secret::SecretCommand;
 pub(crate) use self::setup::{CheckOptions, InitOptions, host};
 use self::values::path;
-use crate::admission::input;
-use crate::cli::admission::invitation::InvitationAt;
-use crate::cli::process::exit::Failure;
-use crate::cli::process::program;
+use crate::admission::invitation::InvitationAt;
+use crate::process::exit::Failure;
+use crate::process::program;
 
 /// The outcome of parsing the command line.
 pub(crate) enum Parsed {

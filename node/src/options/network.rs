@@ -3,13 +3,13 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use folkmoot::{Address, Config};
 use structopt::StructOpt;
 
 use super::values::{address, boolean, member, milliseconds, port, priority, seconds, zoned};
-use crate::cli::discovery;
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::USUAL_PORT;
-use crate::{Address, Config};
+use crate::discovery;
+use crate::process::exit::Failure;
+use crate::settings::USUAL_PORT;
 
 // A doc comment here would replace the description of the whole program.
 #[derive(StructOpt)]

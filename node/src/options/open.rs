@@ -2,17 +2,17 @@
 
 use std::net::Ipv4Addr;
 
+use folkmoot::text::{is_unseen, quote};
+use folkmoot::{Secret, Secrets};
 use sha2::{Digest as _, Sha256};
 use structopt::StructOpt;
 
 use super::arguments::Arguments;
 use super::member::{Opening, Options};
 use super::values::address;
-use crate::cli::discovery;
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::{directories, saved};
-use crate::text::{is_unseen, quote};
-use crate::{Secret, Secrets};
+use crate::discovery;
+use crate::process::exit::Failure;
+use crate::settings::{directories, saved};
 
 pub(super) const HELP: &str = "\
 Creates, joins or resumes a saved group. The first time, it asks for your name

@@ -3,13 +3,13 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 
+use folkmoot::Address;
 use structopt::StructOpt;
 
 use super::values::{ip, path, port};
-use crate::Address;
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::public_url::PublicUrl;
-use crate::cli::settings::{PageSettings, TlsFiles};
+use crate::process::exit::Failure;
+use crate::settings::public_url::PublicUrl;
+use crate::settings::{PageSettings, TlsFiles};
 
 #[derive(StructOpt)]
 pub(super) struct PageOptions {

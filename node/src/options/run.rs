@@ -4,14 +4,14 @@ use std::ffi::OsString;
 use std::str::FromStr;
 use std::time::Duration;
 
+use folkmoot::RunKey;
 use structopt::StructOpt;
 use structopt::clap::AppSettings;
 
 use super::arguments::Arguments;
 use super::help::HELP_WIDTH;
 use super::target::TargetOptions;
-use crate::RunKey;
-use crate::cli::settings::place::Target;
+use crate::settings::place::Target;
 
 /// The time between SIGTERM and SIGKILL without `--stop-after`.
 pub(super) const STOP_AFTER: Duration = Duration::from_secs(2);

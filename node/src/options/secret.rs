@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
+use folkmoot::SecretId;
 use structopt::StructOpt;
 use structopt::clap::AppSettings;
 
 use super::{HELP_WIDTH, SETTINGS, path};
-use crate::SecretId;
 
 const ROTATION: &str = "\
 TO CHANGE THE SECRET of a running group, nobody has to leave:

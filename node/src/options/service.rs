@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use folkmoot::{Builder, Keep, Tag};
 use structopt::StructOpt;
 
 use super::values::{Retention, check_command, keep, seconds, stopping_time, voters};
-use crate::cli::settings::CheckCommands;
-use crate::{Builder, Keep, Tag};
+use crate::settings::CheckCommands;
 
 // A doc comment here would replace the description of the whole program.
 #[derive(StructOpt)]

@@ -7,7 +7,7 @@ use structopt::StructOpt;
 
 use super::values::{address, port};
 use super::{HELP_WIDTH, SETTINGS, path};
-use crate::cli::settings::USUAL_PORT;
+use crate::settings::USUAL_PORT;
 
 const INIT: &str = "Writes the secret and the settings for a group of services, and prints what to copy and run on each \
                     host. On a terminal it asks for what is missing. It overwrites nothing.";

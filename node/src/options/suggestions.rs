@@ -2,10 +2,10 @@
 
 use std::ffi::OsString;
 
+use folkmoot::text::quote;
 use structopt::clap::{App, Error, ErrorKind};
 
-use crate::cli::command::typed::{edits, is_within_one_slip};
-use crate::text::quote;
+use crate::command::typed::{edits, is_within_one_slip};
 
 /// Our options and commands, each with the words that similar tools use for it.
 const SYNONYMS: [(&str, &[&str]); 9] = [

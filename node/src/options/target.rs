@@ -2,7 +2,7 @@
 
 use structopt::StructOpt;
 
-use crate::cli::settings::place::{Place, Target};
+use crate::settings::place::{Place, Target};
 
 // A doc comment here would replace the description of the command.
 #[derive(StructOpt)]

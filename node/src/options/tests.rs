@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use folkmoot::{Address, Builder, Secret, SecretFile, Secrets};
 use secure::Invitation;
 
 use super::help::GROUPS;
 use super::values::zoned;
 use super::*;
-use crate::cli::settings::place::Place;
-use crate::cli::settings::{Admission, Wanted};
-use crate::{Address, Builder, Secret, SecretFile, Secrets};
+use crate::settings::place::Place;
+use crate::settings::{Admission, Wanted};
 
 fn parsed(arguments: &str) -> Result<Parsed, Failure> {
     parse(["node"].into_iter().chain(arguments.split_whitespace()).map(OsString::from), [])
@@ -214,7 +214,7 @@ fn hangup_makes_only_a_headless_member_with_a_file_read_it_again() {
 #[test]
 fn an_invitation_brings_group_secret_and_addresses() {
     let addresses: Vec<Address> = vec!["alice.example:8000".parse().unwrap()];
-    let invitation = Invitation::new("ops", Secret::random(), crate::PeerId::random(), addresses.clone()).unwrap();
+    let invitation = Invitation::new("ops", Secret::random(), folkmoot::PeerId::random(), addresses.clone()).unwrap();
     let mut invited = options("join --name bob");
     assert_eq!(invited.invitation.take(), Some(InvitationAt::Stdin));
     invited.check_group(&invitation).unwrap();

@@ -4,12 +4,12 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use folkmoot::{Address, Keep};
 use group::service::MAX_STOPPING;
 use overlay::AddressError;
 
-use crate::cli::display::clock::duration;
-use crate::cli::settings::USUAL_PORT;
-use crate::{Address, Keep};
+use crate::display::clock::duration;
+use crate::settings::USUAL_PORT;
 
 /// The longest time in seconds, a day. Nobody looks for a group for longer, and no moment in time overflows.
 const MAX_SECONDS: f64 = 86_400.0;

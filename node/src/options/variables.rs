@@ -7,8 +7,8 @@ use super::help::one_line;
 use super::run::JobArguments;
 use super::values::doubt_minutes;
 use super::{Parsed, parse, tells_a_secret};
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::Wanted;
+use crate::process::exit::Failure;
+use crate::settings::Wanted;
 
 /// Returns a warning about a variable that sets no option, although it seems meant to.
 pub(crate) fn doubt(name: &str) -> Option<String> {

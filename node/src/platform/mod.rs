@@ -1,7 +1,5 @@
-//! What differs between operating systems. Each has the same modules: `files` for the library, and `process`,
-//! `terminal`, `socket` and `job` for the program.
+//! What differs between operating systems. Each has the same modules: `files`, `process`, `terminal`, `socket` and `job`.
 
-#[cfg(feature = "cli")]
 pub(crate) mod orders;
 #[cfg(unix)]
 mod unix;

@@ -7,20 +7,20 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use folkmoot::internal::outcomes;
+use folkmoot::{
+    Address, AllowFileError, BuildError, GatewayTokenError, NameError, PrivateFileError, SecretFileError, Shortage,
+    StartError, text,
+};
 use secure::InviteError;
 use thiserror::Error;
 use transport::{DialError, ListenError};
 
-use crate::cli::logs::LogError;
-use crate::cli::process::program;
-use crate::cli::stdio::journal::Priority;
-use crate::cli::stdio::stderr;
-use crate::cli::stdio::stdout::OutputError;
-use crate::settings::error::outcomes;
-use crate::{
-    Address, AllowFileError, BuildError, GatewayTokenError, NameError, PrivateFileError, SecretFileError, Shortage,
-    StartError, text,
-};
+use crate::logs::LogError;
+use crate::process::program;
+use crate::stdio::journal::Priority;
+use crate::stdio::stderr;
+use crate::stdio::stdout::OutputError;
 
 /// How the operator of a systemd unit gets an empty data directory.
 const START_OVER: &str = "; to delete that history, stop this unit and run `systemctl clean --what=state` on it";
@@ -104,10 +104,10 @@ pub(crate) enum Failure {
     History(String),
     /// A backup that was not written.
     #[error(transparent)]
-    Backup(#[from] crate::backup::BackupError),
+    Backup(#[from] folkmoot::backup::BackupError),
     /// A file that was not saved.
     #[error(transparent)]
-    File(#[from] crate::FileError),
+    File(#[from] folkmoot::FileError),
     /// A directory of `open` or `dev` that is in use, damaged or not writable.
     #[error("{0}")]
     Directory(String),
@@ -345,8 +345,9 @@ impl AskError {
 
 #[cfg(test)]
 mod tests {
+    use folkmoot::{ConfigError, NameRefusal, OpenError, Unusable};
+
     use super::*;
-    use crate::{ConfigError, NameRefusal, OpenError, Unusable};
 
     #[test]
     fn each_failure_has_the_exit_code_that_scripts_are_written_against() {

@@ -2,9 +2,9 @@
 
 use std::process;
 
-use crate::cli::process::program;
-use crate::cli::stdio::stderr;
 use crate::platform::terminal::Settings;
+use crate::process::program;
+use crate::stdio::stderr;
 
 /// The exit code of an internal fault.
 const FAULT: i32 = 1;

@@ -7,22 +7,22 @@ use std::path::PathBuf;
 use std::pin::{Pin, pin};
 use std::time::{Duration, Instant};
 
+use folkmoot::internal::Timer;
+use folkmoot::mention::Callee;
+use folkmoot::{Address, ByeReason, Event, Events, Node, StartError, Update, Updates};
 use futures::future::{Either, LocalBoxFuture, select};
 use futures::stream::{BoxStream, Fuse, FusedStream as _};
 use futures::{FutureExt as _, StreamExt as _, select};
 use transport::runtime::{sleep_until, timeout};
 
-use crate::cli::logs;
-use crate::cli::logs::diagnostics;
-use crate::cli::process::exit::{ExitReason, Failure};
-use crate::cli::process::signals::Signals;
-use crate::cli::session::tasks::Tasks;
-use crate::cli::settings::Wanted;
-use crate::cli::stdio::stdin::Input;
-use crate::cli::stdio::stdout::{Output, OutputError};
-use crate::mention::Callee;
-use crate::time::timer::Timer;
-use crate::{Address, ByeReason, Event, Events, Node, StartError, Update, Updates};
+use crate::logs;
+use crate::logs::diagnostics;
+use crate::process::exit::{ExitReason, Failure};
+use crate::process::signals::Signals;
+use crate::session::tasks::Tasks;
+use crate::settings::Wanted;
+use crate::stdio::stdin::Input;
+use crate::stdio::stdout::{Output, OutputError};
 
 const LOG_TARGET: &str = "node::cli::session";
 
@@ -158,7 +158,7 @@ impl Session {
             Either::Left(_) => {}
             Either::Right(_) => return ExitReason::Signal,
         }
-        let (mut timer, mut due) = (Timer::new(), None);
+        let (mut timer, mut due) = (Timer::default(), None);
         loop {
             // Events that are there come first. Each command may add some, and the mailbox must not fill up.
             if let Some(why) = self.catch_up_until(signals, face).await {
@@ -299,12 +299,12 @@ fn happen(update: Option<Update>, face: &mut impl FrontEnd) -> Option<ExitReason
 mod tests {
     use std::sync::{Arc, Mutex};
 
+    use folkmoot::Config;
     use futures::stream;
     use transport::runtime::block_on;
 
     use super::*;
-    use crate::Config;
-    use crate::cli::command::Command;
+    use crate::command::Command;
 
     /// An interface that notes the kinds of what it shows.
     #[derive(Clone, Default)]

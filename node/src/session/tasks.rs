@@ -1,13 +1,13 @@
 //! The commands that wait for other members, beside the session.
 
+use folkmoot::Node;
 use futures::future::{self, BoxFuture};
 use futures::stream::{FuturesUnordered, SelectNextSome};
 use futures::{FutureExt as _, StreamExt as _};
 
-use crate::Node;
-use crate::cli::command::paging::MAX_BEFORE_PAGE_BYTES;
-use crate::cli::command::{Command, CommandError, Outcome, Reply};
-use crate::cli::process::exit::ExitReason;
+use crate::command::paging::MAX_BEFORE_PAGE_BYTES;
+use crate::command::{Command, CommandError, Outcome, Reply};
+use crate::process::exit::ExitReason;
 
 /// The commands that wait for others, which may take long and run beside the session. Each ends with its answer, which
 /// is shown after the events from before it.

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
 use super::place;
-use crate::cli::process::exit::Failure;
 use crate::platform::{files, socket};
+use crate::process::exit::Failure;
 
 /// The folder of `folkmoot dev` in a runtime directory. It lies apart, where no search for ordinary members finds it.
 pub(crate) const DEV: &str = "dev";

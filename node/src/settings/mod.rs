@@ -10,12 +10,13 @@ pub(crate) mod saved;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use crate::cli::admission::joining::Guest;
-use crate::cli::discovery;
-use crate::cli::settings::place::Place;
-use crate::cli::settings::public_url::PublicUrl;
-use crate::cli::settings::saved::{Profile, SavedGroup};
-use crate::{AllowFile, Builder, GatewayToken, SecretFile};
+use folkmoot::{AllowFile, Builder, GatewayToken, SecretFile};
+
+use crate::admission::joining::Guest;
+use crate::discovery;
+use crate::settings::place::Place;
+use crate::settings::public_url::PublicUrl;
+use crate::settings::saved::{Profile, SavedGroup};
 
 /// The port of a member without `--port`.
 pub(crate) const USUAL_PORT: u16 = 8000;

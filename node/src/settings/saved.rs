@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
+use folkmoot::internal::private_file;
+use folkmoot::{Address, OpenError, PrivateFile, StartError};
 use serde::{Deserialize, Serialize};
 use store::lock::{DirectoryLock, LockError};
 
 use super::directories;
-use crate::admission::private_file;
-use crate::cli::process::exit::Failure;
 use crate::platform::files;
-use crate::{Address, OpenError, PrivateFile, StartError};
+use crate::process::exit::Failure;
 
 const PROFILE: &str = "open.json";
 

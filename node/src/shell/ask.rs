@@ -2,18 +2,18 @@
 
 use std::io::{self, Read as _};
 
+use folkmoot::internal::input;
+use folkmoot::text::MAX_TEXT_BYTES;
 use serde_json::{Value, json};
 
 use super::find::find;
 use super::member::Member;
 use super::{fetch, pages, send};
-use crate::admission::input;
-use crate::cli::command::paging::USUAL_LINES;
-use crate::cli::options::{Asking, Own, Question};
-use crate::cli::process::exit::{AskError, Failure};
-use crate::cli::stdio::stderr;
-use crate::cli::stdio::stdout::{print, print_on};
-use crate::text::MAX_TEXT_BYTES;
+use crate::command::paging::USUAL_LINES;
+use crate::options::{Asking, Own, Question};
+use crate::process::exit::{AskError, Failure};
+use crate::stdio::stderr;
+use crate::stdio::stdout::{print, print_on};
 
 /// The exit codes of `leader --check`.
 const LEADS: u8 = 0;

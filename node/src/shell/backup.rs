@@ -5,6 +5,7 @@ use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
 use std::{env, process, thread};
 
+use folkmoot::backup::{self, BackupError};
 use futures::StreamExt as _;
 use serde_json::json;
 use transport::runtime::block_on;
@@ -13,12 +14,11 @@ use super::find::find;
 use super::member::Member;
 use super::progress::Meter;
 use super::streams;
-use crate::backup::{self, BackupError};
-use crate::cli::command::backup::{Unnamed, by_way_of, wait_for_mark};
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::place::Target;
-use crate::cli::stdio::{stderr, stdout};
+use crate::command::backup::{Unnamed, by_way_of, wait_for_mark};
 use crate::platform::process::requests_to_end;
+use crate::process::exit::Failure;
+use crate::settings::place::Target;
+use crate::stdio::{stderr, stdout};
 
 /// Backs up the directory `from`, or else that of a running member.
 pub(super) fn run(target: &Target, from: Option<&Path>, path: &Path, json: bool) -> Result<(), Failure> {

@@ -12,10 +12,10 @@ use self::attachments::Attachments;
 use self::render::Entry;
 use super::find::find;
 use super::pages::{Page, unreadable};
-use crate::cli::options::{Export, Format};
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::place::Target;
-use crate::cli::stdio::{stderr, stdout};
+use crate::options::{Export, Format};
+use crate::process::exit::Failure;
+use crate::settings::place::Target;
+use crate::stdio::{stderr, stdout};
 
 pub(super) fn run(
     target: &Target,

@@ -5,17 +5,17 @@ use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::Path;
 
 use chat::file::{CHUNK_BYTES, MAX_FILE_BYTES, Manifest};
+use folkmoot::internal::{check_destination, finish_saving};
+use folkmoot::{FileError, FileId};
 use serde_json::json;
 
 use super::find::find;
 use super::member::{Answer, Member};
 use super::streams::{self, REFERENCE};
-use crate::cli::command::json::answer;
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::place::Target;
-use crate::cli::stdio::stdout;
-use crate::transfer::files::{check_destination, finish_saving};
-use crate::{FileError, FileId};
+use crate::command::json::answer;
+use crate::process::exit::Failure;
+use crate::settings::place::Target;
+use crate::stdio::stdout;
 
 pub(super) fn run(target: &Target, file: &str, output: &Path, json: bool) -> Result<(), Failure> {
     let is_stdout = streams::means_stdout(output, json)?;
@@ -95,7 +95,7 @@ fn download(
 /// Opens and locks a partial file. In a shared directory such as /tmp, another user may have put something there.
 fn open_partial(path: &Path) -> io::Result<File> {
     let found = path.symlink_metadata().ok();
-    if found.as_ref().is_some_and(|found| !found.is_file() || crate::platform::files::other_owner(found).is_some()) {
+    if found.as_ref().is_some_and(|found| !found.is_file() || folkmoot::internal::other_owner(found).is_some()) {
         return Err(io::Error::other(format!("{} is in the way", path.display())));
     }
     let part = store::platform::private_file().read(true).write(true).create_new(found.is_none()).open(path)?;

@@ -6,14 +6,15 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 use std::{fs, io, thread};
 
+use folkmoot::Name;
+
 use super::member::{Member, Who};
-use crate::Name;
-use crate::cli::process::exit::AskError;
-use crate::cli::settings::directories::{self, entries};
-use crate::cli::settings::place::{self, Place, Target};
-use crate::cli::settings::{installed, saved};
-use crate::cli::stdio::stderr;
 use crate::platform::socket;
+use crate::process::exit::AskError;
+use crate::settings::directories::{self, entries};
+use crate::settings::place::{self, Place, Target};
+use crate::settings::{installed, saved};
+use crate::stdio::stderr;
 
 /// The longest wait for a member that has gone. A restart by an upgrade takes less.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(15);

@@ -6,15 +6,15 @@ use std::io::{self, IsTerminal as _, Write as _};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+use folkmoot::internal::private_file;
+use folkmoot::text::{escape, quote};
+use folkmoot::{PrivateFileError, Secret, Secrets};
 use group::service::VoterCount;
 
-use crate::admission::private_file;
-use crate::cli::options::{InitOptions, host};
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::USUAL_PORT;
-use crate::cli::stdio::{stderr, stdout};
-use crate::text::{escape, quote};
-use crate::{PrivateFileError, Secret, Secrets};
+use crate::options::{InitOptions, host};
+use crate::process::exit::Failure;
+use crate::settings::USUAL_PORT;
+use crate::stdio::{stderr, stdout};
 
 /// The longest name of a group, with which the path of its control socket still fits.
 const MAX_GROUP_BYTES: usize = 32;

@@ -2,19 +2,19 @@
 
 use std::path::Path;
 
+use folkmoot::{Address, Config, PeerId, PrivateFile, SecretFile};
 use secure::{Identity, Invitation};
 use serde_json::json;
 
 use super::find::find;
-use crate::cli::command::DAY;
-use crate::cli::command::text::phrases::notices;
-use crate::cli::display::qr;
-use crate::cli::logs::diagnostics;
-use crate::cli::options::InviteOptions;
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::place::Target;
-use crate::cli::stdio::stdout::print;
-use crate::{Address, Config, PeerId, PrivateFile, SecretFile};
+use crate::command::DAY;
+use crate::command::text::phrases::notices;
+use crate::display::qr;
+use crate::logs::diagnostics;
+use crate::options::InviteOptions;
+use crate::process::exit::Failure;
+use crate::settings::place::Target;
+use crate::stdio::stdout::print;
 
 /// The longest file with an identity, in bytes.
 const MAX_IDENTITY_BYTES: usize = 1024;

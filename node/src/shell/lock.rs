@@ -7,6 +7,7 @@ use std::future::ready;
 use std::io::{self, IsTerminal as _};
 use std::time::Duration;
 
+use folkmoot::LockOptions;
 use futures::{FutureExt as _, StreamExt as _};
 use serde_json::{Value, json};
 use transport::clock::uptime;
@@ -15,16 +16,15 @@ use transport::runtime::{block_on, timeout};
 use super::connection::ANSWER_TIMEOUT;
 use super::find::{find, point_to_dev, through_restart};
 use super::member::Answer;
-use crate::LockOptions;
-use crate::cli::job::{Supervised, Tenure};
-use crate::cli::logs::diagnostics;
-use crate::cli::options::Locked;
-use crate::cli::process::exit::{AskError, Failure};
-use crate::cli::process::signals::Signals;
-use crate::cli::settings::place::Target;
-use crate::cli::stdio::stderr;
+use crate::job::{Supervised, Tenure};
+use crate::logs::diagnostics;
+use crate::options::Locked;
 use crate::platform::orders::Line;
 use crate::platform::process::defer_interrupt;
+use crate::process::exit::{AskError, Failure};
+use crate::process::signals::Signals;
+use crate::settings::place::Target;
+use crate::stdio::stderr;
 
 /// The time after which a person at a terminal is told of the wait, and the longest wait for the release of a lost lock.
 const QUIET_WAIT: Duration = Duration::from_secs(1);

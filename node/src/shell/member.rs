@@ -7,8 +7,8 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::connection::{ANSWER_TIMEOUT, Connection};
-use crate::cli::process::exit::AskError;
 use crate::platform::socket;
+use crate::process::exit::AskError;
 
 /// The longest wait for the name of a member. One that takes longer is stopped.
 const NAME_TIMEOUT: Duration = Duration::from_secs(1);

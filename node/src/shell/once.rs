@@ -1,14 +1,14 @@
 //! `folkmoot run --once`: a command that one member of the group runs for each key.
 
+use folkmoot::text::escape;
 use serde_json::{Value, json};
 
 use super::find::{find, through_restart};
-use crate::cli::options::Once;
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::place::Target;
-use crate::cli::stdio::stderr;
+use crate::options::Once;
 use crate::platform::job;
-use crate::text::escape;
+use crate::process::exit::Failure;
+use crate::settings::place::Target;
+use crate::stdio::stderr;
 
 /// Claims the key, and runs the command if the claim is the first. Returns the command's exit code, or else 0.
 ///

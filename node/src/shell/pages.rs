@@ -10,12 +10,12 @@ use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::member::Member;
-use crate::cli::command::paging::MAX_LINES;
-use crate::cli::command::text::history::{self, Row};
-use crate::cli::command::text::paint::Paint;
-use crate::cli::display::clock;
-use crate::cli::process::exit::Failure;
-use crate::cli::stdio::stdout;
+use crate::command::paging::MAX_LINES;
+use crate::command::text::history::{self, Row};
+use crate::command::text::paint::Paint;
+use crate::display::clock;
+use crate::process::exit::Failure;
+use crate::stdio::stdout;
 
 /// A reply with messages, the oldest first.
 #[derive(Deserialize)]

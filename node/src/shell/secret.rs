@@ -1,12 +1,12 @@
 //! The command `folkmoot secret`: questions about secret files, and their changes.
 
+use folkmoot::{Secret, SecretFile, SecretFileError, Secrets};
 use secure::{SecretsError, WordsError};
 
-use crate::cli::admission::pasted;
-use crate::cli::options::SecretCommand;
-use crate::cli::process::exit::Failure;
-use crate::cli::stdio::stdout::print;
-use crate::{Secret, SecretFile, SecretFileError, Secrets};
+use crate::admission::pasted;
+use crate::options::SecretCommand;
+use crate::process::exit::Failure;
+use crate::stdio::stdout::print;
 
 /// Carries out the command.
 ///

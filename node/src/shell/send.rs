@@ -5,17 +5,17 @@ use std::io::{self, Cursor, Read};
 use std::path::Path;
 
 use chat::file::{CHUNK_BYTES, MAX_FILE_BYTES, size};
+use folkmoot::FileError;
 use serde_json::{Value, json};
 
 use super::find::find;
 use super::member::{Answer, Member};
 use super::progress::{self, Meter};
 use super::streams::{self, REFERENCE};
-use crate::FileError;
-use crate::cli::command::text::notices;
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::place::Target;
-use crate::cli::stdio::{stderr, stdout};
+use crate::command::text::notices;
+use crate::process::exit::Failure;
+use crate::settings::place::Target;
+use crate::stdio::{stderr, stdout};
 
 /// The size up to which a file is read at once. Those of /proc and /sys report a size that they do not have.
 const SMALL_BYTES: u64 = 1 << 20;

@@ -3,16 +3,16 @@
 use std::io::{self, IsTerminal as _};
 use std::path::Path;
 
+use folkmoot::FileError;
 use serde_json::{Value, json};
 
 use super::member::{Answer, Member};
 use super::progress::Meter;
-use crate::FileError;
-use crate::cli::command::CommandError;
-use crate::cli::command::json::{Wishes, error};
-use crate::cli::process::exit::Failure;
-use crate::cli::stdio::stdout::OutputError;
+use crate::command::CommandError;
+use crate::command::json::{Wishes, error};
 use crate::platform::terminal;
+use crate::process::exit::Failure;
+use crate::stdio::stdout::OutputError;
 
 /// The `ref` of every transfer.
 pub(super) const REFERENCE: &str = "transfer";

@@ -2,14 +2,15 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use folkmoot::Config;
+use folkmoot::internal::{Check, Checks};
+use folkmoot::text::escape;
 use tracing::warn;
 
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::CheckCommands;
-use crate::cli::settings::place::Place;
-use crate::services::checks::{Check, Checks};
-use crate::text::escape;
-use crate::{Config, platform};
+use crate::platform;
+use crate::process::exit::Failure;
+use crate::settings::CheckCommands;
+use crate::settings::place::Place;
 
 const LOG_TARGET: &str = "node::cli::start::checks";
 

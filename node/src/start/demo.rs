@@ -4,15 +4,15 @@
 
 use std::path::{Path, PathBuf};
 
+use folkmoot::text::escape;
+use folkmoot::{Address, Config, Secrets};
 use secure::Invitation;
 use transport::DialError;
 
-use crate::cli::admission::invitation;
-use crate::cli::admission::knock::who_is_at;
-use crate::cli::logs::diagnostics;
-use crate::cli::settings::directories::{self, entries};
-use crate::text::escape;
-use crate::{Address, Config, Secrets};
+use crate::admission::invitation;
+use crate::admission::knock::who_is_at;
+use crate::logs::diagnostics;
+use crate::settings::directories::{self, entries};
 
 /// Returns the settings with which to join a running mesh, if `--leader` names one of its ports, and tells the user.
 pub(super) async fn find(config: &Config) -> Option<Config> {

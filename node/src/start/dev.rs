@@ -4,15 +4,15 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::{fs, io};
 
+use folkmoot::text::escape;
 use store::lock::{DirectoryLock, LockError};
 
-use crate::cli::display::links::links;
-use crate::cli::logs::diagnostics;
-use crate::cli::process::exit::Failure;
-use crate::cli::session::Member;
-use crate::cli::settings::place::Place;
-use crate::cli::settings::{Wanted, directories, installed};
-use crate::text::escape;
+use crate::display::links::links;
+use crate::logs::diagnostics;
+use crate::process::exit::Failure;
+use crate::session::Member;
+use crate::settings::place::Place;
+use crate::settings::{Wanted, directories, installed};
 
 /// How often the locks are tried before the start fails. Each try waits for 3 s.
 const TRIES: usize = 10;

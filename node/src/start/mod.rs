@@ -10,27 +10,27 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use folkmoot::internal::Listener;
+use folkmoot::text::escape;
+use folkmoot::{AllowFile, BuildError, Builder, Config, Events, Node, SecretFile, StartError, runtime};
 use futures::StreamExt as _;
 use futures::future::{OptionFuture, join, pending, select};
 use futures::stream::{BoxStream, Fuse};
 use tracing::warn;
 
-use crate::cli::admission::following::{follow, follow_list};
-use crate::cli::admission::{joining, knock};
-use crate::cli::control::{self, Control};
-use crate::cli::discovery::Search;
-use crate::cli::logs::diagnostics;
-use crate::cli::notify;
-use crate::cli::process::exit::Failure;
-use crate::cli::session::Member;
-use crate::cli::settings::place::{self, Place};
-use crate::cli::settings::{Admission, ConsulSettings, Origin, PageSettings, USUAL_PORT, Wanted};
-use crate::cli::web::Page;
-use crate::cli::web::consul::Consul;
+use crate::admission::following::{follow, follow_list};
+use crate::admission::{joining, knock};
+use crate::control::{self, Control};
+use crate::discovery::Search;
+use crate::logs::diagnostics;
+use crate::notify;
 use crate::platform::process::{hangups, is_managed, report_ready};
-use crate::settings::extras::Listener;
-use crate::text::escape;
-use crate::{AllowFile, BuildError, Builder, Config, Events, Node, SecretFile, StartError, runtime};
+use crate::process::exit::Failure;
+use crate::session::Member;
+use crate::settings::place::{self, Place};
+use crate::settings::{Admission, ConsulSettings, Origin, PageSettings, USUAL_PORT, Wanted};
+use crate::web::Page;
+use crate::web::consul::Consul;
 
 const LOG_TARGET: &str = "node::cli::start";
 

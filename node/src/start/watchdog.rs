@@ -1,8 +1,8 @@
 //! The signs of life for a service manager, which restarts a member that hangs.
 
+use folkmoot::Node;
 use transport::runtime::sleep;
 
-use crate::Node;
 use crate::platform::process::{report_alive, watchdog};
 
 /// The number of signs within the watchdog's time, so that one may be late.

@@ -9,7 +9,7 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::cli::stdio::queue::Queue;
+use crate::stdio::queue::Queue;
 
 /// The most bytes that may wait for stderr.
 const WAITING_BYTES: usize = 1 << 20;

@@ -4,10 +4,9 @@ use std::io::{self, BufRead, BufReader, Read, Write as _};
 use std::thread;
 use std::time::Duration;
 
+use folkmoot::internal::input::{BOM, Utf16};
 use futures::SinkExt as _;
 use futures::channel::mpsc;
-
-use crate::admission::input::{BOM, Utf16};
 
 const LOG_TARGET: &str = "node::cli::stdio::stdin";
 

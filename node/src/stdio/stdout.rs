@@ -12,8 +12,8 @@ use futures::future::{Fuse, poll_fn, select};
 use futures::task::AtomicWaker;
 use thiserror::Error;
 
-use crate::cli::stdio::queue::Queue;
 use crate::platform::terminal;
+use crate::stdio::queue::Queue;
 
 /// The most bytes that may wait for the reader. A reader that is merely slow never leaves so many, and a small machine
 /// has room for them.

@@ -4,9 +4,10 @@ use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 
+use folkmoot::Token;
+
 use super::tls::Tls;
-use crate::Token;
-use crate::cli::display::links::Links;
+use crate::display::links::Links;
 
 const LOG_TARGET: &str = "node::cli::web::address";
 

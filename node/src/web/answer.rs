@@ -4,13 +4,14 @@ use std::convert::Infallible;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+use folkmoot::{Download, FileError};
 use futures::StreamExt as _;
 use http_body_util::Full;
 use hyper::body::{Body, Bytes, Frame, SizeHint};
 use hyper::header::{
-    ACCESS_CONTROL_ALLOW_ORIGIN, CONTENT_DISPOSITION, REFERRER_POLICY, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS,
+    ACCESS_CONTROL_ALLOW_ORIGIN, ALLOW, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE,
+    ETAG, HeaderName, HeaderValue, REFERRER_POLICY, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS,
 };
-use hyper::header::{ALLOW, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, HeaderName, HeaderValue};
 use hyper::{Response, StatusCode};
 
 use super::callers::Pass;
@@ -18,9 +19,8 @@ use super::files::{File, PROBE};
 use super::guard::Refusal;
 use super::stream::EventStream;
 use super::tally::Share;
-use crate::cli::command::CommandError;
-use crate::cli::command::json::{Wishes, error};
-use crate::{Download, FileError};
+use crate::command::CommandError;
+use crate::command::json::{Wishes, error};
 
 /// A browser takes code and styles from this member alone, and shows the page in no other.
 const POLICY: HeaderValue = HeaderValue::from_static(

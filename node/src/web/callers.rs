@@ -5,11 +5,11 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::task::Poll;
 
+use folkmoot::{Bearer, Guest, Guests, Node, Token};
 use futures::future::{Either, LocalBoxFuture, select};
 
 use super::journal::Reader;
 use super::seats::Seats;
-use crate::{Bearer, Guest, Guests, Node, Token};
 
 /// Somebody with a token.
 #[derive(Clone, Debug)]
@@ -94,7 +94,7 @@ mod tests {
     #[test]
     fn the_owners_link_works_on_this_machine_only() {
         let ([owner, link, other], now) = ([1, 2, 3].map(|byte| Token([byte; 16])), Instant::now());
-        let mut chat = chat::Chat::new(crate::PeerId::random(), Vec::new(), now);
+        let mut chat = chat::Chat::new(folkmoot::PeerId::random(), Vec::new(), now);
         chat.set_secrets(vec![[0; 5]], now);
         chat.issue_link(link, false, now);
         for (token, is_here, caller) in [

@@ -9,6 +9,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use chat::TAG_GUEST_COMMAND;
+use folkmoot::internal::Asked;
+use folkmoot::{Attachment, Guest, MessageId, MessageKey, Name, NameRefusal, Node, Person, Token, UserRefusal};
 use futures::FutureExt as _;
 use futures::executor::LocalSpawner;
 use futures::task::LocalSpawnExt as _;
@@ -22,14 +24,12 @@ use super::journal::Journal;
 use super::latest::Latest;
 use super::seats::{Seat, Seats};
 use super::tally::Tally;
-use crate::cli::command::json::{Object, Request, Wishes, answer, error, outcome};
-use crate::cli::command::paging::MAX_BEFORE_PAGE_BYTES;
-use crate::cli::command::text::format;
-use crate::cli::command::typed::Typed;
-use crate::cli::command::{self, Command, CommandError, Outcome, Permission, Reply, plain, reports};
-use crate::cli::display::links::links;
-use crate::transfer::exchange::Asked;
-use crate::{Attachment, Guest, MessageId, MessageKey, Name, NameRefusal, Node, Person, Token, UserRefusal};
+use crate::command::json::{Object, Request, Wishes, answer, error, outcome};
+use crate::command::paging::MAX_BEFORE_PAGE_BYTES;
+use crate::command::text::format;
+use crate::command::typed::Typed;
+use crate::command::{self, Command, CommandError, Outcome, Permission, Reply, plain, reports};
+use crate::display::links::links;
 
 /// The most questions of guests that wait for other members, or for the disk.
 const MAX_OPEN: usize = 64;
@@ -189,14 +189,14 @@ impl Commands {
             pass.authorize(&self.seats, work).await
         };
         let line = line.await.unwrap_or_else(|| error(&Wishes::default(), "left", &"this guest's token is revoked"));
-        self.node.shared.exchange.answer(&asked, line.as_bytes());
+        self.node.exchange().answer(&asked, line.as_bytes());
     }
 
     /// Asks the member that serves a guest, if another reachable one does. The inner `None` means that no answer came.
     async fn forward(&self, guest: &Guest, forwarded: &Forwarded) -> Option<Option<String>> {
-        let exchange = &self.node.shared.exchange;
+        let exchange = self.node.exchange();
         let is_seated =
-            |members: Vec<crate::Member>| members.iter().any(|member| Person::of(member.id) == guest.person);
+            |members: Vec<folkmoot::Member>| members.iter().any(|member| Person::of(member.id) == guest.person);
         if !exchange.peers().contains(&guest.home) || !self.node.present().await.is_ok_and(is_seated) {
             return None;
         }
@@ -286,7 +286,7 @@ impl Commands {
             }
             _ => None,
         };
-        let person = known.or(token.map(Token::person)).ok_or(crate::Ended)?;
+        let person = known.or(token.map(Token::person)).ok_or(folkmoot::Ended)?;
         let user = self.seats.take(&*self.seats.visit(person, from)?, &name).await?;
         let (token, id) = (json!(token.map(|token| token.to_string())), json!(user.id().to_string()));
         Ok(Object([("token", token), ("id", id), ("name", json!(user.name()))]))

@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use folkmoot::Guests;
 use transport::Strangers;
 
 use super::callers::Caller;
-use crate::Guests;
 
 /// The most connections at once. A browser has two or three, and one of them carries its events.
 const MAX_CONNECTIONS: usize = 1_000;

@@ -2,13 +2,13 @@
 
 use std::ops::Range;
 
+use folkmoot::{FileId, Node};
 use hyper::header::{ACCEPT_RANGES, CONTENT_DISPOSITION, CONTENT_RANGE, ETAG, HeaderValue, IF_RANGE, RANGE};
 use hyper::http::request::Parts;
 use hyper::{Method, Response, StatusCode};
 
 use super::answer::{self, Content};
 use super::guard::Refusal;
-use crate::{FileId, Node};
 
 /// The one range of bytes that a request asks for. Any other request gets the whole file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -16,12 +16,12 @@ pub(super) const PROBE: &str = "/probe.js";
 macro_rules! files {
     ($($module:literal)*) => {
         [
-            File { path: "/", kind: "text/html; charset=utf-8", text: include_str!("page/index.html") },
-            File { path: "/page.css", kind: "text/css; charset=utf-8", text: include_str!("page/page.css") },
+            File { path: "/", kind: "text/html; charset=utf-8", text: include_str!("../../page/index.html") },
+            File { path: "/page.css", kind: "text/css; charset=utf-8", text: include_str!("../../page/page.css") },
             $(File {
                 path: concat!("/", $module, ".js"),
                 kind: "text/javascript; charset=utf-8",
-                text: include_str!(concat!("page/", $module, ".js")),
+                text: include_str!(concat!("../../page/", $module, ".js")),
             }),*
         ]
     };

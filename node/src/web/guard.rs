@@ -6,14 +6,14 @@
 
 use std::net::IpAddr;
 
+use folkmoot::Token;
 use hyper::header::{AUTHORIZATION, AsHeaderName, CONTENT_TYPE, HOST, HeaderMap, HeaderValue, ORIGIN};
 use hyper::http::request::Parts;
 use hyper::http::uri::Authority;
 use hyper::{Method, StatusCode};
 
 use super::tls::Tls;
-use crate::Token;
-use crate::cli::settings::public_url::PublicUrl;
+use crate::settings::public_url::PublicUrl;
 
 /// A reason to refuse a request, in the words of HTTP and of people.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

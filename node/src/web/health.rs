@@ -1,8 +1,7 @@
 //! Health for load balancers and supervisors (pure).
 
+use folkmoot::{Status, Unready};
 use serde_json::json;
-
-use crate::{Status, Unready};
 
 /// A question about this member, with a yes or a no.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,6 +5,7 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use folkmoot::{Alert, AlertError, Node, Token};
 use futures::lock::Mutex;
 use http_body_util::BodyExt as _;
 use hyper::body::{Body as _, Incoming};
@@ -16,8 +17,7 @@ use transport::runtime;
 use super::answer::{self, Content};
 use super::guard;
 use super::tally::{Share, Tally};
-use crate::cli::webhook::{self, Rendered, Unreadable};
-use crate::{Alert, AlertError, Node, Token};
+use crate::webhook::{self, Rendered, Unreadable};
 
 /// The longest body, in bytes. It has room for a group of many thousand alerts.
 const MAX_BODY_BYTES: usize = 8 << 20;

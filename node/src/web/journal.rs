@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::task::Waker;
 
-use crate::{MessageId, Node, Person, PrivateLine};
+use folkmoot::{MessageId, Node, Person, PrivateLine};
 
 /// The most bytes of events that wait for slow or broken streams. A stream that is further behind begins anew.
 const MAX_BYTES: usize = 4 * 1024 * 1024;

@@ -3,9 +3,8 @@
 use std::rc::Rc;
 use std::time::Instant;
 
+use folkmoot::{Ended, Node, Status};
 use futures::lock::Mutex;
-
-use crate::{Ended, Node, Status};
 
 /// The last answer. One question to the member answers everybody who asked before it. So however many ask, strangers
 /// included, the member answers once in each of its turns.

@@ -5,6 +5,11 @@ use std::fmt;
 use std::sync::atomic::AtomicU64;
 use std::time::Instant;
 
+use folkmoot::internal::capacity;
+use folkmoot::{
+    Capacity, Event, Link, LockStatus, Member, MessageId, Name, Node, PeerId, Status, Syncs, Traffic, WorkState,
+    WorkStatus,
+};
 use prometheus_client::encoding::prometheus_text::{CONTENT_TYPE, encode};
 use prometheus_client::encoding::{EncodeMetric, MetricEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
@@ -15,11 +20,6 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use super::process;
-use crate::status::capacity;
-use crate::{
-    Capacity, Event, Link, LockStatus, Member, MessageId, Name, Node, PeerId, Status, Syncs, Traffic, WorkState,
-    WorkStatus,
-};
 
 /// The most of this member's lines whose confirmation is timed at once. One more takes the place of the oldest: that may
 /// have been confirmed in an event that came too fast, or in a snapshot.
@@ -315,8 +315,9 @@ fn several(registry: &mut Registry, name: &str, help: &str, values: impl IntoIte
 mod tests {
     use std::time::Duration;
 
+    use folkmoot::{Index, Leader, Message, Timestamp};
+
     use super::*;
-    use crate::{Index, Leader, Message, Timestamp};
 
     #[track_caller]
     fn has(metrics: &Metrics, lines: [&str; 3]) {

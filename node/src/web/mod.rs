@@ -3,8 +3,8 @@
 //! It uses the member as any program can, through [`Node`]. So however many browsers there are, the member's timers and
 //! links do not wait for them. All tasks of the page share its thread, and none of them needs a lock.
 //!
-//! `GET /` returns the page and `GET /events` a stream of what happens, in the lines of [`json`](crate::cli::json).
-//! `POST /do` takes the commands of [`command`](crate::cli::command), and [`hooks`] take alerts.
+//! `GET /` returns the page and `GET /events` a stream of what happens, in the lines of [`json`](crate::json).
+//! `POST /do` takes the commands of [`command`](crate::command), and [`hooks`] take alerts.
 //! `docs/guide/web.md` describes them for authors of
 //! clients, and [`guard`] explains who may ask.
 
@@ -37,6 +37,7 @@ mod waiting;
 
 use std::thread;
 
+use folkmoot::{Node, Token};
 use futures::executor::LocalPool;
 use transport::PlainListener;
 
@@ -44,11 +45,10 @@ use self::tls::Tls;
 pub(crate) use self::tls::check_certificate;
 #[cfg(any(test, fuzzing))]
 pub use self::tls::pem::fuzz as fuzz_pem;
-use crate::cli::display::links::set_links;
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::PageSettings;
-use crate::cli::settings::public_url::PublicUrl;
-use crate::{Node, Token};
+use crate::display::links::set_links;
+use crate::process::exit::Failure;
+use crate::settings::PageSettings;
+use crate::settings::public_url::PublicUrl;
 
 const LOG_TARGET: &str = "node::cli::web";
 

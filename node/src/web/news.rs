@@ -2,11 +2,11 @@
 
 use std::collections::VecDeque;
 
+use folkmoot::{Event, Leader, PeerId, Person, Report, Update};
 use serde_json::json;
 
 use super::journal::Reader;
-use crate::cli::command::json::{EventLines, Object, line};
-use crate::{Event, Leader, PeerId, Person, Report, Update};
+use crate::command::json::{EventLines, Object, line};
 
 /// The most changes of the leader that a newly opened page shows.
 const MAX_LEADERS: usize = 50;
@@ -80,8 +80,9 @@ impl News {
 
 #[cfg(test)]
 mod tests {
+    use folkmoot::Timestamp;
+
     use super::*;
-    use crate::Timestamp;
 
     fn leader(epoch: u64) -> Event {
         let (id, since) = (PeerId::random(), Timestamp::from_millis(0));

@@ -10,6 +10,8 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use async_channel::{Receiver, Sender};
+use folkmoot::internal::Budget;
+use folkmoot::{Event, Name, NameRefusal, Node, Person, PrivateLines, User, UserRefusal};
 use futures::StreamExt as _;
 use futures::executor::LocalSpawner;
 use futures::lock::Mutex;
@@ -18,10 +20,8 @@ use secure::TokenBucket;
 use transport::{OtherEnd, runtime};
 
 use super::journal::{Journal, Reader, Receipt};
-use crate::cli::command::CommandError;
-use crate::cli::command::json::{EventLines, Object, line};
-use crate::clients::budget::Budget;
-use crate::{Event, Name, NameRefusal, Node, Person, PrivateLines, User, UserRefusal};
+use crate::command::CommandError;
+use crate::command::json::{EventLines, Object, line};
 
 /// The most guests at one page.
 const MAX_USERS: usize = 1_000;

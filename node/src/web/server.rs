@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use folkmoot::{Ended, Event, Node, Person, Status, Token, Update};
 use futures::future::try_join5;
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
@@ -27,10 +28,9 @@ use super::seats::Presence;
 use super::stream::{EventStream, Opening};
 use super::tally::Tally;
 use super::{downloads, files, hooks, uploads};
-use crate::cli::command::CommandError;
-use crate::cli::command::json::{self, Object, Ways, line, ready};
-use crate::cli::command::paging::MAX_PAGE_BYTES;
-use crate::{Ended, Event, Node, Person, Status, Token, Update};
+use crate::command::CommandError;
+use crate::command::json::{self, Object, Ways, line, ready};
+use crate::command::paging::MAX_PAGE_BYTES;
 
 /// The longest command, in bytes: as on stdin.
 const MAX_BODY_BYTES: usize = 1024 * 1024;

@@ -6,6 +6,8 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use async_channel::{Receiver, Sender};
+use folkmoot::internal::descriptors;
+use folkmoot::{Ended, Event, Node, Person, Token, Update, Updates};
 use futures::StreamExt as _;
 use futures::executor::LocalSpawner;
 use futures::task::LocalSpawnExt as _;
@@ -24,9 +26,7 @@ use super::server::{Ends, Server};
 use super::tally::Tally;
 use super::tls::Tls;
 use super::{address, http};
-use crate::cli::display::links::links;
-use crate::clients::descriptors;
-use crate::{Ended, Event, Node, Person, Token, Update, Updates};
+use crate::display::links::links;
 
 /// The most events of one turn. The journal holds more, however long they are.
 const EVENTS_AT_ONCE: usize = 16;
@@ -130,7 +130,7 @@ async fn follow_lobby(changed: Receiver<()>, server: Rc<Server>, data_dir: Optio
 
 /// Carries out the guests' commands that other members forward.
 async fn serve_members(server: Rc<Server>) {
-    let requests = server.node.shared.exchange.requests(chat::TAG_GUEST_COMMAND);
+    let requests = server.node.exchange().requests(chat::TAG_GUEST_COMMAND);
     requests.for_each_concurrent(MAX_FORWARDED, |asked| server.commands.serve(asked)).await;
 }
 

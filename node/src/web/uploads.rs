@@ -4,6 +4,8 @@ use std::io::{self, Read};
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use folkmoot::internal::{Offer, Stored};
+use folkmoot::{FileError, Person};
 use futures::FutureExt as _;
 use futures::future::select_all;
 use futures::lock::Mutex;
@@ -16,8 +18,6 @@ use super::answer::{self, Content};
 use super::callers::{Caller, Pass};
 use super::commands::{Commands, Upload};
 use super::guard::Refusal;
-use crate::node::upload::{Offer, Stored};
-use crate::{FileError, Person};
 
 /// The most uploads at once. They leave room for the copies of other members' files.
 const MAX_UPLOADS: usize = 4;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::mention::calling_words;
+use folkmoot::mention::calling_words;
 
 /// How much text is searched for mentions at once, in bytes. The search may need a hundred times as much memory.
 const SEARCH_WINDOW: usize = 64 << 10;

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use chat::markup::without_colours;
+use folkmoot::mention::calling_words;
 
 use super::calls::{find_calls, replace_calls};
 use super::credentials::without_logins;
-use crate::mention::calling_words;
 
 /// The most bytes that are kept of an alert. What is added to a shortened one fits into the rest of a message.
 pub(super) const MAX_ALERT_BYTES: usize = 60_000;

@@ -150,7 +150,7 @@ fn add_plain_fields(json: &mut Value, draft: &mut Draft) {
 #[cfg(any(test, fuzzing))]
 pub fn fuzz(body: &[u8]) {
     if let Ok(rendered) = render("", body, false) {
-        assert_eq!(crate::text::check(&rendered.text), Ok(()));
+        assert_eq!(folkmoot::text::check(&rendered.text), Ok(()));
     }
     let text = String::from_utf8_lossy(&body[..body.len().min(1 << 16)]);
     // `serde_json` gives a meaning to keys with its own name.

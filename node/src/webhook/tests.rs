@@ -48,7 +48,7 @@ fn a_storm_loses_its_details_before_any_alert_and_says_so() {
 fn a_long_text_is_cut_outside_code_and_still_calls() {
     let text = shown(format!("```\n{}```\n@bob, al@example.org `@ann` <!here>", "é\n".repeat(40_000)));
     assert!(text.contains("\n```\n… shortened") && text.ends_with("shown @here @bob,"), "{:?}", text.lines().last());
-    assert_eq!(crate::text::check(&text), Ok(()));
+    assert_eq!(folkmoot::text::check(&text), Ok(()));
 }
 
 #[test]
@@ -202,7 +202,10 @@ fn text_of_any_shape_anywhere_in_any_format_is_shown_and_calls() {
                     let mut body = original.clone();
                     body.pointer_mut(&path).unwrap()[name] = shape.clone();
                     let text = shown(body);
-                    assert!(crate::mention::calling_words(&text).contains("@zoe"), "{path}/{name} = {shape}: {text}");
+                    assert!(
+                        folkmoot::mention::calling_words(&text).contains("@zoe"),
+                        "{path}/{name} = {shape}: {text}"
+                    );
                 }
             }
         }
@@ -285,7 +288,7 @@ fn code_that_was_cut_off_hides_no_later_call() {
         alert["annotations"]["description"] = json!("```\ncut");
     }
     alerts[0]["annotations"]["who"] = json!("@all");
-    assert!(crate::mention::calling_words(&shown(json!({ "alerts": alerts }))).contains("@all"));
+    assert!(folkmoot::mention::calling_words(&shown(json!({ "alerts": alerts }))).contains("@all"));
 }
 
 #[test]
@@ -353,16 +356,16 @@ fn credentials_are_hidden_in_labels_urls_and_unencoded_forms() {
 }
 
 fn calls(text: &str, name: &str) -> bool {
-    let id = crate::PeerId::new(Default::default());
-    let message = crate::Message {
+    let id = folkmoot::PeerId::new(Default::default());
+    let message = folkmoot::Message {
         id: format!("{id}:0").parse().unwrap(),
         from: "prom".parse().unwrap(),
-        from_id: crate::Person::HOOK.user_id(id, 0),
+        from_id: folkmoot::Person::HOOK.user_id(id, 0),
         text: text.into(),
         sent_at: Default::default(),
         earlier: false,
     };
-    crate::mention::Callee::new(id, name.parse().unwrap(), |_| false).is_mentioned(&message)
+    folkmoot::mention::Callee::new(id, name.parse().unwrap(), |_| false).is_mentioned(&message)
 }
 
 #[test]

@@ -259,7 +259,7 @@ impl Drop for Turn {
 }
 
 /// Moves a fetched file from its `partial` path to its final one, where it survives a loss of power.
-pub(crate) fn finish_saving(part: &File, partial: &Path, path: &Path) -> io::Result<()> {
+pub fn finish_saving(part: &File, partial: &Path, path: &Path) -> io::Result<()> {
     part.sync_all()?;
     fs::rename(partial, path)?;
     // The user may have chosen a directory that cannot be read or synced. The file is whole all the same.
@@ -269,7 +269,7 @@ pub(crate) fn finish_saving(part: &File, partial: &Path, path: &Path) -> io::Res
 
 /// Returns true if a path has the wanted file, and false if it has nothing that would be lost. `is_wanted` gets the size
 /// of the regular file there.
-pub(crate) fn check_destination(path: &Path, is_wanted: impl Fn(u64) -> bool) -> Result<bool, FileError> {
+pub fn check_destination(path: &Path, is_wanted: impl Fn(u64) -> bool) -> Result<bool, FileError> {
     let Ok(metadata) = path.symlink_metadata() else { return Ok(false) };
     match metadata.len() {
         _ if metadata.is_dir() => Err(FileError::Path(path.into(), io::ErrorKind::IsADirectory.into())),

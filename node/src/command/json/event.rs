@@ -3,15 +3,15 @@
 use std::fmt::{Display, Write as _};
 use std::net::SocketAddr;
 
+use folkmoot::mention::Callee;
+use folkmoot::{Address, Annotation, ByeReason, Entry, Event, Member, Message, MessageId, Name, Node, Report, Update};
 use serde::Serialize;
 use serde_json::Value::{self, Null};
 use serde_json::json;
 
 use super::line::{Object, Wishes, error, line};
-use crate::cli::command::fields::{Annotated, KeptFields, TopicFields};
-use crate::cli::command::text::notices;
-use crate::mention::Callee;
-use crate::{Address, Annotation, ByeReason, Entry, Event, Member, Message, MessageId, Name, Node, Report, Update};
+use crate::command::fields::{Annotated, KeptFields, TopicFields};
+use crate::command::text::notices;
 
 /// The lines for the events of one member, in order.
 #[derive(Debug, Default)]
@@ -68,6 +68,7 @@ impl EventLines {
             }
             Update::Topic(topic) => Some(line("topic", TopicFields::from(topic))),
             Update::Guests | Update::Pages => None,
+            _ => None,
         };
         first.into_iter().chain(rest.into_iter().flatten())
     }

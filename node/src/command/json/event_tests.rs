@@ -1,9 +1,10 @@
 //! Tests of the JSON lines. Each has the fields that the interface names, and no others.
 
-use super::*;
-use crate::{
+use folkmoot::{
     ByeReason, Index, Leader, LeftReason, Message, MessageId, PeerId, Private, Proposal, ProposalState, Timestamp, Via,
 };
+
+use super::*;
 
 const ID: &str = "01890a5d-ac96-774b-bcce-b302099a8057";
 

@@ -2,14 +2,14 @@
 
 use std::fmt::Display;
 
+use folkmoot::{Node, Timestamp, text};
 use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::cli::command::reply::{self, Outcome, Reply};
-use crate::cli::command::text::format::Ids;
-use crate::cli::display::clock::now;
-use crate::{Node, Timestamp, text};
+use crate::command::reply::{self, Outcome, Reply};
+use crate::command::text::format::Ids;
+use crate::display::clock::now;
 
 /// The wishes of a program for the answer to its command.
 #[derive(Clone, Debug, Default)]

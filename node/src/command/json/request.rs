@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use folkmoot::{Index, Node};
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
 use super::event;
 use super::line::{self, Wishes};
-use crate::cli::command::{self, Arguments, Command, CommandError, Motion, Reply, Target};
-use crate::cli::stdio::stdin::{Input, MAX_LINE_BYTES};
-use crate::{Index, Node};
+use crate::command::{self, Arguments, Command, CommandError, Motion, Reply, Target};
+use crate::stdio::stdin::{Input, MAX_LINE_BYTES};
 
 /// A command of a program.
 #[derive(Debug)]
@@ -151,8 +151,9 @@ impl Arguments for Fields {
 
 #[cfg(test)]
 mod tests {
+    use folkmoot::Query;
+
     use super::*;
-    use crate::Query;
 
     fn reference(line: &str) -> Option<String> {
         Request::parse(line).wishes.reference.map(|reference| reference.get().to_owned())

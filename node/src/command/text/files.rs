@@ -1,13 +1,13 @@
 //! The answer to `@files` (pure).
 
 use chat::file::size;
+use folkmoot::text::escape;
+use folkmoot::{FileSpace, HeldFile, Line, Post};
 
 use super::format::table;
-use crate::text::escape;
-use crate::{FileSpace, HeldFile, Line, Post};
 
 /// Formats one row for each message that brings a file, because each must be retracted to free its space.
-pub(crate) fn space(FileSpace { used, quota, files, more }: &FileSpace) -> String {
+pub(crate) fn space(FileSpace { used, quota, files, more, .. }: &FileSpace) -> String {
     let total = format!("{} of {} are used", size(*used), size(*quota));
     if files.is_empty() {
         return total;
@@ -19,7 +19,7 @@ pub(crate) fn space(FileSpace { used, quota, files, more }: &FileSpace) -> Strin
 }
 
 fn rows(file: &HeldFile) -> Vec<[String; 5]> {
-    let row = |Post { line: Line { index, message }, annotation }: &Post| {
+    let row = |Post { line: Line { index, message }, annotation, .. }: &Post| {
         let number = index.map_or_else(|| message.id.to_string(), |index| format!("#{index}"));
         let name = annotation.file.as_ref().map(|file| escape(file.name.as_str()).into_owned()).unwrap_or_default();
         [size(file.size), number, message.from.to_string(), name, file.id.to_string()]

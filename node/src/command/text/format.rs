@@ -5,16 +5,17 @@ use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::phrases::{count, list};
-use super::shown::{Said, Shown};
-use super::wrap;
-use crate::cli::command::typed;
-use crate::cli::display::announcement;
-use crate::text::escape;
-use crate::{
+use folkmoot::text::escape;
+use folkmoot::{
     Address, Config, Details, Displaced, Event, Leader, LockUsage, Member, MemberWork, Members, Name, PeerId, Report,
     Row, Status, Timestamp, WorkState, WorkStatus,
 };
+
+use super::phrases::{count, list};
+use super::shown::{Said, Shown};
+use super::wrap;
+use crate::command::typed;
+use crate::display::announcement;
 
 /// The length of a short id, in characters.
 const SHORT_ID: usize = 8;

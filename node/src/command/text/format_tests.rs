@@ -1,7 +1,10 @@
 //! Tests of the text that a person reads. It matches the interface, and no other member can forge it.
 
+use folkmoot::{
+    AcceptedSecret, BarredPeer, LeftReason, Link, Message, MessageId, Name, Private, SecretId, Traffic, Via,
+};
+
 use super::*;
-use crate::{AcceptedSecret, BarredPeer, LeftReason, Link, Message, MessageId, Name, Private, SecretId, Traffic, Via};
 
 fn id(last: char) -> PeerId {
     PeerId::new(format!("01890a5d-ac96-774b-bcce-b302099a805{last}").parse().unwrap())

@@ -1,10 +1,10 @@
 //! Pages of the history as a person reads them (pure).
 
+use folkmoot::{Index, Line, Post, Posts};
 use serde::Deserialize;
 
 use super::notices;
 use super::shown::Shown;
-use crate::{Index, Line, Post, Posts};
 
 /// The mark before a line that has no place yet.
 const NO_PLACE: &str = "·";
@@ -25,7 +25,7 @@ pub(crate) struct File {
 }
 
 pub(crate) fn rows(page: &Posts) -> Vec<Row> {
-    let row = |Post { line: Line { index, message }, annotation }: &Post| Row {
+    let row = |Post { line: Line { index, message }, annotation, .. }: &Post| Row {
         index: index.map(Index::number),
         sent_at: message.sent_at.to_string(),
         from: message.from.to_string(),
@@ -52,7 +52,8 @@ fn table(rows: Vec<Row>) -> Vec<(String, String)> {
     let place = |index: Option<u64>| index.map_or_else(|| NO_PLACE.to_owned(), |index| format!("#{index}"));
     let width = rows.iter().map(|row| place(row.index).chars().count()).max().unwrap_or_default();
     let row = |Row { index, sent_at, from, text, file }| {
-        let text = file.map_or_else(|| text.clone(), |file| notices::with_fetch(&text, crate::text::escape(&file.id)));
+        let text =
+            file.map_or_else(|| text.clone(), |file| notices::with_fetch(&text, folkmoot::text::escape(&file.id)));
         // The time ends with the seconds: nobody reads the rest.
         (format!("{:>width$}  {:.19}Z  [{from}]", place(index), sent_at.replace('T', " ")), text)
     };
@@ -61,12 +62,12 @@ fn table(rows: Vec<Row>) -> Vec<(String, String)> {
 
 #[cfg(test)]
 mod tests {
+    use folkmoot::{Message, Page, PeerId, Timestamp};
+
     use super::*;
-    use crate::{Message, Page, PeerId, Timestamp};
 
     fn posts(page: &Page) -> Posts {
-        let post = |line: &Line| Post { line: line.clone(), annotation: Default::default() };
-        Posts { posts: page.lines.iter().map(post).collect(), more: page.more }
+        Posts::new(page.lines.iter().cloned().map(Post::plain).collect(), page.more)
     }
 
     fn last(page: &Page) -> String {

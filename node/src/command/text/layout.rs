@@ -3,8 +3,9 @@
 //! Line breaks, tabs and direction marks take effect, and other control characters are written out. The caller indents
 //! every row but the first, so that no text can pass for another message.
 
+use folkmoot::text::{acts_unseen, escape, is_unseen};
+
 use super::wrap;
-use crate::text::{acts_unseen, escape, is_unseen};
 
 /// The distance between tab stops, in columns.
 pub(crate) const TAB_STOP: usize = 8;

@@ -1,8 +1,9 @@
 //! The named locks as a table.
 
+use folkmoot::HeldLock;
+use folkmoot::text::escape;
+
 use super::format::table;
-use crate::HeldLock;
-use crate::text::escape;
 
 /// The most waiters that a row names.
 const NAMED_WAITERS: usize = 5;

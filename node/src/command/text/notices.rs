@@ -1,11 +1,11 @@
 //! What a person reads about waiting messages, revocations, hooks, the topic and files (pure).
 
 use chat::file::size;
+use folkmoot::text::escape;
+use folkmoot::{Attachment, Finding, Hook, Kept, KeptState, Name, Stage, Topic, Transfer};
 
 use super::phrases::list;
 use super::shown::Shown;
-use crate::text::escape;
-use crate::{Attachment, Finding, Hook, Kept, KeptState, Name, Stage, Topic, Transfer};
 
 /// `to` is already escaped.
 pub(crate) fn kept(to: &str, state: KeptState) -> Shown {
@@ -94,11 +94,12 @@ pub(crate) fn with_fetch(text: &str, id: impl std::fmt::Display) -> String {
     format!("{text}: @fetch {id} PATH")
 }
 
-pub(crate) fn transfer(Transfer { name, stage, done, total }: &Transfer) -> String {
+pub(crate) fn transfer(Transfer { name, stage, done, total, .. }: &Transfer) -> String {
     let stage = match stage {
         Stage::Reading => "read",
         Stage::Copying => "copied to other members",
         Stage::Fetching => "fetched",
+        _ => "transferred",
     };
     format!("{}: {} of {} {stage}", escape(name), size(*done), size(*total))
 }

@@ -8,12 +8,12 @@
 use std::hash::Hasher as _;
 
 use fnv::FnvHasher;
+use folkmoot::{Index, Name, Timestamp};
 
 use super::layout::Layout;
 use super::shown::{Said, Shown};
 use super::wrap;
-use crate::cli::display::clock::Clock;
-use crate::{Index, Name, Timestamp};
+use crate::display::clock::Clock;
 
 /// The indent of the rows that continue a line, in columns.
 const INDENT: usize = 2;

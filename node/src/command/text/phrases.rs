@@ -1,8 +1,7 @@
 //! The phrases that several texts share.
 
+use folkmoot::{Address, Name};
 use secure::Invitation;
-
-use crate::{Address, Name};
 
 /// Returns a number of lines, in words.
 pub(crate) fn count(lines: u64) -> String {

@@ -2,9 +2,10 @@
 
 use std::collections::VecDeque;
 
+use folkmoot::text::escape;
+use folkmoot::{MessageId, Name, Proposal, ProposalState};
+
 use super::phrases::list;
-use crate::text::escape;
-use crate::{MessageId, Name, Proposal, ProposalState};
 
 /// The most proposals that the console remembers as read: four times as many as may be open.
 const MAX_READ: usize = 64;

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use crate::text::escape;
-use crate::{Index, Timestamp};
+use folkmoot::text::escape;
+use folkmoot::{Index, Timestamp};
 
 /// One line, or several that belong together. The text of a message is raw; all other text is already escaped.
 #[derive(Clone, PartialEq, Eq, Debug)]

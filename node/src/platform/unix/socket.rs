@@ -52,7 +52,8 @@ pub(crate) fn connect(path: &Path) -> io::Result<UnixStream> {
 /// Returns true if the process at the other end is known to have exited. Only Linux tells.
 #[cfg(target_os = "linux")]
 pub(crate) fn has_peer_exited(stream: &runtime::UnixStream) -> bool {
-    use nix::sys::socket::{getsockopt, sockopt::PeerCredentials};
+    use nix::sys::socket::getsockopt;
+    use nix::sys::socket::sockopt::PeerCredentials;
     // A process in another namespace has the id 0 here.
     let peer = getsockopt(stream, PeerCredentials).ok().and_then(|peer| rustix::process::Pid::from_raw(peer.pid()));
     let Some(peer) = peer else { return false };

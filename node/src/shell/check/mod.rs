@@ -7,14 +7,15 @@ use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::Path;
 
+use folkmoot::text::escape;
+
 use self::values::CheckTls;
-use crate::cli::options::{CheckOptions, variables};
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::env_file::{self, Assignment, Mistake};
-use crate::cli::stdio::journal::Priority;
-use crate::cli::stdio::{stderr, stdout};
+use crate::options::{CheckOptions, variables};
 use crate::platform;
-use crate::text::escape;
+use crate::process::exit::Failure;
+use crate::settings::env_file::{self, Assignment, Mistake};
+use crate::stdio::journal::Priority;
+use crate::stdio::{stderr, stdout};
 
 /// The longest settings file.
 const MAX_BYTES: u64 = 64 * 1024;

@@ -3,10 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use crate::cli::options::variables;
-use crate::cli::settings::env_file::{Assignment, COMMANDS, Mistake};
-use crate::cli::settings::{TlsFiles, Wanted};
-use crate::{Address, AllowFile, GatewayToken, PrivateFile, SecretFile, platform};
+use folkmoot::{Address, AllowFile, GatewayToken, PrivateFile, SecretFile};
+
+use crate::options::variables;
+use crate::platform;
+use crate::settings::env_file::{Assignment, COMMANDS, Mistake};
+use crate::settings::{TlsFiles, Wanted};
 
 /// The directories that the units hide from a member, or replace with empty ones.
 const HIDDEN: [&str; 5] = ["/home", "/root", "/run/user", "/tmp", "/var/tmp"];

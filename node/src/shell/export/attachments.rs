@@ -4,15 +4,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use chat::file::FileName;
+use folkmoot::FileId;
+use folkmoot::text::escape;
 use serde::Deserialize;
 
 use super::super::fetch;
 use super::super::find::find;
-use crate::FileId;
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::place::Target;
-use crate::cli::stdio::stderr;
-use crate::text::escape;
+use crate::process::exit::Failure;
+use crate::settings::place::Target;
+use crate::stdio::stderr;
 
 /// The digits of a file's id that go before its name, so that files of one name do not collide.
 const ID_DIGITS: usize = 12;

@@ -7,7 +7,7 @@ use chat::markup::{Span, spans};
 use serde_json::json;
 
 use super::render;
-use crate::cli::options::Format;
+use crate::options::Format;
 
 /// Every sequence of three of these is tried.
 const PIECES: [&str; 28] = [

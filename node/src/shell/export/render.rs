@@ -2,11 +2,11 @@
 //! link other than a bare address that a Markdown renderer recognises.
 
 use chat::markup::{Span, spans};
+use folkmoot::text;
 use serde::Deserialize;
 
 use super::attachments::File;
-use crate::cli::options::Format;
-use crate::text;
+use crate::options::Format;
 
 /// A message, as the reply to `history` has it.
 #[derive(Deserialize)]

@@ -7,21 +7,21 @@ use std::io::{self, IsTerminal as _};
 use std::ops::ControlFlow;
 use std::path::{self, Path, PathBuf};
 
+use folkmoot::text::escape;
+use folkmoot::{Name, Secret, SecretFile, Secrets, backup};
 use secure::Invitation;
 use tracing::warn;
 
 use self::plan::{Found, Plan, Request};
-use crate::cli::admission::invitation::{self, Answer, InvitationAt};
-use crate::cli::logs::diagnostics;
-use crate::cli::options::{Mode, Opening, Options};
-use crate::cli::process::exit::Failure;
-use crate::cli::process::signals::Signals;
-use crate::cli::session::Member;
-use crate::cli::settings::place::{self, Place};
-use crate::cli::settings::saved::{Profile, SavedGroup};
-use crate::cli::settings::{Admission, Origin, USUAL_SECRET_FILE, Wanted, directories};
-use crate::text::escape;
-use crate::{Name, Secret, SecretFile, Secrets, backup};
+use crate::admission::invitation::{self, Answer, InvitationAt};
+use crate::logs::diagnostics;
+use crate::options::{Mode, Opening, Options};
+use crate::process::exit::Failure;
+use crate::process::signals::Signals;
+use crate::session::Member;
+use crate::settings::place::{self, Place};
+use crate::settings::saved::{Profile, SavedGroup};
+use crate::settings::{Admission, Origin, USUAL_SECRET_FILE, Wanted, directories};
 
 const LOG_TARGET: &str = "node::cli::start::open";
 

@@ -1,14 +1,15 @@
 //! The questions of a first `folkmoot open`.
 
-use crate::Name;
-use crate::cli::admission::invitation::{self, Answer};
-use crate::cli::admission::pasted;
-use crate::cli::logs::diagnostics;
-use crate::cli::process::exit::Failure;
-use crate::cli::process::signals::Signals;
-use crate::cli::settings::saved;
+use folkmoot::Name;
+use folkmoot::text::escape;
+
+use crate::admission::invitation::{self, Answer};
+use crate::admission::pasted;
+use crate::logs::diagnostics;
 use crate::platform::terminal;
-use crate::text::escape;
+use crate::process::exit::Failure;
+use crate::process::signals::Signals;
+use crate::settings::saved;
 
 /// Asks until the answer is a name. Returns `None` if the user gives up.
 pub(super) async fn name(signals: &mut Signals) -> Result<Option<String>, Failure> {

@@ -11,6 +11,8 @@ use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::Duration;
 
+use folkmoot::Node;
+use folkmoot::internal::descriptors;
 use futures::executor::{LocalPool, LocalSpawner};
 use futures::task::LocalSpawnExt as _;
 use transport::{PlainListener, PlainStream, Strangers, next_connection, runtime};
@@ -22,11 +24,9 @@ use super::guard::Guard;
 use super::http;
 use super::tally::Tally;
 use super::tls::Tls;
-use crate::Node;
-use crate::cli::logs::diagnostics;
-use crate::cli::process::exit::Failure;
-use crate::cli::settings::ConsulSettings;
-use crate::clients::descriptors;
+use crate::logs::diagnostics;
+use crate::process::exit::Failure;
+use crate::settings::ConsulSettings;
 
 /// The most connections at once. A further one replaces an idle one, of the host that has most.
 const MAX_CONNECTIONS: usize = 1_000;

@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use folkmoot::text::quote;
+use folkmoot::{LockError, LockRefusal};
 use hyper::{Method, StatusCode};
 use keyspace::{Condition, MAX_KEY_BYTES, Operation, Query, SessionId, SessionSpec, Terms};
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
-
-use crate::text::quote;
-use crate::{LockError, LockRefusal};
 
 /// How long a read blocks without `wait`.
 const DEFAULT_WAIT: Duration = Duration::from_secs(5 * 60);

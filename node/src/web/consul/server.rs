@@ -4,6 +4,8 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use folkmoot::internal::capacity::WARN_FROM;
+use folkmoot::{FindingKind, GatewayToken, LockError, Node};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use hyper::StatusCode;
 use hyper::body::{Body as _, Incoming};
@@ -18,9 +20,7 @@ use super::super::guard::{self, Guard};
 use super::super::tally::{Share, Tally};
 use super::answer::{self, Answer};
 use super::request::{Call, Refusal, parse};
-use crate::cli::display::concerns;
-use crate::status::capacity::WARN_FROM;
-use crate::{FindingKind, GatewayToken, LockError, Node};
+use crate::display::concerns;
 
 /// The most reads that block at once.
 const MAX_BLOCKED: usize = 256;

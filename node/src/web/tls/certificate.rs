@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use folkmoot::Timestamp;
 use futures_rustls::TlsAcceptor;
 use futures_rustls::pki_types::pem::PemObject as _;
 use futures_rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
@@ -13,8 +14,7 @@ use futures_rustls::rustls::{self, ServerConfig};
 use webpki::{EndEntityCert, KeyUsage};
 
 use super::pem::{has_more_certificates, tidy};
-use crate::Timestamp;
-use crate::cli::settings::TlsFiles;
+use crate::settings::TlsFiles;
 
 /// The longest PEM file, in bytes. A long chain has a few thousand.
 const MAX_PEM_BYTES: u64 = 1 << 20;

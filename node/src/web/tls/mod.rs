@@ -6,21 +6,20 @@
 mod certificate;
 pub(crate) mod pem;
 
-use std::fmt;
-use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
+use std::{fmt, io};
 
+use folkmoot::{FindingKind, Timestamp};
 use futures::io::BufReader;
 use futures::{AsyncBufReadExt as _, AsyncRead, AsyncWrite};
 use tracing::info;
 use transport::{PlainStream, runtime};
 
 use self::certificate::{Certificate, Pem};
-use crate::cli::display::clock::now;
-use crate::cli::display::concerns;
-use crate::cli::settings::TlsFiles;
-use crate::{FindingKind, Timestamp};
+use crate::display::clock::now;
+use crate::display::concerns;
+use crate::settings::TlsFiles;
 
 const LOG_TARGET: &str = "node::cli::web::tls";
 

@@ -238,7 +238,7 @@ impl Held {
 
 /// Returns false if so many more bytes would leave the history too little room. True if the disk does not say.
 fn fits_on_disk(directory: &Path, bytes: u64) -> bool {
-    crate::platform::files::free_space(directory).is_none_or(|free| free >= bytes.saturating_add(DISK_RESERVE))
+    crate::platform::free_space(directory).is_none_or(|free| free >= bytes.saturating_add(DISK_RESERVE))
 }
 
 pub(super) fn open_private(path: &Path) -> io::Result<File> {

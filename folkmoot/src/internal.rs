@@ -1,0 +1,20 @@
+//! What the program in the crate `node` needs beyond the public API.
+//!
+//! These items, like the methods marked `#[doc(hidden)]`, may change in any release. That is safe for `node`, which
+//! depends on exactly this version.
+
+pub use crate::admission::{input, private_file};
+pub use crate::clients::budget::Budget;
+pub use crate::clients::descriptors;
+pub use crate::node::upload::{Offer, Stored};
+pub use crate::platform::{free_space, other_owner, set_mode};
+pub use crate::services::checks::{Check, Checks};
+pub use crate::services::term::Term;
+pub use crate::settings::error::outcomes;
+pub use crate::settings::extras::{EarlyEvents, Extras, Listener};
+pub use crate::status::capacity;
+pub use crate::storage::Seen;
+pub use crate::time::clock::now;
+pub use crate::time::timer::Timer;
+pub use crate::transfer::exchange::{Asked, Exchange};
+pub use crate::transfer::files::{check_destination, finish_saving};

@@ -1,0 +1,11 @@
+//! Symbolic links, and the place of a user's data.
+
+use std::io;
+use std::path::Path;
+
+/// Symbolic links need a privilege, so there are none.
+pub(crate) fn replace_link(_: &Path, _: &str, _: &Path) -> io::Result<()> {
+    Ok(())
+}
+
+pub(crate) const DATA_HOME: (&str, &str) = ("LOCALAPPDATA", "");
