@@ -1,7 +1,7 @@
 //! One whole member of a group, as a state machine.
 //!
 //! This crate reads no clock, opens no socket or file, starts no task and draws no random number. A *driver* moves bytes,
-//! time and disk results in and out of a [`Member`]. There are two drivers: the crate `node`, which is the right choice
+//! time and disk results in and out of a [`Member`]. There are two drivers: the crate `folkmoot`, which is the right choice
 //! for programs, and the simulator, which therefore tests the same decisions.
 
 mod alerts;
@@ -9,15 +9,19 @@ mod chat_layer;
 mod check;
 mod claims;
 mod envelope;
+mod files;
 mod guards;
 mod holdback;
 mod identity;
 pub mod locks;
 mod machine;
 mod member;
+mod operations;
 mod output;
+mod removals;
 mod response;
 mod retention;
+mod rpc;
 mod setup;
 pub mod state;
 mod task;

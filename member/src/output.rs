@@ -4,10 +4,10 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
-use chat::{Annotation, FileId, Guests, Notice, Record};
+use chat::{Alert, AlertError, Annotation, FileId, Guests, Notice, Receipt, Record};
 use group::extension::Extension;
-use group::service::{Duty, Machine};
-use group::{Event, Lease, Message};
+use group::service::{Duty, Level, Machine, StepDownError, UpgradeError, VotersError};
+use group::{Event, Leader, Lease, Message};
 use history::{Ballot, DisplacedRead, MessageId};
 use overlay::PeerId;
 
@@ -81,4 +81,29 @@ pub enum Output {
     Lock(u64, LockEvent),
     /// The group has this state machine, and this member another. It must leave.
     OtherMachine(Machine),
+    /// This message carries an alert, or the one that the alert repeats. Only a driver that traces needs to know.
+    AlertPosted(MessageId, Box<Alert>),
+    /// The answer for the sender of an [alert](crate::Member::deliver_alert).
+    AlertAnswered(u64, Result<(), AlertError>),
+    /// A request to make all unconfirmed messages so far survive a loss of power, and then to call
+    /// [`Member::handle_synced`](crate::Member::handle_synced) with this ticket.
+    SyncMessages(u64),
+    /// The verdict on a [change of the voters](crate::Member::set_voters).
+    VotersChanged(u64, Result<(), VotersError>),
+    /// The verdict on an [upgrade](crate::Member::upgrade).
+    Upgraded(u64, Result<Level, UpgradeError>),
+    /// The verdict on a [handover](crate::Member::hand_over), with the successor.
+    HandedOver(u64, Result<Leader, StepDownError>),
+    /// A message to look up in the history: see [`Member::handle_author`](crate::Member::handle_author).
+    FindAuthor(u64, MessageId),
+    /// A guest is [removed](crate::Member::remove_guest), along with so many files.
+    GuestRemoved(u64, Receipt, usize),
+    /// Another member has copied so many bytes of a [new file](crate::Member::replicate).
+    Replicating(u64, u64),
+    /// The copying has ended, and so many members hold that file, this one included.
+    Replicated(u64, usize),
+    /// A request for the files that the driver holds: see [`Member::handle_files`](crate::Member::handle_files).
+    ListFiles,
+    /// The question whether it still holds one: see [`Member::handle_file_check`](crate::Member::handle_file_check).
+    CheckFile(FileId),
 }

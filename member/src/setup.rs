@@ -31,6 +31,8 @@ pub struct Setup {
     pub work: WorkSetup,
     /// The limits on guests' files.
     pub files: FileLimits,
+    /// True if the driver holds files, and the member should replace their lost copies.
+    pub repairs_files: bool,
     /// How private messages reach the member's reader.
     pub reading: Reading,
     /// True if no person sits at the member.

@@ -42,6 +42,8 @@ pub(super) enum Input {
     Served(PeerId, u64, group::Done),
     /// The result of a health check.
     Checked(member::work::CheckRun, Result<(), String>),
+    /// The author of the message that was looked up for this request.
+    Author(u64, Option<PeerId>),
     /// No input, but something may be due or possible that was not before.
     Wake,
     /// The end of the application's handle.

@@ -39,7 +39,6 @@ impl Layers {
             Output::Extension(Extension::Envelope(from, tag, content)) => exchange.handle_envelope(from, tag, content),
             Output::Extension(ref change @ (Extension::Contact(peer) | Extension::Lost(peer))) => {
                 exchange.handle_peer(peer, matches!(change, Extension::Contact(_)));
-                files.handle_members();
             }
             Output::DeleteFile(file) => files.remove(file),
             Output::Guests(latest) => *guests.lock().unwrap_or_else(PoisonError::into_inner) = latest,
@@ -56,7 +55,6 @@ impl Layers {
     /// Ends the transfers, the guards and the state machine.
     pub(super) fn close(&mut self) {
         self.shared.exchange.close();
-        self.shared.files.close();
         self.guards.extend(None);
         (self.locks, self.machine) = Default::default();
     }

@@ -177,7 +177,8 @@ impl Driver {
             Input::Notice(Notice::Seen(id)) => member.chat_mut().mark_seen(id),
             Input::Notice(Notice::Uploaded(number, file)) => member.chat_mut().handle_uploaded(number, file),
             Input::Notice(Notice::UploadEnded(number, is_announced)) => {
-                member.chat_mut().end_upload(number, is_announced, now.instant);
+                outputs.replies.forget_upload(number);
+                member.end_upload(number, is_announced, now);
             }
             Input::Notice(Notice::GuardDropped(ballot, failure)) => member.handle_guard_dropped(ballot, failure, now),
             Input::Notice(Notice::Unlock { request, has_stopped, caller }) => {
@@ -193,6 +194,7 @@ impl Driver {
             Input::Notice(Notice::TurnBegun(claim)) => member.begin_run(claim),
             Input::Notice(Notice::TurnDropped { claim, state }) => member.end_run(claim, state, None),
             Input::Served(from, id, done) => member.group_mut().handle_done(from, id, done, now),
+            Input::Author(request, author) => member.handle_author(request, author, now),
             Input::HandleDropped => member.leave(now),
             Input::Wake => {}
         }
@@ -279,6 +281,7 @@ impl Driver {
             }
             Done::Deleted(is_deleted) => member.handle_deleted(is_deleted, now),
             Done::Kept(sender, id, is_stored) => member.group_mut().handle_handed(sender, id, is_stored),
+            Done::MessagesSynced(ticket) => member.handle_synced(ticket),
             Done::Nothing => {}
         }
     }
@@ -333,6 +336,14 @@ impl Driver {
                 if let Some(result) = self.outputs.layers.checks.run(run) {
                     self.inputs.add(result.map(move |result| Input::Checked(run, result)));
                 }
+            }
+            Output::ListFiles => self.member.handle_files(self.outputs.layers.shared.files.list()),
+            Output::CheckFile(file) => self.member.handle_file_check(self.outputs.layers.shared.files.has(file), now),
+            Output::FindAuthor(request, message) => {
+                let Self { member, inputs, outputs, handlers, monitor, .. } = self;
+                let lookup = Context { member, outputs, handlers, monitor, now }.find(message);
+                let author = lookup.map(|found| found.ok().flatten().map(|(line, _)| line.message.from_id));
+                inputs.add(author.map(move |author| Input::Author(request, author)));
             }
             Output::Group(group::Output::Execute(task)) => {
                 self.inputs.add(self.handlers.run(task).map(|(from, id, done)| Input::Served(from, id, done)));

@@ -107,6 +107,13 @@ impl Outputs {
             Output::Claimed(id, verdict) => self.answer(id, verdict),
             Output::Answered(id, answer) => self.replies.handle_answer(id, answer),
             Output::RunEnded(id) => self.answer(id, ()),
+            Output::AlertAnswered(id, answer) => self.answer(id, answer),
+            Output::VotersChanged(id, verdict) => self.answer(id, verdict),
+            Output::Upgraded(id, verdict) => self.answer(id, verdict),
+            Output::HandedOver(id, verdict) => self.answer(id, verdict),
+            Output::GuestRemoved(id, receipt, files) => self.answer(id, (receipt, files)),
+            Output::Replicating(upload, bytes) => self.replies.handle_replicating(upload, bytes),
+            Output::Replicated(upload, copies) => self.replies.handle_replicated(upload, copies),
             other => return Some(other),
         }
         None

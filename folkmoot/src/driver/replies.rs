@@ -14,6 +14,14 @@ use crate::settings::error::BuildError;
 /// The caller that waits until the member has started.
 type Started = oneshot::Sender<Result<Vec<Member>, BuildError>>;
 
+/// A function that is told how many bytes are copied. It must not block.
+type Progress = Box<dyn Fn(u64) + Send + Sync>;
+
+struct Upload {
+    progress: Progress,
+    caller: oneshot::Sender<usize>,
+}
+
 /// All callers that wait.
 #[derive(Default)]
 pub(crate) struct Replies {
@@ -33,8 +41,8 @@ pub(crate) struct Replies {
     spreading: Vec<(Receipt, oneshot::Sender<()>)>,
     /// The callers that wait until this member has its peers' facts.
     informed: Vec<oneshot::Sender<()>>,
-    /// The callers that wait until a message is confirmed, or cannot be for want of a quorum.
-    verdicts: Vec<(MessageId, oneshot::Sender<bool>)>,
+    /// The callers that wait until other members have copied a file, by the number of its upload.
+    uploads: BTreeMap<u64, Upload>,
     /// The callers that wait for the first attempt to deliver a private message that may wait.
     attempts: BTreeMap<MessageId, oneshot::Sender<Kept>>,
     /// The callers that wait until the member has left.
@@ -52,7 +60,7 @@ impl Replies {
         self.sent.push((submit, outcome));
     }
 
-    /// Answers the callers whose messages were sent, whose change has spread, or whose facts or verdict are here.
+    /// Answers the callers whose messages were sent, whose change has spread, or whose facts are here.
     pub(super) fn flush(&mut self, member: &member::Member) {
         let chat = member.chat();
         let informed = self.informed.extract_if(.., |caller| caller.is_canceled() || member.has_facts());
@@ -60,11 +68,6 @@ impl Replies {
         self.sent.drain(..).for_each(|(submit, outcome)| submit.finish(outcome));
         let over = self.spreading.extract_if(.., |(receipt, caller)| caller.is_canceled() || chat.has_spread(*receipt));
         over.for_each(|(_, caller)| _ = caller.send(()));
-        let group = member.group();
-        let is_over =
-            |id, caller: &oneshot::Sender<_>| caller.is_canceled() || group.has_confirmed(id) || !group.has_quorum();
-        let over = self.verdicts.extract_if(.., |(id, caller)| is_over(*id, caller));
-        over.for_each(|(id, caller)| _ = caller.send(group.has_confirmed(id)));
     }
 
     /// Notes the caller of a new request. Returns the request's number, which its answer will have.
@@ -98,11 +101,8 @@ impl Replies {
         self.informed.push(caller);
     }
 
-    /// Returns a channel that gets true once a message is confirmed, or false as soon as there is no quorum.
-    pub(crate) fn await_verdict(&mut self, id: MessageId) -> oneshot::Receiver<bool> {
-        let (caller, verdict) = oneshot::channel();
-        self.verdicts.push((id, caller));
-        verdict
+    pub(crate) fn await_copies(&mut self, upload: u64, progress: Progress, caller: oneshot::Sender<usize>) {
+        self.uploads.insert(upload, Upload { progress, caller });
     }
 
     pub(crate) fn await_attempt(&mut self, id: MessageId, caller: oneshot::Sender<Kept>) {
@@ -129,6 +129,22 @@ impl Replies {
         if let Some(caller) = self.requests.remove(&id) {
             let _ = caller.downcast::<oneshot::Sender<T>>().expect("a request has one type of answer").send(answer);
         }
+    }
+
+    pub(super) fn handle_replicating(&self, upload: u64, bytes: u64) {
+        if let Some(upload) = self.uploads.get(&upload) {
+            (upload.progress)(bytes);
+        }
+    }
+
+    pub(super) fn handle_replicated(&mut self, upload: u64, copies: usize) {
+        if let Some(upload) = self.uploads.remove(&upload) {
+            let _ = upload.caller.send(copies);
+        }
+    }
+
+    pub(super) fn forget_upload(&mut self, upload: u64) {
+        self.uploads.remove(&upload);
     }
 
     /// Answers the caller whose private message has an outcome.

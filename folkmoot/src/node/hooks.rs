@@ -4,11 +4,9 @@ use std::collections::BTreeSet;
 
 use chat::{Alert, AlertError, Hook, HookError, Token};
 use futures::future::try_join_all;
-use group::{Ended, Name, text};
+use group::{Ended, Name};
 
 use super::Node;
-use super::alerts::Courier;
-use crate::driver::Handle;
 
 /// The hooks of a group, through one member: see [`Node::hooks`].
 #[derive(Clone, Copy, Debug)]
@@ -75,8 +73,6 @@ impl Hooks<'_> {
     ///
     /// See [`AlertError`]. It is safe to post the alert again.
     pub async fn post(self, alert: Alert) -> Result<(), AlertError> {
-        text::check(&alert.text).map_err(|_| AlertError::Text)?;
-        let (driver, exchange) = (Handle(self.0.calls.downgrade()), self.0.shared.exchange.clone());
-        Courier { me: self.0.id(), driver, exchange }.deliver(alert).await
+        self.0.ask_member(|member, request, now| member.deliver_alert(request, alert, now)).await?
     }
 }

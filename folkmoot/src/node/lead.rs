@@ -1,23 +1,13 @@
 //! The lead as services use it: the guard of the lease, stepping down, tags, and the level and size of the group.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
 
 use group::service::{Level, StepDownError, Tags, UpgradeError, VotersError};
 use group::{Ended, Leader, Name};
-use member::confirm_timeout;
 use overlay::PeerId;
-use transport::runtime;
 
-use super::{Node, voters};
-use crate::driver::{Context, Handle};
+use super::Node;
 use crate::services::leading::{Leading, Wait};
-
-/// The pause between two looks at a handover.
-const LOOK_INTERVAL: Duration = Duration::from_millis(10);
-
-/// The longest wait for a successor, once the lease is released.
-const SUCCESSION_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Node {
     /// Waits until this member holds the leader's lease, and returns a guard of it. Callers that wait during one lease
@@ -63,23 +53,8 @@ impl Node {
     ///
     /// This member does not lead, there is no such successor or it must not work, or nobody took over.
     pub async fn step_down(&self, heir: Option<&str>) -> Result<Leader, StepDownError> {
-        let (name, key) = (heir.map(str::to_owned), heir.map(Name::key_of));
-        let begin = move |cx: Context<'_>| {
-            cx.member.step_down(name.as_deref(), cx.now).map(|()| cx.member.group().leader().map(|leader| leader.id))
-        };
-        let former = self.call(begin).await??;
-        let mut deadline = Instant::now() + SUCCESSION_TIMEOUT;
-        loop {
-            let look = |cx: Context<'_>| (cx.member.is_leader_releasing(), cx.member.group().recorded_leader());
-            match self.call(look).await? {
-                (true, _) => deadline = Instant::now() + SUCCESSION_TIMEOUT,
-                (_, Some(leader)) if Some(leader.id) != former || Some(leader.name.key()) == key => return Ok(leader),
-                (_, Some(leader)) if leader.me => return Err(StepDownError::Declined),
-                _ if deadline <= Instant::now() => return Err(StepDownError::Declined),
-                _ => {}
-            }
-            runtime::sleep(LOOK_INTERVAL).await;
-        }
+        let heir = heir.map(str::to_owned);
+        self.ask_member(move |member, request, now| member.hand_over(request, heir.as_deref(), now)).await?
     }
 
     /// Returns the tags of this member and of those in reach, as far as they have any.
@@ -115,16 +90,7 @@ impl Node {
     ///
     /// See [`UpgradeError`].
     pub async fn upgrade(&self) -> Result<Level, UpgradeError> {
-        let begin =
-            |cx: Context<'_>| cx.member.group_mut().upgrade(cx.now).map(|()| confirm_timeout(cx.member.group()));
-        let deadline = Instant::now() + self.call(begin).await??;
-        while self.call(|cx| cx.member.group().level()).await? < Level::LATEST {
-            if deadline <= Instant::now() {
-                return Err(UpgradeError::Unconfirmed);
-            }
-            runtime::sleep(LOOK_INTERVAL).await;
-        }
-        Ok(Level::LATEST)
+        self.ask_member(member::Member::upgrade).await?
     }
 
     /// Moves a group with fixed voters to 1, 3, 5 or 7 of them, and returns once the new voters have confirmed that. Any
@@ -136,7 +102,8 @@ impl Node {
     ///
     /// See [`VotersError`].
     pub async fn set_voters(&self, count: usize) -> Result<(), VotersError> {
-        voters::change(&Handle(self.calls.downgrade()), count.try_into()?).await
+        let count = count.try_into()?;
+        self.ask_member(move |member, request, now| member.set_voters(request, count, now)).await?
     }
 
     /// Returns true if the voters are fixed, and those in reach are a majority only with the member of this name.

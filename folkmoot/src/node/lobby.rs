@@ -8,8 +8,7 @@ use member::Removable;
 use overlay::PeerId;
 
 use super::Node;
-use super::archive::Found;
-use crate::driver::{Context, follow_secrets};
+use crate::driver::follow_secrets;
 use crate::messaging::inbox::PrivateLines;
 use crate::messaging::user::User;
 
@@ -70,26 +69,8 @@ impl Lobby<'_> {
     /// Does the same for a known guest. Returns the members not reached yet, and the number of retracted files.
     #[doc(hidden)]
     pub async fn remove_guest(self, guest: Person) -> Result<(Vec<Name>, usize), Ended> {
-        let removed = self.0.call(move |cx| {
-            let by = cx.member.group().name().clone();
-            (
-                cx.member.chat_mut().remove_guest(guest, by, cx.now.instant),
-                cx.member.chat().keyless_messages_with_files(),
-            )
-        });
-        let ((receipt, mut files), others) = removed.await?;
-        for id in others {
-            if let Ok(Some(Found { post, .. })) = self.0.archive().find_any(id).await
-                && Person::of(post.line.message.from_id) == guest
-            {
-                let take_down = move |cx: Context<'_>| {
-                    let by = cx.member.group().name().clone();
-                    cx.member.chat_mut().take_down(id, &post.annotation, by, cx.now.instant)
-                };
-                self.0.call(take_down).await?;
-                files += 1;
-            }
-        }
+        let (receipt, files) =
+            self.0.ask_member(move |member, request, now| member.remove_guest(request, guest, now)).await?;
         Ok((self.0.settle(receipt).await?, files))
     }
 }

@@ -1,6 +1,5 @@
 //! The handle of a running member, for a program.
 
-mod alerts;
 mod archive;
 mod builder;
 mod claim;
@@ -16,7 +15,6 @@ mod speaker;
 mod start;
 mod unseen;
 pub(crate) mod upload;
-mod voters;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -438,12 +436,20 @@ impl Node {
         self.ask(|cx, reply| drop(reply.send(call(cx)))).await
     }
 
-    /// Starts a numbered request and waits for the [`group::Output`] with its answer, which must be a `T`.
+    /// Starts a numbered request and waits for the [`member::Output`] with its answer, which must be a `T`.
+    async fn ask_member<T: Send + 'static>(
+        &self,
+        start: impl FnOnce(&mut member::Member, u64, Now) + Send + 'static,
+    ) -> Result<T, Ended> {
+        self.ask(|cx, reply| start(cx.member, cx.outputs.replies.add(reply), cx.now)).await
+    }
+
+    /// Does the same for a request that the group answers by itself.
     async fn ask_group<T: Send + 'static>(
         &self,
         start: impl FnOnce(&mut Group, u64, Now) + Send + 'static,
     ) -> Result<T, Ended> {
-        self.ask(|cx, reply| start(cx.member.group_mut(), cx.outputs.replies.add(reply), cx.now)).await
+        self.ask_member(|member, request, now| start(member.group_mut(), request, now)).await
     }
 
     /// Runs a closure on the driver and waits for its reply, which may come later.

@@ -78,8 +78,18 @@ impl Stored {
             Self { file, copies: 1, reservation }
         };
         let mut stored = files.import((name, size), source, report(Stage::Reading), stored).await?;
-        stored.copies = files.spread(&stored.file, report(Stage::Copying)).await;
-        let (number, file, expired) = (stored.reservation.number, stored.file.id, has_expired());
+        let number = stored.reservation.number;
+        let file = stored.file.id;
+        let progress = Box::new(report(Stage::Copying));
+        let replicated = node.ask(move |cx, caller| {
+            // If the caller has gone, the driver may have ended this upload already.
+            if !caller.is_canceled() {
+                cx.outputs.replies.await_copies(number, progress, caller);
+                cx.member.replicate(number, file, size, cx.now);
+            }
+        });
+        stored.copies = replicated.await?;
+        let expired = has_expired();
         node.call(move |cx| cx.member.chat().check_upload(number, file, expired, cx.now)).await??;
         Ok(stored)
     }

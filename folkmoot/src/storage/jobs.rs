@@ -1,5 +1,7 @@
 //! The reads and maintenance writes whose results go back to the member.
 
+use std::time::Instant;
+
 use futures::FutureExt as _;
 use futures::channel::oneshot;
 use futures::future::BoxFuture;
@@ -28,8 +30,11 @@ pub(crate) enum Job {
     DiscardReplaced,
     SaveCharter(Charter),
     Sync,
-    /// Answer once all that is written would survive a loss of power.
-    AwaitSync(oneshot::Sender<()>),
+    /// Make the batches that were submitted until `flushed` survive a loss of power.
+    SyncMessages {
+        ticket: u64,
+        flushed: Instant,
+    },
     /// Answer once the chat's records so far are written.
     AwaitRecords(oneshot::Sender<()>),
     /// The same for the receipt of a private message from a member.
@@ -47,6 +52,7 @@ pub(crate) enum Done {
     /// False if nothing was deleted.
     Deleted(bool),
     CharterSaved,
+    MessagesSynced(u64),
     /// A private message from a member, with true if it is on the disk.
     Kept(PeerId, MessageId, bool),
     Nothing,
@@ -66,7 +72,7 @@ impl Job {
                 | Self::DiscardReplaced
                 | Self::SaveCharter(_)
                 | Self::Sync
-                | Self::AwaitSync(_)
+                | Self::SyncMessages { .. }
                 | Self::AwaitRecords(_)
                 | Self::Acknowledge(..)
         )
@@ -108,10 +114,9 @@ impl Job {
                 then(upkeep.save_charter(charter), |done| done.map_or(Done::Nothing, |_| Done::CharterSaved))
             }
             Self::Sync => then(upkeep.sync(), |confirmed| Done::State(Outcome::Synced(confirmed.unwrap_or(0)))),
-            Self::AwaitSync(caller) => then(upkeep.sync(), |synced| {
-                let _ = synced.map(|_| caller.send(()));
-                Done::Nothing
-            }),
+            Self::SyncMessages { ticket, .. } => {
+                then(upkeep.sync(), move |synced| synced.map_or(Done::Nothing, |_| Done::MessagesSynced(ticket)))
+            }
             Self::Acknowledge(sender, id) => {
                 then(store.save_records(Vec::new()), move |is_stored| Done::Kept(sender, id, is_stored))
             }

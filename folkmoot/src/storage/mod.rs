@@ -128,6 +128,11 @@ impl Storage {
                 self.flush_at = Some(Instant::now());
                 self.push(Job::Sync);
             }
+            Output::SyncMessages(ticket) => {
+                let batch = self.pending.take_batch();
+                self.submit(batch);
+                self.push(Job::SyncMessages { ticket, flushed: Instant::now() });
+            }
             Output::Store(records) => {
                 drop(self.store.save_records(records));
                 self.submit(Batch::default());
@@ -144,7 +149,12 @@ impl Storage {
 
     /// Starts the next job that need not wait.
     pub(crate) fn start_job(&mut self) -> Option<BoxFuture<'static, Done>> {
-        let (_, job) = self.jobs.remove(self.jobs.iter().position(|(ticket, _)| *ticket <= self.written)?)?;
+        let position = self.jobs.iter().position(|(ticket, job)| match job {
+            // Batches of unconfirmed messages have no tickets of their own, and a sync could overtake them.
+            Job::SyncMessages { flushed, .. } => self.has_written(*flushed),
+            _ => *ticket <= self.written,
+        });
+        let (_, job) = self.jobs.remove(position?)?;
         let (needs_batch, done) = (job.needs_batch(), job.start(&self.store));
         if needs_batch {
             self.submit(Batch::default());
@@ -185,15 +195,8 @@ impl Storage {
         self.submit(batch);
     }
 
-    /// Submits the unconfirmed messages at once. Returns the time to ask [`has_written`](Self::has_written) about.
-    pub(crate) fn flush_pending(&mut self) -> Instant {
-        let batch = self.pending.take_batch();
-        self.submit(batch);
-        Instant::now()
-    }
-
     /// Returns true if all that was submitted until a time is written. It may not be synchronised yet.
-    pub(crate) fn has_written(&self, until: Instant) -> bool {
+    fn has_written(&self, until: Instant) -> bool {
         self.overflow.is_empty() && self.store.oldest_unwritten().is_none_or(|oldest| oldest > until)
     }
 

@@ -1,4 +1,4 @@
-//! Requests from one member to another, for files, snapshots, alerts and guests' commands. They do not pass through the
+//! Requests from one member to another, for files, snapshots and guests' commands. They do not pass through the
 //! driver on their way out, so any thread can send them.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use async_channel::{Receiver, Sender};
 use bytes::{Buf as _, Bytes};
-use chat::{TAG_ALERT, TAG_ANSWER, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_STATE_REQUEST};
+use chat::{TAG_ANSWER, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_STATE_REQUEST};
 use futures::channel::oneshot;
 use group::extension::header;
 use overlay::{Class, PeerId};
@@ -54,9 +54,10 @@ struct Waiting(Arc<Exchange>, u64);
 
 impl Exchange {
     pub(crate) fn new(mesh: Mesh) -> Self {
-        // An answer to an earlier run of this member must not fit a request of this one.
+        // An answer to an earlier run of this member must not fit a request of this one. The numbers with the top bit
+        // set belong to the requests that `Member` makes itself.
         let state = Mutex::new(State { last_number: rand::random::<u64>() >> 1, ..State::default() });
-        let services = [TAG_ALERT, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_STATE_REQUEST]
+        let services = [TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_STATE_REQUEST]
             .map(|tag| (tag, async_channel::bounded(MAX_REQUESTS)));
         Self { mesh, state, services: services.into() }
     }

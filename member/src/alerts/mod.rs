@@ -1,47 +1,188 @@
-//! Hooks' alerts on their way into the history, and who posts them.
+//! The way of a hook's alert from its sender to a place where it survives the death of its poster.
+//!
+//! ```text
+//! sender --HTTP--> receiver --Post--> poster --Holds--> peers    (only without a quorum)
+//! ```
+//!
+//! All receivers try the same poster first, so that it can recognise copies (decision 26). If a poster fails, the
+//! receiver tries the next, and finally posts the alert itself. A failed attempt may have posted it already, but all
+//! attempts have the same key, so readers get it once. The poster answers `Ok` only once the message is [safe](safety).
 
-use chat::{Alert, AlertError, Annotation, Chat, HookId};
-use group::{Group, Name, Now, SayError, text};
-use history::MessageId;
+pub(crate) mod posting;
+mod safety;
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use chat::{Alert, AlertError, AlertRequest, Chat, TAG_ALERT};
+use group::extension::Extension;
+use group::{Group, Now, text};
 use overlay::PeerId;
 
-use crate::holdback;
+use self::safety::Safety;
+use crate::output::{Outbox, Output};
+use crate::rpc::{Requester, Rpc};
 
-/// The entries and bytes of the backlog that alerts leave to this member's people and programs.
-const RESERVE: (u64, usize) = (200, 3 * text::MAX_TEXT_BYTES);
+/// The longest time for an alert. Alertmanager gives a request at least ten seconds.
+const POST_TIMEOUT: Duration = Duration::from_secs(9);
 
-pub(crate) fn post(
-    alert: &Alert,
-    receiver: PeerId,
-    chat: &mut Chat,
-    group: &mut Group,
-    now: Now,
-) -> Result<MessageId, AlertError> {
-    text::check(&alert.text).map_err(|_| AlertError::Text)?;
-    let send = |author: (PeerId, Name), annotation: &Annotation| {
-        let (entries, bytes) = group.history().room();
-        if entries < RESERVE.0 || bytes < RESERVE.1 {
-            return Err(AlertError::Backlog);
+/// The part of it that one other member may take.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The most unanswered alerts at a poster that still takes those of other members.
+const MAX_SERVED: usize = 2048;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Alerts {
+    /// The alerts that another member has been asked to post.
+    forwarded: Rpc<Delivery>,
+    /// Those that this member is about to post.
+    queue: VecDeque<Queued>,
+    /// Those that it has posted, until they are safe.
+    safety: Safety<Caller>,
+}
+
+/// An alert that this member has received from its sender.
+#[derive(Clone, Debug)]
+struct Delivery {
+    request: u64,
+    alert: Alert,
+    /// The other members that have not been tried yet, in order.
+    posters: VecDeque<PeerId>,
+    deadline: Instant,
+}
+
+#[derive(Clone, Debug)]
+struct Queued {
+    alert: Alert,
+    caller: Caller,
+    deadline: Instant,
+}
+
+/// Who waits for the poster's answer.
+#[derive(Clone, Copy, Debug)]
+enum Caller {
+    Driver(u64),
+    Peer(Requester),
+}
+
+impl Alerts {
+    pub(crate) fn new(has_disk: bool, seed: u64) -> Self {
+        // Both parts send requests with the same tag, so their numbers start as far apart as they can.
+        let safety = Safety::new(has_disk, seed ^ (1 << 63));
+        Self { forwarded: Rpc::new(TAG_ALERT, seed), queue: VecDeque::new(), safety }
+    }
+
+    /// Takes an alert from its sender.
+    pub(crate) fn deliver(
+        &mut self,
+        request: u64,
+        alert: Alert,
+        chat: &Chat,
+        group: &Group,
+        outbox: &mut Outbox,
+        now: Instant,
+    ) -> Result<(), AlertError> {
+        text::check(&alert.text).map_err(|_| AlertError::Text)?;
+        let mut posters = VecDeque::from(posting::posters(alert.hook, chat, group)?);
+        posters.retain(|poster| *poster != group.me().id);
+        self.try_next_poster(Delivery { request, alert, posters, deadline: now + POST_TIMEOUT }, outbox, now);
+        Ok(())
+    }
+
+    /// Takes the requests and answers about alerts. Returns true if the input concerns nobody else.
+    pub(crate) fn handle_extension(
+        &mut self,
+        extension: &Extension,
+        group: &Group,
+        outbox: &mut Outbox,
+        now: Instant,
+    ) -> bool {
+        let Extension::Envelope(from, TAG_ALERT, content) = extension else {
+            return self.forwarded.handle_extension(extension) || self.safety.handle_extension(extension);
+        };
+        let Some((requester, request)) = Requester::read(*from, content) else { return true };
+        let caller = Caller::Peer(requester);
+        match request {
+            AlertRequest::Post(_) if self.queue.len() + self.safety.len() >= MAX_SERVED => {
+                caller.answer(Err(AlertError::Backlog), outbox);
+            }
+            AlertRequest::Post(alert) => {
+                self.queue.push_back(Queued { alert, caller, deadline: now + ATTEMPT_TIMEOUT })
+            }
+            AlertRequest::Holds(id) => caller.answer(group.holds(id).then_some(()).ok_or(AlertError::Unsafe), outbox),
+            _ => {}
         }
-        let sent = group.say_unlisted(author, alert.text.clone(), (Annotation::TAG, &annotation.encode()), now);
-        sent.map_err(|error| if matches!(error, SayError::Ended(_)) { AlertError::Ended } else { AlertError::Backlog })
-    };
-    chat.post_alert(alert, receiver, send, now)
+        true
+    }
+
+    pub(crate) fn handle_synced(&mut self, ticket: u64) {
+        self.safety.handle_synced(ticket);
+    }
+
+    /// Takes the next step for any alert. Returns true if there was one.
+    pub(crate) fn poll(&mut self, chat: &mut Chat, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+        if let Some(attempt) = self.forwarded.poll(now.instant) {
+            match attempt.answer() {
+                // Trying elsewhere after these refusals would get round a revocation or the hook's rate limit.
+                Some(outcome @ (Ok(()) | Err(AlertError::Unknown | AlertError::TooFast))) => {
+                    Caller::Driver(attempt.purpose.request).answer(outcome, outbox);
+                }
+                _ => self.try_next_poster(attempt.purpose, outbox, now.instant),
+            }
+            return true;
+        }
+        if let Some(queued) = self.queue.pop_front() {
+            self.post(queued, chat, group, outbox, now);
+            // The group must hand the message to the disk before `safety` may ask for a sync.
+            return true;
+        }
+        let before = outbox.len();
+        for (caller, outcome) in self.safety.poll(group, outbox, now.instant) {
+            caller.answer(outcome, outbox);
+        }
+        before < outbox.len()
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
+        self.forwarded.poll_timeout().into_iter().chain(self.safety.poll_timeout()).min()
+    }
+
+    fn try_next_poster(&mut self, mut delivery: Delivery, outbox: &mut Outbox, now: Instant) {
+        let caller = Caller::Driver(delivery.request);
+        let deadline = delivery.deadline;
+        if deadline <= now {
+            caller.answer(Err(AlertError::Unsafe), outbox);
+        } else if let Some(poster) = delivery.posters.pop_front() {
+            let request = AlertRequest::Post(delivery.alert.clone());
+            self.forwarded.ask(poster, &request, delivery, deadline.min(now + ATTEMPT_TIMEOUT), outbox);
+        } else {
+            self.queue.push_back(Queued { alert: delivery.alert, caller, deadline });
+        }
+    }
+
+    fn post(&mut self, queued: Queued, chat: &mut Chat, group: &mut Group, outbox: &mut Outbox, now: Now) {
+        let Queued { alert, caller, deadline } = queued;
+        let receiver = match caller {
+            Caller::Driver(_) => group.me().id,
+            Caller::Peer(requester) => requester.peer,
+        };
+        match posting::post(&alert, receiver, chat, group, now) {
+            // For a copy this is the original's message, which may not be safe yet either.
+            Ok(message) => {
+                self.safety.watch(message, caller, deadline);
+                outbox.push_back(Output::AlertPosted(message, Box::new(alert)));
+            }
+            Err(error) => caller.answer(Err(error), outbox),
+        }
+    }
 }
 
-/// Returns the members that a hook's alert goes to, in the order in which they are tried. The last is this member.
-pub(crate) fn posters(hook: HookId, chat: &Chat, group: &Group) -> Result<Vec<PeerId>, AlertError> {
-    match chat.hook_author(hook) {
-        // Senders do not retry a refusal, so only a member that has all the facts gives one.
-        Err(AlertError::Unsure) if group.has_quorum() && holdback::has_facts(chat, group) => Err(AlertError::Unknown),
-        known => known,
-    }?;
-    let me = group.me().id;
-    Ok(receivers(chat, group).into_iter().map(|(peer, _)| peer).filter(|peer| *peer < me).chain([me]).collect())
-}
-
-/// Returns the reachable members that take alerts, in the order of their ids, each with the URL of its page.
-pub(crate) fn receivers(chat: &Chat, group: &Group) -> Vec<(PeerId, String)> {
-    let is_able = |peer: PeerId| peer == group.me().id || !group.predates_identities(peer);
-    chat.pages().clone().into_iter().filter(|(peer, _)| is_able(*peer)).collect()
+impl Caller {
+    fn answer(self, outcome: Result<(), AlertError>, outbox: &mut Outbox) {
+        match self {
+            Self::Driver(request) => outbox.push_back(Output::AlertAnswered(request, outcome)),
+            Self::Peer(requester) => requester.answer(&outcome, outbox),
+        }
+    }
 }

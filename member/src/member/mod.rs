@@ -1,23 +1,28 @@
 //! The composition of a member's layers, and the order in which they are polled.
 
+mod commands;
+
 use std::time::Instant;
 
-use bytes::Bytes;
-use chat::{Alert, AlertError, Annotation, Chat, HookId, KeepError, Kept, SecretTag};
-use group::service::{Position, RunKey, RunState, StepDownError};
-use group::{Group, Name, NameRefusal, Now, SayError, Settings};
-use history::{Ballot, MessageId};
+use chat::{AlertError, Chat, FileId, HookId, SecretTag};
+use group::extension::Extension;
+use group::service::Position;
+use group::{Group, Name, Now, Settings};
+use history::Ballot;
 use overlay::PeerId;
 
-use crate::alerts;
+use crate::alerts::{Alerts, posting};
 use crate::chat_layer::{ChatLayer, Reading};
 use crate::claims::Claims;
+use crate::files::Files;
 use crate::guards::Guards;
 use crate::holdback;
 use crate::identity::{self, Removable};
-use crate::locks::{LockError, LockEvent, LockOptions, LockStatus, Locks, Request};
+use crate::locks::{LockStatus, Locks};
 use crate::machine::Choice;
+use crate::operations::Operations;
 use crate::output::{Outbox, Output};
+use crate::removals::Removals;
 use crate::retention::Retention;
 use crate::setup::Setup;
 use crate::state::{Image, Outcome, Replica, Requests, Snapshot};
@@ -44,6 +49,10 @@ pub struct Member {
     replica: Option<Replica>,
     choice: Choice,
     locks: Option<Locks>,
+    alerts: Alerts,
+    operations: Operations,
+    files: Files,
+    removals: Removals,
     retention: Option<Retention>,
     outbox: Outbox,
 }
@@ -51,9 +60,13 @@ pub struct Member {
 impl Member {
     /// Creates a member, which begins to join or found its group.
     pub fn new(settings: Settings, mut setup: Setup, now: Now) -> Self {
-        let (machine, has_keyspace) = (setup.machine(), setup.keyspace.is_some());
+        let me = settings.me.id;
+        let seed = settings.seed;
+        let has_disk = settings.disk.is_some();
+        let machine = setup.machine();
+        let has_keyspace = setup.keyspace.is_some();
         setup.service.has_keyspace = has_keyspace;
-        let (mut chat, seed) = (Chat::new(settings.me.id, setup.records, now.instant), settings.seed);
+        let mut chat = Chat::new(me, setup.records, now.instant);
         chat.set_file_limits(setup.files);
         let work = Work::new(setup.work, seed, machine, setup.service.stopping, now.instant);
         let mut group = Group::with_service(settings, setup.service, now);
@@ -69,11 +82,23 @@ impl Member {
         }
         let replica =
             setup.snapshot.map(|saved| Replica::new(saved, has_keyspace, setup.log_base, seed, &mut group, now));
-        let (claims, (guards, requests, outbox)) = (Claims::new(seed), Default::default());
-        let retention = setup.keep.map(Retention::new);
-        let chat = ChatLayer::new(chat, setup.reading);
-        let (choice, locks) = (Choice::new(machine), setup.keyspace.map(|image| Locks::new(image, seed, now.instant)));
-        Self { group, chat, work, guards, claims, requests, replica, choice, locks, retention, outbox }
+        Self {
+            group,
+            chat: ChatLayer::new(chat, setup.reading),
+            work,
+            guards: Guards::default(),
+            claims: Claims::new(seed),
+            requests: Requests::default(),
+            replica,
+            choice: Choice::new(machine),
+            locks: setup.keyspace.map(|image| Locks::new(image, seed, now.instant)),
+            alerts: Alerts::new(has_disk, seed),
+            operations: Operations::default(),
+            files: Files::new(me, has_disk, setup.repairs_files, seed),
+            removals: Removals::default(),
+            retention: setup.keep.map(Retention::new),
+            outbox: Outbox::new(),
+        }
     }
 
     /// Returns the next thing to do.
@@ -90,7 +115,8 @@ impl Member {
     /// 4. **Guards** follow the lease, before anything that may take long.
     /// 5. **The state machine** gets its next task, and then its reads, writes and **locks** go on.
     /// 6. **Claims** go on, callers get their verdicts, and the news of runs is appended.
-    /// 7. **Retention**, the group's duties and its reads of displaced messages, which only ask for the disk.
+    /// 7. **Alerts**, an operator's **operations** and the copies of **files** go on.
+    /// 8. **Retention**, the group's duties and its reads of displaced messages, which only ask for the disk.
     pub fn poll_output(&mut self, now: Now) -> Option<Output> {
         while self.outbox.is_empty() && self.step(now) {}
         self.outbox.pop_front()
@@ -106,6 +132,9 @@ impl Member {
             self.requests.poll_timeout(),
             self.replica.as_ref().and_then(Replica::poll_timeout),
             self.locks.as_ref().and_then(Locks::poll_timeout),
+            self.alerts.poll_timeout(),
+            self.operations.poll_timeout(),
+            self.files.poll_timeout(),
             self.retention.as_ref().and_then(Retention::poll_timeout),
         ];
         dues.into_iter().flatten().min()
@@ -178,76 +207,6 @@ impl Member {
         self.chat.handle_secrets(secrets, now.instant);
     }
 
-    /// Sends a message to everyone, as [`Group::say`] does. If its annotation has the key of a recent message, it sends
-    /// nothing and returns that one's id.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`Group::say`].
-    pub fn say(
-        &mut self,
-        author: PeerId,
-        text: String,
-        annotation: Option<&Annotation>,
-        now: Now,
-    ) -> Result<MessageId, SayError> {
-        let Some(annotation) = annotation else { return self.group.say(author, text, now) };
-        let id = match self.chat().original(annotation) {
-            Some(original) => original,
-            None => self.group.say_annotated(author, text, (Annotation::TAG, &annotation.encode()), now)?,
-        };
-        // In the same step, so that no crash leaves a message whose file counts as a failed upload.
-        self.chat_mut().attach_for(author, id, annotation, now);
-        Ok(id)
-    }
-
-    /// Posts an alert that `receiver` got from its sender, unless it is a copy. Either way, returns its message.
-    ///
-    /// # Errors
-    ///
-    /// See [`AlertError`].
-    pub fn post_alert(&mut self, alert: &Alert, receiver: PeerId, now: Now) -> Result<MessageId, AlertError> {
-        alerts::post(alert, receiver, self.chat.get_mut(), &mut self.group, now)
-    }
-
-    /// Asks for the admission of a user, as [`Group::admit_user`] does. A guest is refused the name of a member with
-    /// a data directory, even an [absent one](Self::absent_owner).
-    pub fn admit_user(&mut self, user: PeerId, name: Name, now: Now) {
-        if identity::is_refused(user, &name, self.chat(), &self.group) {
-            return self.outbox.push_back(Output::Group(group::Output::User(user, Err(NameRefusal::InUse.into()))));
-        }
-        self.group.admit_user(user, name, now);
-    }
-
-    /// Asks for another name, as [`Group::rename`] does, with the same exception.
-    pub fn rename(&mut self, request: u64, user: PeerId, name: Name, now: Now) {
-        if identity::is_refused(user, &name, self.chat(), &self.group) {
-            let refused = group::Output::Renamed(request, Err(NameRefusal::InUse.into()));
-            return self.outbox.push_back(Output::Group(refused));
-        }
-        self.group.rename(request, user, name, now);
-    }
-
-    /// Sends a private message that waits here for as long as its recipient is away.
-    ///
-    /// # Errors
-    ///
-    /// See [`KeepError`].
-    pub fn keep(&mut self, author: PeerId, to: &str, text: String, now: Now) -> Result<Kept, KeepError> {
-        let id = self.group.next_private_id();
-        self.chat_mut().keep(id, author, to, text, now)
-    }
-
-    /// Asks for an [`Output::Guard`] as soon as this member holds the lease.
-    pub fn request_guard(&mut self) {
-        self.guards.set_requested(true);
-    }
-
-    /// Notes that nobody waits for a guard any longer.
-    pub fn cancel_guard(&mut self) {
-        self.guards.set_requested(false);
-    }
-
     /// Notes that the application has dropped one guard of the lease with this ballot, and whether its work has failed.
     pub fn handle_guard_dropped(&mut self, ballot: Ballot<PeerId>, failure: Option<Failure>, now: Now) {
         let is_current = self.group.lease_for_guards(now.instant).is_some_and(|(lease, _)| lease.ballot == ballot);
@@ -260,92 +219,24 @@ impl Member {
         self.work.handle_check(run, result, now.instant);
     }
 
-    /// Bars this member from work for a reason that no check shows, or lifts that.
-    pub fn set_obstruction(&mut self, reason: Option<String>) {
-        self.work.set_obstruction(reason);
+    /// Notes that the [`Output::SyncMessages`] with this ticket is done.
+    pub fn handle_synced(&mut self, ticket: u64) {
+        self.alerts.handle_synced(ticket);
     }
 
-    /// Like [`Group::step_down`], but with fixed voters it prefers an heir that can work. There any member can name the
-    /// heir, whose rest then ends.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`Group::step_down`], or the heir must not work.
-    pub fn step_down(&mut self, heir: Option<&str>, now: Now) -> Result<(), StepDownError> {
-        self.work.step_down(heir, &mut self.group, &mut self.outbox, now)
+    /// Takes the answer to [`Output::FindAuthor`], which is `None` if this member cannot read that message.
+    pub fn handle_author(&mut self, request: u64, author: Option<PeerId>, now: Now) {
+        self.removals.handle_author(request, author, self.chat.get_mut(), &mut self.outbox, now.instant);
     }
 
-    /// Leaves the group, as [`Group::leave`] does. The others remember how its work has gone.
-    pub fn leave(&mut self, now: Now) {
-        self.work.leave(&self.guards, &self.group, &mut self.outbox, now.instant);
-        if let Some(locks) = &mut self.locks {
-            locks.holds.leave(&mut self.group, &mut self.outbox, now);
-        }
-        self.group.leave(now);
+    /// Takes the answer to [`Output::ListFiles`]: the id and size of each file.
+    pub fn handle_files(&mut self, files: Vec<(FileId, u64)>) {
+        self.files.handle_list(files);
     }
 
-    /// Claims a key. [`Output::Claimed`] follows within the [`confirm_timeout`](crate::confirm_timeout).
-    pub fn claim(&mut self, request: u64, key: RunKey, now: Now) {
-        if let Err(error) = self.claims.claim(request, key, &self.group, now.instant) {
-            self.outbox.push_back(Output::Claimed(request, Err(error)));
-        }
-    }
-
-    /// Records that the caller of a claim knows that it has won. Later claims of the key wait for this.
-    pub fn begin_run(&mut self, claim: u64) {
-        self.claims.begin(claim, &self.group);
-    }
-
-    /// Like [`end_run`](Self::end_run), for the [winning](crate::Verdict::Won) claim of an earlier run of this member.
-    pub fn end_earlier_run(&mut self, claim: (RunKey, MessageId), state: RunState, request: u64) {
-        self.claims.report_end(claim, Some(state), Some(request));
-    }
-
-    /// Records how the run of a claim has ended; without a state it never began, and the key is free again. If there is a
-    /// `request`, [`Output::RunEnded`] follows. Nothing happens to a claim that has failed or has ended already.
-    pub fn end_run(&mut self, claim: u64, state: Option<RunState>, request: Option<u64>) {
-        self.claims.end(claim, state, request);
-    }
-
-    /// Appends an entry for the state machine once there is a quorum and room. [`Output::Submitted`] follows.
-    pub fn submit(&mut self, request: u64, kind: u16, bytes: Bytes, now: Now) {
-        self.requests.submit(request, kind, bytes, now.instant);
-    }
-
-    /// Drops the unsent writes whose number `is_wanted` rejects, without an answer.
-    pub fn retain_writes(&mut self, is_wanted: impl Fn(u64) -> bool) {
-        self.requests.retain_writes(is_wanted);
-    }
-
-    /// Begins a linearizable read. [`Output::ReadIndex`] follows.
-    pub fn read(&mut self, request: u64, now: Now) {
-        self.requests.read(request, &mut self.group, now);
-    }
-
-    /// Begins a request for the keyspace. [`Output::Answered`] follows.
-    pub fn ask_keyspace(&mut self, number: u64, request: Request, now: Now) {
-        let locks = self.locks.as_mut().ok_or(LockError::Disabled);
-        if let Err(error) = locks.and_then(|locks| locks.ask(number, request, &mut self.group, now)) {
-            self.outbox.push_back(Output::Answered(number, Err(error)));
-        }
-    }
-
-    /// Asks for a named lock, of which [`Output::Lock`] tells from now on.
-    pub fn lock(&mut self, request: u64, name: &str, options: LockOptions, now: Now) {
-        let (locks, terms) =
-            (self.locks.as_mut().ok_or(LockError::Disabled), options.terms(name, self.group.name().as_str()));
-        if let Err(error) = locks.and_then(|locks| locks.holds.add(request, terms?, options.waits, now.instant)) {
-            self.outbox.push_back(Output::Lock(request, LockEvent::Failed(error)));
-        }
-    }
-
-    /// Releases a named lock, or stops waiting for it. Unless its work `has_stopped`, it is left to expire.
-    pub fn unlock(&mut self, request: u64, has_stopped: bool, now: Now) {
-        match &mut self.locks {
-            Some(locks) if has_stopped => locks.holds.release(request, &mut self.outbox, now.instant),
-            Some(locks) => locks.holds.abandon(request),
-            None => {}
-        }
+    /// Takes the answer to [`Output::CheckFile`].
+    pub fn handle_file_check(&mut self, is_held: bool, now: Now) {
+        self.files.handle_check(is_held, &mut self.outbox, now.instant);
     }
 
     /// Returns the group, for its inputs and commands. Only the member may poll it.
@@ -406,12 +297,12 @@ impl Member {
     ///
     /// This member does not know the hook.
     pub fn alert_posters(&self, hook: HookId) -> Result<Vec<PeerId>, AlertError> {
-        alerts::posters(hook, self.chat(), &self.group)
+        posting::posters(hook, self.chat(), &self.group)
     }
 
     /// Returns the reachable members that take alerts from senders, each with the URL of its page.
     pub fn alert_receivers(&self) -> Vec<(PeerId, String)> {
-        alerts::receivers(self.chat(), &self.group)
+        posting::receivers(self.chat(), &self.group)
     }
 
     /// Returns false while this member has just joined or returned, and may not know which messages are retracted.
@@ -421,18 +312,12 @@ impl Member {
 
     /// Runs the first step of the polling order that has work. Returns true if another step may have some by now.
     fn step(&mut self, now: Now) -> bool {
-        let Self { group, chat, work, guards, claims, requests, replica, choice, locks, retention, outbox } = self;
-        choice.refuse_other(work, group, outbox);
-        let output = group.poll_output();
-        while let Some(extension) = group.poll_extension() {
-            let is_taken = work.handle_extension(&extension, outbox, now.instant)
-                || claims.handle_extension(&extension, outbox, now)
-                || replica.as_mut().is_some_and(|replica| replica.handle_extension(&extension))
-                || locks.as_mut().is_some_and(|locks| locks.handle_extension(&extension));
-            if !is_taken {
-                chat.handle_extension(extension, group, outbox, now);
-            }
+        self.choice.refuse_other(&self.work, &self.group, &mut self.outbox);
+        let output = self.group.poll_output();
+        while let Some(extension) = self.group.poll_extension() {
+            self.route(extension, now);
         }
+        let Self { group, chat, work, guards, claims, requests, replica, choice, locks, retention, outbox, .. } = self;
         chat.drain_actions(outbox);
         if let Some(output) = output {
             match (&output, replica, retention) {
@@ -454,7 +339,10 @@ impl Member {
                 None => replica.poll(group, outbox, now),
             })
             || requests.poll(group, outbox, now)
-            || claims.poll(group, outbox, now);
+            || claims.poll(group, outbox, now)
+            || self.alerts.poll(chat.get_mut(), group, outbox, now)
+            || self.operations.poll(work, group, outbox, now)
+            || self.files.poll(outbox, now.instant);
         if !has_worked {
             let output = None
                 .or_else(|| retention.as_mut()?.poll(now.instant).then_some(Output::MeasureLog))
@@ -463,5 +351,19 @@ impl Member {
             outbox.extend(output);
         }
         has_worked
+    }
+
+    /// Gives an envelope to the part that it is for. No part keeps a change of the reachable peers to itself.
+    fn route(&mut self, extension: Extension, now: Now) {
+        let Self { group, chat, work, claims, replica, locks, alerts, files, outbox, .. } = self;
+        let is_taken = work.handle_extension(&extension, outbox, now.instant)
+            || claims.handle_extension(&extension, outbox, now)
+            || replica.as_mut().is_some_and(|replica| replica.handle_extension(&extension))
+            || locks.as_mut().is_some_and(|locks| locks.handle_extension(&extension))
+            || alerts.handle_extension(&extension, group, outbox, now.instant)
+            || files.handle_extension(&extension, now.instant);
+        if !is_taken {
+            chat.handle_extension(extension, group, outbox, now);
+        }
     }
 }

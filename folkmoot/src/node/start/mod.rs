@@ -19,7 +19,6 @@ use overlay::{Address, Farewell};
 use store::{OpenError, Shortage, Unusable};
 use transport::{ListenError, Mesh, PlainListener, runtime};
 
-use super::alerts::Courier;
 use super::{About, Node};
 use crate::admission::tickets;
 use crate::driver::{Driver, Handle, Inputs, Layers, Outputs, Reader, Readers, Replies, Shared, follow_secrets};
@@ -105,7 +104,7 @@ async fn start_holding(
     let tickets_end = OptionFuture::from(OptionFuture::from(tickets).await);
 
     let (me, exchange, stored_files) = (mesh.me().clone(), Arc::new(Exchange::new(mesh.clone())), blobs.list());
-    let shared = Shared { files: Files::start(me.id, blobs, exchange.clone()), exchange, guests: Arc::default() };
+    let shared = Shared { files: Files::start(blobs, exchange.clone()), exchange, guests: Arc::default() };
     let ((users, user_inputs), (requests, machine_inputs)) = (users(me.id), async_channel::bounded(CALL_QUEUE));
     let (guards, checks) = (Guards::new(users.notices.clone()), extras.checks.clone());
     let mut layers = Layers { shared: shared.clone(), guards, locks: Default::default(), checks, machine: None };
@@ -141,9 +140,6 @@ async fn start_holding(
     );
 
     let (handle, report) = (Handle(calls.downgrade()), |obstacle: &_, why: &_| extras.report(obstacle, why));
-    runtime::spawn_on_event_loop(
-        Courier { me: me.id, driver: handle.clone(), exchange: shared.exchange.clone() }.serve(),
-    );
     expiry::start(extras, handle.clone(), &shared.files);
     let Either::Left((admitted, _)) =
         select(admitted, pin!(founding::follow(&config.leaders, may_found, (&mesh, &handle), &report))).await;
@@ -194,6 +190,7 @@ fn new_member(config: &Config, mesh: &Mesh, seeds: Vec<Address>, mut setup: Setu
     let Config { join_timeout, heartbeat, timeout, .. } = *config;
     let (me, name, seed, memory) = (mesh.me().clone(), config.name.clone(), rand::random(), Memory::default());
     let settings = Settings { me, name, seeds, join_timeout, heartbeat, timeout, seed, memory, disk };
+    setup.repairs_files = true;
     let mut member = Member::new(settings, setup, now());
     follow_secrets(&mut member, mesh, now());
     seeds::dial(mesh, &config.leaders, remembered);

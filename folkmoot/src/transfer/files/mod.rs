@@ -1,10 +1,9 @@
-//! The files of a member: sending, fetching and keeping copies. [`chat::file`] has the rules.
+//! The files of a member: storing, serving and fetching them. [`member::Member`] decides where copies go.
 //!
 //! Each transfer has a thread of its own, because it hashes and waits for a disk. The member's timers and links never wait
 //! for one.
 
 mod blobs;
-mod copies;
 mod error;
 mod holders;
 mod pull;
@@ -25,7 +24,6 @@ use chat::FileId;
 use chat::file::{Attachment, CHUNK_BYTES, FileName, Manifest};
 use futures::channel::oneshot;
 use futures::{Stream, StreamExt as _};
-use overlay::PeerId;
 use transport::runtime;
 
 pub(crate) use self::blobs::BlobStore;
@@ -43,10 +41,9 @@ const READ_AHEAD: usize = 4;
 pub(crate) struct Files {
     blobs: Arc<BlobStore>,
     exchange: Arc<Exchange>,
-    /// Apart, so that slow readers keep no copy from being made.
+    /// Separate limits, so that slow downloads cannot block replication.
     reads: Turns,
     writes: Turns,
-    changes: Sender<()>,
 }
 
 /// The content of a file, in verified pieces. It ends after the last piece, or after an error.
@@ -57,17 +54,10 @@ pub struct Download {
 }
 
 impl Files {
-    pub(crate) fn start(me: PeerId, blobs: BlobStore, exchange: Arc<Exchange>) -> Arc<Self> {
-        let (blobs, (changes, changed)) = (Arc::new(blobs), async_channel::bounded(1));
-        runtime::spawn_on_event_loop(copies::repair(me, blobs.clone(), exchange.clone(), changed));
-        let files = Arc::new(Self { blobs, exchange, reads: Turns::new(), writes: Turns::new(), changes });
+    pub(crate) fn start(blobs: BlobStore, exchange: Arc<Exchange>) -> Arc<Self> {
+        let files = Arc::new(Self { blobs: Arc::new(blobs), exchange, reads: Turns::new(), writes: Turns::new() });
         runtime::spawn_on_event_loop(serve::serve(files.clone()));
         files
-    }
-
-    /// Notes that a member has come or gone, so that copies may be missing or possible.
-    pub(crate) fn handle_members(&self) {
-        let _ = self.changes.try_send(());
     }
 
     /// Deletes this member's copy of a file that no message brings.
@@ -107,10 +97,6 @@ impl Files {
         self.blobs.check(size)
     }
 
-    pub(crate) fn close(&self) {
-        self.changes.close();
-    }
-
     /// Puts a new file of exactly `size` bytes in this member's blob store. `stored` runs then, even if the caller no
     /// longer waits.
     pub(crate) async fn import<T: Send + 'static>(
@@ -139,11 +125,6 @@ impl Files {
             Ok(stored(Attachment::new(&manifest, name, &start.unwrap_or_default())))
         })
         .await
-    }
-
-    /// Has other members copy a file. Returns the number of members that hold it.
-    pub(crate) async fn spread(&self, file: &Attachment, progress: impl Fn(u64) + Sync) -> usize {
-        copies::spread(&self.exchange, (file.id, file.size), progress).await
     }
 
     /// Reads a range of a file without keeping a copy. `choose` gets the size of the whole.

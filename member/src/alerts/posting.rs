@@ -1,0 +1,47 @@
+//! Who posts a hook's alert, and how it becomes a message.
+
+use chat::{Alert, AlertError, Annotation, Chat, HookId};
+use group::{Group, Name, Now, SayError, text};
+use history::MessageId;
+use overlay::PeerId;
+
+use crate::holdback;
+
+/// The entries and bytes of the backlog that alerts leave to this member's people and programs.
+const RESERVE: (u64, usize) = (200, 3 * text::MAX_TEXT_BYTES);
+
+pub(crate) fn post(
+    alert: &Alert,
+    receiver: PeerId,
+    chat: &mut Chat,
+    group: &mut Group,
+    now: Now,
+) -> Result<MessageId, AlertError> {
+    text::check(&alert.text).map_err(|_| AlertError::Text)?;
+    let send = |author: (PeerId, Name), annotation: &Annotation| {
+        let (entries, bytes) = group.history().room();
+        if entries < RESERVE.0 || bytes < RESERVE.1 {
+            return Err(AlertError::Backlog);
+        }
+        let sent = group.say_unlisted(author, alert.text.clone(), (Annotation::TAG, &annotation.encode()), now);
+        sent.map_err(|error| if matches!(error, SayError::Ended(_)) { AlertError::Ended } else { AlertError::Backlog })
+    };
+    chat.post_alert(alert, receiver, send, now)
+}
+
+/// Returns the members that a hook's alert goes to, in the order in which they are tried. The last is this member.
+pub(crate) fn posters(hook: HookId, chat: &Chat, group: &Group) -> Result<Vec<PeerId>, AlertError> {
+    match chat.hook_author(hook) {
+        // Senders do not retry a refusal, so only a member that has all the facts gives one.
+        Err(AlertError::Unsure) if group.has_quorum() && holdback::has_facts(chat, group) => Err(AlertError::Unknown),
+        known => known,
+    }?;
+    let me = group.me().id;
+    Ok(receivers(chat, group).into_iter().map(|(peer, _)| peer).filter(|peer| *peer < me).chain([me]).collect())
+}
+
+/// Returns the reachable members that take alerts, in the order of their ids, each with the URL of its page.
+pub(crate) fn receivers(chat: &Chat, group: &Group) -> Vec<(PeerId, String)> {
+    let is_able = |peer: PeerId| peer == group.me().id || !group.predates_identities(peer);
+    chat.pages().clone().into_iter().filter(|(peer, _)| is_able(*peer)).collect()
+}

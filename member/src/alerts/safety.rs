@@ -1,0 +1,139 @@
+//! The wait until an alert's message would survive the death of this member.
+//!
+//! With a quorum, that is its confirmation. Alerts matter most when hosts are down, so without a quorum it is enough that
+//! the message is on this member's disk or at a second member, whichever comes first.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use chat::{AlertError, AlertRequest, TAG_ALERT};
+use group::Group;
+use group::extension::Extension;
+use history::MessageId;
+
+use crate::output::{Outbox, Output};
+use crate::rpc::Rpc;
+
+/// How long a peer may take to say whether it has a message.
+const QUESTION_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The pause before the peers are asked again. The question may have overtaken the message.
+const QUESTION_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The messages that are not safe yet, each with a caller `C` that waits for it.
+#[derive(Clone, Debug)]
+pub(super) struct Safety<C> {
+    has_disk: bool,
+    /// The waits by their tickets, which also identify their syncs and questions.
+    waits: BTreeMap<u64, Wait<C>>,
+    last_ticket: u64,
+    questions: Rpc<u64>,
+}
+
+#[derive(Clone, Debug)]
+struct Wait<C> {
+    message: MessageId,
+    caller: C,
+    deadline: Instant,
+    phase: Phase,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Phase {
+    /// There is a quorum, which should confirm the message.
+    Confirming,
+    /// The peers have been asked whether they have it. From here on the disk, if there is one, is syncing.
+    Asking {
+        unanswered: usize,
+    },
+    /// None of them had it.
+    Pausing {
+        until: Instant,
+    },
+    /// No peer is reachable, which leaves the disk.
+    Syncing,
+    Done(Result<(), AlertError>),
+}
+
+impl<C: Copy> Safety<C> {
+    pub(super) fn new(has_disk: bool, seed: u64) -> Self {
+        Self { has_disk, waits: BTreeMap::new(), last_ticket: 0, questions: Rpc::new(TAG_ALERT, seed) }
+    }
+
+    pub(super) fn watch(&mut self, message: MessageId, caller: C, deadline: Instant) {
+        self.last_ticket += 1;
+        self.waits.insert(self.last_ticket, Wait { message, caller, deadline, phase: Phase::Confirming });
+    }
+
+    pub(super) fn handle_extension(&mut self, extension: &Extension) -> bool {
+        self.questions.handle_extension(extension)
+    }
+
+    pub(super) fn handle_synced(&mut self, ticket: u64) {
+        if let Some(wait) = self.waits.get_mut(&ticket) {
+            wait.phase = Phase::Done(Ok(()));
+        }
+    }
+
+    /// Advances every wait, and returns the callers of those that have ended.
+    pub(super) fn poll(
+        &mut self,
+        group: &Group,
+        outbox: &mut Outbox,
+        now: Instant,
+    ) -> Vec<(C, Result<(), AlertError>)> {
+        self.take_answers(now);
+        let mut ended = Vec::new();
+        self.waits.retain(|&ticket, wait| {
+            let mut ask_peers = |outbox: &mut Outbox| {
+                let question = AlertRequest::Holds(wait.message);
+                match self.questions.ask_all(&question, ticket, now + QUESTION_TIMEOUT, outbox) {
+                    0 if self.has_disk => Phase::Syncing,
+                    0 => Phase::Done(Err(AlertError::Unsafe)),
+                    unanswered => Phase::Asking { unanswered },
+                }
+            };
+            wait.phase = match wait.phase {
+                done @ Phase::Done(_) => done,
+                Phase::Confirming if group.has_confirmed(wait.message) => Phase::Done(Ok(())),
+                _ if wait.deadline <= now => Phase::Done(Err(AlertError::Unsafe)),
+                Phase::Confirming if !group.has_quorum() => {
+                    if self.has_disk {
+                        outbox.push_back(Output::SyncMessages(ticket));
+                    }
+                    ask_peers(outbox)
+                }
+                Phase::Pausing { until } if until <= now => ask_peers(outbox),
+                unchanged => unchanged,
+            };
+            let Phase::Done(outcome) = wait.phase else { return true };
+            ended.push((wait.caller, outcome));
+            false
+        });
+        ended
+    }
+
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        let due = |wait: &Wait<C>| match wait.phase {
+            Phase::Pausing { until } => until.min(wait.deadline),
+            _ => wait.deadline,
+        };
+        self.waits.values().map(due).chain(self.questions.poll_timeout()).min()
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.waits.len()
+    }
+
+    fn take_answers(&mut self, now: Instant) {
+        while let Some(question) = self.questions.poll(now) {
+            let Some(wait) = self.waits.get_mut(&question.purpose) else { continue };
+            let Phase::Asking { unanswered } = wait.phase else { continue };
+            wait.phase = match question.answer::<Result<(), AlertError>>() {
+                Some(Ok(())) => Phase::Done(Ok(())),
+                _ if unanswered > 1 => Phase::Asking { unanswered: unanswered - 1 },
+                _ => Phase::Pausing { until: now + QUESTION_INTERVAL },
+            };
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! The questions about files that a task puts to the other members and to the driver.
+
+use std::time::{Duration, Instant};
+
+use chat::FileId;
+use chat::file::Request;
+use overlay::PeerId;
+
+use crate::output::{Outbox, Output};
+use crate::rpc::Rpc;
+
+/// The longest wait for an answer. A member that dies or hangs is noticed far sooner, so this is for a hung disk.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct File {
+    pub(super) id: FileId,
+    pub(super) size: u64,
+}
+
+/// Who gets an answer. A task leaves a phase only when all its questions have ended, so no answer is ever stale.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Task {
+    Upload(u64),
+    Repair,
+}
+
+pub(super) struct Questions<'a> {
+    rpc: &'a mut Rpc<Task>,
+    task: Task,
+    outbox: &'a mut Outbox,
+    now: Instant,
+}
+
+impl<'a> Questions<'a> {
+    pub(super) fn new(rpc: &'a mut Rpc<Task>, task: Task, outbox: &'a mut Outbox, now: Instant) -> Self {
+        Self { rpc, task, outbox, now }
+    }
+
+    /// Asks every reachable peer which of these files it holds, and returns how many were asked.
+    pub(super) fn ask_holdings(&mut self, files: Vec<FileId>) -> usize {
+        self.rpc.ask_all(&Request::Holdings(files), self.task, self.now + ANSWER_TIMEOUT, self.outbox)
+    }
+
+    pub(super) fn ask_to_keep(&mut self, peer: PeerId, file: File) {
+        self.rpc.ask(peer, &Request::Keep(file.id, file.size), self.task, self.now + ANSWER_TIMEOUT, self.outbox);
+    }
+
+    pub(super) fn ask_driver(&mut self, question: Output) {
+        self.outbox.push_back(question);
+    }
+}

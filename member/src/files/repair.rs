@@ -1,0 +1,135 @@
+//! A pass over this member's files that replaces their lost copies, one file at a time.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use chat::file::COPIES;
+use overlay::PeerId;
+
+use super::placement::Placement;
+use super::questions::{File, Questions, Task};
+use super::survey::Survey;
+use crate::output::Output;
+use crate::rpc::Ended;
+
+/// The time after a change among the members before copies are counted again. A member that restarts is back by then.
+const REPAIR_DELAY: Duration = Duration::from_secs(10);
+
+/// The most files in one survey.
+const FILES_AT_ONCE: usize = 256;
+
+#[derive(Clone, Debug)]
+pub(super) struct Repair {
+    me: PeerId,
+    has_disk: bool,
+    /// When the next pass begins, unless one is still running then.
+    due: Option<Instant>,
+    pass: Option<Pass>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Pass {
+    /// The files that no survey has covered yet.
+    unsurveyed: VecDeque<File>,
+    /// The remaining files of the current survey.
+    batch: VecDeque<File>,
+    survey: Survey,
+    step: Step,
+}
+
+#[derive(Clone, Debug, Default)]
+enum Step {
+    /// The driver lists the files.
+    #[default]
+    Listing,
+    /// The pass picks its next file as soon as the survey is complete.
+    Choosing,
+    /// The driver checks that a file is still here. A pass can take hours, and must not spread one that has expired.
+    Checking(File),
+    Placing(Placement),
+}
+
+impl Repair {
+    pub(super) fn new(me: PeerId, has_disk: bool) -> Self {
+        Self { me, has_disk, due: None, pass: None }
+    }
+
+    /// Notes that copies may be missing, or have become possible.
+    pub(super) fn schedule(&mut self, now: Instant) {
+        // Later changes do not postpone the pass, or one flapping link would prevent all repair.
+        self.due.get_or_insert(now + REPAIR_DELAY);
+    }
+
+    pub(super) fn handle_list(&mut self, files: VecDeque<File>) {
+        if let Some(pass @ Pass { step: Step::Listing, .. }) = &mut self.pass {
+            pass.unsurveyed = files;
+            pass.step = Step::Choosing;
+        }
+    }
+
+    pub(super) fn handle_check(&mut self, is_held: bool, questions: &mut Questions<'_>) {
+        if let Some(pass) = &mut self.pass
+            && let Step::Checking(file) = pass.step
+        {
+            pass.step =
+                if is_held { Step::Placing(Placement::begin(file, &pass.survey, questions)) } else { Step::Choosing };
+        }
+    }
+
+    pub(super) fn handle_answer(&mut self, ended: &Ended<Task>, questions: &mut Questions<'_>) {
+        let Some(pass) = &mut self.pass else { return };
+        if let Step::Placing(placement) = &mut pass.step {
+            placement.handle_answer(ended.peer, ended.answer(), questions);
+        } else {
+            pass.survey.handle_answer(ended.peer, ended.answer());
+        }
+    }
+
+    /// Takes the next step. Returns true if there was one.
+    pub(super) fn poll(&mut self, questions: &mut Questions<'_>, now: Instant) -> bool {
+        let Some(pass) = &mut self.pass else {
+            if self.due.take_if(|due| *due <= now).is_some() {
+                self.pass = Some(Pass::default());
+                questions.ask_driver(Output::ListFiles);
+            }
+            return self.pass.is_some();
+        };
+        match &pass.step {
+            Step::Placing(placement) if placement.outcome().is_some() => pass.step = Step::Choosing,
+            Step::Choosing if pass.survey.is_complete() => {
+                if let Some(file) = pass.next_to_repair(self.me, self.has_disk) {
+                    pass.step = Step::Checking(file);
+                    questions.ask_driver(Output::CheckFile(file.id));
+                } else if pass.unsurveyed.is_empty() {
+                    self.pass = None;
+                } else {
+                    pass.survey_next_batch(questions);
+                }
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        self.due.filter(|_| self.pass.is_none())
+    }
+}
+
+impl Pass {
+    fn survey_next_batch(&mut self, questions: &mut Questions<'_>) {
+        self.batch = self.unsurveyed.drain(..FILES_AT_ONCE.min(self.unsurveyed.len())).collect();
+        self.survey = Survey::begin(self.batch.iter().map(|file| file.id).collect(), questions);
+    }
+
+    fn next_to_repair(&mut self, me: PeerId, has_disk: bool) -> Option<File> {
+        while let Some(file) = self.batch.pop_front() {
+            let can_gain = self.survey.copies(file.id) < COPIES && !self.survey.candidates(file.id).is_empty();
+            // Only the first holder in line acts, or each would make the missing copy.
+            if can_gain && self.survey.is_first_holder(file.id, me, has_disk) {
+                return Some(file);
+            }
+        }
+        None
+    }
+}

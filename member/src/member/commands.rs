@@ -1,0 +1,226 @@
+//! What the application can tell a member to do. Each command goes to the part that carries it out.
+
+use bytes::Bytes;
+use chat::{Alert, AlertError, Annotation, FileId, KeepError, Kept, Person};
+use group::service::{RunKey, RunState, StepDownError, VoterCount};
+use group::{Name, NameRefusal, Now, SayError};
+use history::MessageId;
+use overlay::PeerId;
+
+use super::Member;
+use crate::alerts::posting;
+use crate::identity;
+use crate::locks::{LockError, LockEvent, LockOptions, Request};
+use crate::operations::{Handover, Operation, Upgrade, VoterChange};
+use crate::output::Output;
+
+impl Member {
+    /// Sends a message to everyone, as [`group::Group::say`] does. If its annotation has the key of a recent message, it sends
+    /// nothing and returns that one's id.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`group::Group::say`].
+    pub fn say(
+        &mut self,
+        author: PeerId,
+        text: String,
+        annotation: Option<&Annotation>,
+        now: Now,
+    ) -> Result<MessageId, SayError> {
+        let Some(annotation) = annotation else { return self.group.say(author, text, now) };
+        let id = match self.chat().original(annotation) {
+            Some(original) => original,
+            None => self.group.say_annotated(author, text, (Annotation::TAG, &annotation.encode()), now)?,
+        };
+        // In the same step, so that no crash leaves a message whose file counts as a failed upload.
+        self.chat_mut().attach_for(author, id, annotation, now);
+        Ok(id)
+    }
+
+    /// Takes an alert from its sender, and has it posted here or at another member. [`Output::AlertAnswered`] follows
+    /// within 9 s, and is `Ok` only if the message would survive the death of the member that posted it.
+    pub fn deliver_alert(&mut self, request: u64, alert: Alert, now: Now) {
+        let Self { alerts, chat, group, outbox, .. } = self;
+        if let Err(error) = alerts.deliver(request, alert, chat.get(), group, outbox, now.instant) {
+            outbox.push_back(Output::AlertAnswered(request, Err(error)));
+        }
+    }
+
+    /// Posts an alert that `receiver` got from its sender, unless it is a copy. Either way, returns its message.
+    ///
+    /// # Errors
+    ///
+    /// See [`AlertError`].
+    pub fn post_alert(&mut self, alert: &Alert, receiver: PeerId, now: Now) -> Result<MessageId, AlertError> {
+        posting::post(alert, receiver, self.chat.get_mut(), &mut self.group, now)
+    }
+
+    /// Has other members copy a file that the driver has stored for an upload. [`Output::Replicated`] follows with the
+    /// upload's number, unless that [ends](Self::end_upload) first.
+    pub fn replicate(&mut self, upload: u64, file: FileId, size: u64, now: Now) {
+        self.files.replicate(upload, file, size, &mut self.outbox, now.instant);
+    }
+
+    /// Ends an upload, as [`chat::Chat::end_upload`] does, and asks for no more copies of its file.
+    pub fn end_upload(&mut self, upload: u64, is_announced: bool, now: Now) {
+        self.files.cancel(upload);
+        self.chat_mut().end_upload(upload, is_announced, now.instant);
+    }
+
+    /// Revokes a guest's token, and takes down their files and waiting messages. [`Output::GuestRemoved`] follows.
+    pub fn remove_guest(&mut self, request: u64, guest: Person, now: Now) {
+        let by = self.group.name().clone();
+        self.removals.begin(request, guest, by, self.chat.get_mut(), &mut self.outbox, now.instant);
+    }
+
+    /// Asks for the admission of a user, as [`group::Group::admit_user`] does. A guest is refused the name of a member with
+    /// a data directory, even an [absent one](Self::absent_owner).
+    pub fn admit_user(&mut self, user: PeerId, name: Name, now: Now) {
+        if identity::is_refused(user, &name, self.chat(), &self.group) {
+            return self.outbox.push_back(Output::Group(group::Output::User(user, Err(NameRefusal::InUse.into()))));
+        }
+        self.group.admit_user(user, name, now);
+    }
+
+    /// Asks for another name, as [`group::Group::rename`] does, with the same exception.
+    pub fn rename(&mut self, request: u64, user: PeerId, name: Name, now: Now) {
+        if identity::is_refused(user, &name, self.chat(), &self.group) {
+            let refused = group::Output::Renamed(request, Err(NameRefusal::InUse.into()));
+            return self.outbox.push_back(Output::Group(refused));
+        }
+        self.group.rename(request, user, name, now);
+    }
+
+    /// Sends a private message that waits here for as long as its recipient is away.
+    ///
+    /// # Errors
+    ///
+    /// See [`KeepError`].
+    pub fn keep(&mut self, author: PeerId, to: &str, text: String, now: Now) -> Result<Kept, KeepError> {
+        let id = self.group.next_private_id();
+        self.chat_mut().keep(id, author, to, text, now)
+    }
+
+    /// Asks for an [`Output::Guard`] as soon as this member holds the lease.
+    pub fn request_guard(&mut self) {
+        self.guards.set_requested(true);
+    }
+
+    /// Notes that nobody waits for a guard any longer.
+    pub fn cancel_guard(&mut self) {
+        self.guards.set_requested(false);
+    }
+
+    /// Bars this member from work for a reason that no check shows, or lifts that.
+    pub fn set_obstruction(&mut self, reason: Option<String>) {
+        self.work.set_obstruction(reason);
+    }
+
+    /// Like [`group::Group::step_down`], but with fixed voters it prefers an heir that can work. There any member can name the
+    /// heir, whose rest then ends.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`group::Group::step_down`], or the heir must not work.
+    pub fn step_down(&mut self, heir: Option<&str>, now: Now) -> Result<(), StepDownError> {
+        self.work.step_down(heir, &mut self.group, &mut self.outbox, now)
+    }
+
+    /// Does the same, and waits for the successor. [`Output::HandedOver`] follows.
+    pub fn hand_over(&mut self, request: u64, heir: Option<&str>, now: Now) {
+        match self.step_down(heir, now) {
+            Ok(()) => self.operations.add(request, Operation::Handover(Handover::new(heir, &self.group))),
+            Err(error) => self.outbox.push_back(Output::HandedOver(request, Err(error))),
+        }
+    }
+
+    /// Raises the group to the latest level. [`Output::Upgraded`] follows.
+    pub fn upgrade(&mut self, request: u64, now: Now) {
+        match Upgrade::begin(&mut self.group, now) {
+            Ok(upgrade) => self.operations.add(request, Operation::Upgrade(upgrade)),
+            Err(error) => self.outbox.push_back(Output::Upgraded(request, Err(error))),
+        }
+    }
+
+    /// Changes the number of fixed voters. [`Output::VotersChanged`] follows.
+    pub fn set_voters(&mut self, request: u64, count: VoterCount, now: Now) {
+        match VoterChange::begin(count, &mut self.group, now) {
+            Ok(change) => self.operations.add(request, Operation::Voters(change)),
+            Err(error) => self.outbox.push_back(Output::VotersChanged(request, Err(error))),
+        }
+    }
+
+    /// Leaves the group, as [`group::Group::leave`] does. The others remember how its work has gone.
+    pub fn leave(&mut self, now: Now) {
+        self.work.leave(&self.guards, &self.group, &mut self.outbox, now.instant);
+        if let Some(locks) = &mut self.locks {
+            locks.holds.leave(&mut self.group, &mut self.outbox, now);
+        }
+        self.group.leave(now);
+    }
+
+    /// Claims a key. [`Output::Claimed`] follows within the [`confirm_timeout`](crate::confirm_timeout).
+    pub fn claim(&mut self, request: u64, key: RunKey, now: Now) {
+        if let Err(error) = self.claims.claim(request, key, &self.group, now.instant) {
+            self.outbox.push_back(Output::Claimed(request, Err(error)));
+        }
+    }
+
+    /// Records that the caller of a claim knows that it has won. Later claims of the key wait for this.
+    pub fn begin_run(&mut self, claim: u64) {
+        self.claims.begin(claim, &self.group);
+    }
+
+    /// Like [`end_run`](Self::end_run), for the [winning](crate::Verdict::Won) claim of an earlier run of this member.
+    pub fn end_earlier_run(&mut self, claim: (RunKey, MessageId), state: RunState, request: u64) {
+        self.claims.report_end(claim, Some(state), Some(request));
+    }
+
+    /// Records how the run of a claim has ended; without a state it never began, and the key is free again. If there is a
+    /// `request`, [`Output::RunEnded`] follows. Nothing happens to a claim that has failed or has ended already.
+    pub fn end_run(&mut self, claim: u64, state: Option<RunState>, request: Option<u64>) {
+        self.claims.end(claim, state, request);
+    }
+
+    /// Appends an entry for the state machine once there is a quorum and room. [`Output::Submitted`] follows.
+    pub fn submit(&mut self, request: u64, kind: u16, bytes: Bytes, now: Now) {
+        self.requests.submit(request, kind, bytes, now.instant);
+    }
+
+    /// Drops the unsent writes whose number `is_wanted` rejects, without an answer.
+    pub fn retain_writes(&mut self, is_wanted: impl Fn(u64) -> bool) {
+        self.requests.retain_writes(is_wanted);
+    }
+
+    /// Begins a linearizable read. [`Output::ReadIndex`] follows.
+    pub fn read(&mut self, request: u64, now: Now) {
+        self.requests.read(request, &mut self.group, now);
+    }
+
+    /// Begins a request for the keyspace. [`Output::Answered`] follows.
+    pub fn ask_keyspace(&mut self, number: u64, request: Request, now: Now) {
+        let locks = self.locks.as_mut().ok_or(LockError::Disabled);
+        if let Err(error) = locks.and_then(|locks| locks.ask(number, request, &mut self.group, now)) {
+            self.outbox.push_back(Output::Answered(number, Err(error)));
+        }
+    }
+
+    /// Asks for a named lock, of which [`Output::Lock`] tells from now on.
+    pub fn lock(&mut self, request: u64, name: &str, options: LockOptions, now: Now) {
+        let locks = self.locks.as_mut().ok_or(LockError::Disabled);
+        let terms = options.terms(name, self.group.name().as_str());
+        if let Err(error) = locks.and_then(|locks| locks.holds.add(request, terms?, options.waits, now.instant)) {
+            self.outbox.push_back(Output::Lock(request, LockEvent::Failed(error)));
+        }
+    }
+
+    /// Releases a named lock, or stops waiting for it. Unless its work `has_stopped`, it is left to expire.
+    pub fn unlock(&mut self, request: u64, has_stopped: bool, now: Now) {
+        match &mut self.locks {
+            Some(locks) if has_stopped => locks.holds.release(request, &mut self.outbox, now.instant),
+            Some(locks) => locks.holds.abandon(request),
+            None => {}
+        }
+    }
+}

@@ -1,0 +1,31 @@
+//! A rise of the group's level, from the request to its confirmation.
+
+use std::time::Instant;
+
+use group::service::{Level, UpgradeError};
+use group::{Group, Now};
+
+use crate::claims::confirm_timeout;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Upgrade {
+    deadline: Instant,
+}
+
+impl Upgrade {
+    pub(crate) fn begin(group: &mut Group, now: Now) -> Result<Self, UpgradeError> {
+        group.upgrade(now)?;
+        Ok(Self { deadline: now.instant + confirm_timeout(group) })
+    }
+
+    pub(super) fn verdict(&self, group: &Group, now: Instant) -> Option<Result<Level, UpgradeError>> {
+        if group.level() >= Level::LATEST {
+            return Some(Ok(Level::LATEST));
+        }
+        (self.deadline <= now).then_some(Err(UpgradeError::Unconfirmed))
+    }
+
+    pub(super) fn deadline(&self) -> Instant {
+        self.deadline
+    }
+}
