@@ -147,7 +147,9 @@ impl Applied {
 
     /// Does the same for lines. Those that the table has applied before come first.
     fn apply_lines(&mut self, lines: &Batch, index: u64) -> u64 {
-        let (session, author, numbers) = (lines.session(), lines.author(), lines.numbers());
+        let session = lines.session();
+        let author = lines.author();
+        let numbers = lines.numbers();
         let (first_lamport, lamport) = lines.lamports();
         let next = self.next(session).clamp(numbers.start, numbers.end);
         let repeated = next - numbers.start;

@@ -134,7 +134,10 @@ impl<P: Clone> Durable<P> {
             Op::Left(ballot) => self.left = Some(ballot.clone()),
             // The cut is before the first entry, so nothing remains, not even the start snapshot: the log begins anew.
             Op::Truncate(len) if *len < self.base => {
-                (self.base, self.start, self.snapshot, self.decided) = (*len, None, None, *len);
+                self.base = *len;
+                self.start = None;
+                self.snapshot = None;
+                self.decided = *len;
                 self.entries = Entries::default();
             }
             Op::Truncate(len) => {

@@ -62,7 +62,8 @@ impl<P> FromIterator<Piece<P>> for Entries<P> {
 /// Joins lines in a row.
 impl<P> FromIterator<Arc<Entry<P>>> for Entries<P> {
     fn from_iter<I: IntoIterator<Item = Arc<Entry<P>>>>(all: I) -> Self {
-        let (mut entries, mut lines) = (Self::default(), Vec::new());
+        let mut entries = Self::default();
+        let mut lines = Vec::new();
         let gather = |entries: &mut Self, lines: &mut Vec<_>| {
             Batch::gather(lines.drain(..)).into_iter().for_each(|lines| entries.push(Piece::Lines(lines)));
         };
@@ -178,7 +179,8 @@ impl<P> Entries<P> {
     /// Removes the first entries, `most` of them or fewer, and returns them. Returns `None` if there are none.
     pub(crate) fn pop_front(&mut self, most: u64) -> Option<Piece<P>> {
         let (end, first) = self.pieces.front()?;
-        let (end, taken) = (*end, first.slice(0..most)?);
+        let end = *end;
+        let taken = first.slice(0..most)?;
         let rest = first.slice(taken.count()..u64::MAX);
         self.weight -= first.weight();
         self.pieces.pop_front();
@@ -295,7 +297,8 @@ mod tests {
             prop_assert_eq!(&entries, &Entries::from(model.clone()));
             prop_assert_eq!(entries.len(), model.len() as u64);
 
-            let (from, to) = (at(cuts[2], &model), at(cuts[3], &model));
+            let from = at(cuts[2], &model);
+            let to = at(cuts[3], &model);
             let part: Entries<u8> = entries.range(from as u64..to as u64).collect();
             prop_assert!(part.iter().eq(model.get(from..to).unwrap_or_default().iter().cloned()));
             for (nth, entry) in model.iter().enumerate() {

@@ -104,14 +104,16 @@ mod tests {
 
     #[test]
     fn a_takeover_parts_from_the_history_before_it_where_it_began() {
-        let (before, after) = (of(&[(1, 0, 1)]), of(&[(1, 0, 1), (9, 1, 2)]));
+        let before = of(&[(1, 0, 1)]);
+        let after = of(&[(1, 0, 1), (9, 1, 2)]);
         assert_eq!((before.shared(&after), after.shared(&before)), (8, 8));
         assert!(before.is_kin_of(&after));
     }
 
     #[test]
     fn of_two_takeovers_the_earlier_is_where_they_part() {
-        let (one, other) = (of(&[(1, 0, 1), (9, 1, 2)]), of(&[(1, 0, 1), (12, 1, 3)]));
+        let one = of(&[(1, 0, 1), (9, 1, 2)]);
+        let other = of(&[(1, 0, 1), (12, 1, 3)]);
         assert_eq!(one.shared(&other), 8);
     }
 

@@ -144,7 +144,8 @@ impl<P: Peer> Log<P> {
     /// is asked too, since that message may be lost.
     pub fn compare(&mut self, peer: P, now: Instant) {
         self.step(now, |log| {
-            let (members, statuses) = (log.peers.members(), log.peers.statuses());
+            let members = log.peers.members();
+            let statuses = log.peers.statuses();
             let unheard =
                 members.reachable().find(|other| statuses.get(*other).is_none()).filter(|other| *other != peer);
             for peer in unheard.into_iter().chain(members.is_reachable(peer).then_some(peer)) {

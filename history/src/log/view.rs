@@ -101,7 +101,8 @@ impl<P: Peer> Log<P> {
 
     /// Returns false if this peer and the voters that `answer` are too few to establish a leader.
     pub fn could_lead_with(&self, answer: impl Fn(P) -> bool) -> bool {
-        let (live, counts) = (self.replica.live_configs(), |voter| voter == self.me() || answer(voter));
+        let live = self.replica.live_configs();
+        let counts = |voter| voter == self.me() || answer(voter);
         live.is_empty() || live.iter().any(|config| config.is_quorum(QuorumRule::TieBroken, counts))
     }
 

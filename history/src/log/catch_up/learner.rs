@@ -90,7 +90,9 @@ impl<P: Peer> CatchUp<P> {
 impl<P: Peer> Learner<'_, P> {
     /// Compares this log with that of a peer, and raises an alarm if they diverge. The shorter log fetches the rest.
     pub(crate) fn on_status(&mut self, from: P, theirs: Standing<P>, reply: bool) {
-        let (regime, decided, hash) = (theirs.regime(), theirs.decided, theirs.hash);
+        let regime = theirs.regime();
+        let decided = theirs.decided;
+        let hash = theirs.hash;
         self.replica.see(theirs.seen);
         let is_reachable = self.peers.members().is_reachable(from);
         let is_news = is_reachable && self.peers.statuses().get(from).and_then(Standing::regime) != regime;
@@ -130,9 +132,10 @@ impl<P: Peer> Learner<'_, P> {
     pub(crate) fn on_beat(&mut self, from: P, beat: &Beat<P>) {
         let is_in_step = beat.regime == self.replica.decided_history() && beat.decided <= self.replica.decided();
         self.catch_up.in_step_with = (is_in_step && beat.sure).then_some(from);
-        let (Some(regime), mine) = (beat.regime, self.replica.decided_history()) else {
+        let Some(regime) = beat.regime else {
             return;
         };
+        let mine = self.replica.decided_history();
         let is_synced = self.replica.acceptor().is_synced(beat.ballot);
         let is_elsewhere = mine.is_some() && mine != Some(regime);
         if is_elsewhere
@@ -203,7 +206,8 @@ impl<P: Peer> Learner<'_, P> {
             self.continue_switch(batch);
             return None;
         }
-        let (before, is_same) = (self.replica.decided(), self.replica.decided_history() == Some(regime));
+        let before = self.replica.decided();
+        let is_same = self.replica.decided_history() == Some(regime);
         if !is_same && !policy::may_enter(self.peers, regime, self.replica) {
             dropped("Learn", from, "this peer may not enter that history");
             return None;
@@ -227,7 +231,8 @@ impl<P: Peer> Learner<'_, P> {
             dropped("Learn", from, "that history lacks entries decided here");
             return None;
         }
-        let (mut entries, leader_ballot) = (batch.entries, self.peers.leader_ballot());
+        let mut entries = batch.entries;
+        let leader_ballot = self.peers.leader_ballot();
         let is_displaced = self.replica.learn(entries.split_off(before - after), leader_ballot, self.effects);
         if before < self.replica.decided()
             && self.replica.decided() < decided
@@ -285,7 +290,8 @@ impl<P: Peer> Learner<'_, P> {
         };
         let regime = batch.regime;
         let has_progressed = switch.take(batch, self.replica.prefix());
-        let (peer, is_ready) = (switch.peer(), switch.is_ready());
+        let peer = switch.peer();
+        let is_ready = switch.is_ready();
         if is_ready
             && policy::guide(self.peers, self.replica) == Some((peer, regime))
             && policy::may_switch(self.peers, regime, self.replica, self.clock.now)
@@ -345,7 +351,8 @@ impl<P: Peer> Learner<'_, P> {
 
     /// Asks another peer for the entries that `from` has only as a snapshot. Returns false if nobody has them.
     fn asks_elsewhere(&mut self, from: P, regime: Regime<P>) -> bool {
-        let (after, now) = (self.replica.decided(), self.clock.now);
+        let after = self.replica.decided();
+        let now = self.clock.now;
         self.catch_up.sources.take_if(|sources| sources.after != after);
         let sources = self.catch_up.sources.get_or_insert_with(|| Sources::new(after, now));
         sources.rule_out(from);

@@ -20,7 +20,8 @@ pub(crate) struct Server<'a, P> {
 impl<P: Peer> Server<'_, P> {
     /// Answers a fetch. Entries that are no longer in memory come from the store, if there is one.
     pub(crate) fn on_fetch(&mut self, from: P, regime: Regime<P>, after: u64, hash: RunningHash) {
-        let (prefix, decided) = (self.replica.prefix(), self.replica.decided());
+        let prefix = self.replica.prefix();
+        let decided = self.replica.decided();
         if prefix.regime() != Some(regime) {
             return dropped("Fetch", from, "it asks for another history");
         }
@@ -32,7 +33,8 @@ impl<P: Peer> Server<'_, P> {
             }
             // The peer has another log, or a longer one. It gets a hash of this log, and searches for the common part.
             Some(mine) => {
-                let (at, entries) = (after.min(decided), Entries::default());
+                let at = after.min(decided);
+                let entries = Entries::default();
                 self.effects
                     .send(from, LogMessage::Learn(Lesson { regime, from: at, hash: Some(mine), entries, decided }));
             }

@@ -95,7 +95,9 @@ impl<P: Peer> Preference<P> {
         clock: Clock,
         effects: &mut Effects<P>,
     ) {
-        let (me, mine, statuses) = (peers.me(), replica.status(), peers.statuses());
+        let me = peers.me();
+        let mine = replica.status();
+        let statuses = peers.statuses();
         let Some(best) = self.best.or_else(|| statuses.largest(me, &mine)) else {
             return;
         };

@@ -24,7 +24,8 @@ impl Kinship {
     pub(crate) fn with<P: Peer>(leader: &Prepare<P>, own: &Replica<P>) -> Self {
         let is_known =
             |history: Option<Regime<P>>| history.is_some() && [leader.chain, leader.regime].contains(&history);
-        let (shares_prefix, accepted) = (is_known(own.decided_history()), own.accepted_history());
+        let shares_prefix = is_known(own.decided_history());
+        let accepted = own.accepted_history();
         Self { shares_prefix, shares_log: leader.regime == accepted, is_related: shares_prefix || is_known(accepted) }
     }
 }

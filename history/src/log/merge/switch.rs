@@ -49,9 +49,11 @@ struct Search {
 impl<P: Peer> HistorySwitch<P> {
     /// Starts the search for a log that may have its first `shared` indexes in common with the other.
     pub(crate) fn new(regime: Regime<P>, peer: P, shared: u64, prefix: &Prefix<P>) -> Self {
-        let (least, most) = (prefix.base(), shared.min(prefix.decided()));
+        let least = prefix.base();
+        let most = shared.min(prefix.decided());
         let search = (least <= most).then_some(Search { least, most, at: most });
-        let (gathered, hash) = (Entries::default(), RunningHash::default());
+        let gathered = Entries::default();
+        let hash = RunningHash::default();
         Self {
             left: prefix.regime(),
             regime,
@@ -85,7 +87,9 @@ impl<P: Peer> HistorySwitch<P> {
     /// Takes a snapshot in place of the other log's beginning, if the peer no longer has those entries.
     pub(crate) fn take_start(&mut self, snapshot: Snapshot<P>, prefix: &Prefix<P>) {
         let is_same = prefix.hash_at(snapshot.index) == Some(snapshot.hash);
-        (self.search, self.same, self.hash) = (None, snapshot.index, snapshot.hash);
+        self.search = None;
+        self.same = snapshot.index;
+        self.hash = snapshot.hash;
         self.gathered = Entries::default();
         self.has_begun = snapshot.lineage.regime() == Some(self.regime);
         self.start = (!is_same).then(|| Box::new(snapshot));
@@ -104,7 +108,8 @@ impl<P: Peer> HistorySwitch<P> {
     pub(crate) fn take(&mut self, batch: Lesson<P>, prefix: &Prefix<P>) -> bool {
         let Lesson { from, hash, .. } = batch;
         let Some(Search { at, .. }) = self.search else {
-            let (is_next, brings_some) = (from == self.next(prefix).0, !batch.entries.is_empty());
+            let is_next = from == self.next(prefix).0;
+            let brings_some = !batch.entries.is_empty();
             if is_next && (brings_some || from >= batch.decided) {
                 self.gather(batch, prefix);
             }
@@ -117,14 +122,18 @@ impl<P: Peer> HistorySwitch<P> {
                 // The peer may not know yet that later indexes are decided. Up to `shared` they belong to a history of
                 // both logs.
                 let same = if at == self.shared && from == batch.decided { at } else { from };
-                (self.search, self.same, self.hash) = (None, same, prefix.hash_at(same).unwrap_or(mine));
+                self.search = None;
+                self.same = same;
+                self.hash = prefix.hash_at(same).unwrap_or(mine);
                 self.gather(batch, prefix);
             }
             (Some(_), Some(_)) => self.narrow(from),
             // The entries come from the other's store, which has no hashes. The lineages show that both logs are the
             // same up to `shared`.
             (None, Some(mine)) if from == self.shared => {
-                (self.search, self.same, self.hash) = (None, from, mine);
+                self.search = None;
+                self.same = from;
+                self.hash = mine;
                 self.gather(batch, prefix);
             }
             // One of the two logs has no hash for this index in memory, so this peer reads the other from its start.
@@ -153,7 +162,8 @@ impl<P: Peer> HistorySwitch<P> {
                 None => prefix.hash_at(index),
             };
             if mine == Some(self.hash) {
-                (self.same, self.start) = (index, None);
+                self.same = index;
+                self.start = None;
                 self.gathered = Entries::default();
             }
         }

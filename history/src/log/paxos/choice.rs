@@ -111,7 +111,8 @@ impl<'a, P: Peer> Promises<'a, P> {
     }
 
     fn relation(self, peer: P, log: &Promise<P>, own: &Replica<P>) -> Relation<P> {
-        let (decided, state) = (own.decided(), own.acceptor().state());
+        let decided = own.decided();
+        let state = own.acceptor().state();
         if peer == self.me || !is_ahead(log, own) {
             return match state {
                 LogState::Aligned => Relation::Own,

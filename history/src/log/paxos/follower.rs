@@ -109,7 +109,8 @@ impl<P: Peer> Follower<'_, P> {
 
     /// Returns true if the log up to `sync.start` is the same as the leader's.
     fn agrees_with(&self, sync: &SyncPiece<P>) -> bool {
-        let (prefix, acceptor) = (self.replica.prefix(), self.replica.acceptor());
+        let prefix = self.replica.prefix();
+        let acceptor = self.replica.acceptor();
         let is_accepted = acceptor.is_aligned() && sync.start <= acceptor.len() && acceptor.accepted() == sync.prior;
         if sync.start > prefix.decided() {
             return is_accepted && sync.prior.is_some();
@@ -214,7 +215,9 @@ impl<P: Peer> Follower<'_, P> {
     }
 
     fn ask(&mut self, ballot: Ballot<P>, accepted: Option<Ballot<P>>) {
-        let (len, decided, hash) = (self.replica.len(), self.replica.decided(), self.replica.prefix().hash());
+        let len = self.replica.len();
+        let decided = self.replica.decided();
+        let hash = self.replica.prefix().hash();
         self.effects.send(self.leader, LogMessage::Ask { ballot, accepted, len, decided, hash });
     }
 

@@ -116,7 +116,8 @@ impl<P: Peer> Leading<P> {
     /// Counts an acknowledgement, and decides the entries that have a quorum now.
     pub(crate) fn on_accepted(
         &mut self,
-        (from, len): (P, u64),
+        from: P,
+        len: u64,
         replica: &mut Replica<P>,
         now: Instant,
         effects: &mut Effects<P>,
@@ -138,7 +139,9 @@ impl<P: Peer> Leading<P> {
         effects: &mut Effects<P>,
     ) {
         let Reported { accepted, len, decided, hash } = theirs;
-        let (prefix, ballot, total) = (replica.prefix(), self.ballot, replica.len());
+        let prefix = replica.prefix();
+        let ballot = self.ballot;
+        let total = replica.len();
         // Two logs agree as far as both know entries to be decided, and as far as both accepted them under one ballot.
         let decided_by_both = decided.min(prefix.decided());
         let accepted_by_both = if accepted == Some(ballot) {
@@ -148,8 +151,8 @@ impl<P: Peer> Leading<P> {
         } else {
             0
         };
-        let (prior, start) =
-            if accepted_by_both > decided_by_both { (accepted, accepted_by_both) } else { (None, decided_by_both) };
+        let start = accepted_by_both.max(decided_by_both);
+        let prior = if accepted_by_both > decided_by_both { accepted } else { None };
         let known = prefix.hash_at(start);
         let is_agreed = start != decided || hash.is_none() || known.is_none() || known == hash;
         if start < prefix.base() || !is_agreed {
@@ -185,7 +188,9 @@ impl<P: Peer> Leading<P> {
         clock: Clock,
         effects: &mut Effects<P>,
     ) {
-        let (ballot, decided, len) = (self.ballot, replica.decided(), replica.len());
+        let ballot = self.ballot;
+        let decided = replica.decided();
+        let len = replica.len();
         let beats = clock.now >= self.next_beat;
         // This runs after every input, and usually there is nothing to send.
         if !beats && self.has_sent(len, decided) {
@@ -200,7 +205,8 @@ impl<P: Peer> Leading<P> {
         }
         let synced = targets.iter().copied().filter(|peer| beats || due && !told.contains(peer)).collect();
         let learners: Vec<P> = peers.members().reachable().filter(|peer| !targets.contains(peer)).collect();
-        let (regime, sure) = (replica.decided_history(), is_unrivalled() && self.has_fresh_quorum(replica, peers));
+        let regime = replica.decided_history();
+        let sure = is_unrivalled() && self.has_fresh_quorum(replica, peers);
         effects.send_all(synced, LogMessage::Beat(Beat { ballot, regime, len, decided, sync: true, sure }));
         let sent_to_learners = std::mem::replace(&mut self.sent_to_learners, decided);
         if sent_to_learners < decided
@@ -223,7 +229,9 @@ impl<P: Peer> Leading<P> {
 
     /// Sends the targets the entries that they were not sent yet, and returns those that got any.
     fn send_accepts(&mut self, targets: &BTreeSet<P>, replica: &Replica<P>, effects: &mut Effects<P>) -> BTreeSet<P> {
-        let (ballot, decided, len) = (self.ballot, replica.decided(), replica.len());
+        let ballot = self.ballot;
+        let decided = replica.decided();
+        let len = replica.len();
         let mut missing: BTreeMap<u64, Vec<P>> = BTreeMap::new();
         for (peer, progress) in &mut self.progress {
             // A follower that misses entries while it is away asks for them, and gets them at its own pace.

@@ -68,7 +68,8 @@ impl<P: Peer> Lead<P> {
 
     /// Handles the result of an election. `is_elected` is true if it names this peer.
     pub(crate) fn elect(&mut self, is_elected: bool, now: Instant) {
-        (self.is_stopped, self.retry_at) = (false, None);
+        self.is_stopped = false;
+        self.retry_at = None;
         if is_elected {
             self.elected_at.get_or_insert(now);
         } else {
@@ -176,7 +177,9 @@ impl<P: Peer> Proposer<'_, P> {
     /// count for the second.
     pub(crate) fn prepare(&mut self, takes_over: bool) {
         self.lead.retry_at = None;
-        let (me, now, acceptor) = (self.peers.me(), self.clock.now, self.replica.acceptor());
+        let me = self.peers.me();
+        let now = self.clock.now;
+        let acceptor = self.replica.acceptor();
         let seen = acceptor.promised().max(acceptor.seen()).max(self.peers.statuses().seen());
         let Some(ballot) = takeover::next_ballot(seen, takes_over, me, self.replica) else { return };
         debug!(?ballot, takes_over, "preparing");
@@ -242,7 +245,8 @@ impl<P: Peer> Proposer<'_, P> {
 
     /// Ends phase 1: accepts the chosen log under the own ballot and leads it, or gives up.
     fn conclude(&mut self, preparing: Preparing<P>, choice: Choice<P>) {
-        let (ballot, decided) = (preparing.ballot(), self.replica.decided());
+        let ballot = preparing.ballot();
+        let decided = self.replica.decided();
         let (start, entries, prior) = match choice {
             Choice::Keep(prior) => (self.replica.len(), Entries::default(), prior),
             Choice::Adopt { start, entries, prior } => (start, entries, prior),
@@ -258,7 +262,8 @@ impl<P: Peer> Proposer<'_, P> {
             }
         };
         self.replica.accept(ballot, start, entries, self.effects);
-        let (takes_over, promises) = (preparing.takes_over(), preparing.into_promises());
+        let takes_over = preparing.takes_over();
+        let promises = preparing.into_promises();
         if takes_over {
             takeover::begin(ballot, &promises, self.replica, self.peers, self.effects);
         }
@@ -268,7 +273,8 @@ impl<P: Peer> Proposer<'_, P> {
     /// Begins phase 2 by syncing those that have promised.
     fn become_leader(&mut self, ballot: Ballot<P>, prior: Prior<P>, promises: BTreeMap<P, Promise<P>>) {
         info!(?ballot, decided = self.replica.decided(), len = self.replica.len(), "leading the log");
-        let (me, mut leading) = (self.peers.me(), Leading::new(ballot, prior, self.replica.decided(), self.clock.now));
+        let me = self.peers.me();
+        let mut leading = Leading::new(ballot, prior, self.replica.decided(), self.clock.now);
         for (peer, Promise { accepted, len, decided, .. }) in promises.into_iter().filter(|(peer, _)| *peer != me) {
             let hash = self.replica.prefix().hash_at(decided);
             leading.sync(peer, Reported { accepted, len, decided, hash }, MAX_SYNC_BYTES, self.replica, self.effects);
@@ -326,7 +332,7 @@ impl<P: Peer> Proposer<'_, P> {
             && leading.ballot() == ballot
             && len <= self.replica.len()
         {
-            leading.on_accepted((from, len), self.replica, self.clock.now, self.effects);
+            leading.on_accepted(from, len, self.replica, self.clock.now, self.effects);
         } else {
             dropped("Accepted", from, "this peer does not lead that log");
         }

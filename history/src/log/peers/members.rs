@@ -35,7 +35,8 @@ pub(crate) struct Members<P> {
 
 impl<P: Peer> Members<P> {
     pub(crate) fn new(now: Instant) -> Self {
-        let (reachable, lost) = (BTreeMap::new(), BTreeMap::new());
+        let reachable = BTreeMap::new();
+        let lost = BTreeMap::new();
         Self { ranked: Vec::new(), reachable, lost, leaving: BTreeSet::new(), changed_at: now }
     }
 

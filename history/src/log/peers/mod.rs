@@ -115,7 +115,8 @@ impl<P: Peer> Peers<P> {
     pub(crate) fn elect(&mut self, leader: Option<P>) -> bool {
         let is_new = self.leader != leader;
         if is_new {
-            (self.leader, self.view) = (leader, None);
+            self.leader = leader;
+            self.view = None;
         }
         is_new
     }

@@ -280,14 +280,16 @@ mod tests {
 
     #[test]
     fn the_larger_stands_then_the_longer_and_not_the_older() {
-        let (older, newer) = (founded(0, &[0], 9), founded(1, &[1, 2], 2));
+        let older = founded(0, &[0], 9);
+        let newer = founded(1, &[1, 2], 2);
         assert_eq!(best(&older, &[(1, newer.clone()), (2, newer.clone())]), newer.regime());
         assert_eq!(best(&founded(0, &[0], 2), &[(1, founded(1, &[1], 9))]), Some(regime(0, 1)));
     }
 
     #[test]
     fn a_voter_that_went_over_to_another_history_is_no_quorum_of_the_one_before() {
-        let (mine, theirs) = (founded(0, &[0, 1, 2], 90), founded(7, &[7], 2));
+        let mine = founded(0, &[0, 1, 2], 90);
+        let theirs = founded(7, &[7], 2);
         assert_eq!(best(&mine, &[(1, theirs.clone()), (7, theirs.clone())]), theirs.regime());
     }
 }

@@ -20,7 +20,8 @@ pub(crate) fn replacement<P: Peer>(
     peers: &Peers<P>,
     now: Instant,
 ) -> Option<Config<P>> {
-    let (me, members) = (peers.me(), peers.members());
+    let me = peers.me();
+    let members = peers.members();
     let is_lost = |voter: &P| match *voter {
         voter if voter == me => leaves || peers.has_failed_disk(me),
         voter => {

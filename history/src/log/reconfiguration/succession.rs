@@ -17,7 +17,8 @@ use crate::log::replica::Replica;
 /// Otherwise there are no changes, and the old id counts as a dead voter.
 pub fn hand_over<P: Peer>(durable: &Durable<P>, from: P, to: P) -> Vec<Op<P>> {
     let replica = Replica::new(from, durable.clone(), &mut Effects::new());
-    let (acceptor, len) = (replica.acceptor(), replica.len());
+    let acceptor = replica.acceptor();
+    let len = replica.len();
     let live = replica.live_in(len, &Entries::default());
     let is_quorum = |config: &Config<P>| config.is_quorum(QuorumRule::TieBroken, |voter| voter == from);
     // Entries that this member gave up may be decided, and then only others know them.

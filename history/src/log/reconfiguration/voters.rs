@@ -76,8 +76,9 @@ impl<P: Peer> Voters<P> {
         let (_, config) = replica.prefix().config()?;
         let members = peers.members();
         // With a fixed number, no removal is more drastic than another, and every addition is urgent.
-        let (voters, voters_for_adding) =
-            if peers.founders.is_some() { (usize::MAX, 0) } else { (config.voters.len(), config.voters.len()) };
+        let is_fixed = peers.founders.is_some();
+        let voters = if is_fixed { usize::MAX } else { config.voters.len() };
+        let voters_for_adding = if is_fixed { 0 } else { config.voters.len() };
         let removals = config.voters.iter().filter_map(|voter| members.remove_at(*voter, voters, leading.since()));
         let additions = members.ranked().iter().filter_map(|peer| members.add_at(*peer, voters_for_adding));
         let awaited = config.voters.iter().any(|voter| peers.statuses().is_elsewhere(*voter, replica.history()));
@@ -103,7 +104,8 @@ impl<P: Peer> Voters<P> {
         if peers.founders.is_some() {
             return fixed::replacement(config, self.leaving.is_some(), leading, replica, peers, now);
         }
-        let (me, members) = (peers.me(), peers.members());
+        let me = peers.me();
+        let members = peers.members();
         let wants_out = |voter: P| members.is_leaving(voter) || voter == me && self.leaving.is_some();
         let is_overdue = |voter: P| {
             let at = members.remove_at(voter, config.voters.len(), leading.since());
@@ -131,7 +133,8 @@ impl<P: Peer> Voters<P> {
     /// Returns the highest-ranked member that should vote and does not. This peer comes first, since it leads. Any
     /// other must have been reachable for long enough, unless no voter is left. Without room, it must outrank a voter.
     fn next_voter(&self, voters: &[P], peers: &Peers<P>, now: Instant) -> Option<P> {
-        let (me, members) = (peers.me(), peers.members());
+        let me = peers.me();
+        let members = peers.members();
         if !voters.contains(&me) && self.leaving.is_none() {
             return Some(me);
         }
@@ -161,7 +164,8 @@ impl<P: Peer> Voters<P> {
         let Some(leaving) = self.leaving.as_mut().filter(|leaving| !leaving.told) else {
             return;
         };
-        let (me, voters) = (peers.me(), replica.live_voters());
+        let me = peers.me();
+        let voters = replica.live_voters();
         if leaving.next_ask <= clock.now {
             leaving.next_ask = clock.now + clock.heartbeat;
             let mut others = voters.clone();

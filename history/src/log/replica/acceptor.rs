@@ -154,7 +154,8 @@ impl<P: Peer> Acceptor<P> {
         if self.promised != Some(ballot) {
             debug!(?ballot, "promised");
         }
-        (self.promised, self.staged) = (Some(ballot), None);
+        self.promised = Some(ballot);
+        self.staged = None;
         self.see(Some(ballot));
         effects.disk.write(Op::Promised(ballot));
     }
@@ -268,7 +269,8 @@ impl<P: Peer> Acceptor<P> {
     /// under a greater one.
     pub(crate) fn abandon_history(&mut self, decided: u64, leader_ballot: Option<Ballot<P>>, effects: &mut Effects<P>) {
         self.drop_tail(decided, effects);
-        (self.accepted, self.staged) = (None, None);
+        self.accepted = None;
+        self.staged = None;
         self.enter(LogState::Behind);
         for op in [Op::DropAside, Op::Truncate(decided), Op::SetAside(decided), Op::Accepted(None)] {
             effects.disk.write(op);

@@ -96,7 +96,8 @@ impl<P: Peer> Replica<P> {
 
     /// Returns the accepted entries after `from`, which is not below the prefix's base.
     pub(crate) fn accepted_after(&self, from: u64) -> impl Iterator<Item = Piece<P>> {
-        let (fork, tail) = (self.acceptor.tail_start(), self.acceptor.tail());
+        let fork = self.acceptor.tail_start();
+        let tail = self.acceptor.tail();
         self.prefix.between(from, fork).chain(tail.range(from.saturating_sub(fork)..u64::MAX))
     }
 
@@ -217,7 +218,8 @@ impl<P: Peer> Replica<P> {
         }
         if start < decided {
             let known = decided - start;
-            let (mine, theirs) = (self.prefix.after(start), entries.range(0..known));
+            let mine = self.prefix.after(start);
+            let theirs = entries.range(0..known);
             if start < self.prefix.base() || entries.len() < known || Entries::from_iter(mine) != theirs.collect() {
                 return false;
             }
@@ -261,7 +263,8 @@ impl<P: Peer> Replica<P> {
     /// Returns the length that is decided if each voter acknowledged the length `acked`. Stops at the next
     /// configuration.
     fn quorum_index(&self, acked: impl Fn(P) -> u64) -> u64 {
-        let (decided, configs) = (self.prefix.decided(), self.acceptor.configs());
+        let decided = self.prefix.decided();
+        let configs = self.acceptor.configs();
         let fork = configs.iter().rev().find(|(_, config)| config.fork.is_some());
         let (config, next) = match (fork, self.prefix.config()) {
             (Some((at, config)), _) => (config, Some(*at)),
@@ -279,7 +282,8 @@ impl<P: Peer> Replica<P> {
     /// Appends the next decided entries to the prefix.
     fn settle(&mut self, piece: Piece<P>, effects: &mut Effects<P>) {
         self.snapshots.weigh(&piece);
-        let (before, is_config) = (self.prefix.decided(), piece.config().is_some());
+        let before = self.prefix.decided();
+        let is_config = piece.config().is_some();
         let repeated = self.prefix.push(piece.clone());
         // A member that restarts without a configuration needs the voters before it too, and they may be gone.
         effects.disk.write_decided(self.prefix.decided(), is_config);
@@ -310,14 +314,16 @@ impl<P: Peer> Replica<P> {
     ) -> bool {
         let mut is_displaced = false;
         for piece in entries.into_pieces() {
-            let (after, hash) = (self.prefix.decided(), self.prefix.hash());
+            let after = self.prefix.decided();
+            let hash = self.prefix.hash();
             let fork = piece.config().and_then(|config| config.fork);
             if fork.is_some_and(|fork| (fork.index, fork.hash) != (after, hash)) {
                 break;
             }
             let accepted = if self.acceptor.is_aligned() { self.acceptor.tail().common(&piece) } else { 0 };
             self.decide_to(after + accepted, effects);
-            let (after, Some(piece)) = (after + accepted, piece.slice(accepted..u64::MAX)) else {
+            let after = after + accepted;
+            let Some(piece) = piece.slice(accepted..u64::MAX) else {
                 continue;
             };
             if self.accepted_history().is_some() && piece.begins(after + 1) {

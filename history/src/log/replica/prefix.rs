@@ -150,7 +150,8 @@ impl<P: Peer> Prefix<P> {
 
     /// Returns a message with the entries after `from`, as many as fit. Returns none if the prefix is empty.
     pub(crate) fn batch(&self, from: u64) -> Option<Lesson<P>> {
-        let (hash, entries) = (self.hash_at(from), within_message(self.after(from)));
+        let hash = self.hash_at(from);
+        let entries = within_message(self.after(from));
         Some(Lesson { regime: self.regime()?, from, hash, entries, decided: self.decided() })
     }
 

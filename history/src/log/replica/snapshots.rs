@@ -50,8 +50,11 @@ impl<P: Peer> Snapshots<P> {
 
     /// Replaces the latest snapshot by that of another peer, or by none, because the log has other entries now.
     pub(crate) fn replace(&mut self, snapshot: Option<Snapshot<P>>) {
-        (self.latest, self.due, self.expired) = (snapshot, None, 0);
-        (self.is_written, self.is_writing) = (false, false);
+        self.latest = snapshot;
+        self.due = None;
+        self.expired = 0;
+        self.is_written = false;
+        self.is_writing = false;
     }
 
     /// Takes a snapshot if one is due, or first asks the application for its state.
@@ -90,14 +93,17 @@ impl<P: Peer> Snapshots<P> {
     fn take(&mut self, snapshot: Snapshot<P>, effects: &mut Effects<P>) {
         let index = snapshot.index;
         effects.disk.write(Op::Snapshot(Box::new(snapshot.clone())));
-        (self.latest, self.is_written, self.is_writing) = (Some(snapshot), false, true);
+        self.latest = Some(snapshot);
+        self.is_written = false;
+        self.is_writing = true;
         effects.disk.after_writes(AfterSync::Snapshot(index));
     }
 
     /// Notes that the snapshot at `index` is on disk.
     pub(crate) fn written(&mut self, index: u64) {
         if self.is_writing && self.latest.as_ref().is_some_and(|snapshot| snapshot.index == index) {
-            (self.is_written, self.is_writing) = (true, false);
+            self.is_written = true;
+            self.is_writing = false;
         }
     }
 

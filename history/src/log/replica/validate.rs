@@ -29,7 +29,8 @@ impl<P: Peer> Replica<P> {
 
     /// Panics if a step has broken an invariant. `leads` is the ballot under which this peer leads.
     pub(crate) fn validate(&self, before: &Watermarks<P>, leads: Option<Ballot<P>>) {
-        let (Self { acceptor, prefix, snapshots, .. }, after) = (self, self.watermarks());
+        let Self { acceptor, prefix, snapshots, .. } = self;
+        let after = self.watermarks();
         let require = |holds: bool, invariant: &str| assert!(holds, "{invariant}: from {before:?} to {after:?}");
 
         require(before.promised <= after.promised, "a promise never goes back");

@@ -56,7 +56,8 @@ fn answer(other: &Prefix<u8>, asked: u64, hash: RunningHash, most: usize) -> Les
 
 /// Returns an answer from the other's disk, which has no hashes.
 fn from_store(other: &Prefix<u8>, from: u64) -> Lesson<u8> {
-    let (entries, decided) = (other.after(from).collect(), other.decided());
+    let entries = other.after(from).collect();
+    let decided = other.decided();
     Lesson { regime: other_regime(), from, hash: None, entries, decided }
 }
 
@@ -80,7 +81,8 @@ fn the_last_common_place_is_found_wherever_two_logs_part() {
     for (parts, most) in (0..=40).flat_map(|parts| [(parts, 1), (parts, 7), (parts, 100)]) {
         for longer in [0, 3, 60] {
             let later: Vec<u16> = (0..longer).map(|n| 100 + n).collect();
-            let (mine, other) = (prefix(&mine), parted(&mine[..parts], &later));
+            let other = parted(&mine[..parts], &later);
+            let mine = prefix(&mine);
             let (same, entries, _) = found(&mine, &other, most);
             assert_eq!(same, 1 + parts as u64);
             assert_eq!(other.after(same).collect::<Entries<u8>>(), entries);
@@ -91,7 +93,8 @@ fn the_last_common_place_is_found_wherever_two_logs_part() {
 #[test]
 fn a_takeover_gives_way_to_the_history_that_it_left() {
     let all: Vec<u16> = (0..40).collect();
-    let (mine, other) = (parted(&all[..30], &[100, 101]), prefix(&all));
+    let mine = parted(&all[..30], &[100, 101]);
+    let other = prefix(&all);
     for most in [1, 7, 100] {
         let mut switch = HistorySwitch::new(other.regime().unwrap(), 2, 31, &mine);
         for _ in 0..100 {
@@ -111,7 +114,8 @@ fn a_takeover_gives_way_to_the_history_that_it_left() {
 #[test]
 fn what_was_decided_before_a_takeover_stays_where_the_other_does_not_know_of_it_yet() {
     let all: Vec<u16> = (0..40).collect();
-    let (mine, other) = (parted(&all[..30], &[100, 101]), prefix(&all[..20]));
+    let mine = parted(&all[..30], &[100, 101]);
+    let other = prefix(&all[..20]);
     let mut switch = HistorySwitch::new(other.regime().unwrap(), 2, 31, &mine);
     let (from, hash) = switch.next(&mine);
     assert!(switch.take(answer(&other, from, hash, 100), &mine) && switch.is_ready());
@@ -143,7 +147,8 @@ fn a_log_whose_beginning_is_not_in_memory_goes_over_from_where_it_is_or_from_the
 #[test]
 fn entries_from_the_others_store_follow_the_last_place_that_both_lineages_share() {
     let all: Vec<u16> = (0..40).collect();
-    let (mine, whole) = (prefix(&all[..20]), parted(&all[..20], &all[20..]));
+    let mine = prefix(&all[..20]);
+    let whole = parted(&all[..20], &all[20..]);
     let mut switch = HistorySwitch::new(other_regime(), 2, 21, &mine);
     let (from, _) = switch.next(&mine);
     assert!(switch.take(from_store(&whole, from), &mine) && switch.is_ready());
@@ -154,7 +159,8 @@ fn entries_from_the_others_store_follow_the_last_place_that_both_lineages_share(
 #[test]
 fn where_no_place_is_known_to_be_the_same_the_others_store_is_read_from_its_start() {
     let all: Vec<u16> = (0..40).collect();
-    let (mine, whole) = (prefix(&all[..20]), parted(&all[..20], &all[20..]));
+    let mine = prefix(&all[..20]);
+    let whole = parted(&all[..20], &all[20..]);
     let mut switch = HistorySwitch::new(other_regime(), 2, 21, &mine);
     let differs = Lesson { hash: Some(RunningHash::default()), entries: Entries::default(), ..from_store(&whole, 21) };
     assert!(switch.take(differs, &mine));
@@ -169,7 +175,8 @@ fn where_no_place_is_known_to_be_the_same_the_others_store_is_read_from_its_star
 #[test]
 fn a_snapshot_from_before_the_other_history_began_is_not_given_way_to_without_what_follows_it() {
     let all: Vec<u16> = (0..40).collect();
-    let (mut mine, whole) = (prefix(&all), parted(&all[..30], &[100, 101, 102]));
+    let mut mine = prefix(&all);
+    let whole = parted(&all[..30], &[100, 101, 102]);
     mine.trim(25);
     let start = || snapshot(&whole, 20);
     for most in [1, 4, 100] {
