@@ -15,10 +15,10 @@ use crate::log::effects::{AfterSync, Effects};
 use crate::log::entry::{Peer, RunningHash};
 use crate::log::limits::MAX_STATE_BYTES;
 use crate::log::merge::policy;
-use crate::log::merge::switch::HistorySwitch;
+use crate::log::merge::switch::{HistorySwitch, Progress, Request};
 use crate::log::message::{Beat, Lesson, LogMessage, Snapshot, SnapshotPiece, Standing, dropped};
 use crate::log::output::{Alarm, LogEvent};
-use crate::log::peers::Peers;
+use crate::log::peers::{HistorySource, Peers};
 use crate::log::replica::Replica;
 use crate::{Applied, Regime};
 
@@ -83,7 +83,7 @@ impl<P: Peer> CatchUp<P> {
 
     /// Ends a history switch if it began in another history than `regime`, the present one.
     pub(crate) fn review(&mut self, regime: Option<Regime<P>>) {
-        self.switch.take_if(|switch| switch.left() != regime);
+        self.switch.take_if(|switch| switch.origin() != regime);
     }
 }
 
@@ -168,9 +168,9 @@ impl<P: Peer> Learner<'_, P> {
             return None;
         }
         self.catch_up.fetching = Some(Fetching { peer, until: self.clock.now + self.clock.patience });
-        let (from, hash) = match self.switch_to(regime, peer) {
-            Some(switch) => switch.next(self.replica.prefix()),
-            None => (self.replica.decided(), self.replica.prefix().hash()),
+        let Request { from, hash } = match self.switch_to(regime, peer) {
+            Some(switch) => switch.request(self.replica.prefix()),
+            None => Request { from: self.replica.decided(), hash: self.replica.prefix().hash() },
         };
         Some(LogMessage::Fetch { regime, from, hash })
     }
@@ -203,7 +203,7 @@ impl<P: Peer> Learner<'_, P> {
             self.catch_up.end_fetch(from);
         }
         if self.switch_to(regime, from).is_some() {
-            self.continue_switch(batch);
+            self.continue_switch(&batch);
             return None;
         }
         let before = self.replica.decided();
@@ -260,48 +260,44 @@ impl<P: Peer> Learner<'_, P> {
     /// Returns the switch to `regime`, if `peer` is its source.
     fn switch_to(&self, regime: Regime<P>, peer: P) -> Option<&HistorySwitch<P>> {
         let switch = self.catch_up.switch.as_ref()?;
-        (switch.left() == self.replica.decided_history() && (switch.regime(), switch.peer()) == (regime, peer))
-            .then_some(switch)
+        let is_current = switch.origin() == self.replica.decided_history();
+        (is_current && switch.target() == HistorySource { history: regime, peer }).then_some(switch)
     }
 
-    /// Starts or continues the change to the history of [its guide](policy::guide), if this log may give up its own.
+    /// Starts or continues the switch that the [policy](policy::switch_target) allows, and cancels any if it allows none.
     pub(crate) fn pursue_switch(&mut self) {
-        let may_switch =
-            |(_, regime): &(P, Regime<P>)| policy::may_switch(self.peers, *regime, self.replica, self.clock.now);
-        let Some((leader, regime)) = policy::guide(self.peers, self.replica).filter(may_switch) else {
+        let Some(target) = policy::switch_target(self.peers, self.replica, self.clock.now) else {
             return self.catch_up.cancel_switch();
         };
-        if self.switch_to(regime, leader).is_none() {
-            let theirs = self.peers.statuses().get(leader);
-            let Some(theirs) = theirs.filter(|theirs| theirs.regime() == Some(regime)) else {
+        if self.switch_to(target.history, target.peer).is_none() {
+            // The search starts from the other log's lineage, which only a status brings.
+            let theirs = self.peers.statuses().get(target.peer);
+            let Some(theirs) = theirs.filter(|theirs| theirs.regime() == Some(target.history)) else {
                 return;
             };
             let prefix = self.replica.prefix();
             let shared = prefix.lineage().shared(&theirs.lineage);
-            self.catch_up.switch = Some(HistorySwitch::new(regime, leader, shared, prefix));
+            self.catch_up.switch = Some(HistorySwitch::new(target, shared, prefix));
             self.catch_up.fetching = None;
         }
-        self.fetch(leader, regime);
+        self.fetch(target.peer, target.history);
     }
 
-    fn continue_switch(&mut self, batch: Lesson<P>) {
-        let Some(mut switch) = self.catch_up.switch.take() else {
+    /// Passes a batch from its target to the switch, and completes the switch if it is ready.
+    fn continue_switch(&mut self, batch: &Lesson<P>) {
+        let Some(switch) = &mut self.catch_up.switch else {
             return;
         };
-        let regime = batch.regime;
-        let has_progressed = switch.take(batch, self.replica.prefix());
-        let peer = switch.peer();
-        let is_ready = switch.is_ready();
-        if is_ready
-            && policy::guide(self.peers, self.replica) == Some((peer, regime))
-            && policy::may_switch(self.peers, regime, self.replica, self.clock.now)
-        {
-            self.replica.switch_history(switch.finish(), self.peers.leader_ballot(), self.effects);
-            return self.peers.report(peer, self.replica, self.effects);
-        }
-        self.catch_up.switch = Some(switch);
-        if has_progressed && !is_ready {
-            self.fetch(peer, regime);
+        let target = switch.target();
+        let progress = switch.on_batch(batch, self.replica.prefix());
+        // The policy must hold at the moment of the rollback, and the view may have changed since the switch began.
+        let is_allowed = policy::switch_target(self.peers, self.replica, self.clock.now) == Some(target);
+        if is_allowed && let Some(replacement) = switch.replacement() {
+            self.catch_up.switch = None;
+            self.replica.switch_history(replacement, self.peers.leader_ballot(), self.effects);
+            self.peers.report(target.peer, self.replica, self.effects);
+        } else if progress == Progress::Advanced && !switch.is_ready() {
+            self.fetch(target.peer, target.history);
         }
     }
 
@@ -342,7 +338,7 @@ impl<P: Peer> Learner<'_, P> {
         if installs {
             self.replica.install(snapshot, self.peers.leader_ballot(), self.effects);
         } else if let Some(switch) = &mut self.catch_up.switch {
-            switch.take_start(snapshot, self.replica.prefix());
+            switch.on_snapshot(snapshot, self.replica.prefix());
         }
         self.catch_up.fetching = None;
         self.fetch(from, regime);

@@ -1,4 +1,12 @@
-//! When a peer may enter another history, or give up its own.
+//! When a peer may enter another history, or give up its own (rule 5).
+//!
+//! | move | what the peer loses | allowed by |
+//! | --- | --- | --- |
+//! | *enter* a history that continues its prefix | at most its undecided entries | [`may_enter`] |
+//! | *switch* to the history of a sure leader | its entries after the last common index | [`may_switch`] |
+//! | *adopt* a stored history | a log that it founded and nobody used | [`must_adopt`] |
+//!
+//! A leader is *sure* if it [is unrivalled](is_unrivalled), and a quorum has answered it since reachability last changed.
 
 use std::time::Instant;
 
@@ -6,7 +14,7 @@ use crate::Regime;
 use crate::log::Peer;
 use crate::log::clock::Clock;
 use crate::log::limits::TAKEOVER_TIMEOUT;
-use crate::log::peers::Peers;
+use crate::log::peers::{HistorySource, Peers};
 use crate::log::quorum::QuorumRule;
 use crate::log::replica::Replica;
 
@@ -19,48 +27,61 @@ pub(crate) fn must_adopt<P: Peer>(peers: &Peers<P>, replica: &Replica<P>) -> boo
 }
 
 /// Returns the history that this peer [must adopt](must_adopt) and a member to get it from, once one is known.
-pub(crate) fn to_adopt<P: Peer>(peers: &Peers<P>, replica: &Replica<P>) -> Option<(P, Regime<P>)> {
+fn to_adopt<P: Peer>(peers: &Peers<P>, replica: &Replica<P>) -> Option<HistorySource<P>> {
     if !must_adopt(peers, replica) {
         return None;
     }
-    let used = peers
-        .disks()
-        .iter()
-        .filter(|(peer, disk)| disk.is_used && peers.statuses().is_elsewhere(**peer, replica.decided_history()));
-    let histories = used.filter_map(|(peer, _)| Some((*peer, peers.statuses().get(*peer)?.regime()?)));
-    histories.max_by_key(|(peer, regime)| (peers.leader() == Some(*peer), peers.statuses().members(*regime).count()))
+    let statuses = peers.statuses();
+    let with_used_disk = peers.disks().iter().filter(|(_, disk)| disk.is_used).map(|(peer, _)| *peer);
+    let sources = with_used_disk
+        .filter(|peer| statuses.is_elsewhere(*peer, replica.decided_history()))
+        .filter_map(|peer| Some(HistorySource { history: statuses.get(peer)?.regime()?, peer }));
+    // The leader's history is the likeliest to last, and after it the one with the most members.
+    sources.max_by_key(|source| (peers.leader() == Some(source.peer), statuses.members(source.history).count()))
 }
 
-/// Returns the peer whose history may replace this one: the elected leader, unless there is one to adopt.
-pub(crate) fn guide<P: Peer>(peers: &Peers<P>, replica: &Replica<P>) -> Option<(P, Regime<P>)> {
-    to_adopt(peers, replica).or(peers.leader().zip(peers.leader_history()))
+/// Returns the history to which this peer [may switch](may_switch): one to adopt, or else that of the elected leader.
+pub(crate) fn switch_target<P: Peer>(peers: &Peers<P>, replica: &Replica<P>, now: Instant) -> Option<HistorySource<P>> {
+    let target = match to_adopt(peers, replica) {
+        Some(stored) => stored,
+        None => HistorySource { history: peers.leader_history()?, peer: peers.leader()? },
+    };
+    may_switch(peers, target.history, replica, now).then_some(target)
 }
 
 /// Returns true if this log may learn entries of another history without giving up any decided entry.
 ///
-/// It may if it has accepted the beginning of that history. Otherwise the elected leader must be of that history,
-/// and be sure of it unless this log has no vote on record. If no leader has shown a history, this log must have no
-/// decided entry, or neither a vote nor a promise.
-pub(crate) fn may_enter<P: Peer>(peers: &Peers<P>, regime: Regime<P>, replica: &Replica<P>) -> bool {
+/// Entering abandons the accepted log, which may cost the old history a vote. The first row that applies decides:
+///
+/// | situation | may enter |
+/// | --- | --- |
+/// | this log has accepted the beginning of that history | yes |
+/// | the elected leader has shown that history | if it is sure, or this peer has never voted |
+/// | the elected leader has shown another history | no |
+/// | no leader has shown a history | if nothing is decided here, or this peer has neither voted nor promised |
+pub(crate) fn may_enter<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: &Replica<P>) -> bool {
+    if replica.accepted_history() == Some(history) {
+        return true;
+    }
     let acceptor = replica.acceptor();
-    let votes = acceptor.accepted().is_some() || acceptor.abandoned().is_some();
+    let has_voted = acceptor.accepted().is_some() || acceptor.abandoned().is_some();
     match peers.view() {
-        _ if replica.accepted_history() == Some(regime) => true,
-        Some(view) if view.regime.is_some() => view.regime == Some(regime) && (view.sure || !votes),
-        _ => replica.decided_history().is_none() || !votes && acceptor.promised().is_none(),
+        Some(view) if view.regime == Some(history) => view.sure || !has_voted,
+        Some(view) if view.regime.is_some() => false,
+        _ => replica.decided_history().is_none() || (!has_voted && acceptor.promised().is_none()),
     }
 }
 
-/// Returns true if this peer may give up its history for `regime`. The elected leader must have shown that it is
+/// Returns true if this peer may give up its own history for `history`. The elected leader must have shown that it is
 /// sure of that one, unless this peer has only an unused log to lose.
-pub(crate) fn may_switch<P: Peer>(peers: &Peers<P>, regime: Regime<P>, replica: &Replica<P>, now: Instant) -> bool {
-    peers.view().is_some_and(|view| view.sure && view.regime == Some(regime)) && may_leave(peers, replica, now)
-        || to_adopt(peers, replica).is_some_and(|(_, stored)| stored == regime)
+pub(crate) fn may_switch<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: &Replica<P>, now: Instant) -> bool {
+    let has_sure_leader = peers.view().is_some_and(|view| view.sure && view.regime == Some(history));
+    let is_adoption = to_adopt(peers, replica).is_some_and(|stored| stored.history == history);
+    is_adoption || (has_sure_leader && may_leave(peers, replica, now))
 }
 
-/// Returns true if this peer may give up its history at all, for one of three reasons. The history confirms no
-/// line. Its quorum is reachable, and the group prefers another all the same. Too many of its voters have been away
-/// for too long.
+/// Returns true if this peer may give up its history at all. It waits while that history has confirmed messages, and
+/// may have lost only because its quorum is briefly out of reach.
 fn may_leave<P: Peer>(peers: &Peers<P>, replica: &Replica<P>, now: Instant) -> bool {
     let Some((_, config)) = replica.prefix().config() else {
         return true;
@@ -69,15 +90,19 @@ fn may_leave<P: Peer>(peers: &Peers<P>, replica: &Replica<P>, now: Instant) -> b
         let back_by = peers.members().remove_at(voter, config.voters.len(), peers.started());
         peers.is_present(voter, replica) || back_by.is_some_and(|at| now < at)
     };
-    replica.prefix().applied().is_empty()
-        || peers.statuses().has_quorum(peers.me(), &replica.status())
-        || !config.is_quorum(QuorumRule::TieBroken, may_return)
+    let has_no_messages = replica.prefix().applied().is_empty();
+    let has_lost_despite_quorum = peers.statuses().has_quorum(peers.me(), &replica.status());
+    let is_quorum_overdue = !config.is_quorum(QuorumRule::TieBroken, may_return);
+    has_no_messages || has_lost_despite_quorum || is_quorum_overdue
 }
 
 /// Returns the time from which this peer prefers one history to another without waiting for more statuses.
 pub(crate) fn view_settles_at<P: Peer>(peers: &Peers<P>, replica: &Replica<P>, clock: Clock) -> Instant {
-    let all_known = peers.statuses().len() >= peers.members().reachable().count() && !awaits_voters(peers, replica);
-    peers.members().changed_at() + if all_known { clock.heartbeat } else { TAKEOVER_TIMEOUT }
+    let has_all_statuses = peers.statuses().len() >= peers.members().reachable().count();
+    let is_complete = has_all_statuses && !awaits_voters(peers, replica);
+    // Even a view that looks complete gets a heartbeat, in which further links may come up.
+    let wait = if is_complete { clock.heartbeat } else { TAKEOVER_TIMEOUT };
+    peers.members().changed_at() + wait
 }
 
 /// Returns true if several histories have met, and a voter of one may still come: networks meet link by link.
@@ -96,5 +121,6 @@ pub(crate) fn is_unrivalled<P: Peer>(
     clock: Clock,
 ) -> bool {
     let own = replica.decided_history();
+    // While its takeover is undecided, a leader's heartbeats still name the old history. Nobody should switch to that.
     view_settles_at(peers, replica, clock) <= clock.now && best == own && replica.accepted_history() == own
 }

@@ -52,6 +52,13 @@ pub(crate) struct LeaderView<P> {
     pub(crate) sure: bool,
 }
 
+/// A history, and a peer from which to fetch its decided entries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct HistorySource<P> {
+    pub(crate) history: Regime<P>,
+    pub(crate) peer: P,
+}
+
 impl<P: Peer> Peers<P> {
     pub(crate) fn new(me: P, now: Instant) -> Self {
         Self {

@@ -1,4 +1,24 @@
 //! Which history a replica belongs to, and how it forks or rolls back. Only takeovers and merges need this.
+//!
+//! A replica has a decided prefix and an accepted log. They are in different histories while the entry that begins a
+//! history is accepted here, but not known to be decided:
+//!
+//! | the replica | `decided_history` | `accepted_history` | `history` | `is_of` |
+//! | --- | --- | --- | --- | --- |
+//! | is blank | none | none | none | none |
+//! | has accepted X from its start, and knows of no decision | none | X | X | X |
+//! | has decided entries of X (the usual case) | X | X | X | X |
+//! | has also accepted a takeover Y, which is undecided or has failed | X | Y | X | X and Y |
+//!
+//! Each answers another question:
+//!
+//! - `decided_history`: with whose decided entries must these agree (invariant 1)? Catch-up uses it. It is `chain` in a
+//!   `Prepare` or `Promise`.
+//! - `accepted_history`: with which logs can this one be ranked by ballot and length (invariants 2 and 4)? Phase 1 uses
+//!   it. It is `regime` in a `Prepare` or `Promise`.
+//! - `history`: of which group is this peer a member? Statuses and the preference use it, so a takeover has no members
+//!   until it is decided.
+//! - `is_of`: might this log continue in that history? A proposer uses it to decide whose decisions it must learn first.
 
 use tracing::info;
 
@@ -8,14 +28,29 @@ use crate::log::effects::{Effects, Review};
 use crate::log::{Config, Entries, Entry, Fork, LogEvent, Op, Peer, Snapshot};
 use crate::{Ballot, Index, Regime};
 
-/// The other history's log, as this member takes it over.
+/// The log of another history, as far as a replica needs it to switch.
 pub(crate) struct Replacement<P> {
-    /// The snapshot to begin anew with, if memory has no index that both logs have in common.
-    pub(crate) start: Option<Box<Snapshot<P>>>,
-    /// The last common index, or the index of `start`.
-    pub(crate) common: u64,
-    /// The other log's entries after that index.
+    pub(crate) anchor: Anchor<P>,
+    /// The other log's decided entries after the anchor.
     pub(crate) entries: Entries<P>,
+}
+
+/// What the entries of a [`Replacement`] follow.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Anchor<P> {
+    /// The own log up to this index, the last that both logs are known to share.
+    Common(u64),
+    /// A snapshot of the other log, which replaces all of the own.
+    Snapshot(Box<Snapshot<P>>),
+}
+
+impl<P> Anchor<P> {
+    pub(crate) fn index(&self) -> u64 {
+        match self {
+            Self::Common(index) => *index,
+            Self::Snapshot(snapshot) => snapshot.index,
+        }
+    }
 }
 
 impl<P: Peer> Replica<P> {
@@ -24,19 +59,19 @@ impl<P: Peer> Replica<P> {
         self.prefix.regime()
     }
 
-    /// Returns the history of the accepted log, or that of the decided entries if nothing else is accepted.
+    /// Returns the history of the accepted log: the last that its undecided entries begin, or else that of the prefix.
     pub(crate) fn accepted_history(&self) -> Option<Regime<P>> {
-        self.acceptor.begins().or_else(|| self.prefix.regime())
+        self.acceptor.begins().or_else(|| self.decided_history())
     }
 
     /// Returns the history of this log: that of its decided entries, or else that of its accepted ones.
     pub(crate) fn history(&self) -> Option<Regime<P>> {
-        self.prefix.regime().or_else(|| self.accepted_history())
+        self.decided_history().or_else(|| self.accepted_history())
     }
 
     /// Returns true if this log is of that history, by its decided entries or by its accepted ones.
     pub(crate) fn is_of(&self, regime: Option<Regime<P>>) -> bool {
-        regime.is_some() && (regime == self.prefix.regime() || regime == self.accepted_history())
+        regime.is_some() && (regime == self.decided_history() || regime == self.accepted_history())
     }
 
     /// Returns true if the accepted log continues all entries decided here, and is of that history.
@@ -44,7 +79,7 @@ impl<P: Peer> Replica<P> {
         self.acceptor.is_aligned() && self.accepted_history() == Some(regime)
     }
 
-    /// Returns the ballot under which this peer accepted its log, if that log is of this history.
+    /// Returns the ballot under which this peer accepted its log, if that log is of its [`history`](Self::history).
     pub(crate) fn accepted_here(&self) -> Option<Ballot<P>> {
         self.acceptor.accepted().filter(|_| self.accepted_history() == self.history())
     }
@@ -81,11 +116,11 @@ impl<P: Peer> Replica<P> {
         leader_ballot: Option<Ballot<P>>,
         effects: &mut Effects<P>,
     ) {
-        let Replacement { start, common, entries } = replacement;
-        info!(common, decided = self.decided(), "switching to another history");
+        let Replacement { anchor, entries } = replacement;
+        info!(common = anchor.index(), decided = self.decided(), "switching to another history");
         self.mark_decided(effects);
-        match start {
-            Some(snapshot) => {
+        match anchor {
+            Anchor::Snapshot(snapshot) => {
                 self.reset_prefix(Some(&snapshot), effects);
                 // The log on disk may be shorter than the snapshot, or begin after it.
                 effects.disk.write(Op::Restart(snapshot.clone()));
@@ -93,21 +128,25 @@ impl<P: Peer> Replica<P> {
                 self.acceptor.accept_nothing(snapshot.index, effects);
                 self.skip_to(*snapshot, effects);
             }
-            None if common < self.prefix.decided() => self.roll_back(common, leader_ballot, effects),
-            None => {}
+            Anchor::Common(common) if common < self.prefix.decided() => self.roll_back(common, leader_ballot, effects),
+            // The other log continues the whole prefix. `learn` abandons this history where the other begins.
+            Anchor::Common(_) => {}
         }
         self.learn(entries, leader_ballot, effects);
         effects.disk.write_decided(self.prefix.decided(), true);
         effects.review(Review::Preference);
     }
 
-    /// Returns to the accepted log, of which another history has `decided` entries by now. This log had set it aside to
-    /// learn entries that were decided in its own history, and gives these up. Returns false, and changes nothing, if the
-    /// accepted log was not set aside, leads into no other history, or parts from this one before the start of memory.
+    /// Switches to the history of the accepted log, which has `decided` entries by now. That log was set aside to learn
+    /// entries of the present history, and these are rolled back. Returns false, and changes nothing, if it cannot.
     pub(crate) fn return_to_accepted(&mut self, decided: u64, effects: &mut Effects<P>) -> bool {
         let fork = self.acceptor.tail_start();
-        let stays = self.acceptor.begins_by(decided).or(self.prefix.lineage().at(fork)) == self.decided_history();
-        if self.acceptor.is_aligned() || stays || fork < self.prefix.base() || decided <= fork {
+        let is_set_aside = !self.acceptor.is_aligned();
+        let is_in_memory = self.prefix.base() <= fork;
+        // Invariant 2: the prefix may shrink only if the decided part of that log takes it into another history.
+        let next_history = self.acceptor.begins_by(decided).or(self.prefix.lineage().at(fork));
+        let changes_history = fork < decided && next_history != self.decided_history();
+        if !(is_set_aside && is_in_memory && changes_history) {
             return false;
         }
         self.mark_decided(effects);
@@ -136,6 +175,7 @@ impl<P: Peer> Replica<P> {
         self.snapshots.replace(None);
     }
 
+    /// Replaces the whole prefix with a snapshot, or with an empty log if there is none.
     fn reset_prefix(&mut self, snapshot: Option<&Snapshot<P>>, effects: &mut Effects<P>) {
         self.installs += 1;
         let base = self.prefix.base();
@@ -147,6 +187,7 @@ impl<P: Peer> Replica<P> {
     }
 }
 
+/// Reports the rollback of the entries after `common`, the last one first.
 fn emit_undecided<P: Peer>(common: u64, dropped: &Entries<P>, effects: &mut Effects<P>) {
     for (at, entry) in (common + 1..).zip(dropped.iter()).collect::<Vec<_>>().into_iter().rev() {
         if let Some(index) = Index::new(at) {

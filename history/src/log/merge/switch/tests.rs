@@ -4,12 +4,18 @@ use bytes::Bytes;
 
 use super::*;
 use crate::Applied;
+use crate::log::entries::Entries;
 use crate::log::entry::{Config, Entry, Fork};
 use crate::log::piece::Piece;
+use crate::log::replica::histories::Anchor;
 
 /// Returns the history to adopt.
 fn other_regime() -> Regime<u8> {
     Regime { number: 1, by: std::cmp::Reverse(2) }
+}
+
+fn source(history: Regime<u8>) -> HistorySource<u8> {
+    HistorySource { history, peer: 2 }
 }
 
 fn note(tag: u16) -> Piece<u8> {
@@ -61,18 +67,26 @@ fn from_store(other: &Prefix<u8>, from: u64) -> Lesson<u8> {
     Lesson { regime: other_regime(), from, hash: None, entries, decided }
 }
 
-/// Returns the last common index, the other log's entries after it, and the number of questions.
-fn found(mine: &Prefix<u8>, other: &Prefix<u8>, most: usize) -> (u64, Entries<u8>, usize) {
-    let mut switch = HistorySwitch::new(other_regime(), 2, u64::MAX, mine);
+struct Found {
+    common: u64,
+    /// The other log's entries after `common`.
+    entries: Entries<u8>,
+    /// The number of requests.
+    asked: usize,
+}
+
+/// Runs a switch to its end, with at most `most` entries in each answer.
+fn found(mine: &Prefix<u8>, other: &Prefix<u8>, most: usize) -> Found {
+    let mut switch = HistorySwitch::new(source(other_regime()), u64::MAX, mine);
     let mut asked = 0;
     while !switch.is_ready() {
-        let (from, hash) = switch.next(mine);
-        assert!(switch.take(answer(other, from, hash, most), mine), "asked for {from}");
+        let Request { from, hash } = switch.request(mine);
+        assert_eq!(switch.on_batch(&answer(other, from, hash, most), mine), Progress::Advanced, "asked for {from}");
         asked += 1;
         assert!(asked < 1_000, "it never ends");
     }
-    let Replacement { common, entries, .. } = switch.finish();
-    (common, entries, asked)
+    let Replacement { anchor, entries } = switch.replacement().unwrap();
+    Found { common: anchor.index(), entries, asked }
 }
 
 #[test]
@@ -83,7 +97,7 @@ fn the_last_common_place_is_found_wherever_two_logs_part() {
             let later: Vec<u16> = (0..longer).map(|n| 100 + n).collect();
             let other = parted(&mine[..parts], &later);
             let mine = prefix(&mine);
-            let (same, entries, _) = found(&mine, &other, most);
+            let Found { common: same, entries, .. } = found(&mine, &other, most);
             assert_eq!(same, 1 + parts as u64);
             assert_eq!(other.after(same).collect::<Entries<u8>>(), entries);
         }
@@ -96,17 +110,21 @@ fn a_takeover_gives_way_to_the_history_that_it_left() {
     let mine = parted(&all[..30], &[100, 101]);
     let other = prefix(&all);
     for most in [1, 7, 100] {
-        let mut switch = HistorySwitch::new(other.regime().unwrap(), 2, 31, &mine);
+        let mut switch = HistorySwitch::new(source(other.regime().unwrap()), 31, &mine);
         for _ in 0..100 {
             if switch.is_ready() {
                 break;
             }
-            let (from, hash) = switch.next(&mine);
-            assert!(switch.take(answer(&other, from, hash, most), &mine), "asked for {from}");
+            let Request { from, hash } = switch.request(&mine);
+            assert_eq!(
+                switch.on_batch(&answer(&other, from, hash, most), &mine),
+                Progress::Advanced,
+                "asked for {from}"
+            );
         }
         assert!(switch.is_ready(), "it never ends");
-        let Replacement { start, common, entries } = switch.finish();
-        assert_eq!((start, common), (None, 31));
+        let Replacement { anchor, entries } = switch.replacement().unwrap();
+        assert_eq!(anchor, Anchor::Common(31));
         assert_eq!(other.after(31).collect::<Entries<u8>>(), entries);
     }
 }
@@ -116,17 +134,18 @@ fn what_was_decided_before_a_takeover_stays_where_the_other_does_not_know_of_it_
     let all: Vec<u16> = (0..40).collect();
     let mine = parted(&all[..30], &[100, 101]);
     let other = prefix(&all[..20]);
-    let mut switch = HistorySwitch::new(other.regime().unwrap(), 2, 31, &mine);
-    let (from, hash) = switch.next(&mine);
-    assert!(switch.take(answer(&other, from, hash, 100), &mine) && switch.is_ready());
-    let Replacement { start, common, entries } = switch.finish();
-    assert_eq!((start, common, entries.len()), (None, 31, 0));
+    let mut switch = HistorySwitch::new(source(other.regime().unwrap()), 31, &mine);
+    let Request { from, hash } = switch.request(&mine);
+    assert_eq!(switch.on_batch(&answer(&other, from, hash, 100), &mine), Progress::Advanced);
+    assert!(switch.is_ready());
+    let Replacement { anchor, entries } = switch.replacement().unwrap();
+    assert_eq!((anchor, entries.len()), (Anchor::Common(31), 0));
 }
 
 #[test]
 fn halving_takes_few_questions() {
     let mine: Vec<u16> = (0..10_000).collect();
-    let (same, _, asked) = found(&prefix(&mine), &parted(&mine[..10], &[20_000]), 100);
+    let Found { common: same, asked, .. } = found(&prefix(&mine), &parted(&mine[..10], &[20_000]), 100);
     assert_eq!(same, 11);
     assert!(asked < 12, "{asked}");
 }
@@ -139,8 +158,8 @@ fn a_log_whose_beginning_is_not_in_memory_goes_over_from_where_it_is_or_from_the
         mine.trim(10);
         let other = parted(&all[..parts], &[100, 101]);
         let found = found(&mine, &other, 5);
-        assert_eq!(found.0, same, "they part after {parts}");
-        assert_eq!(other.after(same).collect::<Entries<u8>>(), found.1);
+        assert_eq!(found.common, same, "they part after {parts}");
+        assert_eq!(other.after(same).collect::<Entries<u8>>(), found.entries);
     }
 }
 
@@ -149,11 +168,12 @@ fn entries_from_the_others_store_follow_the_last_place_that_both_lineages_share(
     let all: Vec<u16> = (0..40).collect();
     let mine = prefix(&all[..20]);
     let whole = parted(&all[..20], &all[20..]);
-    let mut switch = HistorySwitch::new(other_regime(), 2, 21, &mine);
-    let (from, _) = switch.next(&mine);
-    assert!(switch.take(from_store(&whole, from), &mine) && switch.is_ready());
-    let Replacement { common, entries, .. } = switch.finish();
-    assert_eq!((common, entries.len()), (21, 21));
+    let mut switch = HistorySwitch::new(source(other_regime()), 21, &mine);
+    let from = switch.request(&mine).from;
+    assert_eq!(switch.on_batch(&from_store(&whole, from), &mine), Progress::Advanced);
+    assert!(switch.is_ready());
+    let Replacement { anchor, entries } = switch.replacement().unwrap();
+    assert_eq!((anchor, entries.len()), (Anchor::Common(21), 21));
 }
 
 #[test]
@@ -161,15 +181,16 @@ fn where_no_place_is_known_to_be_the_same_the_others_store_is_read_from_its_star
     let all: Vec<u16> = (0..40).collect();
     let mine = prefix(&all[..20]);
     let whole = parted(&all[..20], &all[20..]);
-    let mut switch = HistorySwitch::new(other_regime(), 2, 21, &mine);
+    let mut switch = HistorySwitch::new(source(other_regime()), 21, &mine);
     let differs = Lesson { hash: Some(RunningHash::default()), entries: Entries::default(), ..from_store(&whole, 21) };
-    assert!(switch.take(differs, &mine));
-    let (from, _) = switch.next(&mine);
-    assert!(from < 21 && switch.take(from_store(&whole, from), &mine));
-    assert_eq!(switch.next(&mine), (0, RunningHash::default()));
-    assert!(switch.take(from_store(&whole, 0), &mine));
-    let Replacement { common, entries, .. } = switch.finish();
-    assert_eq!((common, entries.len()), (21, 21));
+    assert_eq!(switch.on_batch(&differs, &mine), Progress::Advanced);
+    let from = switch.request(&mine).from;
+    assert!(from < 21);
+    assert_eq!(switch.on_batch(&from_store(&whole, from), &mine), Progress::Advanced);
+    assert_eq!(switch.request(&mine), Request { from: 0, hash: RunningHash::default() });
+    assert_eq!(switch.on_batch(&from_store(&whole, 0), &mine), Progress::Advanced);
+    let Replacement { anchor, entries } = switch.replacement().unwrap();
+    assert_eq!((anchor, entries.len()), (Anchor::Common(21), 21));
 }
 
 #[test]
@@ -180,37 +201,35 @@ fn a_snapshot_from_before_the_other_history_began_is_not_given_way_to_without_wh
     mine.trim(25);
     let start = || snapshot(&whole, 20);
     for most in [1, 4, 100] {
-        let mut switch = HistorySwitch::new(other_regime(), 2, 10, &mine);
-        switch.take_start(start(), &mine);
+        let mut switch = HistorySwitch::new(source(other_regime()), 10, &mine);
+        switch.on_snapshot(start(), &mine);
         while !switch.is_ready() {
-            let (from, hash) = switch.next(&mine);
-            assert!(switch.take(answer(&whole, from, hash, most), &mine));
+            let Request { from, hash } = switch.request(&mine);
+            assert_eq!(switch.on_batch(&answer(&whole, from, hash, most), &mine), Progress::Advanced);
         }
-        let Replacement { start, common, entries } = switch.finish();
-        assert_eq!((start, common), (None, 31), "what follows leads to what is here too");
+        let Replacement { anchor, entries } = switch.replacement().unwrap();
+        assert_eq!(anchor, Anchor::Common(31), "what follows leads to what is here too");
         assert_eq!(whole.after(31).collect::<Entries<u8>>(), entries);
     }
     // Memory has nothing left that both logs have in common.
     mine.trim(35);
-    let mut switch = HistorySwitch::new(other_regime(), 2, 10, &mine);
-    switch.take_start(start(), &mine);
+    let mut switch = HistorySwitch::new(source(other_regime()), 10, &mine);
+    switch.on_snapshot(start(), &mine);
     while !switch.is_ready() {
-        let (from, hash) = switch.next(&mine);
-        assert!(switch.take(answer(&whole, from, hash, 4), &mine));
+        let Request { from, hash } = switch.request(&mine);
+        assert_eq!(switch.on_batch(&answer(&whole, from, hash, 4), &mine), Progress::Advanced);
     }
-    let Replacement { start: begin, common, entries } = switch.finish();
-    assert_eq!((begin, common, entries.len()), (Some(Box::new(start())), 20, 15));
+    let Replacement { anchor, entries } = switch.replacement().unwrap();
+    assert_eq!((anchor, entries.len()), (Anchor::Snapshot(Box::new(start())), 15));
 }
 
 #[test]
 fn an_answer_to_something_else_changes_nothing() {
     let mine = prefix(&[1, 2, 3]);
-    let mut switch = HistorySwitch::new(other_regime(), 2, u64::MAX, &mine);
+    let mut switch = HistorySwitch::new(source(other_regime()), u64::MAX, &mine);
     let before = switch.clone();
     let entries = Entries::default();
-    assert!(!switch.take(
-        Lesson { regime: other_regime(), from: 9, hash: Some(RunningHash::default()), entries, decided: 9 },
-        &mine
-    ));
+    let batch = Lesson { regime: other_regime(), from: 9, hash: Some(RunningHash::default()), entries, decided: 9 };
+    assert_eq!(switch.on_batch(&batch, &mine), Progress::Stalled);
     assert_eq!(switch, before);
 }
