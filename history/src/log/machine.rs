@@ -9,6 +9,7 @@ use super::clock::Clock;
 use super::effects::{Effects, Review};
 use super::merge::policy;
 use super::merge::preference::Preference;
+use super::merge::takeover::Attempt;
 use super::message::dropped;
 use super::paxos::proposer::Lead;
 use super::peers::Peers;
@@ -254,7 +255,7 @@ impl<P: Peer> Log<P> {
         lost.sort_unstable();
         let may = self.peers.is_elected() && !missing.is_empty() && missing == lost && self.disks_lacking() == 0;
         if may {
-            self.step(now, |log| log.proposer().prepare(true));
+            self.step(now, |log| log.proposer().prepare(Attempt::Takeover));
         }
         may
     }

@@ -2,18 +2,18 @@
 
 use std::time::Instant;
 
-use super::catch_up::learner::Learner;
+use super::catch_up::learner::{LearnOutcome, Learner};
 use super::catch_up::server::Server;
 use super::effects::AfterSync;
 use super::limits::TAKEOVER_TIMEOUT;
 use super::merge::policy;
 use super::message::dropped;
-use super::paxos::follower::Follower;
+use super::paxos::follower::{Follower, SyncOutcome};
 use super::paxos::leader::Reported;
-use super::paxos::proposer::Proposer;
+use super::paxos::proposer::{Need, Proposer};
 use super::peers::LeaderView;
 use super::{Beat, Entry, Lesson, Log, LogMessage, Peer};
-use crate::Regime;
+use crate::{Ballot, Regime};
 
 impl<P: Peer> Log<P> {
     pub(super) fn step(&mut self, now: Instant, input: impl FnOnce(&mut Self)) {
@@ -40,13 +40,16 @@ impl<P: Peer> Log<P> {
                 }
             }
             LogMessage::Promise(theirs) => {
-                let lacks = self.proposer().on_promise(peer, theirs);
-                self.fetch(lacks);
+                let need = self.proposer().on_promise(peer, theirs);
+                self.supply(need);
             }
             LogMessage::More { ballot, from } => self.follower(peer).on_more(ballot, from),
             LogMessage::Sync(piece) => {
-                if !self.follower(peer).on_sync(piece) {
-                    self.peers.report(peer, &self.replica, &mut self.effects);
+                match self.follower(peer).on_sync(piece) {
+                    // The status makes the leader fetch the decisions that it has missed.
+                    SyncOutcome::LacksDecided => self.peers.report(peer, &self.replica, &mut self.effects),
+                    SyncOutcome::Refused | SyncOutcome::Mismatched | SyncOutcome::Incomplete | SyncOutcome::Adopted => {
+                    }
                 }
             }
             LogMessage::Accept { ballot, prev_len, entries, decided } => {
@@ -58,13 +61,7 @@ impl<P: Peer> Log<P> {
                 self.proposer().on_ask(peer, ballot, Reported { accepted, len, decided, hash: Some(hash) });
             }
             LogMessage::Nack { promised } => self.replica.see(Some(promised)),
-            LogMessage::Stale { chain, decided } => {
-                if let Some(preparing) = self.lead.preparing_mut() {
-                    preparing.note_withdrawn(peer);
-                }
-                let is_behind = self.replica.decided() < decided && self.replica.is_of(Some(chain));
-                self.fetch(self.lead.preparing().filter(|_| is_behind).map(|_| (peer, chain)));
-            }
+            LogMessage::Stale { chain, decided } => self.on_stale(peer, chain, decided),
             LogMessage::Fetch { regime, from, hash } => self.server().on_fetch(peer, regime, from, hash),
             LogMessage::Learn(batch) => self.on_learn(peer, batch),
             LogMessage::Snapshot(piece) => {
@@ -88,13 +85,26 @@ impl<P: Peer> Log<P> {
         }
     }
 
-    fn on_learn(&mut self, from: P, batch: Lesson<P>) {
-        if let Some(is_displaced) = self.learner().on_learn(from, batch) {
-            if is_displaced {
-                self.lead.end();
+    /// Handles a voter's answer that this peer must catch up before it gets a promise.
+    fn on_stale(&mut self, from: P, history: Regime<P>, decided: u64) {
+        if let Some(preparing) = self.lead.preparing_mut() {
+            preparing.note_withdrawn(from);
+            if self.replica.decided() < decided && self.replica.is_of(Some(history)) {
+                self.learner().fetch(from, history);
             }
-            let lacks = self.proposer().establish();
-            self.fetch(lacks);
+        }
+    }
+
+    fn on_learn(&mut self, from: P, batch: Lesson<P>) {
+        match self.learner().on_learn(from, batch) {
+            LearnOutcome::NotAppended => {}
+            LearnOutcome::Appended => {
+                // Phase 1 may have been waiting for these entries.
+                let need = self.proposer().establish();
+                self.supply(need);
+            }
+            // Invariant 3: a log that continues these entries would be a second one under this peer's ballot.
+            LearnOutcome::Displaced => self.lead.end(),
         }
     }
 
@@ -102,18 +112,29 @@ impl<P: Peer> Log<P> {
     fn release(&mut self, output: AfterSync<P>) {
         match output {
             AfterSync::Send(to, message) => self.effects.send(to, *message),
-            // Another log has replaced the accepted one since, perhaps one of another regime.
-            AfterSync::Accepted(_, ballot, _) if self.replica.acceptor().accepted() != Some(ballot) => {}
-            AfterSync::Accepted(..) if self.config.has_store && !self.peers.is_state_durable => {}
-            AfterSync::Accepted(to, ballot, len) if to == self.peers.me() => {
-                self.proposer().on_accepted(to, ballot, len);
-            }
-            AfterSync::Accepted(to, ballot, len) => self.effects.acknowledge(to, ballot, len),
+            AfterSync::Accepted(leader, ballot, len) => self.release_acknowledgement(leader, ballot, len),
             AfterSync::OwnPromise(ballot) => {
-                let lacks = self.proposer().on_own_promise(ballot);
-                self.fetch(lacks);
+                let need = self.proposer().on_own_promise(ballot);
+                self.supply(need);
             }
             AfterSync::Snapshot(index) => self.replica.snapshot_written(index),
+        }
+    }
+
+    /// Acknowledges a log that has reached the disk, if this peer can vouch for it. A leader's own vote passes here too.
+    fn release_acknowledgement(&mut self, leader: P, ballot: Ballot<P>, len: u64) {
+        // Invariant 5: another log, perhaps of another history, may have replaced this one during the write.
+        let is_replaced = self.replica.acceptor().accepted() != Some(ballot);
+        // Invariant 7: a quorum must be able to rebuild the state. Once this peer has it, the acknowledgement is
+        // repeated: by a follower at the next heartbeat, and by a leader in `handle_restoring`.
+        let lacks_state = self.config.has_store && !self.peers.is_state_durable;
+        if is_replaced || lacks_state {
+            return;
+        }
+        if leader == self.peers.me() {
+            self.proposer().on_accepted(leader, ballot, len);
+        } else {
+            self.effects.acknowledge(leader, ballot, len);
         }
     }
 
@@ -125,6 +146,7 @@ impl<P: Peer> Log<P> {
             self.replica.begin(self.peers.foundation(), &mut self.effects);
         }
         if policy::must_adopt(&self.peers, &self.replica) {
+            // Leading could put the own log to use, and then it would compete with the stored history.
             self.lead.elect(false, now);
             self.learner().pursue_switch();
         } else if self.peers.is_elected() && self.lead.elected_at().is_none() {
@@ -133,8 +155,8 @@ impl<P: Peer> Log<P> {
         self.proposer().outbid();
         let leads = self.lead.leading().is_some();
         self.preference.review(leads, &self.replica, &self.peers, self.clock, &mut self.effects);
-        let lacks = self.proposer().advance();
-        self.fetch(lacks);
+        let need = self.proposer().advance();
+        self.supply(need);
         if let Some(leading) = self.lead.leading_mut()
             && let Some(next) = self.voters.review(leading, &self.replica, &self.peers, now, &mut self.effects)
         {
@@ -154,13 +176,14 @@ impl<P: Peer> Log<P> {
         let may_begin = self.replica.is_blank()
             && !self.peers.statuses().any_elsewhere(None)
             && !self.peers.reaches_stored_history();
-        self.lead.elected_at().filter(|_| may_begin).map(|since| since + TAKEOVER_TIMEOUT)
+        let elected_at = self.lead.elected_at()?;
+        may_begin.then(|| elected_at + TAKEOVER_TIMEOUT)
     }
 
-    /// Fetches decided entries that a future leader lacks.
-    fn fetch(&mut self, lacks: Option<(P, Regime<P>)>) {
-        if let Some((peer, regime)) = lacks {
-            self.learner().fetch(peer, regime);
+    /// Fetches the decided entries that the proposer needs, if any.
+    fn supply(&mut self, need: Need<P>) {
+        if let Need::CatchUp(source) = need {
+            self.learner().fetch(source.peer, source.history);
         }
     }
 

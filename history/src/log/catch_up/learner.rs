@@ -51,6 +51,17 @@ struct PartialSnapshot<P> {
     state: Bytes,
 }
 
+/// What became of a batch of decided entries.
+#[must_use]
+pub(crate) enum LearnOutcome {
+    /// It was of no use, or went to a history switch.
+    NotAppended,
+    /// The prefix took the entries that continue it, if there were any.
+    Appended,
+    /// The same, and they displaced the accepted log: see [`Replica::learn`].
+    Displaced,
+}
+
 /// This peer as a learner, while it handles an input.
 pub(crate) struct Learner<'a, P> {
     pub(crate) catch_up: &'a mut CatchUp<P>,
@@ -189,13 +200,12 @@ impl<P: Peer> Learner<'_, P> {
         self.peers.leader() == Some(peer) || was_asked || continues
     }
 
-    /// Takes decided entries from another peer. Returns `None` if they are of no use, and otherwise true if they
-    /// displaced the accepted log: see [`Replica::learn`].
-    pub(crate) fn on_learn(&mut self, from: P, batch: Lesson<P>) -> Option<bool> {
+    /// Takes decided entries from another peer.
+    pub(crate) fn on_learn(&mut self, from: P, batch: Lesson<P>) -> LearnOutcome {
         let Lesson { regime, from: after, hash, ref entries, decided } = batch;
         if !self.is_source(from) || !entries.is_sound(after) {
             dropped("Learn", from, "it is unrequested, or malformed");
-            return None;
+            return LearnOutcome::NotAppended;
         }
         // The leader's news and repeated answers come beside the batch that is under way. Asking again would double it.
         let continues = (after..after + entries.len()).contains(&self.replica.decided());
@@ -204,13 +214,13 @@ impl<P: Peer> Learner<'_, P> {
         }
         if self.switch_to(regime, from).is_some() {
             self.continue_switch(&batch);
-            return None;
+            return LearnOutcome::NotAppended;
         }
         let before = self.replica.decided();
         let is_same = self.replica.decided_history() == Some(regime);
         if !is_same && !policy::may_enter(self.peers, regime, self.replica) {
             dropped("Learn", from, "this peer may not enter that history");
-            return None;
+            return LearnOutcome::NotAppended;
         }
         if entries.is_empty()
             && decided <= before
@@ -220,16 +230,16 @@ impl<P: Peer> Learner<'_, P> {
         }
         if after > before {
             self.fetch(from, regime);
-            return None;
+            return LearnOutcome::NotAppended;
         }
         let mine = self.replica.prefix().hash_at(after);
         if is_same && hash.is_some() && mine.is_some() && hash != mine {
             self.emit_diverged(from, after);
-            return None;
+            return LearnOutcome::NotAppended;
         }
         if !is_same && !self.replica.leads_into(regime) && !self.continues(&batch) {
             dropped("Learn", from, "that history lacks entries decided here");
-            return None;
+            return LearnOutcome::NotAppended;
         }
         let mut entries = batch.entries;
         let leader_ballot = self.peers.leader_ballot();
@@ -241,7 +251,7 @@ impl<P: Peer> Learner<'_, P> {
             // A long catch-up goes at the pace of the disk, or the whole history would wait for it in memory.
             self.effects.disk.after_writes(AfterSync::Send(from, Box::new(fetch)));
         }
-        Some(is_displaced)
+        if is_displaced { LearnOutcome::Displaced } else { LearnOutcome::Appended }
     }
 
     /// Returns true if the other history contains all that is decided here, as the hashes show.

@@ -1,4 +1,13 @@
-//! The choice between histories that meet: which one the group prefers, and who should lead.
+//! The choice between histories that meet: which one the group prefers, and who should lead (rule 4).
+//!
+//! [`Statuses::best`](crate::log::peers::statuses::Statuses::best) ranks the histories. This module keeps the result up to
+//! date, and acts on it. It changes no log: members switch only once a leader of the preferred history is sure.
+//!
+//! | other histories in reach | the own history | *stands* |
+//! | --- | --- | --- |
+//! | none | any, or none | yes |
+//! | some | is preferred, or no history has a quorum | yes |
+//! | some | loses to another, or there is none | no: an elected peer hands over |
 
 use std::time::Instant;
 
@@ -17,19 +26,38 @@ use crate::log::replica::Replica;
 pub(crate) struct Preference<P> {
     /// The time of the next choice, if nothing changes before.
     review_at: Option<Instant>,
-    /// The last announcement to the reachable peers: this log's history, and true if its promise may not count there.
-    told: (Option<Regime<P>>, bool),
+    announced: Announcement<P>,
     /// The preferred history, or `None` if no history has a quorum in reach.
     best: Option<Regime<P>>,
     /// True if this peer knows of no history that the group prefers to its own.
     stands: bool,
-    /// The history to which this peer last handed over the lead, and the time.
-    handed_over: Option<(Regime<P>, Instant)>,
+    last_handover: Option<Handover<P>>,
+}
+
+/// The parts of this peer's status whose change all reachable peers must hear of, since it can alter their preference.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Announcement<P> {
+    history: Option<Regime<P>>,
+    /// True if this peer has abandoned a log, and has accepted none of `history`: its promise may not count (rule 3).
+    may_not_count: bool,
+}
+
+/// A request that a member of another history should lead.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Handover<P> {
+    history: Regime<P>,
+    at: Instant,
 }
 
 impl<P: Peer> Preference<P> {
     pub(crate) fn new() -> Self {
-        Self { review_at: None, told: (None, false), best: None, stands: true, handed_over: None }
+        Self {
+            review_at: None,
+            announced: Announcement { history: None, may_not_count: false },
+            best: None,
+            stands: true,
+            last_handover: None,
+        }
     }
 
     /// Returns the preferred history, or `None` if no history has a quorum in reach.
@@ -59,15 +87,11 @@ impl<P: Peer> Preference<P> {
         if !effects.take_review(Review::Preference) && !is_due {
             return;
         }
+        // A voter in another history counts as absent, so the same news can change the choice of voters.
         effects.review(Review::Voters);
         self.review_at = None;
+        self.announce(replica, peers, effects);
         let mine = replica.history();
-        // Without a ballot here, the promise of this peer may not count for entries that it gave up.
-        let told = (mine, replica.accepted_here().is_none() && replica.acceptor().abandoned().is_some());
-        if self.told != told {
-            self.told = told;
-            peers.report_to_all(replica, effects);
-        }
         let meets_others = peers.statuses().any_elsewhere(mine);
         self.best = if meets_others {
             let leader = if peers.is_elected() { mine } else { peers.leader_history() };
@@ -75,7 +99,7 @@ impl<P: Peer> Preference<P> {
         } else {
             mine
         };
-        let stands = !meets_others || mine.is_some() && (self.best.is_none() || self.best == mine);
+        let stands = !meets_others || (mine.is_some() && (self.best.is_none() || self.best == mine));
         if self.stands != stands {
             self.stands = stands;
             effects.emit(LogEvent::Stands(stands));
@@ -85,7 +109,17 @@ impl<P: Peer> Preference<P> {
         }
     }
 
-    /// Hands the lead over to a member of the preferred history. This peer leads, but its own history is not the
+    /// Sends the status to all reachable peers, if the [`Announcement`] has changed.
+    fn announce(&mut self, replica: &Replica<P>, peers: &Peers<P>, effects: &mut Effects<P>) {
+        let may_not_count = replica.accepted_here().is_none() && replica.acceptor().abandoned().is_some();
+        let current = Announcement { history: replica.history(), may_not_count };
+        if self.announced != current {
+            self.announced = current;
+            peers.report_to_all(replica, effects);
+        }
+    }
+
+    /// Hands the lead over to a member of the preferred history. This peer is elected, but its own history is not the
     /// preferred one, or it has none.
     fn hand_over(
         &mut self,
@@ -101,17 +135,21 @@ impl<P: Peer> Preference<P> {
         let Some(best) = self.best.or_else(|| statuses.largest(me, &mine)) else {
             return;
         };
-        let again_at = self.handed_over.filter(|(regime, _)| *regime == best).map(|(_, at)| at + TAKEOVER_TIMEOUT);
+        // The election needs time to act on the last request.
+        let pending = self.last_handover.filter(|last| last.history == best);
+        let repeat_at = pending.map(|last| last.at + TAKEOVER_TIMEOUT);
+        // A working leader does not yield to a partial view: the statuses still to come may favour its own history.
         let can_confirm = leads && statuses.has_quorum(me, &mine);
         let settled_at = can_confirm.then(|| policy::view_settles_at(peers, replica, clock));
-        let at = again_at.max(settled_at).filter(|at| clock.now < *at);
-        if at.is_some() {
-            self.review_at = at;
+        if let Some(earliest) = repeat_at.max(settled_at)
+            && clock.now < earliest
+        {
+            self.review_at = Some(earliest);
             return;
         }
         let members: Vec<P> = statuses.members(best).collect();
         if let Some(to) = peers.members().in_rank(&members).first().copied() {
-            self.handed_over = Some((best, clock.now));
+            self.last_handover = Some(Handover { history: best, at: clock.now });
             self.review_at = Some(clock.now + TAKEOVER_TIMEOUT);
             effects.emit(LogEvent::HandOver { to });
         }

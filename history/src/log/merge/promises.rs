@@ -1,4 +1,10 @@
-//! What a promise is worth when the logs belong to different histories.
+//! What a promise is worth when the logs belong to different histories (rule 3).
+//!
+//! Plain Paxos continues the greatest log of a quorum. With several histories, phase 1 asks three questions instead:
+//!
+//! 1. Which logs are [`candidates`]? The greatest of each history.
+//! 2. Which of them [is eligible](is_eligible)? One that costs the leader no decided entry.
+//! 3. Which promises are [`counted`] towards its quorum? Those that cannot hide a chosen entry of its history.
 //!
 //! With one history, the only candidate is the greatest log, it is eligible, and every promise counts.
 
@@ -6,6 +12,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::Regime;
+use crate::log::merge::takeover::Attempt;
 use crate::log::peers::Peers;
 use crate::log::replica::Replica;
 use crate::log::{Fork, Peer, Prepare, Promise};
@@ -30,40 +37,98 @@ impl Kinship {
     }
 }
 
-/// Returns the greatest log of each history, with its peer. The latest takeover comes first, since it may have been
-/// decided. For another takeover, the log that was accepted last comes first.
+/// The greatest promised log of one history.
+#[derive(Clone, Copy)]
+pub(crate) struct Candidate<'a, P> {
+    pub(crate) peer: P,
+    pub(crate) promise: &'a Promise<P>,
+}
+
+/// The log that a leader would continue if it chose a candidate.
+#[derive(Clone, Copy)]
+pub(crate) enum LogToLead<'a, P> {
+    /// Its own accepted log, to which the candidate adds nothing.
+    Own,
+    /// The log that another peer has promised.
+    Promised(&'a Promise<P>),
+}
+
+/// Returns the greatest log of each history, in the order in which the leader tries them.
 pub(crate) fn candidates<P: Peer>(
     promises: &BTreeMap<P, Promise<P>>,
     me: P,
-    is_takeover: bool,
-) -> Vec<(P, &Promise<P>)> {
-    let rank = |(peer, promise): &(P, &Promise<P>)| (promise.rank(), *peer == me);
-    let mut greatest = BTreeMap::new();
+    attempt: Attempt,
+) -> Vec<Candidate<'_, P>> {
+    // Among equal logs the own one wins, since all of its entries are here.
+    let rank = |candidate: &Candidate<'_, P>| (candidate.promise.rank(), candidate.peer == me);
+    let mut by_history = BTreeMap::new();
     for (peer, promise) in promises {
-        let Some(history) = promise.regime.filter(|_| !promise.withheld) else { continue };
-        let known = greatest.entry(history).or_insert((*peer, promise));
-        if rank(known) < rank(&(*peer, promise)) {
-            *known = (*peer, promise);
+        if let Some(history) = promise.regime
+            && !promise.withheld
+        {
+            let candidate = Candidate { peer: *peer, promise };
+            let greatest = by_history.entry(history).or_insert(candidate);
+            if rank(greatest) < rank(&candidate) {
+                *greatest = candidate;
+            }
         }
     }
-    let mut candidates: Vec<_> = greatest.into_values().rev().collect();
-    if is_takeover {
+    // The latest takeover comes first, since it may have been decided.
+    let mut candidates: Vec<_> = by_history.into_values().rev().collect();
+    if attempt == Attempt::Takeover {
+        // A takeover needs no quorum, so nothing else would keep it from choosing a stale log of a later history.
         candidates.sort_by_key(|candidate| Reverse(rank(candidate)));
     }
     candidates
 }
 
-/// Returns the peers whose promises count towards a quorum for the `greatest` log of a history.
+/// Returns true if this peer may lead a log without giving up a decided entry (invariant 2).
 ///
-/// A peer that has abandoned entries counts like one with an empty log, if it acknowledged them under a lower ballot than
-/// that of the greatest log, which then contains those that were chosen.
+/// The first row that applies decides. `choose_log` goes on to compare an eligible log with the prefix.
+///
+/// | the log | eligible |
+/// | --- | --- |
+/// | is the own one | unless it [has a failed takeover](has_failed_takeover) |
+/// | belongs to the same failed takeover as the own one | no |
+/// | has no ballot, and so no undecided entries | yes |
+/// | belongs to the history of the own prefix or accepted log | yes |
+/// | has a takeover that provably forks at or after the end of the own prefix | yes |
+/// | is any other | no |
+pub(crate) fn is_eligible<P: Peer>(log: LogToLead<'_, P>, own: &Replica<P>) -> bool {
+    match log {
+        LogToLead::Own => !has_failed_takeover(own),
+        LogToLead::Promised(log) if log.regime == own.accepted_history() && has_failed_takeover(own) => false,
+        LogToLead::Promised(log) if log.accepted.is_none() => true,
+        LogToLead::Promised(log) if own.is_of(log.regime) => true,
+        LogToLead::Promised(log) => forks_after_prefix(log, own),
+    }
+}
+
+/// Returns true if a promised log has a takeover that forks off the own log, and not before the end of the prefix.
+fn forks_after_prefix<P: Peer>(promise: &Promise<P>, own: &Replica<P>) -> bool {
+    let Some(fork) = fork_of(promise) else { return false };
+    let Some(own_hash) = own.prefix().hash_at(promise.from) else { return false };
+    // The promised entries lead from the own hash to that of the fork only if both logs are the same before them.
+    let before_fork = 0..fork.index.saturating_sub(promise.from);
+    own.decided() <= fork.index && promise.entries.hash_after(own_hash, before_fork) == fork.hash
+}
+
+/// Returns the peers whose promises count towards a quorum for the `greatest` log of a history X.
+///
+/// This upholds invariant 4 across switches. The quorum shares a voter with each quorum that chose an entry of X, so a
+/// voter may count only if `greatest` has every entry of X that the voter helped to choose.
+///
+/// | the voter | counts | because |
+/// | --- | --- | --- |
+/// | has accepted a log of X, and offers it | yes | `greatest` is at least as great |
+/// | has accepted a log of X, and withholds it | no | that log may be greater |
+/// | has none, and never abandoned a log | yes | it has acknowledged nothing in X |
+/// | has none, and its abandoned ballot is below that of `greatest` | yes | `greatest` was established later |
+/// | has none, and its abandoned ballot is not below | no | it may have dropped a chosen entry that `greatest` lacks |
 pub(crate) fn counted<P: Peer>(promises: &BTreeMap<P, Promise<P>>, greatest: &Promise<P>) -> BTreeSet<P> {
     let counts = |promise: &Promise<P>| {
-        if promise.regime == greatest.regime && promise.accepted.is_some() {
-            !promise.withheld
-        } else {
-            promise.left.is_none() || promise.left < greatest.accepted
-        }
+        let has_log_of_history = promise.regime == greatest.regime && promise.accepted.is_some();
+        if has_log_of_history { !promise.withheld } else { promise.left.is_none() || promise.left < greatest.accepted }
     };
     promises.iter().filter(|(_, promise)| counts(promise)).map(|(peer, _)| *peer).collect()
 }
@@ -79,21 +144,6 @@ pub(crate) fn is_foreign<P: Peer>(promise: &Promise<P>, own: &Replica<P>) -> boo
     promise.accepted.is_some() && promise.regime != own.accepted_history()
 }
 
-/// Returns true if this peer may lead a promised log, or its own for `None`, without giving up a decided entry. That log
-/// belongs to this history, or to a takeover that forked after the prefix.
-pub(crate) fn is_eligible<P: Peer>(promise: Option<&Promise<P>>, own: &Replica<P>) -> bool {
-    if promise.is_none_or(|promise| promise.regime == own.accepted_history()) && has_failed_takeover(own) {
-        return false;
-    }
-    let Some(promise) = promise.filter(|promise| promise.accepted.is_some() && !own.is_of(promise.regime)) else {
-        return true;
-    };
-    fork_of(promise).zip(own.prefix().hash_at(promise.from)).is_some_and(|(fork, hash)| {
-        let before_fork = 0..fork.index.saturating_sub(promise.from);
-        own.decided() <= fork.index && promise.entries.hash_after(hash, before_fork) == fork.hash
-    })
-}
-
 /// Returns the last takeover among the promised entries.
 pub(crate) fn fork_of<P: Peer>(promise: &Promise<P>) -> Option<Fork<P>> {
     promise.entries.configs(promise.from).rev().find_map(|(_, config)| config.fork)
@@ -101,7 +151,8 @@ pub(crate) fn fork_of<P: Peer>(promise: &Promise<P>) -> Option<Fork<P>> {
 
 /// Returns the history of a promiser's prefix, if this peer can learn further decided entries from it.
 pub(crate) fn longer_prefix<P: Peer>(promise: &Promise<P>, own: &Replica<P>) -> Option<Regime<P>> {
-    promise.chain.filter(|_| !promise.withheld && own.is_of(promise.chain) && own.decided() < promise.decided)
+    let is_related = !promise.withheld && own.is_of(promise.chain);
+    if is_related && own.decided() < promise.decided { promise.chain } else { None }
 }
 
 /// Returns true if the accepted log has a takeover at whose fork point something else was decided.

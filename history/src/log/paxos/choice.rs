@@ -21,14 +21,33 @@ mod tests;
 use std::collections::BTreeMap;
 
 use crate::Ballot;
-use crate::log::merge::promises as merge;
+use crate::log::merge::promises::{self as merge, Candidate, LogToLead};
+use crate::log::merge::takeover::Attempt;
 use crate::log::quorum::QuorumRule;
 use crate::log::replica::Replica;
 use crate::log::replica::acceptor::LogState;
 use crate::log::{Entries, Peer, Promise};
 
 /// The ballot and length of the chosen log. A follower that has accepted under that ballot keeps its entries.
-pub(super) type Prior<P> = (Option<Ballot<P>>, u64);
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Prior<P> {
+    ballot: Option<Ballot<P>>,
+    len: u64,
+}
+
+impl<P: Peer> Prior<P> {
+    /// No earlier ballot vouches for the leader's log, so followers keep only their decided entries.
+    pub(super) const NONE: Self = Self { ballot: None, len: 0 };
+
+    fn of(log: &Promise<P>) -> Self {
+        Self { ballot: log.accepted, len: log.len }
+    }
+
+    /// Returns how many entries the chosen log is known to share with a log of this ballot and length, by invariant 3.
+    pub(super) fn shared_with(self, accepted: Option<Ballot<P>>, len: u64) -> u64 {
+        if accepted.is_some() && accepted == self.ballot { len.min(self.len) } else { 0 }
+    }
+}
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Choice<P> {
@@ -49,8 +68,7 @@ pub(super) enum Choice<P> {
 pub(super) struct Promises<'a, P> {
     pub(super) me: P,
     pub(super) by_peer: &'a BTreeMap<P, Promise<P>>,
-    /// A takeover needs no quorum.
-    pub(super) is_takeover: bool,
+    pub(super) attempt: Attempt,
 }
 
 /// How a promised log relates to the leader's prefix.
@@ -69,17 +87,19 @@ enum Relation<P> {
 
 /// Chooses the log to lead, or returns `None` if that takes more promises.
 pub(super) fn choose_log<P: Peer>(promises: Promises<'_, P>, own: &Replica<P>) -> Option<Choice<P>> {
-    promises.candidates(own).find_map(|(peer, greatest)| {
-        let choice = match promises.relation(peer, greatest, own) {
+    let is_takeover = promises.attempt == Attempt::Takeover;
+    promises.candidates(own).find_map(|candidate| {
+        let greatest = candidate.promise;
+        let choice = match promises.relation(candidate, own) {
             Relation::Incomplete | Relation::Incomparable => return None,
-            Relation::Own => Choice::Keep(greatest.rank()),
+            Relation::Own => Choice::Keep(Prior::of(greatest)),
             Relation::Extends(start, entries) => {
                 // A log that was set aside may share its ballot with stale ones, so that ballot vouches for nothing.
-                let prior = if own.acceptor().is_aligned() { greatest.rank() } else { (None, 0) };
+                let prior = if own.acceptor().is_aligned() { Prior::of(greatest) } else { Prior::NONE };
                 Choice::Adopt { start, entries, prior }
             }
             Relation::EndsWithin => Choice::Truncate,
-            Relation::Conflicts if promises.is_takeover => Choice::Truncate,
+            Relation::Conflicts if is_takeover => Choice::Truncate,
             Relation::Conflicts if promises.are_outdated(own) => Choice::Retry,
             // The previous voters may have decided that configuration without any of these. Had these decided anything
             // since, the greatest log would contain it.
@@ -87,7 +107,7 @@ pub(super) fn choose_log<P: Peer>(promises: Promises<'_, P>, own: &Replica<P>) -
             Relation::Conflicts if promises.by_peer.values().any(has_erased_ballot) => Choice::Truncate,
             Relation::Conflicts => Choice::Alarm,
         };
-        (promises.is_takeover || promises.are_quorum(greatest, &choice, own)).then_some(choice)
+        (is_takeover || promises.are_quorum(greatest, &choice, own)).then_some(choice)
     })
 }
 
@@ -100,27 +120,34 @@ impl<'a, P: Peer> Promises<'a, P> {
     /// Returns the promiser of the greatest log, if it must catch up before that log can be compared.
     pub(super) fn incomparable(self, own: &Replica<P>) -> Option<P> {
         let mut candidates = self.candidates(own);
-        candidates.find(|(peer, log)| self.relation(*peer, log, own) == Relation::Incomparable).map(|(peer, _)| peer)
+        candidates.find(|log| self.relation(*log, own) == Relation::Incomparable).map(|log| log.peer)
     }
 
     /// Returns the greatest log with its promiser. There are several only while histories compete.
-    fn candidates(self, own: &Replica<P>) -> impl Iterator<Item = (P, &'a Promise<P>)> {
-        let candidates = merge::candidates(self.by_peer, self.me, self.is_takeover).into_iter();
-        candidates
-            .filter(move |(peer, log)| merge::is_eligible((*peer != self.me && is_ahead(log, own)).then_some(log), own))
+    fn candidates(self, own: &Replica<P>) -> impl Iterator<Item = Candidate<'a, P>> {
+        let candidates = merge::candidates(self.by_peer, self.me, self.attempt).into_iter();
+        candidates.filter(move |candidate| merge::is_eligible(self.log_to_lead(*candidate, own), own))
     }
 
-    fn relation(self, peer: P, log: &Promise<P>, own: &Replica<P>) -> Relation<P> {
+    fn log_to_lead(self, candidate: Candidate<'a, P>, own: &Replica<P>) -> LogToLead<'a, P> {
+        if candidate.peer != self.me && is_ahead(candidate.promise, own) {
+            LogToLead::Promised(candidate.promise)
+        } else {
+            LogToLead::Own
+        }
+    }
+
+    fn relation(self, candidate: Candidate<'a, P>, own: &Replica<P>) -> Relation<P> {
         let decided = own.decided();
         let state = own.acceptor().state();
-        if peer == self.me || !is_ahead(log, own) {
+        let LogToLead::Promised(log) = self.log_to_lead(candidate, own) else {
             return match state {
                 LogState::Aligned => Relation::Own,
                 _ if own.len() <= decided => Relation::EndsWithin,
                 _ => Relation::Conflicts,
             };
-        }
-        // Of two logs with one ballot, the longer continues the shorter.
+        };
+        // Of two logs with one ballot, the longer continues the shorter (invariant 3).
         let continues_own = log.accepted == own.acceptor().accepted() && !merge::is_foreign(log, own);
         if !log.is_complete() {
             Relation::Incomplete

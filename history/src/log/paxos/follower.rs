@@ -25,6 +25,28 @@ pub(crate) struct Follower<'a, P> {
     pub(crate) effects: &'a mut Effects<P>,
 }
 
+/// What became of a piece of a leader's log. Only `Adopted` can change the accepted log.
+#[must_use]
+pub(crate) enum SyncOutcome {
+    /// This peer has promised a greater ballot, and has told the leader so.
+    Refused,
+    /// The two logs are not known to agree up to the start of the sync.
+    Mismatched,
+    /// Further pieces are needed, or those so far were malformed.
+    Incomplete,
+    /// This peer has the leader's log, and acknowledges it once it is on disk.
+    Adopted,
+    /// The leader's log is not known to contain the entries decided here. Another leader may have superseded it.
+    LacksDecided,
+}
+
+/// The end of a leader's log.
+struct Tail<P> {
+    /// The index after which `entries` begin.
+    start: u64,
+    entries: Entries<P>,
+}
+
 impl<P: Peer> Follower<'_, P> {
     /// Answers a `Prepare` with a promise, or refuses it.
     pub(crate) fn on_prepare(&mut self, theirs: Prepare<P>) {
@@ -40,19 +62,24 @@ impl<P: Peer> Follower<'_, P> {
             Ordering::Equal => {}
             Ordering::Greater => self.replica.promise(ballot, self.effects),
         }
-        let has = if kinship.shares_log { (theirs.accepted, theirs.len) } else { (None, theirs.decided) };
-        let is_ahead = kinship.is_related && (accepted, self.replica.len()) > has;
-        // The leader does not need the entries that it knows to be decided, as far as this log is known to have the
-        // same.
-        let known = theirs.decided.min(self.replica.acceptor().tail_start());
-        let after = if !is_ahead {
-            self.replica.len()
-        } else if accepted == has.0 {
-            has.1.max(known)
-        } else {
-            known
-        };
+        let after = self.needed_after(&theirs, &kinship);
         self.send_promise(ballot, after, !kinship.is_related);
+    }
+
+    /// Returns the index after which a preparing leader needs the entries of this log.
+    fn needed_after(&self, theirs: &Prepare<P>, kinship: &Kinship) -> u64 {
+        let accepted = self.replica.acceptor().accepted();
+        // Ballots rank only the logs of one history. A leader that has accepted another has just its prefix to compare.
+        let their_ballot = if kinship.shares_log { theirs.accepted } else { None };
+        let their_len = if kinship.shares_log { theirs.len } else { theirs.decided };
+        let is_ahead = kinship.is_related && (accepted, self.replica.len()) > (their_ballot, their_len);
+        if !is_ahead {
+            return self.replica.len();
+        }
+        // Invariant 4: a greater log comes with the promise, except for what the leader is known to have. That is what
+        // both have decided (invariant 1), and what both have accepted under one ballot (invariant 3).
+        let decided_by_both = theirs.decided.min(self.replica.acceptor().tail_start());
+        if accepted == their_ballot { their_len.max(decided_by_both) } else { decided_by_both }
     }
 
     /// Sends the next piece of the accepted log.
@@ -82,29 +109,29 @@ impl<P: Peer> Follower<'_, P> {
         }
     }
 
-    /// Adopts the leader's log, once all pieces of it are here. Returns false if that would change entries decided
-    /// here. Another leader has superseded this one then, and it lacks newer decisions.
-    pub(crate) fn on_sync(&mut self, sync: SyncPiece<P>) -> bool {
+    /// Adopts the leader's log, once all pieces of it are here.
+    pub(crate) fn on_sync(&mut self, sync: SyncPiece<P>) -> SyncOutcome {
         let SyncPiece { ballot, start, hash, .. } = sync;
         if Some(ballot) < self.replica.acceptor().promised() {
             self.refuse();
-            return true;
+            return SyncOutcome::Refused;
         }
         if !self.agrees_with(&sync) {
             dropped("Sync", self.leader, "the logs differ before its start");
             self.disagree_with(&sync);
-            return true;
+            return SyncOutcome::Mismatched;
         }
         let Some(entries) = self.replica.stage(sync) else {
-            return true;
+            return SyncOutcome::Incomplete;
         };
-        let beyond = self.beyond_memory(start, hash, entries);
-        let is_adopted =
-            beyond.is_some_and(|(start, entries)| self.replica.adopt(ballot, start, entries, self.effects));
-        if is_adopted {
-            self.acknowledge(ballot);
+        let Some(tail) = self.beyond_memory(start, hash, entries) else {
+            return SyncOutcome::LacksDecided;
+        };
+        if !self.replica.adopt(ballot, tail.start, tail.entries, self.effects) {
+            return SyncOutcome::LacksDecided;
         }
-        is_adopted
+        self.acknowledge(ballot);
+        SyncOutcome::Adopted
     }
 
     /// Returns true if the log up to `sync.start` is the same as the leader's.
@@ -137,19 +164,21 @@ impl<P: Peer> Follower<'_, P> {
     }
 
     /// Returns the part of the `entries` after `start` that is not before those in memory, if they lead there.
-    fn beyond_memory(
-        &self,
-        start: u64,
-        hash: Option<RunningHash>,
-        mut entries: Entries<P>,
-    ) -> Option<(u64, Entries<P>)> {
+    fn beyond_memory(&self, start: u64, hash: Option<RunningHash>, mut entries: Entries<P>) -> Option<Tail<P>> {
         let base = self.replica.prefix().base();
         if base <= start {
-            return Some((start, entries));
+            return Some(Tail { start, entries });
         }
-        let skipped = Some(base - start).filter(|skipped| *skipped <= entries.len())?;
+        let skipped = base - start;
+        if entries.len() < skipped {
+            return None;
+        }
+        // The skipped entries have left memory, so only the hash can show that they are the ones decided here.
         let hash = entries.hash_after(hash?, 0..skipped);
-        (self.replica.prefix().hash_at(base) == Some(hash)).then(|| (base, entries.split_off(skipped)))
+        if self.replica.prefix().hash_at(base) != Some(hash) {
+            return None;
+        }
+        Some(Tail { start: base, entries: entries.split_off(skipped) })
     }
 
     /// Appends new entries of the leader, and decides those that have a quorum. Without entries, asks for them: see

@@ -8,6 +8,7 @@ use crate::log::clock::Clock;
 use crate::log::effects::Effects;
 use crate::log::entry::{Peer, RunningHash};
 use crate::log::message::{Beat, LogMessage, SyncPiece};
+use crate::log::paxos::choice::Prior;
 use crate::log::peers::Peers;
 use crate::log::quorum::QuorumRule;
 use crate::log::replica::Replica;
@@ -18,7 +19,7 @@ use crate::log::replica::prefix::within_message;
 pub(crate) struct Leading<P> {
     ballot: Ballot<P>,
     /// The ballot under which the leader's initial log was accepted, and the length of that log.
-    prior: (Option<Ballot<P>>, u64),
+    prior: Prior<P>,
     progress: BTreeMap<P, Progress>,
     /// The number of decided entries that the learners were sent.
     sent_to_learners: u64,
@@ -57,7 +58,7 @@ pub(crate) struct Reported<P> {
 impl<P: Peer> Leading<P> {
     /// Returns the state of a new leader. `prior` is the ballot and the length of its initial log, and `decided` the
     /// decided part of that.
-    pub(crate) fn new(ballot: Ballot<P>, prior: (Option<Ballot<P>>, u64), decided: u64, now: Instant) -> Self {
+    pub(super) fn new(ballot: Ballot<P>, prior: Prior<P>, decided: u64, now: Instant) -> Self {
         Self {
             ballot,
             prior,
@@ -144,13 +145,8 @@ impl<P: Peer> Leading<P> {
         let total = replica.len();
         // Two logs agree as far as both know entries to be decided, and as far as both accepted them under one ballot.
         let decided_by_both = decided.min(prefix.decided());
-        let accepted_by_both = if accepted == Some(ballot) {
-            len.min(total)
-        } else if accepted.is_some() && accepted == self.prior.0 {
-            len.min(self.prior.1)
-        } else {
-            0
-        };
+        let accepted_by_both =
+            if accepted == Some(ballot) { len.min(total) } else { self.prior.shared_with(accepted, len) };
         let start = accepted_by_both.max(decided_by_both);
         let prior = if accepted_by_both > decided_by_both { accepted } else { None };
         let known = prefix.hash_at(start);

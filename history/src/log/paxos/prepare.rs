@@ -3,16 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
+use crate::Ballot;
 use crate::log::clock::Clock;
 use crate::log::effects::Effects;
 use crate::log::entry::Peer;
 use crate::log::merge::promises as merge;
+use crate::log::merge::takeover::Attempt;
 use crate::log::message::{LogMessage, Prepare, Promise};
 use crate::log::paxos::choice::{Promises, is_ahead};
-use crate::log::peers::Peers;
+use crate::log::peers::{HistorySource, Peers};
 use crate::log::replica::Replica;
 use crate::log::replica::acceptor::LogState;
-use crate::{Ballot, Regime};
 
 /// The state between `Prepare` and enough promises.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -41,7 +42,11 @@ impl<P: Peer> Preparing<P> {
         self.next_beat
     }
 
-    pub(crate) fn takes_over(&self) -> bool {
+    pub(crate) fn attempt(&self) -> Attempt {
+        if self.takes_over() { Attempt::Takeover } else { Attempt::Ordinary }
+    }
+
+    fn takes_over(&self) -> bool {
         self.takeover.is_some()
     }
 
@@ -50,7 +55,7 @@ impl<P: Peer> Preparing<P> {
     }
 
     pub(super) fn promises(&self, me: P) -> Promises<'_, P> {
-        Promises { me, by_peer: &self.promises, is_takeover: self.takes_over() }
+        Promises { me, by_peer: &self.promises, attempt: self.attempt() }
     }
 
     /// Notes that a peer no longer has the log that it promised. That matters if a part of the promise is missing.
@@ -99,10 +104,9 @@ impl<P: Peer> Preparing<P> {
         asked.extend(promised.flat_map(|(_, config)| config.voters.iter().copied()));
         asked.retain(|peer| !self.promises.contains_key(peer));
         // A promiser omits the entries that this peer claims to have, so it claims no log that it cannot compare.
-        let (accepted, len) = match replica.acceptor().state() {
-            LogState::Compacted => (None, replica.decided()),
-            _ => (replica.acceptor().accepted(), replica.len()),
-        };
+        let is_comparable = replica.acceptor().state() != LogState::Compacted;
+        let accepted = if is_comparable { replica.acceptor().accepted() } else { None };
+        let len = if is_comparable { replica.len() } else { replica.decided() };
         let prepare = LogMessage::Prepare(Prepare {
             ballot: self.ballot,
             person: self.takes_over(),
@@ -133,9 +137,11 @@ impl<P: Peer> Preparing<P> {
     ///
     /// Neither of the two need have accepted these entries: other voters may have decided them since, under a greater
     /// ballot. The decided entries show which configurations are live, and so which promises a log needs.
-    pub(crate) fn knows_more(&self, replica: &Replica<P>, peers: &Peers<P>) -> Option<(P, Regime<P>)> {
+    pub(crate) fn knows_more(&self, replica: &Replica<P>, peers: &Peers<P>) -> Option<HistorySource<P>> {
         let mut reachable = self.promises.iter().filter(|(peer, _)| peers.members().is_reachable(**peer));
-        reachable.find_map(|(peer, promised)| Some((*peer, merge::longer_prefix(promised, replica)?)))
+        reachable.find_map(|(peer, promised)| {
+            Some(HistorySource { history: merge::longer_prefix(promised, replica)?, peer: *peer })
+        })
     }
 
     /// Returns true if this peer can no longer get what it needs from a promiser, because that is out of reach or has

@@ -10,16 +10,16 @@ use crate::log::effects::{AfterSync, Effects, Review};
 use crate::log::entries::Entries;
 use crate::log::entry::{Entry, Peer};
 use crate::log::limits::{MAX_SYNC_BYTES, MAX_UNDECIDED_BYTES, TAKEOVER_TIMEOUT};
-use crate::log::merge::takeover;
+use crate::log::merge::takeover::{self, Attempt};
 use crate::log::message::{Promise, dropped};
 use crate::log::output::{Alarm, LogEvent};
 use crate::log::paxos::choice::{Choice, Prior, choose_log};
 use crate::log::paxos::leader::{Leading, Reported};
 use crate::log::paxos::prepare::Preparing;
-use crate::log::peers::Peers;
+use crate::log::peers::{HistorySource, Peers};
 use crate::log::piece::Piece;
 use crate::log::replica::Replica;
-use crate::{Applied, Ballot, Regime};
+use crate::{Applied, Ballot};
 
 /// The proposer's state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -43,6 +43,15 @@ enum Role<P> {
     Following,
     Preparing(Preparing<P>),
     Leading(Leading<P>),
+}
+
+/// What phase 1 needs from the rest of the log before it can go on.
+#[must_use]
+pub(crate) enum Need<P> {
+    Nothing,
+    /// A promiser knows decided entries that this peer lacks. The caller fetches them, and then calls
+    /// [`Proposer::establish`].
+    CatchUp(HistorySource<P>),
 }
 
 /// This peer as a proposer, while it handles an input.
@@ -80,7 +89,8 @@ impl<P: Peer> Lead<P> {
 
     /// Ends the lead, or the attempt.
     pub(crate) fn end(&mut self) {
-        if !matches!(std::mem::replace(&mut self.role, Role::Following), Role::Following) {
+        if !matches!(self.role, Role::Following) {
+            self.role = Role::Following;
             debug!("following");
         }
     }
@@ -146,42 +156,42 @@ impl<P: Peer> Proposer<'_, P> {
         }
     }
 
-    /// Begins or repeats phase 1, if that is due. Returns decided entries to fetch: see
-    /// [`establish`](Self::establish).
-    pub(crate) fn advance(&mut self) -> Option<(P, Regime<P>)> {
+    /// Begins or repeats phase 1, if that is due.
+    pub(crate) fn advance(&mut self) -> Need<P> {
         let is_due = |at: Instant| at <= self.clock.now;
         match &mut self.lead.role {
             Role::Following if self.lead.elected_at.is_some() && !self.lead.is_stopped => {
                 if !self.lead.is_held_back && self.lead.retry_at.is_none_or(is_due) {
-                    self.prepare(false);
+                    self.prepare(Attempt::Ordinary);
                 }
-                None
+                Need::Nothing
             }
             Role::Preparing(preparing) if is_due(preparing.next_beat()) => {
                 if let Some(peer) = preparing.promises(self.peers.me()).incomparable(self.replica) {
                     // The status makes that peer catch up, and its next promise shows the result.
-                    let takes_over = preparing.takes_over();
+                    let attempt = preparing.attempt();
                     self.peers.report(peer, self.replica, self.effects);
-                    self.prepare(takes_over);
-                    return None;
+                    self.prepare(attempt);
+                    return Need::Nothing;
                 }
                 preparing.ask(self.replica, self.peers, self.clock, self.effects);
                 self.establish()
             }
-            _ => None,
+            _ => Need::Nothing,
         }
     }
 
     /// Takes a ballot above every one seen, and asks all voters of every live configuration once that is on disk. A
     /// leader that forgot its ballot in a crash would take the same one again. Promises for its first use would then
     /// count for the second.
-    pub(crate) fn prepare(&mut self, takes_over: bool) {
+    pub(crate) fn prepare(&mut self, attempt: Attempt) {
         self.lead.retry_at = None;
         let me = self.peers.me();
         let now = self.clock.now;
         let acceptor = self.replica.acceptor();
         let seen = acceptor.promised().max(acceptor.seen()).max(self.peers.statuses().seen());
-        let Some(ballot) = takeover::next_ballot(seen, takes_over, me, self.replica) else { return };
+        let Some(ballot) = takeover::next_ballot(seen, attempt, me, self.replica) else { return };
+        let takes_over = attempt == Attempt::Takeover;
         debug!(?ballot, takes_over, "preparing");
         self.replica.promise(ballot, self.effects);
         let until = takes_over.then(|| now + TAKEOVER_TIMEOUT);
@@ -190,12 +200,12 @@ impl<P: Peer> Proposer<'_, P> {
     }
 
     /// Asks the voters, now that the own promise is on disk.
-    pub(crate) fn on_own_promise(&mut self, ballot: Ballot<P>) -> Option<(P, Regime<P>)> {
+    pub(crate) fn on_own_promise(&mut self, ballot: Ballot<P>) -> Need<P> {
         let Role::Preparing(preparing) = &mut self.lead.role else {
-            return None;
+            return Need::Nothing;
         };
         if preparing.ballot() != ballot {
-            return None;
+            return Need::Nothing;
         }
         preparing.take_own(self.peers.me(), self.replica);
         preparing.ask(self.replica, self.peers, self.clock, self.effects);
@@ -203,14 +213,14 @@ impl<P: Peer> Proposer<'_, P> {
     }
 
     /// Takes a promise, and establishes a log if that was the last one missing.
-    pub(crate) fn on_promise(&mut self, from: P, theirs: Promise<P>) -> Option<(P, Regime<P>)> {
+    pub(crate) fn on_promise(&mut self, from: P, theirs: Promise<P>) -> Need<P> {
         let Role::Preparing(preparing) = &mut self.lead.role else {
-            return None;
+            return Need::Nothing;
         };
         let brings_config = theirs.entries.configs(theirs.from).next().is_some();
         if preparing.ballot() != theirs.ballot || !preparing.take(from, theirs, self.replica) {
             dropped("Promise", from, "it does not answer the current prepare");
-            return None;
+            return Need::Nothing;
         }
         if brings_config {
             preparing.ask(self.replica, self.peers, self.clock, self.effects);
@@ -220,37 +230,46 @@ impl<P: Peer> Proposer<'_, P> {
         self.establish()
     }
 
-    /// Establishes a log if there are enough promises for one. Returns a peer that knows decided entries which this one
-    /// lacks, and their history: they come first.
-    pub(crate) fn establish(&mut self) -> Option<(P, Regime<P>)> {
+    /// Establishes a log if there are enough promises for one.
+    pub(crate) fn establish(&mut self) -> Need<P> {
         let Role::Preparing(preparing) = &mut self.lead.role else {
-            return None;
+            return Need::Nothing;
         };
         if preparing.is_broken_off(self.replica, self.peers) {
             // A late piece of that promise must not count as a whole one, so the next promises are for another ballot.
-            let takes_over = preparing.takes_over();
-            self.prepare(takes_over);
-            return None;
+            let attempt = preparing.attempt();
+            self.prepare(attempt);
+            return Need::Nothing;
         }
-        let lacks = preparing.knows_more(self.replica, self.peers);
-        if lacks.is_none()
-            && preparing.may_choose(self.peers, self.clock.now)
+        if let Some(source) = preparing.knows_more(self.replica, self.peers) {
+            return Need::CatchUp(source);
+        }
+        if preparing.may_choose(self.peers, self.clock.now)
             && let Some(choice) = choose_log(preparing.promises(self.peers.me()), self.replica)
             && let Role::Preparing(preparing) = std::mem::replace(&mut self.lead.role, Role::Following)
         {
             self.conclude(preparing, choice);
         }
-        lacks
+        Need::Nothing
     }
 
     /// Ends phase 1: accepts the chosen log under the own ballot and leads it, or gives up.
     fn conclude(&mut self, preparing: Preparing<P>, choice: Choice<P>) {
         let ballot = preparing.ballot();
         let decided = self.replica.decided();
-        let (start, entries, prior) = match choice {
-            Choice::Keep(prior) => (self.replica.len(), Entries::default(), prior),
-            Choice::Adopt { start, entries, prior } => (start, entries, prior),
-            Choice::Truncate => (decided, Entries::default(), (None, 0)),
+        let prior = match choice {
+            Choice::Keep(prior) => {
+                self.replica.accept(ballot, self.replica.len(), Entries::default(), self.effects);
+                prior
+            }
+            Choice::Adopt { start, entries, prior } => {
+                self.replica.accept(ballot, start, entries, self.effects);
+                prior
+            }
+            Choice::Truncate => {
+                self.replica.accept(ballot, decided, Entries::default(), self.effects);
+                Prior::NONE
+            }
             Choice::Retry => {
                 debug!(?ballot, "superseded while preparing");
                 self.lead.retry_at = Some(self.clock.now + self.clock.heartbeat / 4);
@@ -261,13 +280,17 @@ impl<P: Peer> Proposer<'_, P> {
                 return self.effects.emit(LogEvent::Alarm(Alarm::DecidedWouldChange { ballot, decided }));
             }
         };
-        self.replica.accept(ballot, start, entries, self.effects);
-        let takes_over = preparing.takes_over();
+        let attempt = preparing.attempt();
         let promises = preparing.into_promises();
-        if takes_over {
-            takeover::begin(ballot, &promises, self.replica, self.peers, self.effects);
+        match attempt {
+            Attempt::Ordinary => self.become_leader(ballot, prior, promises),
+            Attempt::Takeover => {
+                // Invariant 3: the fork rewrites the log in this same step, before anybody sees it under this ballot.
+                takeover::begin(ballot, &promises, self.replica, self.peers, self.effects);
+                // The undecided entries have moved behind the fork, so no follower can keep its copy of them.
+                self.become_leader(ballot, Prior::NONE, promises);
+            }
         }
-        self.become_leader(ballot, if takes_over { (None, 0) } else { prior }, promises);
     }
 
     /// Begins phase 2 by syncing those that have promised.
@@ -289,18 +312,21 @@ impl<P: Peer> Proposer<'_, P> {
     /// has no room. It does the same if the exactly-once table would not apply all of them next.
     pub(crate) fn propose(&mut self, piece: Piece<P>) -> bool {
         let index = self.replica.len() + 1;
-        let has_room = self.lead.has_room(self.replica);
-        let Some(table) = self.lead.proposed.as_mut().filter(|_| has_room) else {
+        if !self.lead.has_room(self.replica) {
+            return false;
+        }
+        let Some(table) = &mut self.lead.proposed else {
             return false;
         };
         let is_awaited = match &piece {
             Piece::Lines(lines) => table.awaits(lines),
             Piece::Other(entry) => !matches!(**entry, Entry::Skip { session, next } if table.next(session) >= next),
         };
-        if is_awaited {
-            table.fold(&piece, index);
+        if !is_awaited {
+            return false;
         }
-        is_awaited && self.append(piece)
+        table.fold(&piece, index);
+        self.append(piece)
     }
 
     /// Appends entries to the log if this peer leads, even if the log has no room. Returns true if it did.

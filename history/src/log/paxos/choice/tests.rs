@@ -39,16 +39,16 @@ fn promises(replicas: &[&Replica<u8>]) -> BTreeMap<u8, Promise<u8>> {
 }
 
 fn choose(by_peer: &BTreeMap<u8, Promise<u8>>, own: &Replica<u8>) -> Option<Choice<u8>> {
-    choose_log(Promises { me: 0, by_peer, is_takeover: false }, own)
+    choose_log(Promises { me: 0, by_peer, attempt: Attempt::Ordinary }, own)
 }
 
 #[test]
 fn the_greatest_log_is_compared_with_the_prefix() {
     let adopt = |start, letters, prior| Choice::Adopt { start, entries: entries(letters), prior };
     for (own, other, choice) in [
-        ((2, "Cab", "Ca"), (1, "Cxyz", "C"), Choice::Keep((ballot(2), 3))),
-        ((1, "Cxyz", "C"), (2, "Ca", "C"), adopt(1, "a", (ballot(2), 2))),
-        ((1, "Cx", "Ca"), (2, "Cab", "C"), adopt(2, "b", (None, 0))),
+        ((2, "Cab", "Ca"), (1, "Cxyz", "C"), Choice::Keep(Prior { ballot: ballot(2), len: 3 })),
+        ((1, "Cxyz", "C"), (2, "Ca", "C"), adopt(1, "a", Prior { ballot: ballot(2), len: 2 })),
+        ((1, "Cx", "Ca"), (2, "Cab", "C"), adopt(2, "b", Prior::NONE)),
         ((1, "C", "CabC"), (2, "Ca", "C"), Choice::Truncate),
         ((1, "C", "CaC"), (2, "Cxyz", "C"), Choice::Truncate),
         ((0, "Cab", "Cab"), (2, "Cxyz", "C"), Choice::Truncate),
@@ -79,7 +79,7 @@ fn a_conflict_with_later_decisions_is_no_alarm() {
 #[test]
 fn a_takeover_needs_no_quorum_and_drops_a_conflicting_log() {
     let leader = replica(2, "Cxyz", "Cab");
-    let promises = Promises { me: 0, by_peer: &promises(&[&leader]), is_takeover: true };
+    let promises = Promises { me: 0, by_peer: &promises(&[&leader]), attempt: Attempt::Takeover };
     assert_eq!(choose_log(promises, &leader), Some(Choice::Truncate));
 }
 
