@@ -388,6 +388,7 @@ impl<P: Peer> LogMessage<P> {
             Self::Status { standing, .. } => (vec![standing.decided], 0),
             Self::Leaving => (vec![], 0),
         };
+        // Invariant 3: only the peer that a ballot names may lead under it.
         let is_plausible = match self {
             Self::Sync(SyncPiece { ballot, start, len, .. }) => ballot.peer == from && start <= len,
             Self::Prepare(Prepare { ballot, .. })

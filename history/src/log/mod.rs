@@ -48,14 +48,29 @@
 //!
 //! # Invariants
 //!
-//! 1. Any two members of a regime agree on every index that both have decided.
+//! Comments cite these by number where the code enforces them or relies on them.
+//!
+//! 1. Any two members of a history agree on every index that both have decided.
 //! 2. A promise never goes back, not even across a crash. Within one history, neither does the accepted log, by ballot
 //!    and then length, whatever snapshots are taken or installed. The prefix only grows within a history and a run.
 //! 3. A ballot has one leader, and logs accepted under the same ballot are prefixes of each other.
-//! 4. Every log established later in the regime has all entries that a quorum ever acknowledged.
-//! 5. A ballot, a promise or an acknowledgement leaves only when its content is on disk.
+//! 4. Every log established later in a history has all entries that a quorum acknowledged there under one ballot.
+//! 5. A `Prepare` leaves only when its ballot is on disk, and a promise or an acknowledgement when its content is.
 //! 6. A leader proposes no configuration while another is undecided.
 //! 7. A snapshot covers only decided entries, and a voter that lacks the state behind one acknowledges nothing.
+//!
+//! | invariant | enforced by |
+//! | --- | --- |
+//! | 1 | `Replica::{decide, adopt}`, `Follower::on_beat` |
+//! | 1, across histories | `Learner::on_learn` |
+//! | 2 | `Follower::{on_prepare, on_sync}`, `Replica::{adopt, learn}`, `Acceptor::{new, install}` |
+//! | 2, across histories | `promises::is_eligible`, `Suffix::suffices`, `Replica::return_to_accepted` |
+//! | 3 | `next_ballot`, `Proposer::{prepare, append}`, `Follower::on_accept`, `LogMessage::is_sound`, `Log::on_learn` |
+//! | 4 | `choose_log`, `Proposer::establish`, `Follower::{on_prepare, needed_after, on_accept}` |
+//! | 4, across histories | `promises::counted`, `Acceptor::abandon_history`, `Replica::accept` |
+//! | 5 | `Log::{step, release_acknowledgement}`, `Preparing::ask`, `Follower::{send_promise, acknowledge}` |
+//! | 6 | `Voters::choose`, `fixed::resized`, `succession::hand_over`, `Replica::take_over` |
+//! | 7 | `Snapshots::review`, `Log::release_acknowledgement` |
 
 mod catch_up;
 mod clock;

@@ -12,7 +12,7 @@ use super::paxos::follower::{Follower, SyncOutcome};
 use super::paxos::leader::Reported;
 use super::paxos::proposer::{Need, Proposer};
 use super::peers::LeaderView;
-use super::{Beat, Entry, Lesson, Log, LogMessage, Peer};
+use super::{Beat, Entry, Lesson, Log, LogMessage, Peer, SyncPiece};
 use crate::{Ballot, Regime};
 
 impl<P: Peer> Log<P> {
@@ -20,6 +20,7 @@ impl<P: Peer> Log<P> {
         self.clock.now = self.clock.now.max(now);
         let before = cfg!(debug_assertions).then(|| self.replica.watermarks());
         input(self);
+        // Invariant 5: output that waits for the disk has no other way out.
         while let Some(output) = self.effects.disk.pop_written() {
             self.release(output);
         }
@@ -44,14 +45,7 @@ impl<P: Peer> Log<P> {
                 self.supply(need);
             }
             LogMessage::More { ballot, from } => self.follower(peer).on_more(ballot, from),
-            LogMessage::Sync(piece) => {
-                match self.follower(peer).on_sync(piece) {
-                    // The status makes the leader fetch the decisions that it has missed.
-                    SyncOutcome::LacksDecided => self.peers.report(peer, &self.replica, &mut self.effects),
-                    SyncOutcome::Refused | SyncOutcome::Mismatched | SyncOutcome::Incomplete | SyncOutcome::Adopted => {
-                    }
-                }
-            }
+            LogMessage::Sync(piece) => self.on_sync(peer, piece),
             LogMessage::Accept { ballot, prev_len, entries, decided } => {
                 self.follower(peer).on_accept(ballot, prev_len, entries, decided);
             }
@@ -71,6 +65,14 @@ impl<P: Peer> Log<P> {
             }
             LogMessage::Status { standing, reply } => self.learner().on_status(peer, standing, reply),
             LogMessage::Leaving => self.peers.leave(peer, &mut self.effects),
+        }
+    }
+
+    fn on_sync(&mut self, from: P, piece: SyncPiece<P>) {
+        match self.follower(from).on_sync(piece) {
+            // The status shows the leader which decisions it has missed.
+            SyncOutcome::LacksDecided => self.peers.report(from, &self.replica, &mut self.effects),
+            SyncOutcome::Refused | SyncOutcome::Mismatched | SyncOutcome::Incomplete | SyncOutcome::Adopted => {}
         }
     }
 
@@ -121,7 +123,7 @@ impl<P: Peer> Log<P> {
         }
     }
 
-    /// Acknowledges a log that has reached the disk, if this peer can vouch for it. A leader's own vote passes here too.
+    /// Acknowledges a log that has reached the disk, if this peer can vouch for it. This includes a leader's vote.
     fn release_acknowledgement(&mut self, leader: P, ballot: Ballot<P>, len: u64) {
         // Invariant 5: another log, perhaps of another history, may have replaced this one during the write.
         let is_replaced = self.replica.acceptor().accepted() != Some(ballot);

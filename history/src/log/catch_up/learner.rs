@@ -233,10 +233,12 @@ impl<P: Peer> Learner<'_, P> {
             return LearnOutcome::NotAppended;
         }
         let mine = self.replica.prefix().hash_at(after);
+        // Different hashes within one history mean that invariant 1 is broken. Learning more would spread the damage.
         if is_same && hash.is_some() && mine.is_some() && hash != mine {
             self.emit_diverged(from, after);
             return LearnOutcome::NotAppended;
         }
+        // Invariant 1: a log enters another history only if its prefix belongs to that one too.
         if !is_same && !self.replica.leads_into(regime) && !self.continues(&batch) {
             dropped("Learn", from, "that history lacks entries decided here");
             return LearnOutcome::NotAppended;
@@ -274,7 +276,8 @@ impl<P: Peer> Learner<'_, P> {
         (is_current && switch.target() == HistorySource { history: regime, peer }).then_some(switch)
     }
 
-    /// Starts or continues the switch that the [policy](policy::switch_target) allows, and cancels any if it allows none.
+    /// Starts or continues the switch that the [policy](policy::switch_target) allows, and cancels any if it allows
+    /// none.
     pub(crate) fn pursue_switch(&mut self) {
         let Some(target) = policy::switch_target(self.peers, self.replica, self.clock.now) else {
             return self.catch_up.cancel_switch();

@@ -6,7 +6,8 @@
 //! | *switch* to the history of a sure leader | its entries after the last common index | [`may_switch`] |
 //! | *adopt* a stored history | a log that it founded and nobody used | [`must_adopt`] |
 //!
-//! A leader is *sure* if it [is unrivalled](is_unrivalled), and a quorum has answered it since reachability last changed.
+//! A leader is *sure* if it [is unrivalled](is_unrivalled), and a quorum has answered it since reachability last
+//! changed.
 
 use std::time::Instant;
 

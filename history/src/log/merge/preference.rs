@@ -1,7 +1,7 @@
 //! The choice between histories that meet: which one the group prefers, and who should lead (rule 4).
 //!
-//! [`Statuses::best`](crate::log::peers::statuses::Statuses::best) ranks the histories. This module keeps the result up to
-//! date, and acts on it. It changes no log: members switch only once a leader of the preferred history is sure.
+//! [`Statuses::best`](crate::log::peers::statuses::Statuses::best) ranks the histories. This module keeps the result up
+//! to date, and acts on it. It changes no log: members switch only once a leader of the preferred history is sure.
 //!
 //! | other histories in reach | the own history | *stands* |
 //! | --- | --- | --- |

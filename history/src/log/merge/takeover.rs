@@ -1,7 +1,7 @@
 //! A forced takeover: the reachable members fork a new history, because a person has declared the other voters dead.
 //!
-//! A takeover runs phase 1 without a quorum, so its log may lack chosen entries. Invariants 1 and 4 survive because they
-//! hold within a history, and that log begins another.
+//! A takeover runs phase 1 without a quorum, so its log may lack chosen entries. Invariants 1 and 4 survive because
+//! they hold within a history, and that log begins another.
 
 use std::collections::BTreeMap;
 

@@ -107,6 +107,7 @@ pub(super) fn choose_log<P: Peer>(promises: Promises<'_, P>, own: &Replica<P>) -
             Relation::Conflicts if promises.by_peer.values().any(has_erased_ballot) => Choice::Truncate,
             Relation::Conflicts => Choice::Alarm,
         };
+        // Invariant 4: a quorum includes a voter of each chosen entry. A takeover begins another history instead.
         (is_takeover || promises.are_quorum(greatest, &choice, own)).then_some(choice)
     })
 }

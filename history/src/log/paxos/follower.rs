@@ -54,8 +54,10 @@ impl<P: Peer> Follower<'_, P> {
         let kinship = Kinship::with(&theirs, self.replica);
         let accepted = self.replica.acceptor().accepted();
         match Some(ballot).cmp(&self.replica.acceptor().promised()) {
+            // Invariant 2: a promise never goes back.
             Ordering::Less => return self.refuse(),
             Ordering::Equal if accepted == Some(ballot) => return dropped("Prepare", self.leader, "it is a repeat"),
+            // Invariant 4: a leader that has missed a configuration would count the wrong quorum.
             _ if kinship.shares_prefix && config_index < self.replica.prefix().config_index() => {
                 return self.send_stale();
             }
@@ -100,6 +102,7 @@ impl<P: Peer> Follower<'_, P> {
             return self.send_stale();
         }
         let promise = LogMessage::Promise(self.replica.promise_for(ballot, after, withheld));
+        // Invariant 5: a crash must not undo a promise that the leader has counted.
         self.effects.disk.after_writes(AfterSync::Send(self.leader, Box::new(promise)));
     }
 
@@ -112,6 +115,7 @@ impl<P: Peer> Follower<'_, P> {
     /// Adopts the leader's log, once all pieces of it are here.
     pub(crate) fn on_sync(&mut self, sync: SyncPiece<P>) -> SyncOutcome {
         let SyncPiece { ballot, start, hash, .. } = sync;
+        // Invariant 2: adopting a log promises its ballot, and neither may go back.
         if Some(ballot) < self.replica.acceptor().promised() {
             self.refuse();
             return SyncOutcome::Refused;
@@ -185,6 +189,7 @@ impl<P: Peer> Follower<'_, P> {
     /// [`CompactAccept`](crate::CompactAccept).
     pub(crate) fn on_accept(&mut self, ballot: Ballot<P>, prev_len: u64, entries: Entries<P>, decided: u64) {
         let acceptor = self.replica.acceptor();
+        // Invariant 4: the leader of a greater ballot relies on the log that was promised to it.
         if Some(ballot) < acceptor.promised() {
             return self.refuse();
         }
@@ -192,6 +197,7 @@ impl<P: Peer> Follower<'_, P> {
         if !is_ready || prev_len > acceptor.len() || entries.is_empty() {
             return self.ask_again(ballot);
         }
+        // Invariant 3: appending only at the expected index keeps this log a prefix of the leader's.
         if prev_len == acceptor.len() && entries.is_sound(prev_len) {
             self.replica.append(entries, self.effects);
             self.acknowledge(ballot);
@@ -210,6 +216,7 @@ impl<P: Peer> Follower<'_, P> {
             return false;
         }
         self.replica.see(Some(beat.ballot));
+        // Invariant 1: the leader's decided length applies only to a prefix of the leader's own log.
         if self.replica.acceptor().is_synced(beat.ballot) {
             let decided = beat.decided.min(self.replica.len());
             let is_news = decided > self.replica.decided();
@@ -229,7 +236,7 @@ impl<P: Peer> Follower<'_, P> {
         true
     }
 
-    /// Acknowledges the whole log, once it is on disk.
+    /// Acknowledges the whole log, once it is on disk (invariant 5).
     fn acknowledge(&mut self, ballot: Ballot<P>) {
         self.effects.acknowledge_when_written(self.leader, ballot, self.replica.len());
     }

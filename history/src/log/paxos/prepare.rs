@@ -91,6 +91,7 @@ impl<P: Peer> Preparing<P> {
     /// own promise is on disk.
     pub(crate) fn ask(&mut self, replica: &Replica<P>, peers: &Peers<P>, clock: Clock, effects: &mut Effects<P>) {
         self.next_beat = clock.now + clock.heartbeat;
+        // Invariant 5: the own promise is among them only once the ballot is on disk.
         if !self.promises.contains_key(&peers.me()) {
             return;
         }

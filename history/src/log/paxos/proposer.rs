@@ -181,9 +181,7 @@ impl<P: Peer> Proposer<'_, P> {
         }
     }
 
-    /// Takes a ballot above every one seen, and asks all voters of every live configuration once that is on disk. A
-    /// leader that forgot its ballot in a crash would take the same one again. Promises for its first use would then
-    /// count for the second.
+    /// Takes a ballot above every one seen, and asks all voters of every live configuration once that is on disk.
     pub(crate) fn prepare(&mut self, attempt: Attempt) {
         self.lead.retry_at = None;
         let me = self.peers.me();
@@ -196,6 +194,8 @@ impl<P: Peer> Proposer<'_, P> {
         self.replica.promise(ballot, self.effects);
         let until = takes_over.then(|| now + TAKEOVER_TIMEOUT);
         self.lead.role = Role::Preparing(Preparing::new(ballot, until, now + self.clock.heartbeat));
+        // Invariants 3 and 5: a leader that forgot its ballot in a crash could take it again for another log, and
+        // promises for its first use would count for the second.
         self.effects.disk.after_writes(AfterSync::OwnPromise(ballot));
     }
 
@@ -241,6 +241,7 @@ impl<P: Peer> Proposer<'_, P> {
             self.prepare(attempt);
             return Need::Nothing;
         }
+        // Invariant 4: decided entries may be missing from the promised logs, and may change which quorums are needed.
         if let Some(source) = preparing.knows_more(self.replica, self.peers) {
             return Need::CatchUp(source);
         }
@@ -334,6 +335,7 @@ impl<P: Peer> Proposer<'_, P> {
         let Some(ballot) = self.lead.leading().map(Leading::ballot) else {
             return false;
         };
+        // Invariant 3: an established leader changes its log only by appending.
         debug_assert!(self.replica.acceptor().is_synced(ballot));
         self.replica.append(Entries::from_iter([piece]), self.effects);
         self.effects.acknowledge_when_written(self.peers.me(), ballot, self.replica.len());

@@ -56,6 +56,7 @@ pub(crate) fn resized<P: Peer>(
     let (_, config) = replica.prefix().config()?;
     let missing = count.saturating_sub(config.voters.len());
     leading.recruit(if missing > 0 { spares(config, peers).take(MAX_VOTERS).collect() } else { Vec::new() });
+    // Invariant 6: one change at a time.
     if count == config.voters.len() || !replica.acceptor().configs().is_empty() {
         return None;
     }

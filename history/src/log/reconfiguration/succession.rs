@@ -31,5 +31,6 @@ pub fn hand_over<P: Peer>(durable: &Durable<P>, from: P, to: P) -> Vec<Op<P>> {
     let ballot = Ballot::above(acceptor.seen(), regime, from);
     let last = Entry::Config(Config { voters: vec![to], tie_breaker: to, fork: None });
     let append = Op::Append { after: len, entries: Entries::from_iter([Piece::from(last)]) };
+    // Invariant 6: the same changes decide this configuration and all earlier ones, so none is left undecided.
     vec![Op::Promised(ballot), Op::Accepted(Some(ballot)), append, Op::Decided(len + 1)]
 }

@@ -98,6 +98,7 @@ impl<P: Peer> Voters<P> {
         now: Instant,
     ) -> Option<Config<P>> {
         let acceptor = replica.acceptor();
+        // Invariant 6: one change at a time. This guards the replacement of a fixed voter too.
         if !acceptor.configs().is_empty() || acceptor.promised() != Some(leading.ballot()) {
             return None;
         }

@@ -60,6 +60,7 @@ impl<P: Peer> Acceptor<P> {
     /// Returns an acceptor that begins with the state on disk.
     pub(crate) fn new(durable: &Durable<P>) -> Self {
         let mut acceptor = Self {
+            // Invariant 2: a restart forgets neither the promise nor the accepted log.
             promised: durable.promised,
             accepted: durable.accepted,
             abandoned: durable.left,
@@ -275,6 +276,7 @@ impl<P: Peer> Acceptor<P> {
         for op in [Op::DropAside, Op::Truncate(decided), Op::SetAside(decided), Op::Accepted(None)] {
             effects.disk.write(op);
         }
+        // Invariant 4: this bounds the ballots of all votes that were just dropped. `promises::counted` relies on it.
         if let Some(ballot) = leader_ballot.max(self.promised) {
             if self.promised < Some(ballot) {
                 self.promise(ballot, effects);
@@ -291,7 +293,7 @@ impl<P: Peer> Acceptor<P> {
     }
 
     /// Continues after a snapshot to which the accepted log does not [lead](Self::leads_to). That log is set aside and
-    /// keeps its ballot, as when other entries are learnt.
+    /// keeps its ballot, as when other entries are learnt (invariant 2).
     pub(crate) fn install(&mut self, snapshot: &Snapshot<P>, effects: &mut Effects<P>) {
         self.staged = None;
         if self.is_aligned() {

@@ -51,7 +51,7 @@ impl<P: Peer> Replica<P> {
         let covered = self.snapshots.covers().min(old.max(self.snapshots.expired));
         self.snapshots.review(&self.prefix, config, effects);
         // A peer without a vote may never be synced, so a log that it set aside long ago must not hold up the trimming.
-        // That log and its ballot stay.
+        // That log and its ballot stay (invariant 2).
         let is_outdated = !self.acceptor.is_aligned()
             && !prepares
             && self.len() <= covered

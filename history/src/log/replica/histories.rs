@@ -16,9 +16,10 @@
 //!   `Prepare` or `Promise`.
 //! - `accepted_history`: with which logs can this one be ranked by ballot and length (invariants 2 and 4)? Phase 1 uses
 //!   it. It is `regime` in a `Prepare` or `Promise`.
-//! - `history`: of which group is this peer a member? Statuses and the preference use it, so a takeover has no members
-//!   until it is decided.
-//! - `is_of`: might this log continue in that history? A proposer uses it to decide whose decisions it must learn first.
+//! - `history`: of which group is this peer a member? Statuses and the preference use it, so a member of X stays one
+//!   until it knows that the takeover is decided.
+//! - `is_of`: might this log continue in that history? A proposer uses it to decide whose decisions it must learn
+//!   first.
 
 use tracing::info;
 
@@ -104,6 +105,7 @@ impl<P: Peer> Replica<P> {
         // A foundation is decided from the start, even if this peer never got that news.
         self.decide_to(1, effects);
         config.fork = Some(Fork { regime: ballot.regime, index: self.prefix.decided(), hash: self.prefix.hash() });
+        // Invariant 6: the takeover's configuration is the only undecided one.
         let rest = self.acceptor.tail().pieces().filter(|piece| piece.config().is_none()).cloned();
         let entries = [Entry::Config(config).into()].into_iter().chain(rest).collect();
         self.acceptor.fork_tail(entries, ballot, effects);

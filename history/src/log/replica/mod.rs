@@ -213,9 +213,10 @@ impl<P: Peer> Replica<P> {
     ) -> bool {
         let decided = self.prefix.decided();
         if self.acceptor.is_synced(ballot) && start + entries.len() <= self.acceptor.len() {
-            // This sync is late: entries that this peer acknowledged since must stay.
+            // Invariant 2: this sync is late, and entries that this peer acknowledged since must stay.
             return true;
         }
+        // Invariants 1 and 2: no leader can replace or cut a decided entry.
         if start < decided {
             let known = decided - start;
             let mine = self.prefix.after(start);
@@ -235,6 +236,7 @@ impl<P: Peer> Replica<P> {
         self.acceptor.align(self.prefix.decided(), effects);
         self.acceptor.accept(ballot, start, entries, effects);
         if history.is_some() && history != self.accepted_history() {
+            // Invariant 4: the votes cast in the previous history are gone, and later promises must say so.
             self.acceptor.note_abandoned(ballot, effects);
         }
     }
@@ -252,6 +254,7 @@ impl<P: Peer> Replica<P> {
     /// acknowledged the length `acked`. Returns true if there are any.
     pub(crate) fn decide(&mut self, acked: impl Fn(P) -> u64, effects: &mut Effects<P>) -> bool {
         let before = self.prefix.decided();
+        // Invariant 1: what a quorum has acknowledged is final, since all later logs contain it (invariant 4).
         while let quorum_index = self.quorum_index(&acked)
             && self.prefix.decided() < quorum_index
         {
@@ -331,7 +334,7 @@ impl<P: Peer> Replica<P> {
                 self.acceptor.abandon_history(after, leader_ballot, effects);
                 is_displaced = true;
             } else if self.acceptor.is_aligned() {
-                // Other voters decided an entry that this log lacks.
+                // Other voters decided an entry that this log lacks. It keeps its ballot and length (invariant 2).
                 self.acceptor.set_aside(after, effects);
                 is_displaced = true;
             }

@@ -65,6 +65,7 @@ impl<P: Peer> Snapshots<P> {
         if !is_due || self.due.is_some() || self.is_writing {
             return;
         }
+        // Invariant 7: a snapshot is taken of the prefix, never of the accepted log.
         let Some(snapshot) = prefix.snapshot() else {
             return;
         };

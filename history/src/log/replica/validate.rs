@@ -33,6 +33,7 @@ impl<P: Peer> Replica<P> {
         let after = self.watermarks();
         let require = |holds: bool, invariant: &str| assert!(holds, "{invariant}: from {before:?} to {after:?}");
 
+        // Invariant 2.
         require(before.promised <= after.promised, "a promise never goes back");
         require(before.abandoned <= after.abandoned, "the abandoned ballot never goes back");
         if (before.histories, before.abandoned) == (after.histories, after.abandoned) {
@@ -51,6 +52,7 @@ impl<P: Peer> Replica<P> {
         let tail = acceptor.tail_start() + 1..=acceptor.len();
         require(acceptor.configs().keys().all(|index| tail.contains(index)), "undecided voters are in the tail");
         require(prefix.config().is_some() == (prefix.decided() > 0), "the prefix has a configuration");
+        // Invariant 7.
         require(snapshots.covers() <= prefix.decided(), "a snapshot covers only decided entries");
         if let Some(ballot) = leads {
             require(acceptor.is_synced(ballot) && acceptor.is_aligned(), "a leader has accepted its own log");

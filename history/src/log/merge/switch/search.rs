@@ -54,8 +54,8 @@ impl Search {
         };
         match batch.hash {
             Some(theirs) if theirs == mine => {
-                // The peer may not know yet that the indexes up to `shared` are decided. They belong to a history of both
-                // logs, so it will learn the same entries (invariant 1), and this log keeps them.
+                // The peer may not know yet that the indexes up to `shared` are decided. They belong to a history of
+                // both logs, so it will learn the same entries (invariant 1), and this log keeps them.
                 let only_lags = self.probe == self.shared && batch.from == batch.decided;
                 let index = if only_lags { self.shared } else { batch.from };
                 Finding::Common { index, hash: prefix.hash_at(index).unwrap_or(mine) }
@@ -64,7 +64,8 @@ impl Search {
                 let last_possible = batch.from - 1;
                 Finding::Differs(Self { probe: self.floor + (last_possible - self.floor) / 2, ..self })
             }
-            // The entries come from the peer's store, which has no hashes. The lineages and invariant 1 vouch for `shared`.
+            // The entries come from the peer's store, which has no hashes. The lineages and invariant 1 vouch for
+            // `shared`.
             None if batch.from == self.shared => Finding::Common { index: self.shared, hash: mine },
             Some(_) | None => Finding::Incomparable,
         }

@@ -73,8 +73,8 @@ impl<P: Peer> Suffix<P> {
     pub(super) fn suffices(&self, their_decided: u64, prefix: &Prefix<P>) -> bool {
         // Ordinary catch-up brings the rest of a long log.
         let is_long_enough = self.end() >= their_decided || self.entries.weight() >= MAX_SYNC_BYTES;
-        // Invariant 2: a prefix may shrink only as it changes its history. Rolling back for a suffix that ends before the
-        // target begins could leave it shorter, and in the same history.
+        // Invariant 2: a prefix may shrink only as it changes its history. Rolling back for a suffix that ends before
+        // the target begins could leave it shorter, and in the same history.
         let drops_nothing = self.anchor == Anchor::Common(prefix.decided());
         is_long_enough && (self.reaches_target || drops_nothing)
     }
