@@ -12,8 +12,8 @@
 //! | `Searching` | shows a common index | `Gathering` from there, or `Ready` if it brings enough |
 //! | `Searching` | leaves no index to compare | `Gathering` from the start of the other log |
 //! | `Gathering`, `Ready` | continues the suffix | `Ready` if that [suffices](Suffix::suffices), or else `Gathering` |
-//! | `Searching`, `Gathering` | is a snapshot | `Gathering` from the snapshot |
-//! | `Ready` | is a snapshot | `Ready`, with the snapshot in place of the suffix |
+//! | `Gathering`, `Ready` | comes after the common index has left memory | `Gathering` from the start of the other log |
+//! | any | is a snapshot | `Gathering` from the snapshot |
 
 mod search;
 mod suffix;
@@ -90,6 +90,12 @@ impl<P: Peer> HistorySwitch<P> {
                 }
                 Progress::Advanced
             }
+            // The prefix cannot be cut at an index that it no longer has. This check suffices, because a switch
+            // completes only right after a batch.
+            Phase::Gathering(suffix) | Phase::Ready(suffix) if suffix.has_lost_anchor(prefix) => {
+                self.phase = Phase::Gathering(Suffix::from_start());
+                Progress::Advanced
+            }
             Phase::Gathering(suffix) | Phase::Ready(suffix) => {
                 let has_entries = !batch.entries.is_empty();
                 // An empty batch is news only if it says that the other log ends here.
@@ -106,11 +112,8 @@ impl<P: Peer> HistorySwitch<P> {
 
     /// Starts over from a snapshot, which the peer sends in place of entries that it no longer has.
     pub(crate) fn on_snapshot(&mut self, snapshot: Snapshot<P>, prefix: &Prefix<P>) {
-        let suffix = Suffix::after_snapshot(snapshot, self.target.history, prefix);
-        self.phase = match self.phase {
-            Phase::Searching(_) | Phase::Gathering(_) => Phase::Gathering(suffix),
-            Phase::Ready(_) => Phase::Ready(suffix),
-        };
+        // Even a switch that was ready needs another batch, because the snapshot may be older than the target history.
+        self.phase = Phase::Gathering(Suffix::after_snapshot(snapshot, self.target.history, prefix));
     }
 
     pub(crate) fn origin(&self) -> Option<Regime<P>> {

@@ -169,6 +169,7 @@ impl<P: Peer> Replica<P> {
     fn roll_back(&mut self, common: u64, leader_ballot: Option<Ballot<P>>, effects: &mut Effects<P>) {
         if common < self.prefix.base() {
             // Memory no longer has the common part, so the log begins anew with the other's first entry.
+            debug_assert_eq!(common, 0, "a switch that loses its anchor starts over");
             self.reset_prefix(None, effects);
         }
         let dropped = self.prefix.cut(common);

@@ -79,6 +79,11 @@ impl<P: Peer> Suffix<P> {
         is_long_enough && (self.reaches_target || drops_nothing)
     }
 
+    /// Returns true if the own log has been trimmed past the common index. Index 0 needs nothing of the own log.
+    pub(super) fn has_lost_anchor(&self, prefix: &Prefix<P>) -> bool {
+        matches!(self.anchor, Anchor::Common(common) if 0 < common && common < prefix.base())
+    }
+
     /// Returns the index up to which the other log is known.
     pub(super) fn end(&self) -> u64 {
         self.anchor.index() + self.entries.len()

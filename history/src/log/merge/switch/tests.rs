@@ -233,3 +233,32 @@ fn an_answer_to_something_else_changes_nothing() {
     assert_eq!(switch.on_batch(&batch, &mine), Progress::Stalled);
     assert_eq!(switch, before);
 }
+
+#[test]
+fn a_switch_starts_over_if_the_common_index_leaves_memory() {
+    let all: Vec<u16> = (0..40).collect();
+    let mut mine = prefix(&all);
+    let whole = parted(&all[..30], &[100, 101, 102]);
+    let mut switch = HistorySwitch::new(source(other_regime()), 31, &mine);
+    while !switch.is_ready() {
+        let Request { from, hash } = switch.request(&mine);
+        assert_eq!(switch.on_batch(&answer(&whole, from, hash, 2), &mine), Progress::Advanced);
+        mine.trim(35);
+    }
+    let Replacement { anchor, entries } = switch.replacement().unwrap();
+    assert_eq!(anchor, Anchor::Common(0));
+    assert_eq!(entries, whole.after(0).collect::<Entries<u8>>());
+}
+
+#[test]
+fn a_late_snapshot_from_before_the_other_history_is_not_enough_for_a_switch_that_was_ready() {
+    let all: Vec<u16> = (0..40).collect();
+    let mine = prefix(&all);
+    let whole = parted(&all[..30], &[100, 101, 102]);
+    let mut switch = HistorySwitch::new(source(other_regime()), 31, &mine);
+    let Request { from, hash } = switch.request(&mine);
+    switch.on_batch(&answer(&whole, from, hash, 100), &mine);
+    assert!(switch.is_ready());
+    switch.on_snapshot(snapshot(&whole, 20), &mine);
+    assert!(switch.replacement().is_none());
+}
