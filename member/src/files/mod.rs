@@ -120,6 +120,11 @@ impl Files {
         if let Upload::Placing(placement) = &upload
             && let Some(copies) = placement.outcome()
         {
+            if placement.is_short()
+                && let Some(repair) = &mut self.repair
+            {
+                repair.schedule(now);
+            }
             return outbox.push_back(Output::Replicated(number, copies));
         }
         self.uploads.insert(number, upload);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use chat::file::{COPIES, Copying};
+use chat::file::Copying;
 use overlay::PeerId;
 
 use super::questions::{File, Questions};
@@ -15,6 +15,7 @@ const MAX_LOST: usize = 3;
 pub(super) struct Placement {
     file: File,
     copies: usize,
+    wanted: usize,
     candidates: VecDeque<PeerId>,
     /// The peers that are copying, each with the number of questions that it has left unanswered.
     under_way: BTreeMap<PeerId, usize>,
@@ -25,8 +26,9 @@ pub(super) struct Placement {
 impl Placement {
     pub(super) fn begin(file: File, survey: &Survey, questions: &mut Questions<'_>) -> Self {
         let copies = survey.copies(file.id);
+        let wanted = survey.wanted_copies();
         let candidates = survey.candidates(file.id).into();
-        let mut placement = Self { file, copies, candidates, under_way: BTreeMap::new(), furthest: 0 };
+        let mut placement = Self { file, copies, wanted, candidates, under_way: BTreeMap::new(), furthest: 0 };
         placement.ask_candidates(questions);
         placement
     }
@@ -58,8 +60,13 @@ impl Placement {
         self.under_way.is_empty().then_some(self.copies)
     }
 
+    /// Returns true if the file has fewer copies than the members in reach could hold.
+    pub(super) fn is_short(&self) -> bool {
+        self.copies < self.wanted
+    }
+
     fn ask_candidates(&mut self, questions: &mut Questions<'_>) {
-        while self.copies + self.under_way.len() < COPIES
+        while self.copies + self.under_way.len() < self.wanted
             && let Some(peer) = self.candidates.pop_front()
         {
             self.ask(peer, 0, questions);

@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use chat::file::COPIES;
 use overlay::PeerId;
 
 use super::placement::Placement;
@@ -15,6 +14,13 @@ use crate::rpc::Ended;
 /// The time after a change among the members before copies are counted again. A member that restarts is back by then.
 const REPAIR_DELAY: Duration = Duration::from_secs(10);
 
+/// The pause before another pass, if one has left a file short of copies that a reachable member might take. It doubles
+/// each time, because that member may be full for good.
+const RETRY_DELAY: Duration = Duration::from_secs(30);
+
+/// The longest such pause.
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(3600);
+
 /// The most files in one survey.
 const FILES_AT_ONCE: usize = 256;
 
@@ -24,6 +30,8 @@ pub(super) struct Repair {
     has_disk: bool,
     /// When the next pass begins, unless one is still running then.
     due: Option<Instant>,
+    /// The passes since the last change among the members.
+    passes: u32,
     pass: Option<Pass>,
 }
 
@@ -35,6 +43,10 @@ struct Pass {
     batch: VecDeque<File>,
     survey: Survey,
     step: Step,
+    /// True if this is not the first pass since the last change among the members.
+    is_retry: bool,
+    /// True if it has left a file short of copies that a reachable member might take.
+    is_incomplete: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -51,13 +63,13 @@ enum Step {
 
 impl Repair {
     pub(super) fn new(me: PeerId, has_disk: bool) -> Self {
-        Self { me, has_disk, due: None, pass: None }
+        Self { me, has_disk, due: None, passes: 0, pass: None }
     }
 
     /// Notes that copies may be missing, or have become possible.
     pub(super) fn schedule(&mut self, now: Instant) {
-        // Later changes do not postpone the pass, or one flapping link would prevent all repair.
-        self.due.get_or_insert(now + REPAIR_DELAY);
+        self.passes = 0;
+        self.begin_by(now + REPAIR_DELAY);
     }
 
     pub(super) fn handle_list(&mut self, files: VecDeque<File>) {
@@ -89,19 +101,23 @@ impl Repair {
     pub(super) fn poll(&mut self, questions: &mut Questions<'_>, now: Instant) -> bool {
         let Some(pass) = &mut self.pass else {
             if self.due.take_if(|due| *due <= now).is_some() {
-                self.pass = Some(Pass::default());
+                self.pass = Some(Pass { is_retry: self.passes > 0, ..Pass::default() });
+                self.passes = self.passes.saturating_add(1);
                 questions.ask_driver(Output::ListFiles);
             }
             return self.pass.is_some();
         };
         match &pass.step {
-            Step::Placing(placement) if placement.outcome().is_some() => pass.step = Step::Choosing,
+            Step::Placing(placement) if placement.outcome().is_some() => {
+                pass.is_incomplete |= placement.is_short();
+                pass.step = Step::Choosing;
+            }
             Step::Choosing if pass.survey.is_complete() => {
                 if let Some(file) = pass.next_to_repair(self.me, self.has_disk) {
                     pass.step = Step::Checking(file);
                     questions.ask_driver(Output::CheckFile(file.id));
                 } else if pass.unsurveyed.is_empty() {
-                    self.pass = None;
+                    self.finish_pass(now);
                 } else {
                     pass.survey_next_batch(questions);
                 }
@@ -114,6 +130,18 @@ impl Repair {
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         self.due.filter(|_| self.pass.is_none())
     }
+
+    fn finish_pass(&mut self, now: Instant) {
+        if self.pass.take().is_some_and(|pass| pass.is_incomplete) {
+            let factor = 2_u32.saturating_pow(self.passes.saturating_sub(1));
+            self.begin_by(now + RETRY_DELAY.saturating_mul(factor).min(MAX_RETRY_DELAY));
+        }
+    }
+
+    /// Never postpones a pass, or one flapping link would prevent all repair.
+    fn begin_by(&mut self, latest: Instant) {
+        self.due = Some(self.due.map_or(latest, |due| due.min(latest)));
+    }
 }
 
 impl Pass {
@@ -124,11 +152,15 @@ impl Pass {
 
     fn next_to_repair(&mut self, me: PeerId, has_disk: bool) -> Option<File> {
         while let Some(file) = self.batch.pop_front() {
-            let can_gain = self.survey.copies(file.id) < COPIES && !self.survey.candidates(file.id).is_empty();
-            // Only the first holder in line acts, or each would make the missing copy.
-            if can_gain && self.survey.is_first_holder(file.id, me, has_disk) {
+            if self.survey.copies(file.id) >= self.survey.wanted_copies() {
+                continue;
+            }
+            // It is enough that the first holder in line acts. But that one may have got its copy after its own pass, so
+            // in a retry all do. They ask the same candidates in the same order, which makes no extra copies.
+            if self.is_retry || self.survey.is_first_holder(file.id, me, has_disk) {
                 return Some(file);
             }
+            self.is_incomplete = true;
         }
         None
     }

@@ -1,20 +1,22 @@
 //! Which of the other members hold which files. A peer that does not answer counts neither as a holder nor as a candidate.
 
 use chat::FileId;
-use chat::file::{Holdings, rank};
+use chat::file::{COPIES, Holdings, rank};
 use overlay::PeerId;
 
 use super::questions::Questions;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Survey {
+    asked: usize,
     unanswered: usize,
     answers: Vec<(PeerId, Holdings)>,
 }
 
 impl Survey {
     pub(super) fn begin(files: Vec<FileId>, questions: &mut Questions<'_>) -> Self {
-        Self { unanswered: questions.ask_holdings(files), answers: Vec::new() }
+        let asked = questions.ask_holdings(files);
+        Self { asked, unanswered: asked, answers: Vec::new() }
     }
 
     pub(super) fn handle_answer(&mut self, peer: PeerId, answer: Option<Holdings>) {
@@ -26,6 +28,11 @@ impl Survey {
 
     pub(super) fn is_complete(&self) -> bool {
         self.unanswered == 0
+    }
+
+    /// Returns the number of copies that a file should have among the members that were in reach.
+    pub(super) fn wanted_copies(&self) -> usize {
+        COPIES.min(1 + self.asked)
     }
 
     /// Returns the number of copies of a file, counting this member's own.
