@@ -1,7 +1,7 @@
 //! The way of a hook's alert from its sender to a place where it survives the death of its poster.
 //!
 //! ```text
-//! sender --HTTP--> receiver --Post--> poster --Holds--> peers    (only without a quorum)
+//! sender --HTTP--> receiver --Post--> poster --Holds--> peers    (if no confirmation will do)
 //! ```
 //!
 //! All receivers try the same poster first, so that it can recognise copies (decision 26). If a poster fails, the

@@ -1,7 +1,8 @@
 //! The wait until an alert's message would survive the death of this member.
 //!
 //! With a quorum, that is its confirmation. Alerts matter most when hosts are down, so without a quorum it is enough that
-//! the message is on this member's disk or at a second member, whichever comes first.
+//! the message is on this member's disk or at a second member, whichever comes first. The second member is also needed
+//! if this one has no disk and may have confirmed the message by itself.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -93,11 +94,12 @@ impl<C: Copy> Safety<C> {
                     unanswered => Phase::Asking { unanswered },
                 }
             };
+            let is_confirmed = group.has_confirmed(wait.message);
             wait.phase = match wait.phase {
                 done @ Phase::Done(_) => done,
-                Phase::Confirming if group.has_confirmed(wait.message) => Phase::Done(Ok(())),
+                _ if is_confirmed && (self.has_disk || !needs_witness(group)) => Phase::Done(Ok(())),
                 _ if wait.deadline <= now => Phase::Done(Err(AlertError::Unsafe)),
-                Phase::Confirming if !group.has_quorum() => {
+                Phase::Confirming if is_confirmed || !group.has_quorum() => {
                     if self.has_disk {
                         outbox.push_back(Output::SyncMessages(ticket));
                     }
@@ -136,4 +138,12 @@ impl<C: Copy> Safety<C> {
             };
         }
     }
+}
+
+/// Returns true if a confirmed message may be at this member alone, and another member could vouch for it.
+///
+/// From three voters on, every quorum has two. A member that is all alone has nobody to wait for, and members before
+/// version 0.1.2 do not answer the question.
+fn needs_witness(group: &Group) -> bool {
+    group.voters() < 3 && group.partners().into_iter().any(|peer| !group.predates_identities(peer))
 }
