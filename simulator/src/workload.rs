@@ -21,6 +21,8 @@ pub struct Workload {
     pub has_keyspace: bool,
     /// True for a laptop, which has a disk but must get no seat.
     pub is_observer: bool,
+    /// False if its quota for files is used up.
+    pub has_room_for_files: bool,
 }
 
 /// The kinds of work.
@@ -69,6 +71,7 @@ impl Default for Workload {
             has_state_machine: true,
             has_keyspace: false,
             is_observer: false,
+            has_room_for_files: true,
         }
     }
 }

@@ -56,11 +56,15 @@
 //! | lasting lock | a change of leader that takes less than half the TTL ends no lock | [`locks`] |
 //! | timely expiry | no session ends before its time, and an abandoned one does end | [`locks`] |
 //! | no late write | a write that was answered with an error never replaces a newer one | [`locks`] |
+//! | surviving alert | an alert that was answered with `ok` outlives its poster | [`alerts`] |
+//! | true verdict | `voters N` succeeds only with N voters, and a refusal changes nothing | [`voters`] |
+//! | regained copies | at rest a file is at three members, or at all that have room | [`copies`] |
 //! | timely answers | every request is answered within 5 s | [`requests`] |
 //! | quiescence | at rest little is sent, and nobody is busy with its timers | [`rest`] |
 
 pub mod advance;
 pub mod agreement;
+pub mod alerts;
 pub mod attempts;
 pub mod authors;
 mod awaited;
@@ -70,6 +74,7 @@ pub mod causes;
 pub mod claims;
 pub mod configs;
 pub mod convergence;
+pub mod copies;
 pub mod cost;
 pub mod coverage;
 pub mod durable;
@@ -103,6 +108,7 @@ pub mod services;
 pub mod space;
 pub mod spread;
 pub mod tables;
+pub mod voters;
 pub mod work;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -185,6 +191,12 @@ pub struct Invariants {
     pub space: space::Space,
     /// Keys that run once.
     pub claims: claims::Claims,
+    /// Hooks' alerts.
+    pub alerts: alerts::Alerts,
+    /// Requests for a number of voters.
+    pub voters: voters::Voters,
+    /// The copies of files.
+    pub copies: copies::Copies,
     /// Fences.
     pub fences: fences::Fences,
     /// The processes that lead, and are of a history that another is to stand before.
@@ -214,6 +226,7 @@ impl Invariants {
 
     /// It has ended.
     pub fn ended(&mut self, run: u32, now: Instant) {
+        self.alerts.ended(run);
         self.owners.ended(run);
         self.in_place.ended(run);
         self.logs.causes.ended(run);

@@ -89,6 +89,8 @@ impl Invariants {
                 self.coverage.mail += 1;
                 self.mailbox.note_delivered(kept.id)
             }
+            member::Output::VotersChanged(request, verdict) => self.voters.note_verdict(*request, verdict),
+            member::Output::Replicated(upload, copies) => self.copies.note_reported(*upload, *copies),
             member::Output::Claimed(request, verdict) => self.requests.note_answer(*request, verdict.is_ok()),
             member::Output::Answered(request, answer) => self.requests.note_answer(*request, answer.is_ok()),
             member::Output::Submitted(request, id) => self.requests.note_answer(*request, id.is_some()),

@@ -86,6 +86,11 @@ impl Services {
         self.frontier.map(|(_, index)| index).zip(self.latest.as_deref())
     }
 
+    /// Returns the number of voters after that entry.
+    pub fn voters(&self) -> Option<usize> {
+        self.voters
+    }
+
     /// Notes that somebody asks for this number of voters.
     pub fn note_requested(&mut self, voters: usize) {
         self.requested.insert(voters);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use chat::FileId;
 use group::Done;
 use group::service::RunState;
 use history::{Ballot, DisplacedRead, Entries, Read, Say};
@@ -91,4 +92,10 @@ pub(crate) enum Input {
     Measured,
     /// The disk has deleted the oldest part of the log.
     Deleted,
+    /// The unconfirmed messages are durable, as was asked with this ticket.
+    MessagesSynced(u64),
+    /// The time for copying a file of this size is over.
+    Copied(FileId, u64),
+    /// The answer to a peer's request to keep a file is due.
+    ReportCopy { to: PeerId, request: u64, file: FileId },
 }

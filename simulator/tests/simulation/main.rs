@@ -1,7 +1,9 @@
 //! Whole groups through faults, simulated: see [`simulator::sim`].
 
+mod alerts;
 mod basics;
 mod costs;
+mod files;
 mod hostile;
 mod large;
 mod locks;

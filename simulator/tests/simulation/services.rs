@@ -242,13 +242,17 @@ pub(crate) fn trips_in(
     mutation: Mutation,
     tale: impl Fn(&mut World, &[HostId]),
 ) {
-    let play = |mutation: Option<Mutation>| {
+    must_catch(rule, mutation, |mutation| {
         let (mut world, mut hosts) = world();
         recover(&mut world, &hosts);
         hosts.sort_by_key(|host| !world.application(*host).is_some_and(|(_, runs)| runs));
         mutation.into_iter().for_each(|mutation| world.mutate(mutation));
         tale(&mut world, &hosts);
-    };
+    });
+}
+
+/// Plays a story twice. It must pass without the mutation, and break `rule` with it.
+pub(crate) fn must_catch(rule: &str, mutation: Mutation, play: impl Fn(Option<Mutation>)) {
     story(|| play(None)).unwrap_or_else(|story| panic!("{story}"));
     let failure = story(|| play(Some(mutation))).expect_err("nobody notices");
     assert!(last_line(&failure).contains(rule), "{failure}");

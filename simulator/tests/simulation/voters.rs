@@ -6,9 +6,9 @@ use group::service::VotersError;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
-use simulator::sim::{HostId, Identity, Rule, Verdict, World};
+use simulator::sim::{HostId, Identity, Mutation, Rule, Verdict, World};
 
-use crate::services::{RECOVERY, SECOND, STEP, loud_world, play_all, recover, world, write};
+use crate::services::{RECOVERY, SECOND, STEP, loud_world, play_all, recover, trips, world, write};
 
 #[test]
 fn the_voters_change_whatever_happens() {
@@ -18,10 +18,14 @@ fn the_voters_change_whatever_happens() {
 #[test]
 fn of_two_changes_at_once_only_one_happens() {
     let (mut world, hosts) = with_spares(loud_world(1, 3), 5);
-    assert_eq!([world.set_voters(hosts[1], 5), world.set_voters(hosts[2], 1)], [Some(Ok(())), Some(Ok(()))]);
+    let growing = world.ask_for_voters(hosts[1], 5).unwrap();
+    let shrinking = world.ask_for_voters(hosts[2], 1).unwrap();
     world.run_until(SECOND, Duration::from_micros(100), |world| goal(world, hosts[0]) != Some((3, true))).unwrap();
     let (first, _) = goal(&world, hosts[0]).unwrap();
-    assert_eq!(world.set_voters(hosts[0], 3), Some(Err(VotersError::Busy(first.try_into().unwrap()))));
+    let busy = Err(VotersError::Busy(first.try_into().unwrap()));
+    assert_eq!(world.set_voters(hosts[0], 3), Some(busy.clone()));
+    let verdicts = [growing, shrinking].map(|request| world.await_voters(request));
+    assert_eq!(verdicts, if first == 5 { [Ok(()), busy] } else { [busy, Ok(())] });
     world.run(SECOND * 5);
     assert_eq!(settle(&mut world, &hosts), first);
 }
@@ -31,13 +35,29 @@ fn a_change_that_loses_a_spare_leaves_the_voters_alone_and_can_be_called_off() {
     let (mut world, hosts) = with_spares(loud_world(1, 1), 3);
     assert_eq!(world.set_voters(hosts[0], 5), Some(Err(VotersError::TooFewSpares { lacking: 2, current: 1 })));
     world.power_off(hosts[2]);
-    assert_eq!(world.set_voters(hosts[0], 3), Some(Ok(())));
-    world.run(SECOND * 15);
+    assert_eq!(world.set_voters(hosts[0], 3), Some(Err(VotersError::Unfinished)));
     assert_eq!((goal(&world, hosts[0]), voters(&world, hosts[0])), (Some((3, false)), vec![hosts[0]]));
     assert_eq!(world.set_voters(hosts[1], 5), Some(Err(VotersError::Busy(3.try_into().unwrap()))));
     assert_eq!(world.set_voters(hosts[1], 1), Some(Ok(())));
     world.run(SECOND);
     assert_eq!(settle(&mut world, &hosts), 1);
+}
+
+#[test]
+fn a_member_that_has_missed_a_change_does_not_report_the_old_number() {
+    let (mut world, hosts) = with_spares(loud_world(1, 3), 4);
+    world.rules(Rule::around(hosts[3], Duration::ZERO..SECOND * 60, &Verdict::Drop));
+    assert_eq!(world.set_voters(hosts[0], 1), Some(Ok(())));
+    assert_eq!(world.set_voters(hosts[3], 3), Some(Err(VotersError::NoQuorum)));
+    assert_eq!(settle(&mut world, &hosts), 1);
+}
+
+#[test]
+fn a_success_before_the_change_is_noticed() {
+    trips("true verdict", Mutation::EagerVerdict, |world, hosts| {
+        world.run(SECOND);
+        assert_eq!(world.set_voters(hosts[1], 1), Some(Ok(())));
+    });
 }
 
 #[test]
@@ -86,7 +106,7 @@ fn play(seed: u64) {
     for _ in 0..dice.random_range(2..8) {
         let any = *hosts.choose(&mut dice).expect("there are hosts");
         write(&mut world, any, dice.random_range(0..8));
-        world.set_voters(any, any_count(&mut dice));
+        world.ask_for_voters(any, any_count(&mut dice));
         for _ in 0..dice.random_range(0..3) {
             world.run(Duration::from_millis(dice.random_range(0..40)));
             suffer(&mut world, &hosts, &mut dice);
@@ -100,13 +120,12 @@ fn play(seed: u64) {
     settle(&mut world, &hosts);
     world.run(SECOND * 3);
     let (asker, count) = (*hosts.choose(&mut dice).expect("there are hosts"), any_count(&mut dice));
-    let is_done = |world: &World| goal(world, asker) == Some((count, true));
-    let has_changed = (0..RECOVERY.as_secs()).any(|_| {
-        world.set_voters(asker, count);
-        world.run_until(SECOND, Duration::from_millis(1), is_done).is_some()
-    });
-    if !has_changed {
-        world.fail("the change does not complete");
+    let deadline = world.elapsed() + RECOVERY;
+    while world.set_voters(asker, count) != Some(Ok(())) {
+        world.run(SECOND);
+        if deadline < world.elapsed() {
+            world.fail("the change does not complete");
+        }
     }
     let seated = voters(&world, asker);
     hosts.iter().for_each(|host| world.power_off(*host));

@@ -24,7 +24,7 @@ impl Client<'_, '_> {
             Chat::SayWithKey => self.say_with_key(number),
             Chat::Keep => self.keep(run, None, number),
             Chat::KeepAsGuest => self.own_guest(number).and_then(|(guest, _)| self.keep(run, Some(guest), number)),
-            Chat::Upload => self.upload(run, number),
+            Chat::Upload | Chat::UploadUnowned => self.upload(run, what, number),
             Chat::Enrol => self.enrol(run, None),
             Chat::Squat => {
                 let away: Vec<_> = self.driver.invariants().names.away(run).map(|(_, name)| name.parse()).collect();
@@ -44,8 +44,8 @@ impl Client<'_, '_> {
                 let (token, _) = self.pick_guest(number)?;
                 self.driver.invariants().revocations.note_revoked(run, token);
                 self.driver.invariants().space.note_removed(run, token.person());
-                let (_, by) = self.me();
-                self.driver.call_member(|it, now| it.chat_mut().remove_guest(token.person(), by, now.instant));
+                // The lookups are answered within this step, so no two removals overlap and one number serves all.
+                self.driver.call_member(|it, now| it.remove_guest(0, token.person(), now));
                 Some(())
             }
             Chat::Revoke => {
@@ -73,16 +73,24 @@ impl Client<'_, '_> {
     }
 
     /// Sends a file of a guest's.
-    fn upload(&mut self, run: u32, number: usize) -> Option<()> {
+    fn upload(&mut self, run: u32, what: Chat, number: usize) -> Option<()> {
         let ((author, name), mut manifest, mut annotation) =
             (self.own_guest(number)?, Manifest::default(), Annotation::default());
         manifest.push(&self.driver.scheduler.random::<[u8; 16]>());
         let file = Attachment::new(&manifest, "photo".to_owned().into(), &[]);
         annotation.file = Some(file.clone());
-        let id = self.driver.call_member(|it, now| it.say(author, file.text(), Some(&annotation), now)).ok()?;
+        let id = self.driver.call_member(|member, now| {
+            if matches!(what, Chat::Upload) {
+                return member.say(author, file.text(), Some(&annotation), now).ok();
+            }
+            let content = annotation.encode();
+            let id = member.group_mut().say_annotated(author, file.text(), (Annotation::TAG, &content), now).ok()?;
+            member.chat_mut().attach(file.id, id, &annotation, now.instant);
+            Some(id)
+        })?;
         self.driver.invariants().space.note_sent(run, Person::of(author), file.id);
         self.driver.invariants().retractions.note_file(id);
-        self.note_said(id, Said { author, name, text: file.text(), to: None, by_user: true, to_user: false });
+        self.driver.note_said(id, Said { author, name, text: file.text(), to: None, by_user: true, to_user: false });
         Some(())
     }
 
@@ -94,7 +102,7 @@ impl Client<'_, '_> {
         let id = self.driver.call_member(|it, now| it.say(author, text.clone(), Some(&annotation), now)).ok()?;
         if self.driver.invariants().authors.said(id).is_none() {
             self.driver.invariants().retractions.note_sent(id, &annotation);
-            self.note_said(id, Said { author, name, text, to: None, by_user: false, to_user: false });
+            self.driver.note_said(id, Said { author, name, text, to: None, by_user: false, to_user: false });
         }
         Some(())
     }

@@ -1,11 +1,8 @@
 //! The commands about hooks, their alerts, and the topic.
 
-use chat::{Alert, AlertError, Annotation, Person, Token};
-use history::MessageId;
-use overlay::PeerId;
+use chat::{Alert, Token};
 
 use super::Client;
-use crate::invariants::authors::Said;
 
 impl Client<'_, '_> {
     pub(crate) fn create_hook(&mut self, name: &str) -> Option<Token> {
@@ -21,20 +18,21 @@ impl Client<'_, '_> {
         Some(())
     }
 
-    /// Posts an alert that a sender has given to the member `receiver`.
-    pub(crate) fn post_alert(&mut self, hook: Token, body: &str, receiver: PeerId) -> Result<MessageId, AlertError> {
+    /// Makes this member one that others pass their alerts to.
+    pub(crate) fn serve_page(&mut self) {
+        let url = format!("http://{}/", self.driver.host());
+        self.driver.step_member(|member, _| member.chat_mut().serve_page(url));
+    }
+
+    /// Takes an alert from its sender, and returns the number of the request.
+    pub(crate) fn send_alert(&mut self, hook: Token, body: &str) -> Option<u64> {
+        self.active_run()?;
         let alert = Alert::new(hook.hook(), body.into(), ("", body.as_bytes()), self.driver.scheduler.random());
-        self.driver.process.member().alert_posters(alert.hook)?;
-        let id = self.driver.call_member(|it, now| it.post_alert(&alert, receiver, now))?;
-        if self.driver.invariants().authors.said(id).is_none() {
-            let (author, mut annotation) = (Person::HOOK.user_id(self.me().0, 0), Annotation::default());
-            let name = self.driver.process.member().chat().hook_author(alert.hook)?;
-            annotation.key = Some((Person::HOOK, alert.key));
-            self.driver.invariants().retractions.note_sent(id, &annotation);
-            self.note_said(id, Said { author, name, text: alert.text, to: None, by_user: true, to_user: false });
-        }
-        self.driver.flush();
-        Ok(id)
+        let request = self.next_request();
+        self.driver.log(format_args!("{} receives alert {request}: {body}", self.driver.host()));
+        self.driver.invariants().alerts.note_sent(request, alert.key);
+        self.driver.step_member(|member, now| member.deliver_alert(request, alert, now));
+        Some(request)
     }
 
     pub(crate) fn set_topic(&mut self, text: &str) -> Option<()> {

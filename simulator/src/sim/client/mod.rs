@@ -1,7 +1,9 @@
 //! The commands that people and programs give a process, each recorded for the invariants to check its outcome.
 
 mod chat;
+mod files;
 mod hooks;
+mod voters;
 
 use bytes::Bytes;
 use group::service::RunKey;
@@ -210,7 +212,7 @@ impl<'a, 'b> Client<'a, 'b> {
     pub(super) fn step_down(&mut self, heir: Option<String>) {
         if !self.driver.process.is_paused() {
             self.driver.log(format_args!("{} is told to step down for {heir:?}", self.driver.host()));
-            self.driver.step_member(|member, now| drop(member.step_down(heir.as_deref(), now)));
+            self.driver.step_member(|member, now| member.hand_over(0, heir.as_deref(), now));
         }
     }
 
@@ -238,18 +240,13 @@ impl<'a, 'b> Client<'a, 'b> {
         let said = Said { author, name, text: text.clone(), to: None, by_user, to_user: false };
         let id = self.driver.call_member(|member, now| member.say(sender, text, None, now)).ok()?;
         self.serials.sent.push(id);
-        self.note_said(id, said);
+        self.driver.note_said(id, said);
         Some(id)
     }
 
-    fn note_said(&mut self, id: MessageId, said: Said) {
-        let members = self.driver.everyone().filter(|process| process.group().is_member());
-        let members: Vec<_> = members.map(|process| process.pid.run).collect();
-        let (run, now) = (self.driver.process.pid.run, self.driver.scheduler.now());
-        let invariants = self.driver.invariants();
-        invariants.authors.note_said(id, said);
-        invariants.spread.note_said(id, run, &members, now);
-        invariants.once.note_said(id);
+    fn next_request(&mut self) -> u64 {
+        self.serials.requests += 1;
+        self.serials.requests
     }
 
     fn submit(&mut self, request: impl FnOnce(&mut Group, u64, Now)) {

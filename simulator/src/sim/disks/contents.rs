@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use chat::Record;
+use chat::{FileId, Record};
 use election::Epoch;
 use group::body::Body;
 use group::service::{Charter, Level};
@@ -40,6 +40,8 @@ pub(crate) enum Job {
     /// Marks the log as confirmed up to this index.
     Sync(u64),
     Delete(Part),
+    /// Returns this ticket. Jobs run in order, so all messages before it are durable by then.
+    SyncMessages(u64),
 }
 
 /// The part of the log up to a snapshot.
@@ -70,6 +72,8 @@ pub(crate) struct Contents {
     /// The chat's records by kind and key, each with the number of its write.
     records: BTreeMap<(String, Vec<u8>), (u64, Record)>,
     record_writes: u64,
+    /// The shared files and their sizes.
+    pub(crate) files: BTreeMap<FileId, u64>,
     pool: BTreeMap<MessageId, Say>,
     displaced: BTreeMap<(u64, Session), Say>,
 }
@@ -101,6 +105,13 @@ impl Contents {
         index <= saved || base <= saved && kept().is_some_and(|kept| *kept == *entry)
     }
 
+    /// Returns true if the disk has a message, confirmed or not.
+    pub(crate) fn has_message(&self, id: MessageId) -> bool {
+        self.pool.contains_key(&id)
+            || self.displaced().any(|say| say.id == id)
+            || self.log.entries.iter().any(|entry| matches!(&*entry, Entry::Line(say) if say.id == id))
+    }
+
     /// Performs a job, and returns its result for the process.
     pub(super) fn perform(&mut self, job: Job) -> Option<Input> {
         match job {
@@ -123,6 +134,7 @@ impl Contents {
                 self.delete(part);
                 return Some(Input::Deleted);
             }
+            Job::SyncMessages(ticket) => return Some(Input::MessagesSynced(ticket)),
             Job::Records(records) => records.into_iter().for_each(|record| {
                 self.record_writes += 1;
                 self.records.insert((record.kind.clone(), record.key.clone()), (self.record_writes, record));

@@ -86,7 +86,7 @@ impl Disk {
 
     /// Completes the first job, and returns the inputs for the process. Returns `None` if the disk hangs or is idle.
     pub(super) fn complete(&mut self, scheduler: &mut Scheduler, owner: Pid) -> Option<Vec<Input>> {
-        if self.hung_until.is_some_and(|until| until > scheduler.now()) {
+        if self.is_hung(scheduler.now()) {
             self.start_job(scheduler, owner);
             return None;
         }
@@ -138,6 +138,10 @@ impl Disk {
 
     pub(super) fn flushed_by(&self) -> Option<u32> {
         self.flushed_by
+    }
+
+    pub(super) fn is_hung(&self, now: Instant) -> bool {
+        self.hung_until.is_some_and(|until| until > now)
     }
 
     pub(super) fn is_idle(&self) -> bool {

@@ -2,7 +2,9 @@
 //!
 //! A driver can change only its own process. It affects the others through the network and the scheduler.
 
+mod alerts;
 mod application;
+mod files;
 mod job;
 mod locks;
 mod outputs;
@@ -12,6 +14,7 @@ use std::fmt;
 use std::time::Duration;
 
 use group::{Condition, Group, Now};
+use history::MessageId;
 use member::Member;
 use member::state::Outcome;
 use overlay::{PeerId, Unreachable};
@@ -25,6 +28,7 @@ use super::observer::{self, Entry, Observer};
 use super::processes::{Process, Processes};
 use super::scheduler::Scheduler;
 use super::timing::LATE;
+use crate::invariants::authors::Said;
 use crate::invariants::{Invariants, Verdict, bounds};
 
 /// One process with its environment, for the length of one event.
@@ -90,6 +94,9 @@ impl Driver<'_> {
                 self.flush();
             }
             Input::Deleted => self.step_member(|member, now| member.handle_deleted(true, now)),
+            Input::MessagesSynced(ticket) => self.step_member(|member, _| member.handle_synced(ticket)),
+            Input::Copied(file, size) => self.finish_copy(file, size),
+            Input::ReportCopy { to, request, file } => self.report_copy(to, request, file),
             Input::Patience(links) => self.step(|group, now| group.handle_patience(&links, now)),
             Input::DiskFit(fit) => self.step(|group, now| {
                 group.handle_disk(fit, now);
@@ -315,6 +322,16 @@ impl Driver<'_> {
     }
 
     // Checks.
+
+    /// Tells the invariants that this process has sent a message, before any output about it.
+    pub(super) fn note_said(&mut self, id: MessageId, said: Said) {
+        let members = self.everyone().filter(|process| process.group().is_member());
+        let members: Vec<_> = members.map(|process| process.pid.run).collect();
+        let invariants = self.observer.invariants_mut();
+        invariants.authors.note_said(id, said);
+        invariants.spread.note_said(id, self.process.pid.run, &members, self.scheduler.now());
+        invariants.once.note_said(id);
+    }
 
     fn check_step(&mut self) {
         let now = self.scheduler.now();

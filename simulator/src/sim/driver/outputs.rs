@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
+use group::extension::Extension;
 use group::service::Duty;
 use group::{Direct, Done};
 use member::Output;
@@ -30,7 +31,21 @@ impl Driver<'_> {
             Output::Check(run) => return self.begin_check(run),
             Output::ReadDisplaced(read) => return self.submit(Job::ReadDisplaced(read)),
             Output::Store(records) if has_disk => return self.submit(Job::Records(records)),
+            Output::Extension(Extension::Envelope(from, chat::TAG_FILE_REQUEST, content)) => {
+                return self.serve_files(from, content);
+            }
             Output::Store(_) | Output::Extension(_) => return,
+            Output::ListFiles => return self.list_files(),
+            Output::CheckFile(file) => return self.check_file(file),
+            Output::FindAuthor(request, message) => return self.find_author(request, message),
+            Output::SyncMessages(ticket) => return self.sync_messages(ticket),
+            Output::AlertPosted(message, ref alert) => self.note_alert(message, alert),
+            Output::AlertAnswered(request, answer) => self.check_alert_answer(request, answer),
+            Output::VotersChanged(..) => {
+                // This very step may have confirmed the change, which the observer has not seen yet.
+                let verdict = self.observer.check_voters(self.process, self.others, self.disks);
+                self.check(verdict);
+            }
             Output::Guests(guests) => return self.handle_guests(guests),
             Output::ExtendGuards(until) => return self.extend_guards(until),
             Output::MeasureLog => return self.begin_measuring(),

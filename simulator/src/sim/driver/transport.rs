@@ -53,6 +53,9 @@ impl Driver<'_> {
             member::TAG_WORK => "Candidacy",
             member::TAG_CLOCK => "Clock",
             member::TAG_RENEWAL => "Session",
+            chat::TAG_ALERT => "Alert",
+            chat::TAG_FILE_REQUEST => "FileRequest",
+            chat::TAG_ANSWER => "Response",
             _ => "Offer",
         };
         let bytes = [&group::extension::header(tag)[..], content].concat().into();

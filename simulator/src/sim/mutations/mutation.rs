@@ -49,4 +49,14 @@ pub enum Mutation {
     LocalRenewals,
     /// A write whose outcome is unknown is submitted again.
     RepeatedWrites,
+    /// A member is told that its unconfirmed messages are on the disk as soon as it asks.
+    UnsyncedAlerts,
+    /// `voters N` succeeds as soon as the member has taken the request.
+    EagerVerdict,
+    /// A repair finds no files.
+    UnlistedFiles,
+    /// A member says that it has stored a file while it is still copying.
+    EagerCopies,
+    /// The history does not say who wrote a message.
+    UnknownAuthors,
 }

@@ -123,7 +123,8 @@ impl Observer {
         let holders = |(index, entry)| disks.all().filter(|disk| disk.gives_state_at(index, entry, origin)).count();
         let holders = services.latest().map(holders);
         services.note_history(regime)?;
-        services.check_floor(fixed, config.voters.len(), holders)
+        services.check_floor(fixed, config.voters.len(), holders)?;
+        services.voters().map_or(Ok(()), |count| self.invariants.voters.note_confirmed(count))
     }
 
     /// Returns true once every two heartbeats.

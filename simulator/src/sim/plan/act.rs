@@ -93,6 +93,8 @@ pub enum Chat {
     KeepAsGuest,
     /// A guest of this member sends a file.
     Upload,
+    /// The same as in version 0.1.1, which recorded no owner for the file.
+    UploadUnowned,
     /// A guest is removed, with their files and waiting messages.
     RemoveGuest,
     /// So many retractions of messages from long ago, which push the others out of a greeting.

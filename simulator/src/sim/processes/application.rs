@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use chat::Guests;
+use chat::{FileId, Guests};
 use group::service::RunKey;
 use history::Ballot;
 use overlay::{Address, PeerId};
@@ -54,4 +54,7 @@ pub(crate) struct Application {
     /// The guests by which its page judges tokens, and the users among them that it serves.
     pub(crate) guests: Arc<Guests>,
     pub(crate) seated: BTreeSet<PeerId>,
+    /// The shared files that it holds, with their sizes, and those that it is copying.
+    pub(crate) files: BTreeMap<FileId, u64>,
+    pub(crate) copying: BTreeSet<FileId>,
 }

@@ -34,6 +34,8 @@ pub(crate) struct Processes {
     memory: Memory,
     /// The hosts that every process lists, if the voters are fixed.
     founders: Option<Vec<HostId>>,
+    /// True if new processes replace lost copies of files.
+    pub(super) repairs_files: bool,
 }
 
 #[derive(Debug, Default)]
@@ -105,7 +107,8 @@ impl Processes {
         let member = self.new_member(settings, disk, self.workload(start.host), mutations, now);
         let wants_guard = self.workload(start.host).program != Program::None;
         let state = disk.map(|disk| disk.saved.clone()).unwrap_or_default();
-        let application = Application { state, wants_guard, ..Application::default() };
+        let files = disk.map(|disk| disk.files.clone()).unwrap_or_default();
+        let application = Application { state, files, wants_guard, ..Application::default() };
         self.runs += 1;
         let pid = Pid { host: start.host, run: self.runs };
         let host = &mut self.hosts[start.host.index()];
@@ -190,6 +193,7 @@ impl Processes {
         now: Now,
     ) -> Member {
         let mut setup = Setup::default();
+        setup.repairs_files = self.repairs_files;
         if let Some(disk) = disk {
             (setup.recovered, setup.records, setup.log_base) = (Some(disk.recovered()), disk.records(), disk.log.base);
         }

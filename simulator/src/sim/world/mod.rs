@@ -1,6 +1,7 @@
 //! The world: it owns the parts of a simulation, and routes events between them.
 
 mod faults;
+mod files;
 mod hooks;
 mod locks;
 mod views;

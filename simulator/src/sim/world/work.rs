@@ -13,6 +13,9 @@ use crate::sim::processes::{Process, STOPPING};
 use crate::sim::timing::TIMEOUT;
 use crate::workload::Workload;
 
+/// More than all phases of `voters N` together may take.
+const VERDICT_TIMEOUT: Duration = Duration::from_secs(90);
+
 impl World {
     /// Changes what a host has installed. A running member keeps its kinds of checks and of job until it restarts.
     pub fn change_workload(&mut self, host: HostId, change: impl FnOnce(&mut Workload)) {
@@ -47,30 +50,30 @@ impl World {
     /// Begins to raise the group's level. Returns false if the process refuses.
     pub fn upgrade(&mut self, host: HostId) -> bool {
         let upgrade = |driver: &mut super::Driver<'_>| {
-            let has_begun = driver.call(|group, now| group.upgrade(now).is_ok());
-            driver.flush();
+            let has_begun = driver.call(|group, now| group.check_upgrade(now.instant).is_ok());
+            driver.step_member(|member, now| member.upgrade(0, now));
             has_begun
         };
         self.drive(host, upgrade) == Some(true)
     }
 
-    /// Begins to change the number of voters. Returns `None` unless a member runs on that host.
-    pub fn set_voters(&mut self, host: HostId, count: usize) -> Option<Result<(), VotersError>> {
-        self.group(host).filter(|group| group.is_member())?;
-        self.log(format_args!("{host} asks for {count} voters"));
-        self.observer.invariants_mut().services.note_requested(count);
+    /// Runs `voters N`, and returns the number of the request. Returns `None` unless an unpaused member runs on that host.
+    pub fn ask_for_voters(&mut self, host: HostId, count: usize) -> Option<u64> {
         // Every simulated member lists all founders.
-        for host in self.running() {
-            self.drive(host, |driver| {
-                driver.call(|group, now| group.handle_seeds(true, now));
-                driver.flush();
-            });
-        }
-        self.drive(host, |driver| {
-            let outcome = driver.call(|group, now| group.set_voters(count.try_into()?, now).map(drop));
-            driver.flush();
-            outcome
-        })
+        self.drive_all(|driver| driver.step(|group, now| group.handle_seeds(true, now)));
+        self.command(host, |client| client.ask_for_voters(count))?
+    }
+
+    /// Runs until such a request has its verdict, and fails if it gets none.
+    pub fn await_voters(&mut self, request: u64) -> Result<(), VotersError> {
+        let verdict = |world: &Self| world.invariants().voters.verdict(request).cloned();
+        self.run_until(VERDICT_TIMEOUT, Duration::from_millis(1), |world| verdict(world).is_some());
+        verdict(self).unwrap_or_else(|| self.fail("true verdict: `voters` never ends"))
+    }
+
+    /// Does both.
+    pub fn set_voters(&mut self, host: HostId, count: usize) -> Option<Result<(), VotersError>> {
+        self.ask_for_voters(host, count).map(|request| self.await_voters(request))
     }
 
     /// Returns true if the process on a host would answer yes on `/ready`.

@@ -157,3 +157,23 @@ fn a_removal_frees_what_the_guest_took_on_the_other_side_of_a_partition() {
     must_end_well(&mut world);
     world.must_settle_layers();
 }
+
+#[test]
+fn a_removal_finds_in_the_history_the_files_that_have_no_recorded_owner() {
+    crate::services::must_catch("freed space", Mutation::UnknownAuthors, |mutation| {
+        let (mut world, hosts) = group_with_disks(8, 3);
+        world.fail_quietly();
+        if let Some(mutation) = mutation {
+            world.mutate(mutation);
+        }
+        // The files of the second guest must stay.
+        while world.users().len() < 2 {
+            chat(&mut world, hosts[2], Chat::Enrol, 0);
+            world.run(secs(1));
+        }
+        (0..4).for_each(|guest| chat(&mut world, hosts[2], Chat::UploadUnowned, guest));
+        world.run(secs(1));
+        chat(&mut world, hosts[0], Chat::RemoveGuest, 0);
+        world.must_settle_layers();
+    });
+}

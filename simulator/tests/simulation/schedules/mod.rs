@@ -25,16 +25,16 @@ use ::history::Regime;
 use overlay::PeerId;
 use simulator::sim::{HostId, World};
 
-fn ms(ms: u64) -> Duration {
+pub(crate) fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
-fn secs(secs: u64) -> Duration {
+pub(crate) fn secs(secs: u64) -> Duration {
     Duration::from_secs(secs)
 }
 
 /// From this moment on.
-fn for_(time: Duration) -> Range<Duration> {
+pub(crate) fn for_(time: Duration) -> Range<Duration> {
     Duration::ZERO..time
 }
 

@@ -1,0 +1,78 @@
+//! Regained copies: at rest, a file that any member holds is at three members, or at all that have room. Its sender is
+//! never told of a copy that was not made.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chat::FileId;
+use overlay::PeerId;
+
+use super::Verdict;
+
+/// The number of copies that the manual promises.
+const PROMISED: usize = 3;
+
+/// The files of a run.
+#[derive(Debug, Default)]
+pub struct Copies {
+    uploads: BTreeMap<u64, FileId>,
+    /// The members that have ever stored each file.
+    stored: BTreeMap<FileId, BTreeSet<PeerId>>,
+    reported: BTreeMap<FileId, usize>,
+}
+
+/// The file store of a running member.
+#[derive(Clone, Copy, Debug)]
+pub struct Store<'a> {
+    /// Its files and their sizes.
+    pub files: &'a BTreeMap<FileId, u64>,
+    /// True if it would take another.
+    pub has_room: bool,
+}
+
+impl Copies {
+    /// Notes that somebody sends a file.
+    pub fn note_upload(&mut self, upload: u64, file: FileId) {
+        self.uploads.insert(upload, file);
+    }
+
+    /// Notes that a member has stored a file.
+    pub fn note_stored(&mut self, file: FileId, member: PeerId) {
+        self.stored.entry(file).or_default().insert(member);
+    }
+
+    /// Checks the number of copies that a sender is told.
+    ///
+    /// # Errors
+    ///
+    /// Fewer were made, or the sender was told before.
+    pub fn note_reported(&mut self, upload: u64, copies: usize) -> Verdict {
+        let file = self.uploads.remove(&upload).ok_or_else(|| format!("regained copies: nobody waits for {upload}"))?;
+        self.reported.insert(file, copies);
+        let made = self.stored.get(&file).map_or(0, BTreeSet::len);
+        if made < copies {
+            return Err(format!("regained copies: the sender of {file} is told of {copies}, but there are {made}"));
+        }
+        Ok(())
+    }
+
+    /// Returns the number of copies that a file's sender was told.
+    pub fn reported(&self, file: FileId) -> Option<usize> {
+        self.reported.get(&file).copied()
+    }
+
+    /// Checks the stores of a group at rest.
+    ///
+    /// # Errors
+    ///
+    /// A file has too few copies, although there is a holder to copy from and room for another.
+    pub fn check_at_rest(&self, stores: &[Store<'_>]) -> Verdict {
+        for file in self.stored.keys() {
+            let copies = stores.iter().filter(|store| store.files.contains_key(file)).count();
+            let has_room = stores.iter().any(|store| store.has_room && !store.files.contains_key(file));
+            if (1..PROMISED).contains(&copies) && has_room {
+                return Err(format!("regained copies: {file} has only {copies}"));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,22 @@
+//! The command that changes the number of voters.
+
+use super::Client;
+use crate::sim::mutations::Mutation;
+
+impl Client<'_, '_> {
+    /// Returns the number of the request.
+    pub(crate) fn ask_for_voters(&mut self, count: usize) -> Option<u64> {
+        self.active_run()?;
+        let voters = count.try_into().expect("1, 3, 5 or 7");
+        let request = self.next_request();
+        self.driver.log(format_args!("{} asks for {count} voters", self.driver.host()));
+        self.driver.invariants().services.note_requested(count);
+        self.driver.invariants().voters.note_request(request, count);
+        self.driver.step_member(|member, now| member.set_voters(request, voters, now));
+        if self.driver.mutations.has(&Mutation::EagerVerdict) {
+            let verdict = self.driver.invariants().voters.note_verdict(request, &Ok(()));
+            self.driver.check(verdict);
+        }
+        Some(request)
+    }
+}

@@ -1,0 +1,62 @@
+//! Carries out the outputs about alerts, and tells the invariants where their messages really are.
+
+use chat::{Alert, AlertError, Annotation, Person};
+use group::Group;
+use history::MessageId;
+
+use super::Driver;
+use crate::invariants::alerts::Post;
+use crate::invariants::authors::Said;
+use crate::sim::disks::Job;
+use crate::sim::mutations::Mutation;
+
+impl Driver<'_> {
+    pub(super) fn sync_messages(&mut self, ticket: u64) {
+        if self.mutations.has(&Mutation::UnsyncedAlerts) {
+            self.call_member(|member, _| member.handle_synced(ticket));
+        } else {
+            self.submit(Job::SyncMessages(ticket));
+        }
+    }
+
+    /// Notes that this process has posted an alert, or has found the message that it repeats.
+    pub(super) fn note_alert(&mut self, message: MessageId, alert: &Alert) {
+        let poster = self.process.pid.run;
+        self.invariants().alerts.note_posted(alert.key, Post { message, poster });
+        if self.invariants().authors.said(message).is_some() {
+            return;
+        }
+        let mut annotation = Annotation::default();
+        annotation.key = Some((Person::HOOK, alert.key));
+        self.invariants().retractions.note_sent(message, &annotation);
+        let author = Person::HOOK.user_id(self.process.info.id, 0);
+        let Ok(name) = self.process.member().chat().hook_author(alert.hook) else { self.fail("posts for no hook") };
+        self.note_said(
+            message,
+            Said { author, name, text: alert.text.clone(), to: None, by_user: true, to_user: false },
+        );
+    }
+
+    pub(super) fn check_alert_answer(&mut self, request: u64, answer: Result<(), AlertError>) {
+        let is_whole_group = self.group().has_quorum() && self.group().partners().is_empty();
+        if is_whole_group && self.disks.get(self.process.info.id).is_none() {
+            self.invariants().alerts.exempt(request);
+        }
+        let survives = |post: Post| {
+            let mut others =
+                self.others.iter().chain([&*self.process]).filter(|process| process.pid.run != post.poster);
+            self.disks.all().any(|disk| disk.has_message(post.message))
+                || others.any(|process| has_in_memory(process.group(), post.message))
+        };
+        let verdict = self.observer.invariants_mut().alerts.note_answer(request, answer, survives);
+        self.check(verdict);
+    }
+}
+
+/// Looks for the message itself, because [`Group::holds`] is part of what is being tested.
+fn has_in_memory(group: &Group, id: MessageId) -> bool {
+    let history = group.history();
+    group.find_recent(id, usize::MAX).is_some()
+        || history.pool().lines().any(|say| say.id == id)
+        || history.log().undecided_lines().any(|batch| batch.ids().any(|accepted| accepted == id))
+}

@@ -1,0 +1,145 @@
+//! An alert that is answered with `ok` survives its poster, and one is accepted whenever it can be made safe.
+
+use chat::{AlertError, Token};
+use rand::rngs::SmallRng;
+use rand::seq::IndexedRandom as _;
+use rand::{RngExt as _, SeedableRng as _};
+use simulator::sim::{HostId, Identity, Mutation, Rule, Start, Verdict, World};
+
+use crate::schedules::{for_, ms, secs};
+use crate::services::{must_catch, play_all};
+
+#[test]
+fn an_accepted_alert_survives_its_poster_whatever_happens() {
+    let accepted = play_all(&testkit::seeds("SIM", 300, 100), play);
+    assert!(accepted.iter().sum::<usize>() >= accepted.len() / 2, "too few alerts were accepted to show anything");
+}
+
+#[test]
+fn copies_at_several_members_become_one_message() {
+    let (mut world, hosts, hook) = crew(1, 3, 1.0);
+    let requests = [0, 1, 2].map(|at| world.send_alert(hosts[at], hook, "down").unwrap());
+    let messages = requests.map(|request| world.await_alert(request).unwrap());
+    assert_eq!(messages, [messages[0]; 3]);
+}
+
+#[test]
+fn an_alert_passes_over_a_poster_that_hangs() {
+    let (mut world, hosts, hook) = crew(1, 3, 1.0);
+    world.pause(hosts[0]);
+    let request = world.send_alert(hosts[2], hook, "down").unwrap();
+    world.await_alert(request).unwrap();
+    assert_eq!(world.poster_of(request), Some(hosts[1]));
+}
+
+#[test]
+fn without_a_quorum_or_a_disk_it_takes_a_second_member() {
+    let (mut world, hosts, hook) = crew(1, 5, 0.0);
+    hosts[2..].iter().for_each(|host| world.power_off(*host));
+    world.run(secs(5));
+    world.post_alert(hosts[0], hook, "three are down").unwrap();
+    world.power_off(hosts[0]);
+    world.must_have_alerts();
+    assert_eq!(world.post_alert(hosts[1], hook, "four are down"), Err(AlertError::Unsafe));
+}
+
+#[test]
+fn a_confirmation_by_one_diskless_voter_is_not_enough_while_another_member_is_there() {
+    let (mut world, hosts, hook) = crew(1, 1, 0.0);
+    let newcomer = world.add_host();
+    world.start(&Start::joining(newcomer, &hosts));
+    world.run_until(secs(1), ms(1), |world| world.group(newcomer).unwrap().is_member()).unwrap();
+    world.post_alert(hosts[0], hook, "down").unwrap();
+    world.power_off(hosts[0]);
+    world.must_have_alerts();
+}
+
+#[test]
+fn a_group_of_one_takes_alerts_even_without_a_disk() {
+    let (mut world, hosts, hook) = crew(1, 1, 0.0);
+    assert!(world.post_alert(hosts[0], hook, "down").is_ok());
+}
+
+#[test]
+fn a_lone_survivor_answers_once_its_disk_has_the_alert() {
+    must_catch("surviving alert", Mutation::UnsyncedAlerts, |mutation| {
+        let (mut world, hosts, hook) = crew(1, 3, 1.0);
+        world.fail_quietly();
+        if let Some(mutation) = mutation {
+            world.mutate(mutation);
+        }
+        world.rules(Rule::split(&hosts[..1], &hosts[1..], for_(secs(10))));
+        world.run(secs(5));
+        world.hang_disk(hosts[0], secs(1));
+        world.post_alert(hosts[0], hook, "two are down").unwrap();
+        world.restart_after_power_cut(hosts[0], Identity::Kept, secs(6));
+        world.must_have_alerts();
+    });
+}
+
+/// Sends alerts into faults, and cuts a poster's power before or just after the answer. Returns how many were accepted.
+fn play(seed: u64) -> usize {
+    let mut dice = SmallRng::seed_from_u64(seed);
+    let (mut world, hosts, hook) =
+        crew(seed, dice.random_range(2..=5), *[0.0, 0.5, 1.0, 1.0].choose(&mut dice).unwrap());
+    world.fail_quietly();
+    let mut accepted = 0;
+    for round in 0..3 {
+        for _ in 0..dice.random_range(0..4) {
+            disturb(&mut world, &hosts, &mut dice);
+            world.run(ms(*[0, 20, 900, 3000].choose(&mut dice).unwrap()));
+        }
+        // A sender posts the same body to several members.
+        let body = format!("alert {round}");
+        world.send_alert(*hosts.choose(&mut dice).unwrap(), hook, &body);
+        world.run(ms(dice.random_range(0..3)));
+        let receiver = *hosts.choose(&mut dice).unwrap();
+        if let Some(request) = world.send_alert(receiver, hook, &body) {
+            if dice.random_bool(0.7) {
+                accepted += usize::from(world.await_alert(request).is_ok());
+            } else {
+                world.run(ms(dice.random_range(0..10)));
+            }
+            let poster = world.poster_of(request).unwrap_or(receiver);
+            world.restart_after_power_cut(poster, Identity::Kept, secs(4));
+            world.run(secs(3));
+        }
+        world.peace();
+        world.run(secs(2));
+        world.must_settle();
+        world.must_have_alerts();
+        world.serve_pages();
+        world.run(ms(100));
+    }
+    accepted
+}
+
+/// Inflicts a fault that kills nobody.
+pub(crate) fn disturb(world: &mut World, hosts: &[HostId], dice: &mut SmallRng) {
+    let victim = *hosts.choose(dice).unwrap();
+    let other = *hosts.choose(dice).unwrap();
+    let time = ms(dice.random_range(100..15_000));
+    match dice.random_range(0..6) {
+        0 => world.pause(victim),
+        1 => world.hang_disk(victim, time),
+        2 => world.break_link(victim, other),
+        3 => world.rules(Rule::cut(victim, other, for_(time))),
+        4 => world.rules(Rule::around(victim, for_(time), &Verdict::Drop)),
+        _ => {
+            let (left, right) = hosts.split_at(dice.random_range(1..hosts.len()));
+            world.rules(Rule::split(left, right, for_(time)));
+        }
+    }
+}
+
+/// Starts a group with a hook. The hosts come in the order in which they are asked to post.
+fn crew(seed: u64, size: usize, share_with_disks: f64) -> (World, Vec<HostId>, Token) {
+    let mut world = World::new(seed);
+    world.give_disks(share_with_disks);
+    let mut hosts = world.group_of(size);
+    hosts.sort_by_key(|host| world.group(*host).unwrap().me().id);
+    world.serve_pages();
+    let hook = world.create_hook(hosts[0], "prom");
+    world.run(secs(4 * size as u64));
+    (world, hosts, hook)
+}

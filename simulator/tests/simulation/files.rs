@@ -1,0 +1,126 @@
+//! A file gets three copies, and regains them after its holders have died.
+
+use rand::rngs::SmallRng;
+use rand::seq::IndexedRandom as _;
+use rand::{RngExt as _, SeedableRng as _};
+use simulator::sim::{HostId, Identity, Mutation, World};
+
+use crate::alerts::disturb;
+use crate::schedules::{ms, secs};
+use crate::services::{must_catch, play_all};
+
+/// A copy of this size takes a second.
+const MEGABYTE: u64 = 1_000_000;
+
+#[test]
+fn files_regain_their_copies_whatever_happens() {
+    play_all(&testkit::seeds("SIM", 300, 100), play);
+}
+
+#[test]
+fn a_dead_holder_is_replaced_by_exactly_one_member_for_each_file() {
+    must_catch("regained copies", Mutation::UnlistedFiles, |mutation| {
+        let (mut world, hosts) = group(1, 5, 1.0, mutation);
+        // Each survivor holds more than one survey covers.
+        let files: Vec<_> = (0..600).map(|_| world.send_file(hosts[0], 1).unwrap()).collect();
+        world.run(secs(1));
+        world.power_off(hosts[0]);
+        world.must_regain_copies(secs(60));
+        assert!(files.iter().all(|file| world.holders(*file).len() == 3));
+    });
+}
+
+#[test]
+fn a_sender_passes_over_full_members_and_is_told_the_true_number() {
+    must_catch("regained copies", Mutation::EagerCopies, |mutation| {
+        let (mut world, hosts) = group(1, 5, 1.0, mutation);
+        for host in &hosts[2..] {
+            world.set_room_for_files(*host, false);
+        }
+        let files = [(); 8].map(|()| world.send_file(hosts[0], MEGABYTE).unwrap());
+        world.run(secs(3));
+        assert_eq!(files.map(|file| world.invariants().copies.reported(file)), [Some(2); 8]);
+    });
+}
+
+#[test]
+fn a_quick_restart_causes_no_copy() {
+    let (mut world, hosts) = group(1, 5, 1.0, None);
+    let file = world.send_file(hosts[0], 1).unwrap();
+    world.run(secs(1));
+    let holders = world.holders(file);
+    world.restart(hosts[0], Identity::Kept, secs(5));
+    world.run(secs(30));
+    assert_eq!(world.holders(file), holders);
+}
+
+#[test]
+fn a_member_whose_disk_hung_gets_its_copy_although_nobody_comes_or_goes() {
+    let (mut world, hosts) = group(1, 3, 1.0, None);
+    world.hang_disk(hosts[2], secs(70));
+    let file = world.send_file(hosts[0], 1).unwrap();
+    world.run(secs(70));
+    assert_eq!(world.invariants().copies.reported(file), Some(2));
+    world.must_regain_copies(secs(90));
+}
+
+#[test]
+fn a_full_member_is_asked_ever_less_often_and_gets_its_copy_once_it_has_room() {
+    let (mut world, hosts) = group(1, 2, 1.0, None);
+    world.set_room_for_files(hosts[1], false);
+    world.send_file(hosts[0], 1).unwrap();
+    world.run(secs(250));
+    // The upload and four passes, each with a survey and one request to keep the file.
+    assert_eq!(world.sent(&["FileRequest"]), 10);
+    world.set_room_for_files(hosts[1], true);
+    world.must_regain_copies(secs(240));
+    world.run(secs(1));
+    world.forget_counts();
+    world.run(secs(600));
+    assert_eq!(world.sent(&["FileRequest"]), 0);
+}
+
+/// The first holder in line gets its copy only after its own pass, so the other must not leave the repair to it.
+#[test]
+fn rare_schedules_regain_their_copies() {
+    play_all(&[1231, 1235], play);
+}
+
+fn play(seed: u64) {
+    let mut dice = SmallRng::seed_from_u64(seed);
+    let (mut world, hosts) = group(seed, dice.random_range(3..=6), *[0.5, 1.0].choose(&mut dice).unwrap(), None);
+    world.fail_quietly();
+    for host in hosts.iter().filter(|_| dice.random_bool(0.15)) {
+        world.set_room_for_files(*host, false);
+    }
+    for _ in 0..dice.random_range(3..12) {
+        let any = *hosts.choose(&mut dice).unwrap();
+        // One member lives throughout, so that the others have a group to return to.
+        let mortal = *hosts[1..].choose(&mut dice).unwrap();
+        match dice.random_range(0..8) {
+            0 => world.power_off(mortal),
+            1 => world.restart(mortal, *[Identity::Kept, Identity::Lost].choose(&mut dice).unwrap(), secs(2)),
+            2..=4 => disturb(&mut world, &hosts, &mut dice),
+            _ => _ = world.send_file(any, *[1, MEGABYTE, 15 * MEGABYTE].choose(&mut dice).unwrap()),
+        }
+        world.run(ms(*[0, 100, 2000, 11_000].choose(&mut dice).unwrap()));
+    }
+    world.peace();
+    world.run(secs(2));
+    world.must_settle();
+    world.must_regain_copies(secs(240));
+}
+
+/// Starts a group, and waits until the repairs that its start has caused are over.
+fn group(seed: u64, size: usize, share_with_disks: f64, mutation: Option<Mutation>) -> (World, Vec<HostId>) {
+    let mut world = World::new(seed);
+    world.give_disks(share_with_disks);
+    world.repair_files();
+    let hosts = world.group_of(size);
+    world.run(secs(12));
+    if let Some(mutation) = mutation {
+        world.fail_quietly();
+        world.mutate(mutation);
+    }
+    (world, hosts)
+}
