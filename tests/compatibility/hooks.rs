@@ -1,12 +1,12 @@
-//! Hooks and the topic beside members of 0.1.1, which know neither.
+//! Hooks and the topic beside members of 0.1.2, and of 0.1.1, which know neither.
 
 use mesh_tests::http::Hook;
 use mesh_tests::places::{place_of, until_voters};
-use mesh_tests::program;
+use mesh_tests::{eventually, program};
 use serde_json::json;
 
 use crate::access::{Mixed, texts};
-use crate::release::V0_1_1;
+use crate::release::{V0_1_1, V0_1_2};
 
 #[test]
 fn the_release_shows_each_alert_once_and_the_topic_as_a_message_whoever_leads() {
@@ -53,4 +53,26 @@ fn a_data_directory_goes_back_to_the_release_and_forward_again_with_its_hooks_an
     assert_eq!([&hook, &revoked].map(|hook| hook.post(alice, "forward").status), [200, 404]);
     assert_eq!(alice.hears("forward")["from"], "prom[hook]");
     assert_eq!(alice.ask(json!({"do": "topic"}))["text"], "db1 is down");
+}
+
+#[test]
+fn either_version_posts_the_alerts_that_the_other_receives() {
+    let mut mixed = Mixed::of(&["alice", "bob"]);
+    let hook = Hook::create(mixed.mesh.peer("alice"), "prom");
+    let mut number = 0;
+    // The poster is the member with the least id, so each version is the poster once.
+    for (older, newer) in [("alice", "bob"), ("bob", "alice")] {
+        mixed.restart(older, &V0_1_2.node()).ready();
+        mixed.restart(newer, program::node()).ready();
+        mixed.mesh.agree();
+        eventually("one member posts the alerts of both", || {
+            let [first, second] = [older, newer].map(|receiver| {
+                number += 1;
+                let alert = format!("alert {number}");
+                assert_eq!(hook.post(mixed.mesh.peer(receiver), &alert).status, 200);
+                mixed.mesh.peer(newer).hears(&alert).text("from_id")
+            });
+            first == second
+        });
+    }
 }

@@ -16,6 +16,7 @@ mod hooks;
 mod jobs;
 mod json;
 mod levels;
+mod logging;
 mod observers;
 mod python;
 mod recording;

@@ -8,7 +8,7 @@ use mesh_tests::program;
 
 use crate::{run, survives_its_leader};
 
-/// A program that has a database of its own beside a member's.
+/// A program for version 0.1.2 that has a database of its own beside a member's.
 const EMBEDDING: &str = r#"
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let own: String = rusqlite::Connection::open("own.db")?.query_row("SELECT 'own'", [], |row| row.get(0))?;
@@ -51,29 +51,40 @@ fn the_readmes_command_installs_from_git() {
     survives_its_leader(&home.path().join("bin/folkmoot"));
 }
 
+/// Writes the manifest of a program outside the checkout, and forgets which versions it had.
+fn depend_on(home: &Path, dependencies: &str) {
+    let manifest = format!(
+        "package = {{ name = 'embedding', edition = '2024' }}\n\
+         bin = [{{ name = 'embedding', path = 'main.rs' }}]\n\
+         profile.dev.package.'*'.debug = false\n\
+         [dependencies]\n\
+         {dependencies}\n"
+    );
+    fs::write(home.join("Cargo.toml"), manifest).unwrap();
+    let _ = fs::remove_file(home.join("Cargo.lock"));
+}
+
 #[test]
 fn a_program_with_its_own_rusqlite_embeds_the_library_from_git() {
     let home = tempfile::tempdir().unwrap();
-    fs::write(home.path().join("main.rs"), EMBEDDING).unwrap();
-    let depend_on = |rusqlite: &str| {
-        let manifest = format!(
-            "package = {{ name = 'embedding', edition = '2024' }}\n\
-             bin = [{{ name = 'embedding', path = 'main.rs' }}]\n\
-             profile.dev.package.'*'.debug = false\n\
-             [dependencies]\n\
-             node = {{ git = '{}', default-features = false }}\n\
-             rusqlite = '{rusqlite}'\n",
-            url()
-        );
-        fs::write(home.path().join("Cargo.toml"), manifest).unwrap();
-        let _ = fs::remove_file(home.path().join("Cargo.lock"));
-    };
-    for version in ["0.38", "0.39", "0.40", "0.41"] {
-        depend_on(version);
+    fs::write(home.path().join("main.rs"), EMBEDDING.replace("node::", "folkmoot::")).unwrap();
+    // It runs with the oldest, since all other tests have the newest.
+    for rusqlite in ["0.41", "0.40", "0.39", "0.38", "0.37"] {
+        depend_on(home.path(), &format!("folkmoot = {{ git = '{}' }}\nrusqlite = '{rusqlite}'", url()));
         run(cargo(home.path()).arg("generate-lockfile"));
     }
-    // All other tests run with the newest.
-    depend_on("0.37");
+    assert_eq!([(); 2].map(|()| run(cargo(home.path()).args(["run", "--quiet"]))), ["1\n", "2\n"]);
+    let compiled = run(cargo(home.path()).args(["tree", "--prefix", "none", "--format", "{lib} {f}"]));
+    for unwanted in ["http", "rustls", "rustyline", "termios", "clap"] {
+        assert!(!compiled.contains(unwanted), "{unwanted} is among:\n{compiled}");
+    }
+}
+
+#[test]
+fn a_program_that_was_written_for_the_crate_node_still_runs() {
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("main.rs"), EMBEDDING).unwrap();
+    depend_on(home.path(), &format!("node = {{ git = '{}', default-features = false }}\nrusqlite = '0.37'", url()));
     assert_eq!([(); 2].map(|()| run(cargo(home.path()).args(["run", "--quiet"]))), ["1\n", "2\n"]);
 }
 

@@ -1,0 +1,39 @@
+//! A `RUST_LOG` filter that was written for 0.1.2 selects the same events.
+
+use std::collections::BTreeSet;
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::Command;
+
+use mesh_tests::{Cluster, program};
+
+use crate::release::V0_1_2;
+
+#[test]
+fn a_filter_selects_the_same_events_of_the_library_and_of_the_program() {
+    let filter = "node::gateway::server=debug,node::cli::session=info";
+    for version in [&V0_1_2.node(), program::node()] {
+        let mut mesh = Cluster::empty();
+        let alice = mesh.start(mesh.launch("alice").using(version).with("--gateway", 0).env("RUST_LOG", filter));
+        let _client = TcpStream::connect(("127.0.0.1", alice.gateway())).unwrap();
+        alice.process().complaint("the library's event", |line| line.contains("node::gateway::server: a client"));
+        alice.leave();
+        alice.process().complaint("the program's event", |line| line.contains("node::cli::session: leaving"));
+    }
+}
+
+#[test]
+fn every_module_that_logged_still_has_its_target() {
+    let files = grep(&V0_1_2.path("node/src"), &["-rlE", r"\b(trace|debug|info|warn|error)!\("]);
+    assert!(files.len() > 30, "{files:?}");
+    let targets = grep(program::root(), &["-rhoP", r#"LOG_TARGET: &str = "\K[^"]+"#, "folkmoot/src", "node/src"]);
+    for file in files {
+        let module = file.trim_end_matches(".rs").trim_end_matches("/mod").replace('/', "::");
+        assert!(targets.contains(&format!("node::{module}")), "no event has the target node::{module}");
+    }
+}
+
+fn grep(directory: &Path, arguments: &[&str]) -> BTreeSet<String> {
+    let output = Command::new("grep").args(arguments).current_dir(directory).output().unwrap();
+    String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect()
+}
