@@ -1,21 +1,27 @@
-//! The search for a reader's name in a text, and who is called by a message.
+//! Whom a message calls.
+//!
+//! A [`Callee`] answers for one reader, and an [`Audience`] for all at once. Both use the same search, so the console, JSON,
+//! `--notify` and the page agree.
 
-use std::collections::BTreeSet;
+mod audience;
+mod prose;
+mod search;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use group::{Event, Message, Name};
 use overlay::PeerId;
 
-use crate::id::Person;
-use crate::markup::{Span, spans, without_colours};
+pub use self::audience::Audience;
+use self::prose::prose;
+pub use self::search::Mention;
+use self::search::Search;
 
 /// The words that call everyone after an `@`, unless somebody here has that name.
 pub const EVERYONE: [&str; 2] = ["all", "here"];
 
 /// Slack's marks that call everyone. No name can be mistaken for them.
 pub const BROADCASTS: [&str; 2] = ["<!channel>", "<!here>"];
-
-/// Slack's further words for everyone, which count in a hook's message.
-const EVERYONE_AT_SLACK: [&str; 2] = ["channel", "everyone"];
 
 /// Punctuation that no space follows. In front of an `@`, it ends a link.
 const WIDE_PUNCTUATION: [char; 7] = ['，', '。', '、', '；', '：', '！', '？'];
@@ -60,23 +66,12 @@ impl Callee {
 
     /// Returns true if somebody else's message mentions the reader or calls everyone, outside code and links.
     pub fn is_mentioned(&self, message: &Message) -> bool {
-        if message.from_id == self.id || !message.text.contains(['@', '<']) {
+        if message.from_id == self.id || !may_mention(&message.text) {
             return false;
         }
-        // Nobody can silence the alerts by choosing a name.
-        let is_hook = Person::of(message.from_id) == Person::HOOK;
-        let prose = prose(&message.text);
-        let mut free = EVERYONE
-            .into_iter()
-            .filter(|word| is_hook || !self.namesakes.contains(word))
-            .chain(EVERYONE_AT_SLACK.into_iter().filter(|_| is_hook));
-        // `@john.citizen` is not `@john`.
-        let is_longer_name = |rest: &str| goes_on_behind('.', rest);
-        // A package such as `@here/maps` and a host such as `@all.example.org` call nobody.
-        let is_path = |rest: &str| goes_on_behind('/', rest) || is_longer_name(rest);
-        has_word_unless(&prose, &format!("@{}", self.name.key()), is_longer_name)
-            || BROADCASTS.iter().any(|mark| prose.contains(mark))
-            || free.any(|word| has_word_unless(&prose, &format!("@{word}"), is_path))
+        let names = BTreeMap::from([(self.name.key(), self.name.clone())]);
+        let search = Search::new(&names, Some(message.from_id), |word| self.namesakes.contains(word));
+        !search.run(&message.text).is_empty()
     }
 
     /// Like [`is_mentioned`](Self::is_mentioned), but the reader's name needs no `@`.
@@ -102,30 +97,9 @@ pub fn before_unspaced(word: &str) -> Option<&str> {
     Some(&word[..end])
 }
 
-/// Returns a text without its colours, its code and its links.
-///
-/// If it has italics, a copy without their marks follows, since `_@bob_` calls `bob` while `bob_` is a name too.
-fn prose(text: &str) -> String {
-    let mut text = without_colours(text);
-    if text.contains(WIDE_PUNCTUATION) {
-        for mark in WIDE_PUNCTUATION {
-            text = text.replace(&format!("{mark}@"), &format!("{mark} @"));
-        }
-    }
-    let parts =
-        spans(&text).into_iter().filter_map(|span| if let Span::Prose(part) = span { Some(part) } else { None });
-    let words = parts.flat_map(str::split_whitespace).filter_map(|word| word.split("://").next());
-    let prose = words.collect::<Vec<_>>().join(" ");
-    if !text.match_indices('_').any(|(at, _)| !text[..at].ends_with(is_part_of_a_name)) {
-        return prose;
-    }
-    let is_inside = |at: usize| {
-        prose[..at].ends_with(is_part_of_a_name)
-            && prose[at + 1..].starts_with(|c: char| c == '@' || is_part_of_a_name(c))
-    };
-    let upright: String =
-        prose.char_indices().map(|(at, c)| if c == '_' && !is_inside(at) { ' ' } else { c }).collect();
-    format!("{prose} {upright}")
+/// Returns false for most texts that mention nobody, at little cost.
+fn may_mention(text: &str) -> bool {
+    text.contains(['@', '<'])
 }
 
 /// Returns true if a text has `@name` as a word of its own, in upper or lower case.
@@ -143,21 +117,6 @@ fn has_word(text: &str, word: &str) -> bool {
     text.match_indices(word).any(|(start, word)| {
         !text[..start].ends_with(is_part_of_a_name) && !text[start + word.len()..].starts_with(is_part_of_a_name)
     })
-}
-
-/// Unlike [`has_word`], this also ends a word where an unspaced script begins. `goes_on` gets the text behind the word.
-fn has_word_unless(text: &str, word: &str, goes_on: impl Fn(&str) -> bool) -> bool {
-    let text = Name::key_of(text);
-    text.match_indices(word).any(|(start, word)| {
-        let rest = &text[start + word.len()..];
-        let before = word.chars().next().zip(text[..start].chars().next_back());
-        let behind = word.chars().next_back().zip(rest.chars().next());
-        !before.into_iter().chain(behind).any(|(edge, neighbour)| joins(edge, neighbour)) && !goes_on(rest)
-    })
-}
-
-fn goes_on_behind(mark: char, rest: &str) -> bool {
-    rest.strip_prefix(mark).is_some_and(|rest| rest.starts_with(|c: char| c.is_alphanumeric() && !is_unspaced(c)))
 }
 
 /// Returns true if a neighbour continues a word's first or last character. In `请@bob看`, neither does.
@@ -179,6 +138,7 @@ fn is_part_of_a_name(c: char) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::id::Person;
 
     #[test]
     fn a_name_calls_where_it_is_a_word_of_its_own() {
@@ -254,7 +214,8 @@ mod tests {
         ] {
             assert!(!is_called(&bob(""), Person::HOOK, text), "{text}");
         }
-        assert!(!has_word_unless("@王小明", "@王小", |_| false));
+        let shorter = Callee { name: "王小".parse().unwrap(), ..bob("") };
+        assert!(!is_called(&shorter, Person::HOOK, "@王小明"));
     }
 
     #[test]
