@@ -6,7 +6,7 @@ use std::fmt;
 use group::{Condition, Name};
 use overlay::{Address, PeerId};
 use secure::SecretId;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// A fault or a risk, with its remedy.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -23,7 +23,7 @@ pub struct Finding {
 }
 
 /// The kinds of findings. Those up to `MixedTimeouts` stand in the order of their seriousness.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum FindingKind {
@@ -90,6 +90,13 @@ impl Finding {
 }
 
 impl FindingKind {
+    /// Returns true if nothing is wrong, and the finding only suggests a step.
+    ///
+    /// Advice does not make `folkmoot doctor` fail, or a script would press for a restart or an irreversible upgrade.
+    pub fn is_advice(self) -> bool {
+        matches!(self, Self::OldLevel | Self::OutdatedVoters)
+    }
+
     /// Returns a key that sorts the most serious kinds first.
     pub(crate) fn urgency(self) -> impl Ord {
         let is_about_work = (Self::WorkStalled..=Self::MixedCommands).contains(&self);
