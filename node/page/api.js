@@ -3,10 +3,12 @@
 import { guest, parseJson, tab } from './session.js';
 
 /** @typedef {{ id: string, name: string, size: number, image: boolean }} Attachment */
+/** @typedef {{ name: string | null, ranges: [number, number][] }} Mention Whom a text mentions, or null for everyone, and where. */
 /**
  * @typedef {{ id: string, from: string, from_id?: string, text: string, sent_at: string, to?: string, to_id?: string,
- *   earlier?: boolean, index?: number | null, reply_to?: string, key?: string, file?: Attachment, hook?: boolean }} Message
- *   Only the page's own private lines have `to_id`, and they have no `from_id`.
+ *   earlier?: boolean, index?: number | null, reply_to?: string, key?: string, file?: Attachment, hook?: boolean,
+ *   mentions?: Mention[] }} Message
+ *   Only the page's own private lines have `to_id`, and they have no `from_id`. Members before 0.1.3 send no `mentions`.
  */
 /** @typedef {{ entries: Message[], more: boolean }} Page */
 /** @typedef {{ id: string, name: string, address: string, via: string }} Member */
@@ -155,12 +157,18 @@ export async function download(id, progress) {
   return status === 200 ? response : replyOf(status, await response.text());
 }
 
+/** @type {Record<string, 'stranger' | 'nameless' | undefined>} What the code of a refusal says about this person. */
+const REFUSALS = { no_token: 'stranger', no_name: 'nameless', name_in_use: 'nameless' };
+
 /**
- * Returns why the member turns a request away, or null if the answer is anything else. A proxy uses the same statuses and
- * may rewrite headers, so the text decides.
+ * Returns why the member turns a request away, or null if the answer is anything else. A proxy uses the same statuses, so
+ * the member's code decides.
  * @param {Response} response
  */
 export async function refusalOf(response) {
+  const code = response.headers.get('Folkmoot-Refusal');
+  if (code) return REFUSALS[code] ?? null;
+  // Fallback for members before 0.1.3, which send no code. It also serves behind a proxy that drops the header.
   const text = (await response.text()).trim();
   if (response.status === 401 && text.startsWith('this needs the token')) return 'stranger';
   return response.status === 403 && text.endsWith(': join') ? 'nameless' : null;

@@ -3,7 +3,7 @@
 /** @import { Message, Page } from './api.js' */
 import { raise } from './alerts.js';
 import { act } from './api.js';
-import { isOwn, mentionsMe, piecesOf } from './calls.js';
+import { isOwn, mentionsMe } from './calls.js';
 import { sleep } from './clock.js';
 import { holdsStream } from './connection.js';
 import { announce, isWatched } from './log.js';
@@ -117,7 +117,7 @@ async function backToPosition({ entries, more }) {
  * @param {Map<string, Message>} [known] messages that need not be looked up
  */
 async function callsMe(message, known) {
-  if (message.to || mentionsMe(piecesOf(message))) return true;
+  if (message.to || mentionsMe(message)) return true;
   const parent = message.reply_to && (known?.get(message.reply_to) ?? (await lookUp(message.reply_to)));
   return Boolean(parent && isOwn(parent));
 }

@@ -1,8 +1,8 @@
 // Who wrote a message, and whom its text calls.
 
 /** @import { Message } from './api.js' */
-/** @import { Piece } from './syntax.js' */
 import { isMe, me, memberCalled, names } from './group.js';
+import { guessPieces } from './guess.js';
 import { EVERYONE, parse } from './syntax.js';
 
 /**
@@ -24,13 +24,29 @@ export const authorOf = ({ hook, from }) => (hook ? from.replace(/\[hook\]$/, ''
 const canBeMentioned = name => Boolean(name) && (!EVERYONE.includes(name.toLowerCase()) || Boolean(memberCalled(name)));
 
 /**
- * Splits a message into pieces. The reader's name comes first, so that no similar name hides a mention of it.
+ * Fallback for members before 0.1.3, which send no `mentions`. The reader's name comes first, so that no similar name hides it.
  * @param {Message} message
  */
-export const piecesOf = ({ text, hook }) => parse(text, text.includes('@') ? [me.name, ...names()].filter(canBeMentioned) : [], hook);
+const guessed = ({ text, hook }) => guessPieces(text, text.includes('@') ? [me.name, ...names()].filter(canBeMentioned) : [], hook);
+
+/** @param {{ name: string | null }} mention */
+const isForMe = ({ name }) => name === null || name === me.name;
 
 /**
- * Returns true if a text mentions this person or everyone.
- * @param {Piece[]} pieces
+ * Splits a message into pieces.
+ * @param {Message} message
  */
-export const mentionsMe = pieces => pieces.some(({ kind, name }) => kind === 'everyone' || (kind === 'person' && name === me.name));
+export function piecesOf(message) {
+  if (!message.mentions) return guessed(message);
+  const marks = message.mentions.flatMap(({ name, ranges }) => ranges.map(([start, end]) => ({ name, start, end })));
+  // Where one word fits several names, the reader's is shown, or else the longest.
+  marks.sort((one, other) => one.start - other.start || Number(isForMe(other)) - Number(isForMe(one)) || other.end - one.end);
+  return parse(message.text, marks);
+}
+
+/**
+ * Returns true if a message mentions this person or everyone.
+ * @param {Message} message
+ */
+export const mentionsMe = message =>
+  message.mentions?.some(isForMe) ?? guessed(message).some(({ kind, name }) => kind === 'everyone' || (kind === 'person' && name === me.name));

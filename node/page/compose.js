@@ -7,12 +7,13 @@ import { completes } from './complete.js';
 import { share } from './connection.js';
 import { $, ask, find, make } from './dom.js';
 import { me, memberCalled, members, names, personOf, writeTo } from './group.js';
+import { mentionAt } from './guess.js';
 import { answer, attempt, toEnd } from './log.js';
 import { onAction, quote } from './message.js';
 import { post, runInTurn, whenRefused } from './outbox.js';
 import { progress } from './picture.js';
 import { MOVING_TIME, save, signOut, tab } from './session.js';
-import { EVERYONE, mentionAt } from './syntax.js';
+import { EVERYONE } from './syntax.js';
 import { list } from './text.js';
 import { clearMarker } from './unread.js';
 
@@ -49,6 +50,7 @@ async function send({ text: line, command, to, replyTo }) {
   if (/^[@/]exit\s*$/i.test(line)) return leave();
   if (to) return sendPrivately(line, to.name, idOf(to));
   const typed = { line, command, key: newKey(), reply_to: replyTo ?? undefined };
+  // The member decides what the line is. This guess only decides whether it may be sent again after a break.
   if (/^\s*[@/](?![@/])/.test(line) && (command || !isBlock) && !mentionAt(line, 0, [...names(), ...EVERYONE])) {
     const { shown } = await runInTurn(typed);
     return shown && answer(shown);
@@ -83,9 +85,9 @@ async function sendPrivately(line, to, reader) {
   const refuse = () => Promise.reject(new Error(`Nothing was sent: your previous line may not have reached ${to}.`));
   const sent = underWay.get(name)?.then(request, refuse) ?? request();
   underWay.set(name, sent);
-  const { message: id, state } = await sent.finally(() => underWay.get(name) === sent && underWay.delete(name));
+  const { message: id, state, mentions } = await sent.finally(() => underWay.get(name) === sent && underWay.delete(name));
   const sent_at = new Date(memberTime(began)).toISOString();
-  share({ event: 'whispered', message: { id, from: me.name, to, to_id, text: line, sent_at }, own: true, state });
+  share({ event: 'whispered', message: { id, from: me.name, to, to_id, text: line, sent_at, mentions }, own: true, state });
 }
 
 /** Leaves the chat. The owner's page is the member itself, and ends with it. */

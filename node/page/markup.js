@@ -4,7 +4,7 @@
 /** @import { Piece } from './syntax.js' */
 import { button, fill, make } from './dom.js';
 import { emphasised } from './emphasis.js';
-import { parse } from './syntax.js';
+import { broadcasts, parse, refined } from './syntax.js';
 
 /** The most characters of a URL that are shown. Its host is always shown in full. */
 const MAX_LINK = 48;
@@ -20,16 +20,17 @@ const MAX_EXCERPT = 200;
 export const rendered = (pieces, own) => fill(new DocumentFragment(), emphasised(pieces.map(piece => toChild(piece, own))));
 
 /**
- * Renders a text that mentions no person.
+ * Renders a text that calls nobody, such as the topic.
  * @param {string} text
  */
-export const written = text => rendered(parse(text, []));
+export const written = text => rendered(parse(text));
 
 /**
  * Returns the beginning of a text without its markup, for a quote or a notification.
  * @param {string} text
  */
-export const excerpt = text => fill(new DocumentFragment(), emphasised(parse(text.slice(0, MAX_EXCERPT), []).map(toPlain))).textContent;
+export const excerpt = text =>
+  fill(new DocumentFragment(), emphasised(refined(parse(text.slice(0, MAX_EXCERPT)), broadcasts).map(toPlain))).textContent;
 
 /**
  * Only prose can have emphasis, so all else becomes a node.

@@ -63,7 +63,7 @@ export function render(message, { own = isOwn(message), isResult = false } = {})
   line.classList.toggle('own', own);
   line.classList.toggle('private', Boolean(to));
   line.classList.toggle('hook', Boolean(hook));
-  line.classList.toggle('calls', !own && mentionsMe(pieces));
+  line.classList.toggle('calls', !own && mentionsMe(message));
   shown.set(line, message);
   if (!to) place(line, message.index);
   offerTakedown(line);

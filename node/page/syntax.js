@@ -1,6 +1,6 @@
 // The pieces of a message: code, links, mentions and the prose between them. Every step takes linear time.
 //
-// The rules must agree with `markup.rs` and `mention.rs` in `chat/src`, so that the page and the member call the same people.
+// The member says where the mentions are. The rules for code must agree with `chat/src/markup.rs`.
 
 import { visible } from './text.js';
 
@@ -8,32 +8,25 @@ import { visible } from './text.js';
  * @typedef {{ kind: 'prose' | 'inline' | 'block' | 'link' | 'person' | 'everyone', text: string, name?: string }} Piece
  *   `name` is the person who is mentioned, or the language of a block.
  */
+/** @typedef {{ name: string | null, start: number, end: number }} Mark One mention in a text. Without a name, it calls everyone. */
 
 /** The words that call everyone behind an `@`. */
 export const EVERYONE = ['all', 'here'];
 
-/** A hook may also use Slack's. */
-const EVERYONE_FOR_HOOKS = [...EVERYONE, 'channel', 'everyone'];
-
 // eslint-disable-next-line no-control-regex -- A terminal's colours begin with an escape.
 const COLOUR = /\x1b[[(][0-?]*[A-Za-z]/g;
+
+/** Stands for a mention while the rest of a text is parsed. `visible` leaves no other such character. */
+const SLOT = '\0';
+
 const FENCE = '```';
 const INLINE = /`([^`\n]+)`/;
 
 /** A quote ends a link, unless its query holds JSON, as Grafana's does. */
-const LINK = /(https?:\/\/(?:=[[{]+"[^\s<>\p{Cf}]*|(?![，。、；：！？]@)[^\s<>"\p{Cf}])+)/u;
+const LINK = /(https?:\/\/(?:=[[{]+"[^\s<>\0\p{Cf}]*|(?![，。、；：！？]@)[^\s<>"\0\p{Cf}])+)/u;
 
 /** Slack's calls, which no person's name can shadow. */
 const BROADCAST = /<!(channel|here)>/;
-
-/** The scripts that put no space beside a name. The surrogates stand for the rarer Chinese characters. */
-const UNSPACED = /[\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3005-\u9fff\uac00-\ud7af\uf900-\ufaff\ud840-\ud8bf]/;
-
-/**
- * Returns true if a word continues behind a mark at an offset, as in `@john.citizen` and `@here/maps`.
- * @type {(mark: string, text: string, at: number) => boolean}
- */
-const goesOnBehind = (mark, text, at) => text[at] === mark && /^[\p{L}\p{N}]/u.test(text.slice(at + 1, at + 3)) && !UNSPACED.test(text[at + 1]);
 
 /** Only these words name a language behind a fence. Any other is the first word of the code. */
 const LANGUAGE = new RegExp(`^(${[
@@ -42,52 +35,50 @@ const LANGUAGE = new RegExp(`^(${[
   'xml|yaml|yml|zsh',
 ].join('|')})\\r?\\n`);
 
-/** The characters that make a name a different one if they touch it. */
-const NAME_PART = /[\p{L}\p{N}_-]/u;
-
-/** An underscore that begins a word. In a text that has one, those at the edges of a mention may be marks. */
-const ITALICS = /(^|[^\p{L}\p{N}_-])_/u;
+/** @param {string} text */
+export const withoutColours = text => text.replace(COLOUR, '');
 
 /**
  * Splits a text into pieces.
  * @param {string} text
- * @param {string[]} names the people who can be mentioned
- * @param {boolean} [isHook] A hook cannot know who is here, so its `@all` is never a person.
+ * @param {Mark[]} [marks] in the order of the text. One that overlaps an earlier one is skipped.
  * @returns {Piece[]}
  */
-export function parse(text, names, isHook = false) {
-  const everyone = isHook ? EVERYONE_FOR_HOOKS : EVERYONE;
-  const people = isHook ? names.filter(name => !everyone.includes(name.toLowerCase())) : names;
-  const plain = text.replace(COLOUR, ''), hasItalics = ITALICS.test(plain);
-  return [inlineCode, links, broadcasts, (/** @type {string} */ prose) => mentions(prose, people, everyone, hasItalics)].reduce(
-    (pieces, refine) => pieces.flatMap(piece => (piece.kind === 'prose' ? refine(piece.text) : piece)),
-    blocks(visible(plain)));
+export function parse(text, marks = []) {
+  /** @type {(start: number, end?: number) => string} */
+  const shown = (start, end) => visible(withoutColours(text.slice(start, end)));
+  /** @type {Piece[]} */
+  const mentions = [];
+  let slotted = '';
+  let done = 0;
+  for (const { name, start, end } of marks) {
+    if (start < done) continue;
+    const word = shown(start, end);
+    mentions.push(name === null ? { kind: 'everyone', text: respelled(word) } : { kind: 'person', text: word, name });
+    slotted += shown(done, start) + SLOT;
+    done = end;
+  }
+  let next = 0;
+  /** @param {Piece} piece */
+  const fillSlots = piece => piece.text.split(SLOT).flatMap((part, at) => [...(at ? [mentions[next++]] : []), { ...piece, text: part }]);
+  return [inlineCode, links].reduce(refined, blocks(slotted + shown(done))).flatMap(fillSlots);
 }
 
 /**
- * Returns the name that is mentioned by the `@` at an offset, if any.
- * @param {string} text
- * @param {number} at
- * @param {string[]} names
- * @param {boolean} [hasItalics]
+ * Splits the prose among some pieces further.
+ * @param {Piece[]} pieces
+ * @param {(text: string) => Piece[]} split
  */
-export function mentionAt(text, at, names, hasItalics = false) {
-  /** @type {(edge: number, outwards: 1 | -1) => boolean} */
-  const goesOn = (edge, outwards) => (hasItalics && text[edge] === '_'
-    ? NAME_PART.test(text[edge + outwards] ?? '')
-    : NAME_PART.test(text[edge] ?? '') && (UNSPACED.test(text[edge - outwards]) || !UNSPACED.test(text[edge])));
-  if (text[at] !== '@' || goesOn(at - 1, -1)) return undefined;
-  return names.find(name => {
-    const end = at + 1 + name.length;
-    return !goesOn(end, 1) && !goesOnBehind('.', text, end) && text.slice(at + 1, end).toLowerCase() === name.toLowerCase();
-  });
-}
+export const refined = (pieces, split) => pieces.flatMap(piece => (piece.kind === 'prose' ? split(piece.text) : piece));
+
+/** @param {string} word */
+const respelled = word => broadcasts(word).map(({ text }) => text).join('');
 
 /**
  * @param {string} text
  * @returns {Piece}
  */
-const prose = text => ({ kind: 'prose', text });
+export const prose = text => ({ kind: 'prose', text });
 
 /**
  * A block lies between two fences, and takes the line breaks next to them. A fence that is never closed is prose.
@@ -112,10 +103,11 @@ function blocks(text) {
 const inlineCode = text => text.split(INLINE).map((part, at) => (at % 2 ? { kind: 'inline', text: part } : prose(part)));
 
 /**
+ * Spells Slack's calls as ours.
  * @param {string} text
  * @returns {Piece[]}
  */
-const broadcasts = text =>
+export const broadcasts = text =>
   text.split(BROADCAST).map((part, at) => (at % 2 ? { kind: 'everyone', text: part === 'here' ? '@here' : '@all' } : prose(part)));
 
 /**
@@ -148,26 +140,4 @@ function endOfLink(word, before) {
     else if (closes || !outside.includes(word[at])) end = at + 1;
   }
   return end;
-}
-
-/**
- * @param {string} text
- * @param {string[]} people
- * @param {string[]} everyone
- * @param {boolean} hasItalics
- */
-function mentions(text, people, everyone, hasItalics) {
-  /** @type {Piece[]} */
-  const pieces = [];
-  let done = 0;
-  for (const { index } of text.matchAll(/@(?=[^\s@])/g)) {
-    if (index < done) continue;
-    const name = mentionAt(text, index, people, hasItalics), word = name ?? mentionAt(text, index, everyone, hasItalics);
-    if (!word) continue;
-    const end = index + 1 + word.length;
-    if (!name && goesOnBehind('/', text, end)) continue;
-    pieces.push(prose(text.slice(done, index)), { kind: name ? 'person' : 'everyone', text: text.slice(index, end), name });
-    done = end;
-  }
-  return [...pieces, prose(text.slice(done))];
 }

@@ -65,7 +65,7 @@ impl FrontEnd for Json {
         match command {
             Ok(command) => tasks.carry_out(command, &self.node, unread, answer).await,
             Err(invalid) => {
-                answer(&Err(CommandError::Invalid(invalid)));
+                answer(&Err(CommandError::Bad(invalid)));
                 None
             }
         }

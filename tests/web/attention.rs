@@ -107,6 +107,25 @@ fn a_reply_and_a_call_to_everyone_notify_but_code_does_not() {
 }
 
 #[test]
+fn a_renamed_guest_is_notified_of_what_the_member_takes_for_a_mention_and_of_nothing_else() {
+    let Some(certificate) = Certificate::valid_for(90) else { return };
+    let mesh = secure_mesh(&certificate);
+    let alice = mesh.peer("alice");
+    let Some(dora) = Background::join(alice, None) else { return };
+    let front = dora.browser.tab();
+    dora.browser.switch_to(&dora.tab);
+    dora.browser.types("#text", "/nick Strauß\n");
+    dora.browser.shows("now called");
+    dora.browser.switch_to(&front);
+    for text in ["@dora", "@alice", "\"https://x.org\",@Strauß", "redis://:@all now", "@STRAUSS"] {
+        alice.say(text);
+    }
+    eventually("the mention is notified", || !dora.notifications().is_empty());
+    eventually("all are counted", || dora.title() == "(5) @ Folkmoot");
+    assert_eq!(dora.notifications(), ["@STRAUSS"]);
+}
+
+#[test]
 fn unread_mentions_outlast_a_closed_tab() {
     let mesh = mesh(&["alice"]);
     let alice = mesh.peer("alice");

@@ -13,6 +13,7 @@ mod https;
 mod leading;
 mod lesson;
 mod measuring;
+mod mentions;
 mod moderation;
 mod moving;
 mod outages;

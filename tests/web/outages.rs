@@ -42,6 +42,22 @@ fn a_refusal_by_a_proxy_costs_a_guest_neither_their_name_nor_their_message() {
 }
 
 #[test]
+fn a_refusal_is_recognised_by_its_code_and_that_of_an_older_member_by_its_text() {
+    let mesh = mesh(&["alice"]);
+    let Some(browser) = join(mesh.peer("alice"), "dora", PHONE) else { return };
+    let verdicts = browser.run(
+        "return Promise.all([import('/api.js'), import('/session.js')]).then(([{refusalOf}, {tab}]) =>
+           Promise.all(['unknown', tab.link].map(async token => {
+             const real = await fetch('events', {headers: {Authorization: `Bearer ${token}`}});
+             const reworded = new Response('other words', real);
+             const older = new Response(await real.text(), {status: real.status});
+             return Promise.all([reworded, older].map(refusalOf));
+           })))",
+    );
+    assert_eq!(verdicts, json!([["stranger", "stranger"], ["nameless", "nameless"]]));
+}
+
+#[test]
 fn a_takedown_during_an_outage_clears_quotes_search_results_and_the_enlarged_picture() {
     let mesh = mesh(&["alice"]);
     let alice = mesh.peer("alice");

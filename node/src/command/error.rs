@@ -9,10 +9,24 @@ use folkmoot::{
 };
 use thiserror::Error;
 
+use super::wire::Cause;
+
+/// The reasons why a request is not a command. Each has a sentence for people.
+#[derive(PartialEq, Eq, Debug, Error)]
+pub(crate) enum BadCommand {
+    /// This version has no command of that name.
+    #[error("{0}")]
+    Unknown(String),
+    #[error("{0}")]
+    Invalid(String),
+}
+
 /// The reasons why a command failed.
 #[derive(Debug, Error)]
 pub(crate) enum CommandError {
-    /// There is no such command, or its arguments are invalid. The field is a sentence for people.
+    #[error(transparent)]
+    Bad(#[from] BadCommand),
+    /// The command cannot be used here, or not with these arguments. The field is a sentence for people.
     #[error("{0}")]
     Invalid(String),
     /// As many commands as may wait for their replies do so already.
@@ -139,10 +153,15 @@ impl CommandError {
         }
     }
 
+    /// Returns what sets this error apart from others with its code, where programs need to know.
+    pub(crate) fn cause(&self) -> Option<Cause> {
+        matches!(self, Self::Bad(BadCommand::Unknown(_))).then_some(Cause::UnknownCommand)
+    }
+
     /// Returns the code of the error, a stable word for programs.
     pub(crate) fn code(&self) -> &'static str {
         match self {
-            Self::Invalid(_) => "bad_command",
+            Self::Bad(_) | Self::Invalid(_) => "bad_command",
             Self::Busy(_)
             | Self::Unread
             | Self::Crowded(_)

@@ -3,33 +3,53 @@
 use std::collections::BTreeMap;
 
 use folkmoot::{
-    Annotation, Attachment, FileId, FileSpace, Hook, Kept, KeptState, Leader, Line, Member, Members, MessageId, Name,
-    PeerId, Person, Post, Posts, Tags, Timestamp, Topic, text,
+    Annotation, Attachment, Fence, FileId, FileSpace, Hook, Index, Kept, KeptState, Leader, Line, Member, Members,
+    MessageId, Name, PeerId, Person, Post, Posts, Tags, Timestamp, Topic, text,
 };
 use secure::Invitation;
 use serde::{Serialize, Serializer};
 use serde_json::json;
 
-/// Serializes a leader. While nobody leads, `me` is false and all other fields are null.
-pub(super) fn of_leader<S: Serializer>(leader: &Option<Leader>, serializer: S) -> Result<S::Ok, S::Error> {
-    #[derive(Default, Serialize)]
+use super::wire::{File, Invited, Leadership, Page, Sent, Stored};
+
+pub(super) fn of_leader<S: Serializer>(
+    leader: &Option<Leader>,
+    fence: &Option<Fence>,
+    lease: &bool,
+    tags: &Tags,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    #[derive(Serialize)]
     struct Fields<'a> {
-        id: Option<String>,
-        name: Option<&'a Name>,
-        epoch: Option<u64>,
-        me: bool,
-        since: Option<String>,
-        reason: Option<&'a str>,
+        #[serde(flatten)]
+        leadership: Leadership,
+        #[serde(skip_serializing_if = "Tags::is_empty")]
+        tags: &'a Tags,
     }
-    let fields = leader.as_ref().map(|Leader { id, name, epoch, me, since, reason }| Fields {
-        id: Some(id.to_string()),
-        name: Some(name),
-        epoch: Some(*epoch),
-        me: *me,
-        since: Some(since.to_string()),
-        reason: Some(reason),
-    });
-    fields.unwrap_or_default().serialize(serializer)
+    let leader = leader.as_ref();
+    let leadership = Leadership {
+        id: leader.map(|leader| leader.id.to_string()),
+        name: leader.map(|leader| leader.name.to_string()),
+        epoch: leader.map(|leader| leader.epoch),
+        me: leader.is_some_and(|leader| leader.me),
+        since: leader.map(|leader| leader.since.to_string()),
+        reason: leader.map(|leader| leader.reason.clone()),
+        fence: fence.map(|fence| fence.to_string()),
+        lease: Some(*lease),
+    };
+    Fields { leadership, tags }.serialize(serializer)
+}
+
+/// Serializes the fate of a private message. Only the console repeats its recipient and its text.
+pub(super) fn of_sent<S: Serializer>(
+    message: &MessageId,
+    delivered: &bool,
+    state: &Option<KeptState>,
+    _to: &str,
+    _text: &str,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    Sent { message: message.to_string(), delivered: *delivered, state: state.map(Into::into) }.serialize(serializer)
 }
 
 /// The list of members, with the tags of those that have any.
@@ -61,18 +81,20 @@ impl Serialize for Tagged {
 }
 
 /// Serializes an invitation as the line that people pass on.
-pub(super) fn of_invitation<S: Serializer>(invitation: &Invitation, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(&invitation.to_text())
+pub(super) fn of_invitation<S: Serializer>(
+    invitation: &Invitation,
+    seconds: &u64,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    Invited { invitation: Some(invitation.to_text().as_str()), seconds: Some(*seconds) }.serialize(serializer)
 }
 
 pub(super) fn of_any_invitation<S: Serializer>(
     invitation: &Option<Invitation>,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
-    match invitation {
-        Some(invitation) => of_invitation(invitation, serializer),
-        None => serializer.serialize_none(),
-    }
+    let text = invitation.as_ref().map(Invitation::to_text);
+    Invited { invitation: text.as_deref(), seconds: None }.serialize(serializer)
 }
 
 /// The number up to which a float has a value for each whole number.
@@ -113,24 +135,15 @@ pub(super) fn of_hooks<S: Serializer>(hooks: &[Hook], serializer: S) -> Result<S
 
 /// The fields that an annotation adds to its message.
 #[derive(Serialize)]
-pub(super) struct Annotated<'a> {
+pub(super) struct Annotated {
     #[serde(skip_serializing_if = "Option::is_none")]
     reply_to: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    file: Option<File<'a>>,
+    file: Option<File>,
     #[serde(skip_serializing_if = "Option::is_none")]
     key: Option<String>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     hook: bool,
-}
-
-#[derive(Serialize)]
-struct File<'a> {
-    #[serde(serialize_with = "text::display")]
-    id: FileId,
-    name: &'a str,
-    size: u64,
-    image: bool,
 }
 
 /// The fields of a private message that may wait.
@@ -144,17 +157,11 @@ pub(super) struct KeptFields<'a> {
     state: KeptState,
 }
 
-impl<'a> From<&'a Annotation> for Annotated<'a> {
-    fn from(Annotation { reply_to, file, key, .. }: &'a Annotation) -> Self {
+impl From<&Annotation> for Annotated {
+    fn from(Annotation { reply_to, file, key, .. }: &Annotation) -> Self {
         let hook = key.is_some_and(|(author, _)| author == Person::HOOK);
         let key = key.map(|(_, key)| key.to_string());
         Self { reply_to: reply_to.map(|id| id.to_string()), file: file.as_ref().map(File::from), key, hook }
-    }
-}
-
-impl<'a> From<&'a Attachment> for File<'a> {
-    fn from(file: &'a Attachment) -> Self {
-        Self { id: file.id, name: file.name.as_str(), size: file.size, image: file.image }
     }
 }
 
@@ -164,8 +171,13 @@ impl<'a> From<&'a Kept> for KeptFields<'a> {
     }
 }
 
-pub(super) fn of_file<S: Serializer>(file: &Attachment, serializer: S) -> Result<S::Ok, S::Error> {
-    File::from(file).serialize(serializer)
+pub(super) fn of_stored<S: Serializer>(
+    file: &Attachment,
+    message: &MessageId,
+    copies: &usize,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    Stored { file: file.into(), message: message.to_string(), copies: *copies }.serialize(serializer)
 }
 
 pub(super) fn of_kept<S: Serializer>(all: &[Kept], serializer: S) -> Result<S::Ok, S::Error> {
@@ -188,29 +200,39 @@ pub(super) fn of_space<S: Serializer>(space: &FileSpace, serializer: S) -> Resul
         more: bool,
     }
     let FileSpace { used, quota, ref files, more, .. } = *space;
-    let files =
-        files.iter().map(|file| Held { id: file.id, size: file.size, messages: entries(&file.posts) }).collect();
+    let files = files
+        .iter()
+        .map(|file| Held { id: file.id, size: file.size, messages: file.posts.iter().map(entry).collect() })
+        .collect();
     Fields { used, quota, files, more }.serialize(serializer)
 }
 
 /// A message of the history.
 #[derive(Serialize)]
-struct Entry<'a> {
+pub(super) struct Entry<'a> {
     #[serde(flatten)]
     line: &'a Line,
     #[serde(flatten)]
-    annotation: Annotated<'a>,
+    annotation: Annotated,
 }
 
-fn entries(posts: &[Post]) -> Vec<Entry<'_>> {
-    posts.iter().map(|post| Entry { line: &post.line, annotation: (&post.annotation).into() }).collect()
+pub(super) fn entry(post: &Post) -> Entry<'_> {
+    Entry { line: &post.line, annotation: (&post.annotation).into() }
+}
+
+/// Returns a page on which each message has the fields that `entry` gives it.
+pub(super) fn page<'a, T>(posts: &'a Posts, first: Option<Index>, entry: impl Fn(&'a Post) -> T) -> Page<T> {
+    Page { entries: posts.posts.iter().map(entry).collect(), more: posts.more, first: first.map(Index::number) }
+}
+
+pub(super) fn of_history<S: Serializer>(
+    posts: &Posts,
+    first: &Option<Index>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    page(posts, *first, entry).serialize(serializer)
 }
 
 pub(super) fn of_posts<S: Serializer>(posts: &Posts, serializer: S) -> Result<S::Ok, S::Error> {
-    #[derive(Serialize)]
-    struct Fields<'a> {
-        entries: Vec<Entry<'a>>,
-        more: bool,
-    }
-    Fields { entries: entries(&posts.posts), more: posts.more }.serialize(serializer)
+    page(posts, None, entry).serialize(serializer)
 }

@@ -17,6 +17,7 @@ pub(crate) mod reports;
 mod table;
 pub(crate) mod text;
 pub(crate) mod typed;
+pub(crate) mod wire;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -28,10 +29,10 @@ use folkmoot::{
 
 use self::arguments::HookCommand;
 pub(crate) use self::arguments::{Arguments, Motion, Target};
-pub(crate) use self::error::CommandError;
+pub(crate) use self::error::{BadCommand, CommandError};
 use self::fields::Tagged;
 pub(crate) use self::reply::{Outcome, Reply};
-pub(crate) use self::table::{COMMANDS, DAY, Definition, Form, read};
+pub(crate) use self::table::{COMMANDS, DAY, Definition, Form, Handling, Report, Wait, read};
 use crate::display::links::links;
 use crate::display::qr;
 
@@ -261,10 +262,10 @@ impl Command {
             Self::Waiting => Reply::Waiting { messages: speaker.kept().await? },
             Self::Retract { message } => messages::retract(node, speaker, message).await?,
             Self::Send { path } => messages::send(speaker, path).await?,
-            Self::Fetch { file, output } => Reply::Fetched {
+            Self::Fetch { file, output } => Reply::Fetched(wire::Fetched {
                 size: node.archive().save(file, output.clone()).await?,
                 output: output.display().to_string(),
-            },
+            }),
             Self::Nick { name } => rename(name, |name| node.rename(name)).await?,
             Self::Members => Reply::Members(Tagged { list: node.members().await?, tags: node.tags().await? }),
             Self::Leader => reports::leader(node).await?,

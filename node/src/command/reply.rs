@@ -12,6 +12,7 @@ use super::error::CommandError;
 use super::fields::{self, Tagged};
 use super::text::shown::Shown;
 use super::text::{files, format, history, locks, notices, phrases, proposals};
+use super::wire::{Diagnosis, Fetched};
 use crate::display::qr;
 
 /// The outcome of a command.
@@ -25,17 +26,14 @@ pub(crate) enum Reply {
         #[serde(serialize_with = "text::display")]
         message: MessageId,
     },
+    #[serde(serialize_with = "fields::of_sent")]
     Sent {
-        #[serde(serialize_with = "text::display")]
         message: MessageId,
         /// True if the receiver's peer has acknowledged the message.
         delivered: bool,
         /// Only for a message that may wait.
-        #[serde(skip_serializing_if = "Option::is_none")]
         state: Option<KeptState>,
-        #[serde(skip)]
         to: String,
-        #[serde(skip)]
         text: String,
     },
     Waiting {
@@ -49,17 +47,13 @@ pub(crate) enum Reply {
         /// Who still has the text.
         notice: &'static str,
     },
+    #[serde(serialize_with = "fields::of_stored")]
     Stored {
-        #[serde(serialize_with = "fields::of_file")]
         file: Attachment,
-        #[serde(serialize_with = "text::display")]
         message: MessageId,
         copies: usize,
     },
-    Fetched {
-        output: String,
-        size: u64,
-    },
+    Fetched(Fetched),
     Files(#[serde(serialize_with = "fields::of_space")] FileSpace),
     Discarded {},
     GuestRemoved {
@@ -77,13 +71,12 @@ pub(crate) enum Reply {
         name: String,
     },
     Members(Tagged),
+    #[serde(serialize_with = "fields::of_leader")]
     Leader {
-        #[serde(flatten, serialize_with = "fields::of_leader")]
         leader: Option<Leader>,
         fence: Option<Fence>,
         /// True if this member holds the lease.
         lease: bool,
-        #[serde(skip_serializing_if = "Tags::is_empty")]
         tags: Tags,
     },
     SteppedDown {
@@ -103,11 +96,10 @@ pub(crate) enum Reply {
     Leaders {
         leaders: Vec<Leader>,
     },
+    #[serde(serialize_with = "fields::of_history")]
     History {
-        #[serde(flatten, serialize_with = "fields::of_posts")]
         posts: Posts,
         /// The first index that this member has, if that is later than the one asked for.
-        #[serde(skip_serializing_if = "Option::is_none")]
         first: Option<Index>,
     },
     Found(#[serde(serialize_with = "fields::of_posts")] Posts),
@@ -144,14 +136,14 @@ pub(crate) enum Reply {
         #[serde(skip)]
         peer: PeerId,
     },
+    #[serde(serialize_with = "fields::of_invitation")]
     Invited {
-        #[serde(serialize_with = "fields::of_invitation")]
         invitation: Invitation,
         seconds: u64,
     },
+    #[serde(serialize_with = "fields::of_any_invitation")]
     InvitedAll {
         /// `None` if the group has no secret.
-        #[serde(serialize_with = "fields::of_any_invitation")]
         invitation: Option<Invitation>,
     },
     TakenOver {
@@ -169,11 +161,7 @@ pub(crate) enum Reply {
         #[serde(flatten)]
         details: Option<Details>,
     },
-    Diagnosis {
-        findings: Vec<Finding>,
-        #[serde(skip_serializing_if = "Option::is_none")]
-        certificate_expires: Option<String>,
-    },
+    Diagnosis(Diagnosis<Finding>),
     Topic {
         #[serde(flatten, serialize_with = "fields::of_topic")]
         topic: Option<Topic>,
@@ -269,7 +257,9 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
             format!("retracted, but {notice}{}", notices::unreached(unreached))
         }
         Ok(Reply::Stored { file, copies, .. }) => notices::stored(file, *copies),
-        Ok(Reply::Fetched { output, size }) => format!("saved {} ({})", escape(output), chat::file::size(*size)),
+        Ok(Reply::Fetched(Fetched { output, size })) => {
+            format!("saved {} ({})", escape(output), chat::file::size(*size))
+        }
         Ok(Reply::Discarded {}) => "this member's copy is deleted; other members keep theirs".into(),
         Ok(Reply::Files(space)) => files::space(space),
         Ok(Reply::GuestRemoved { name, notice, unreached, .. }) => {
@@ -280,7 +270,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Removed { id, notice, name, .. }) => {
             format!("{} is removed (@allow {id} lets it back in); {notice}", escape(name))
         }
-        Ok(Reply::Diagnosis { findings, certificate_expires }) => {
+        Ok(Reply::Diagnosis(Diagnosis { findings, certificate_expires })) => {
             notices::diagnosis(findings, certificate_expires.as_deref())
         }
         Ok(Reply::Topic { topic, unreached }) => notices::topic(topic.as_ref(), unreached.as_deref()),

@@ -4,6 +4,7 @@ use folkmoot::{Details, Finding, FindingKind, Node, Status};
 
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
+use super::wire::Diagnosis;
 use crate::display::concerns;
 
 pub(super) async fn leader(node: &Node) -> Outcome {
@@ -28,7 +29,8 @@ pub(crate) async fn status(node: &Node, status: Status, details: Option<Details>
 pub(super) async fn diagnosis(node: &Node) -> Outcome {
     let mut findings = node.diagnose().await?;
     findings.extend(concerns::findings(&node.status().await?.name));
-    Ok(Reply::Diagnosis { findings, certificate_expires: concerns::certificate_expiry().map(|time| time.to_string()) })
+    let certificate_expires = concerns::certificate_expiry().map(|time| time.to_string());
+    Ok(Reply::Diagnosis(Diagnosis { findings, certificate_expires }))
 }
 
 /// Fails if the machine no longer has the address on which the member listens.

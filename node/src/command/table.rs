@@ -8,6 +8,7 @@ use folkmoot::{LockOptions, Query, Timestamp};
 use group::service::VoterCount;
 
 use super::arguments::{Arguments, Target};
+use super::error::BadCommand;
 use super::paging::{MAX_LINES, USUAL_LINES};
 use super::{Command, Held, HookCommand, Promises, Streamed};
 
@@ -17,6 +18,7 @@ pub(crate) struct Definition {
     pub(crate) form: Form,
     /// For a shell subcommand: the JSON field of each argument, and the line for the help.
     pub(crate) shell: Option<(&'static [&'static str], &'static str)>,
+    pub(crate) handling: Handling,
     /// Reads the arguments.
     read: fn(&mut dyn Arguments) -> Result<Command, String>,
 }
@@ -31,18 +33,62 @@ pub(crate) struct Form {
     pub(crate) does: &'static str,
 }
 
+/// How the shell treats the reply to a command.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Handling {
+    pub(crate) wait: Wait,
+    pub(crate) report: Report,
+}
+
+/// How long the shell waits for a reply.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Wait {
+    /// A few seconds, after which the member counts as stopped.
+    Briefly,
+    /// Without a limit, because the member itself waits for a quorum, or for the leader's work to stop.
+    AtLength,
+}
+
+/// What the shell makes of a reply.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Report {
+    /// Prints it.
+    Text,
+    /// Fails unless the private message has arrived or waits.
+    Delivery,
+    /// Prints it, and exits with 1 if a finding is more than advice.
+    Findings,
+    /// Fetches as many earlier pages as were asked for, and prints the messages.
+    History,
+    /// Prints the messages that were found.
+    Matches,
+    /// Prints the events that follow it.
+    Events,
+}
+
 const fn define(
     name: &'static str,
     arguments: &'static str,
     does: &'static str,
     read: fn(&mut dyn Arguments) -> Result<Command, String>,
 ) -> Definition {
-    Definition { form: Form { name, arguments, does }, shell: None, read }
+    let handling = Handling { wait: Wait::Briefly, report: Report::Text };
+    Definition { form: Form { name, arguments, does }, shell: None, handling, read }
 }
 
 impl Definition {
     const fn in_shell(self, fields: &'static [&'static str], help: &'static str) -> Self {
         Self { shell: Some((fields, help)), ..self }
+    }
+
+    const fn waits(mut self, wait: Wait) -> Self {
+        self.handling.wait = wait;
+        self
+    }
+
+    const fn reports(mut self, report: Report) -> Self {
+        self.handling.report = report;
+        self
     }
 }
 
@@ -59,7 +105,8 @@ pub(crate) static COMMANDS: &[Definition] = &[
         let (to, text) = (given.name("to")?, given.text("text")?);
         Ok(if given.switch("keep")? { Command::Keep { to, text } } else { Command::Msg { to, text } })
     })
-    .in_shell(&["to", "text"], "Send a private message"),
+    .in_shell(&["to", "text"], "Send a private message")
+    .reports(Report::Delivery),
     define("waiting", "", "your private messages that wait for somebody who is away", |_| Ok(Command::Waiting))
         .in_shell(&[], "List the private messages that wait for their recipients"),
     define("reply", "MESSAGE TEXT", "replies to everyone; MESSAGE is a number from @history, such as #12", |given| {
@@ -95,20 +142,25 @@ pub(crate) static COMMANDS: &[Definition] = &[
     define("step-down", "[NAME]", "hands the lead to that member, or yours to the next that can work", |given| {
         Ok(Command::StepDown { heir: given.name_if_any("name")? })
     })
-    .in_shell(&["name"], "Hand the lead over, to NAME or to the next that can work"),
+    .in_shell(&["name"], "Hand the lead over, to NAME or to the next that can work")
+    .waits(Wait::AtLength),
     define("upgrade", "", "raises a group with fixed voters to level 2, for good", |_| Ok(Command::Upgrade))
-        .in_shell(&[], "Raise the group to level 2; there is no way back to version 0.1.1"),
+        .in_shell(&[], "Raise the group to level 2; there is no way back to version 0.1.1")
+        .waits(Wait::AtLength),
     define("voters", "COUNT", "changes the number of fixed voters to 1, 3, 5 or 7", |given| {
         let count = given.number("count")?.ok_or("the number of voters is missing: give 1, 3, 5 or 7")?;
         count.to_string().parse::<VoterCount>().map(|count| Command::Voters(count.get())).map_err(|why| why.to_string())
     })
-    .in_shell(&["count"], "Change the number of voters to 1, 3, 5 or 7"),
+    .in_shell(&["count"], "Change the number of voters to 1, 3, 5 or 7")
+    .waits(Wait::AtLength),
     define("locks", "", "the named locks, with their holders and waiters", |_| Ok(Command::Locks))
         .in_shell(&[], "List the named locks, with their holders and waiters"),
     define("history", "[N]", "the last N lines (20) with their places and times; · marks one without a place", history)
-        .in_shell(&["last"], "Show the last N lines [default: 20]"),
+        .in_shell(&["last"], "Show the last N lines [default: 20]")
+        .reports(Report::History),
     define("search", "WORDS", "the last 20 lines with all the words, \"phrases\", prefix* and from:NAME", search)
-        .in_shell(&["query"], "Show the last 20 lines with all the words, \"phrases\", prefix* and from:NAME"),
+        .in_shell(&["query"], "Show the last 20 lines with all the words, \"phrases\", prefix* and from:NAME")
+        .reports(Report::Matches),
     define("topic", "[TEXT]", "shows the topic, or sets it for everyone; - clears it", |given| {
         Ok(Command::Topic(given.text_if_any("text")?.map(|text| if text.trim() == "-" { String::new() } else { text })))
     })
@@ -159,7 +211,8 @@ pub(crate) static COMMANDS: &[Definition] = &[
     define("doctor", "", "faults and risks in the group's network and work, each with its remedy", |_| {
         Ok(Command::Doctor)
     })
-    .in_shell(&[], "Check the group's network and work, and exit with 1 if there are findings"),
+    .in_shell(&[], "Check the group's network and work, and exit with 1 if there are findings")
+    .reports(Report::Findings),
     define(
         "web",
         "[new]",
@@ -170,7 +223,8 @@ pub(crate) static COMMANDS: &[Definition] = &[
     define("hook", "[new|revoke NAME]", "lists the incoming webhooks, creates one, or revokes one", hook)
         .in_shell(&["action", "name"], "List the incoming webhooks, create one and print its URLs, or revoke one"),
     define("events", "", "shows what happens from now on", |_| Ok(Command::Events))
-        .in_shell(&[], "Show what happens, until the member leaves"),
+        .in_shell(&[], "Show what happens, until the member leaves")
+        .reports(Report::Events),
     define("lead", "", "waits for the lease, and guards it while the connection lasts", |_| {
         Ok(Command::Held(Held::Lead))
     }),
@@ -217,13 +271,13 @@ pub(crate) static COMMANDS: &[Definition] = &[
 /// # Errors
 ///
 /// There is no such command, or its arguments are invalid.
-pub(crate) fn read(name: &str, given: &mut dyn Arguments) -> Result<Command, String> {
+pub(crate) fn read(name: &str, given: &mut dyn Arguments) -> Result<Command, BadCommand> {
     if let Some(command) = COMMANDS.iter().find(|command| command.form.name == name) {
-        return (command.read)(given);
+        return (command.read)(given).map_err(BadCommand::Invalid);
     }
     let names: Vec<_> = COMMANDS.iter().map(|command| command.form.name).collect();
     let (last, others) = names.split_last().expect("there are commands");
-    Err(format!("there is no command {name:?}: {} and {last} are known", others.join(", ")))
+    Err(BadCommand::Unknown(format!("there is no command {name:?}: {} and {last} are known", others.join(", "))))
 }
 
 fn say(given: &mut dyn Arguments) -> Result<Command, String> {

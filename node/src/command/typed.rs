@@ -191,11 +191,11 @@ pub(crate) fn parse(line: &str) -> Result<Typed, String> {
         "invite" if words.rest.is_empty() => Typed::Invite,
         "invite" if words.rest.trim_end() == "once" => {
             words.rest = "";
-            Typed::Command(command::read("invite", &mut words)?)
+            Typed::Command(command::read("invite", &mut words).map_err(|bad| bad.to_string())?)
         }
         "invite" => return Err(words.usage()),
         "exit" => Typed::Command(Command::Leave),
-        name => Typed::Command(command::read(name, &mut words)?),
+        name => Typed::Command(command::read(name, &mut words).map_err(|bad| bad.to_string())?),
     };
     if words.rest.is_empty() { Ok(typed) } else { Err(words.usage()) }
 }

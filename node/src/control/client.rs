@@ -9,13 +9,13 @@ use folkmoot::{Event, Node, Status, Update, Updates};
 use futures::future::{Fuse, FusedFuture as _, LocalBoxFuture, pending};
 use futures::io::BufReader;
 use futures::{AsyncBufReadExt as _, AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased};
-use serde_json::json;
 use transport::runtime::{self, UnixStream};
 
 use super::held::{Holders, Holdings};
 use super::streams::{self, Piece, Transfer};
-use crate::command::json::{EventLines, Object, Request, line};
+use crate::command::json::{EventLines, Request, line};
 use crate::command::text::notices;
+use crate::command::wire::Text;
 use crate::command::{Command, Held};
 use crate::display::announcement::{self, Reporter};
 use crate::stdio::stdin::{Input, Partial};
@@ -264,7 +264,7 @@ impl Form {
                         announcement::public(&event, Some(me))
                     }),
                 };
-                text.map(|text| line(kind, Object([("shown", json!(text))]))).into_iter().collect()
+                text.map(|text| line(kind, Text { shown: Some(text) })).into_iter().collect()
             }
         }
     }

@@ -9,10 +9,10 @@ use folkmoot::internal::Term;
 use folkmoot::{Claim, Fence, Leading, Lock, LockError, LockOptions, LockRefusal, Node, Run, RunKey, RunState, Turn};
 use futures::future::pending;
 use member::work::Failure;
-use serde_json::{Value, json};
 use transport::runtime::{UnixStream, sleep};
 
-use crate::command::json::{Object, Wishes, answer, error, line};
+use crate::command::json::{Object, Wishes, answer, failure, line};
+use crate::command::wire::{self, Claimed, Concluded, Guard, Kind};
 use crate::command::{CommandError, Held, Promises};
 use crate::platform::socket::has_peer_exited;
 
@@ -52,7 +52,7 @@ impl Holders {
 impl Holdings {
     /// Carries out a command, and returns the line with its answer.
     pub(super) async fn answer(self, command: Held, wishes: Wishes, node: &Node, holders: &Holders) -> String {
-        let confirmed = |confirmed| answer("reply", &wishes, json!({ "confirmed": confirmed }));
+        let confirmed = |confirmed| answer(Kind::Reply, &wishes, Concluded { confirmed: Some(confirmed) });
         let occupied = || Err(CommandError::Invalid("this connection has a guard already: open another".into()));
         let answered = match command {
             Held::Lead | Held::Lock(..) if self.0.borrow().lock.is_some() => occupied(),
@@ -66,9 +66,9 @@ impl Holdings {
                 let Inner { heartbeat, lock, .. } = &mut *self.0.borrow_mut();
                 heartbeat.iter_mut().for_each(|(at, _)| *at = Instant::now());
                 lock.iter_mut().for_each(|lock| lock.set_stopped(false));
-                Ok(answer("reply", &wishes, json!({})))
+                Ok(answer(Kind::Reply, &wishes, Object([])))
             }
-            Held::Release(failure) => self.release(failure).await.map(|fields| answer("reply", &wishes, fields)),
+            Held::Release(failure) => self.release(failure).await.map(|fields| answer(Kind::Reply, &wishes, fields)),
             Held::Once(key) => self.claim(key, &wishes, node).await,
             Held::Finish(code) => self.finish(code).await.map(confirmed),
             Held::FinishEarlier(key, claim, code) => Ok(confirmed(node.finish_run(key, claim, code).await)),
@@ -77,7 +77,7 @@ impl Holdings {
         if inner.guard.is_none() && inner.lock.is_none() && inner.turn.is_none() {
             inner.counted = None;
         }
-        answered.unwrap_or_else(|failed| error(&wishes, failed.code(), &failed))
+        answered.unwrap_or_else(|failed| failure(&wishes, &failed))
     }
 
     /// Waits until there is news of the guard: a later deadline, or its end.
@@ -89,7 +89,7 @@ impl Holdings {
         let is_abandoned = self.0.borrow_mut().lock.take_if(|_| is_silent).map(expire).is_some();
         let is_held = !is_abandoned && term.nap().await;
         self.0.borrow_mut().reported.take_if(|_| !is_held);
-        line("guard", fields(fence, &term, is_held))
+        line(Kind::Guard, fields(fence, &term, is_held))
     }
 
     /// Notes that the client has got all its answers. A turn of which it never hears is withdrawn.
@@ -117,20 +117,20 @@ impl Holdings {
         counted.is_some()
     }
 
-    async fn release(&self, failure: Option<String>) -> Result<Value, CommandError> {
+    async fn release(&self, failure: Option<String>) -> Result<Concluded, CommandError> {
         let (guard, lock) = {
             let mut inner = self.0.borrow_mut();
             inner.reported = None;
             (inner.guard.take(), inner.lock.take())
         };
         if let Some(lock) = lock {
-            return Ok(json!({ "confirmed": lock.release().await }));
+            return Ok(Concluded { confirmed: Some(lock.release().await) });
         }
         let guard = guard.ok_or_else(|| CommandError::Invalid("this connection has no guard".into()))?;
         if let Some(reason) = failure {
             guard.fail(reason);
         }
-        Ok(json!({}))
+        Ok(Concluded { confirmed: None })
     }
 
     async fn lead(&self, wishes: &Wishes, node: &Node) -> Result<String, CommandError> {
@@ -164,7 +164,7 @@ impl Holdings {
     /// Returns the answer that grants a guard. Its [`news`](Self::news) follow.
     fn report(&self, fence: Fence, term: &Term, wishes: &Wishes) -> String {
         self.0.borrow_mut().reported = Some((fence, term.clone()));
-        answer("reply", wishes, fields(fence, term, true))
+        answer(Kind::Reply, wishes, fields(fence, term, true))
     }
 
     async fn claim(&self, key: RunKey, wishes: &Wishes, node: &Node) -> Result<String, CommandError> {
@@ -174,20 +174,17 @@ impl Holdings {
         Ok(match node.claim_without_beginning(key).await? {
             Claim::Won(turn) => {
                 let claim = self.0.borrow_mut().turn.insert(turn).id().to_string();
-                answer("reply", wishes, json!({ "won": true, "claim": claim }))
+                answer(Kind::Reply, wishes, Claimed { claim: Some(claim), rival: None, won: true })
             }
             Claim::Taken(Run { runner, since, state, .. }) => {
-                let (state, code) = match state {
-                    RunState::Running => ("running", None),
-                    RunState::Finished(code) => ("finished", Some(code)),
-                    _ => ("lost", None),
+                let code = if let RunState::Finished(code) = state { Some(code) } else { None };
+                let state = match state {
+                    RunState::Running => wire::RunState::Running,
+                    RunState::Finished(_) => wire::RunState::Finished,
+                    _ => wire::RunState::Lost,
                 };
-                let since = since.to_string();
-                answer(
-                    "reply",
-                    wishes,
-                    json!({ "won": false, "runner": runner, "since": since, "state": state, "code": code }),
-                )
+                let rival = wire::Run { code, runner: runner.to_string(), since: since.to_string(), state };
+                answer(Kind::Reply, wishes, Claimed { claim: None, rival: Some(rival), won: false })
             }
             other => return Err(CommandError::Invalid(format!("the claim has an unknown outcome: {other:?}"))),
         })
@@ -203,6 +200,6 @@ impl Holdings {
     }
 }
 
-fn fields(fence: Fence, term: &Term, is_held: bool) -> Object<3> {
-    Object([("held", json!(is_held)), ("fence", json!(fence)), ("until", json!(term.deadline().as_secs_f64()))])
+fn fields(fence: Fence, term: &Term, is_held: bool) -> Guard {
+    Guard { held: is_held, fence: fence.to_string(), until: term.deadline().as_secs_f64() }
 }

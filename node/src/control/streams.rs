@@ -8,10 +8,10 @@ use bytes::{Buf as _, Bytes};
 use chat::file::CHUNK_BYTES;
 use folkmoot::{FileError, FileId, Node, SentFile};
 use futures::{AsyncBufRead, AsyncBufReadExt as _, StreamExt as _};
-use serde_json::{Value, json};
 use transport::runtime;
 
-use crate::command::json::{Wishes, answer, error, outcome};
+use crate::command::json::{Object, Wishes, answer, failure, outcome};
+use crate::command::wire::{BackedUp, Chunk, Kind, Progress, Transferred};
 use crate::command::{CommandError, Reply, Streamed, backup};
 
 /// The longest silence within an upload. Meanwhile it holds one of the member's few turns to write a file.
@@ -22,8 +22,9 @@ const REPORT_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Something for the client that comes before the answer.
 pub(super) enum Piece {
-    /// A line of this kind with these fields.
-    Line(&'static str, Value),
+    /// The request for the bytes of an upload.
+    Continue,
+    Progress(Progress),
     /// The next bytes of so many in all.
     Chunk(Bytes, u64),
 }
@@ -54,34 +55,36 @@ pub(super) fn begin(command: Streamed, wishes: Wishes, node: &Node) -> (Transfer
     let left = if let Streamed::Upload { size, .. } = command { size } else { 0 };
     let transfer = Transfer { wishes: wishes.clone(), pieces, intake: Intake { left, chunks } };
     if let Streamed::Upload { .. } = command {
-        let _ = sender.try_send(Piece::Line("continue", json!({})));
+        let _ = sender.try_send(Piece::Continue);
     }
     let answered = async move {
-        let fields = match command {
+        let line = match command {
             Streamed::Upload { name, size } => {
                 let sent =
                     node.speaker().send_file(&name, size, Source { left, chunks: received, rest: Bytes::new() }).await;
                 let stored = |SentFile { file, message, copies, .. }| Reply::Stored { file, message, copies };
                 return outcome(&wishes, &sent.map(stored).map_err(Into::into), node);
             }
-            Streamed::Download { file, offset } => download(node, file, offset, &sender).await,
-            Streamed::Backup => back_up(node, sender).await,
+            Streamed::Download { file, offset } => {
+                download(node, file, offset, &sender).await.map(|done| answer(Kind::Reply, &wishes, done))
+            }
+            Streamed::Backup => back_up(node, sender).await.map(|done| answer(Kind::Reply, &wishes, done)),
         };
-        fields.map_or_else(|failed| error(&wishes, failed.code(), &failed), |fields| answer("reply", &wishes, fields))
+        line.unwrap_or_else(|failed| failure(&wishes, &failed))
     };
     (transfer, answered)
 }
 
-async fn download(node: &Node, file: FileId, offset: u64, pieces: &Sender<Piece>) -> Result<Value, CommandError> {
+async fn download(node: &Node, file: FileId, offset: u64, pieces: &Sender<Piece>) -> Result<Transferred, CommandError> {
     let mut download = node.archive().fetch_range(file, move |size| offset.min(size)..size).await?;
     let size = download.size();
     while let Some(chunk) = download.next().await {
         let _ = pieces.send(Piece::Chunk(chunk?, size)).await;
     }
-    Ok(json!({ "size": size }))
+    Ok(Transferred { size })
 }
 
-async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<Value, CommandError> {
+async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<BackedUp, CommandError> {
     let directory = node.details().await?.disk.ok_or(CommandError::NoDisk)?.path;
     let is_unready = node.unready().await?.is_some();
     let wanted = node.status().await?.confirmed;
@@ -90,7 +93,7 @@ async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<Value, CommandErr
         let mut made = backup::beside(&directory, wanted, |done, total| {
             if reported.elapsed() >= REPORT_INTERVAL {
                 reported = Instant::now();
-                let _ = pieces.try_send(Piece::Line("progress", json!({ "done": done, "total": total })));
+                let _ = pieces.try_send(Piece::Progress(Progress { done, total }));
             }
         })?;
         let size = made.file.metadata()?.len();
@@ -98,7 +101,7 @@ async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<Value, CommandErr
             let mut chunk = Vec::with_capacity(CHUNK_BYTES);
             if made.file.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut chunk)? == 0 {
                 let behind = is_unready || made.confirmed < wanted;
-                return Ok(json!({ "size": size, "confirmed": made.confirmed, "behind": behind }));
+                return Ok(BackedUp { behind, confirmed: made.confirmed, transferred: Transferred { size } });
             }
             pieces.send_blocking(Piece::Chunk(chunk.into(), size)).map_err(|_| "the client has gone")?;
         }
@@ -110,12 +113,17 @@ async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<Value, CommandErr
 impl Transfer {
     /// Appends a piece to the client's output.
     pub(super) fn write(&self, piece: Piece, output: &mut Vec<u8>) {
-        let (kind, fields, bytes) = match piece {
-            Piece::Line(kind, fields) => (kind, fields, Bytes::new()),
-            Piece::Chunk(bytes, total) => ("chunk", json!({ "size": bytes.len(), "total": total }), bytes),
+        let line = match &piece {
+            Piece::Continue => answer(Kind::Continue, &self.wishes, Object([])),
+            Piece::Progress(progress) => answer(Kind::Progress, &self.wishes, progress),
+            Piece::Chunk(bytes, total) => {
+                answer(Kind::Chunk, &self.wishes, Chunk { size: bytes.len() as u64, total: *total })
+            }
         };
-        for part in [answer(kind, &self.wishes, fields).as_bytes(), b"\n", &bytes] {
-            output.extend_from_slice(part);
+        output.extend_from_slice(line.as_bytes());
+        output.push(b'\n');
+        if let Piece::Chunk(bytes, _) = &piece {
+            output.extend_from_slice(bytes);
         }
     }
 }

@@ -10,7 +10,7 @@ use structopt::{StructOpt, StructOptInternal as _};
 
 use super::help::{HELP_WIDTH, SETTINGS};
 use super::values::{count, path, voters};
-use crate::command::{COMMANDS, Definition};
+use crate::command::{COMMANDS, Definition, Handling};
 use crate::display::clock;
 use crate::settings::place::{Place, Target};
 
@@ -70,6 +70,7 @@ pub(crate) enum Question {
     /// text comes from there.
     Command {
         name: &'static str,
+        handling: Handling,
         fields: Value,
         check: bool,
         stdin: bool,
@@ -178,7 +179,7 @@ impl StructOpt for Asking {
             let words = given.values_of("query").map(|words| ("words", json!(words.collect::<Vec<_>>().join(" "))));
             let fields = fields.chain(reply_to).chain(keep).chain(keyword).chain(words).collect();
             let (check, stdin) = (given.is_present("check"), given.is_present("stdin"));
-            Question::Command { name: command.form.name, fields, check, stdin }
+            Question::Command { name: command.form.name, handling: command.handling, fields, check, stdin }
         } else {
             Question::Own(Own::from_clap(matches))
         };

@@ -6,10 +6,14 @@ use folkmoot::internal::input;
 use folkmoot::text::MAX_TEXT_BYTES;
 use serde_json::{Value, json};
 
+use super::answer::Answer;
 use super::find::find;
 use super::member::Member;
 use super::{fetch, pages, send};
 use crate::command::paging::USUAL_LINES;
+use crate::command::text::history;
+use crate::command::wire::{Diagnosis, Finding, Leadership, Sent, SentState, Text};
+use crate::command::{Handling, Report, Wait};
 use crate::options::{Asking, Own, Question};
 use crate::process::exit::{AskError, Failure};
 use crate::stdio::stderr;
@@ -26,7 +30,7 @@ const NOBODY_LEADS: u8 = 3;
 ///
 /// No member answers, or it refuses the command.
 pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failure> {
-    let (name, mut command, checks) = match question {
+    match question {
         Question::Own(own) => {
             let done = match own {
                 Own::Backup { path, from } => super::backup::run(&target, from.as_deref(), &path, json),
@@ -34,51 +38,67 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
                 Own::Fetch { file, output } => fetch::run(&target, &file, &output, json),
                 Own::Export(export) => super::export::run(&target, &export, json),
             };
-            return done.map(|()| 0);
+            done.map(|()| 0)
         }
-        Question::Command { name, mut fields, check, stdin } => {
+        Question::Command { name, handling, mut fields, check, stdin } => {
             if stdin {
                 fields["text"] = json!(read_text()?);
             }
-            (name, fields, check)
+            fields["do"] = json!(name);
+            fields["shown"] = json!(!json);
+            let mut member = find(&target)?;
+            let answer = whole_answer(&mut member, &fields, handling)?;
+            if handling.report == Report::Events {
+                answer.check()?;
+                return follow(member, json);
+            }
+            // This comes before any field is read, so that a script gets even a reply that this version cannot read.
+            if json {
+                print(&answer.line)?;
+            }
+            if check { Ok(check_leader(&answer)?) } else { report(&answer, &fields, handling.report) }
         }
-    };
-    (command["do"], command["shown"]) = (json!(name), json!(!json));
-    let mut member = find(&target)?;
-    // A handover waits for the leader's work to stop, and the others for a quorum.
-    let answer = if ["step-down", "upgrade", "voters"].contains(&name) {
-        member.ask_at_length(&command, |_| {})?
-    } else {
-        member.ask(&command)?
-    };
-    let reply = answer.reply();
-    let line = match name {
-        "events" => return reply.map_err(Failure::from).and_then(|_| follow(member, json)),
-        "history" if reply.is_ok() => {
-            let wanted = command["last"].as_u64().map_or(USUAL_LINES, |last| last.try_into().unwrap_or(usize::MAX));
-            pages::complete(&mut member, &answer.line, wanted)?
-        }
-        _ => answer.line,
-    };
-    if json {
-        print(&line)?;
     }
-    // The usual exit code of a refusal would say that another member leads.
-    let is_misleading = |error: &AskError| checks && error.exit_code() == FOLLOWS;
-    let reply =
-        reply.map_err(|error| if is_misleading(&error) { AskError::Unanswered(error.to_string()) } else { error })?;
-    match reply["shown"].as_str() {
-        _ if checks => return Ok(check(&reply)),
-        shown if reply["delivered"] == false && reply["state"] != "waiting" => {
-            let lost = || format!("not known to be delivered to {}", command["to"].as_str().unwrap_or_default());
-            return Err(AskError::Undelivered(shown.map_or_else(lost, ToOwned::to_owned)).into());
-        }
-        Some(_) if reply["entries"].is_array() => print(&pages::shown(&line, name == "search")?)?,
-        shown => shown.map_or(Ok(()), print)?,
+}
+
+/// Gives a command and returns its answer, which for a long history is put together from several.
+fn whole_answer(member: &mut Member, command: &Value, handling: Handling) -> Result<Answer, Failure> {
+    let mut answer = match handling.wait {
+        Wait::Briefly => member.ask(command)?,
+        Wait::AtLength => member.ask_at_length(command, |_| {})?,
+    };
+    if handling.report == Report::History && answer.check().is_ok() {
+        let wanted = command["last"].as_u64().map_or(USUAL_LINES, |last| last.try_into().unwrap_or(usize::MAX));
+        answer.line = pages::complete(member, &answer.line, wanted)?;
     }
-    // Advice is no fault, and must not make a script press for a restart, or for a step that cannot be undone.
-    let mut findings = reply["findings"].as_array().into_iter().flatten();
-    Ok(u8::from(findings.any(|finding| !matches!(finding["kind"].as_str(), Some("old_level" | "outdated_voters")))))
+    Ok(answer)
+}
+
+/// Prints an answer's text for people, if it has one. Returns the exit code.
+fn report(answer: &Answer, command: &Value, report: Report) -> Result<u8, Failure> {
+    let Text { shown } = answer.reply()?;
+    if report == Report::Delivery && may_be_lost(&answer.reply()?) {
+        let lost = || format!("not known to be delivered to {}", command["to"].as_str().unwrap_or_default());
+        return Err(AskError::Undelivered(shown.unwrap_or_else(lost)).into());
+    }
+    if let Some(shown) = shown {
+        let text = match report {
+            Report::History => pages::shown(&answer.line, history::last)?,
+            Report::Matches => pages::shown(&answer.line, history::found)?,
+            _ => shown,
+        };
+        print(&text)?;
+    }
+    Ok(u8::from(report == Report::Findings && has_fault(&answer.reply()?)))
+}
+
+fn may_be_lost(sent: &Sent) -> bool {
+    !sent.delivered && sent.state != Some(SentState::Waiting)
+}
+
+/// Returns true if a finding is more than advice. A kind from a later release counts as a fault.
+fn has_fault(diagnosis: &Diagnosis) -> bool {
+    diagnosis.findings.iter().any(|finding| !matches!(finding, Finding::Known { kind } if kind.is_advice()))
 }
 
 /// Reads the text of a message from stdin, without the line break that ends it.
@@ -100,12 +120,14 @@ fn read_text() -> Result<String, Failure> {
 
 /// Returns the exit code that says if the member leads. A leader without a quorum may have a successor, and not know
 /// it.
-fn check(leader: &Value) -> u8 {
-    match (&leader["me"], &leader["id"], &leader["fence"]) {
-        // Version 0.1.0 says nothing of a lease.
-        (Value::Bool(true), _, Value::String(_)) if leader["lease"] != false => LEADS,
-        (Value::Bool(false), Value::String(_), _) => FOLLOWS,
-        _ => NOBODY_LEADS,
+fn check_leader(answer: &Answer) -> Result<u8, AskError> {
+    match answer.reply() {
+        Ok(Leadership { me: true, fence: Some(_), lease: Some(true) | None, .. }) => Ok(LEADS),
+        Ok(Leadership { me: false, id: Some(_), .. }) => Ok(FOLLOWS),
+        Ok(_) => Ok(NOBODY_LEADS),
+        // The usual exit code of a refusal would say that another member leads.
+        Err(error) if error.exit_code() == FOLLOWS => Err(AskError::Unanswered(error.to_string())),
+        Err(error) => Err(error),
     }
 }
 
@@ -128,11 +150,12 @@ fn follow(mut member: Member, json: bool) -> Result<u8, Failure> {
 
 /// Returns the line for a person, with its time. An error goes to stderr.
 fn shown(line: &str) -> Option<String> {
-    let event: Value = serde_json::from_str(line).ok()?;
-    if let Some(message) = event["message"].as_str() {
-        stderr::write(message);
+    let event = Answer::parse(line.into()).ok()?;
+    if let Some(failed) = event.failed() {
+        stderr::write(&failed.message);
     }
-    Some(format!("{} {}", event["at"].as_str()?, event["shown"].as_str()?))
+    let Text { shown } = event.fields().ok()?;
+    Some(format!("{} {}", event.at?, shown?))
 }
 
 #[cfg(test)]
@@ -149,7 +172,7 @@ mod tests {
             (json!({ "id": "b", "me": false, "fence": null }), 1),
             (json!({ "id": null, "me": false, "fence": null }), 3),
         ] {
-            assert_eq!(check(&leader), code, "{leader}");
+            assert_eq!(check_leader(&reply(leader.clone())).unwrap(), code, "{leader}");
         }
     }
 
@@ -157,5 +180,26 @@ mod tests {
     fn an_event_for_people_is_a_line_with_its_time() {
         let event = r#"{"event":"shown","at":"2026-01-31T12:00:00.042Z","shown":"[Bob] Hi"}"#;
         assert_eq!(shown(event).as_deref(), Some("2026-01-31T12:00:00.042Z [Bob] Hi"));
+    }
+
+    #[test]
+    fn doctor_fails_for_any_finding_but_advice() {
+        for (kind, code) in [("old_level", 0), ("outdated_voters", 0), ("slow_disk", 1), ("from_a_later_release", 1)] {
+            let answer = reply(json!({ "findings": [{ "kind": kind, "later": 1 }], "later": {} }));
+            assert_eq!(report(&answer, &Value::Null, Report::Findings).unwrap(), code, "{kind}");
+        }
+    }
+
+    #[test]
+    fn an_undelivered_message_fails_unless_it_is_known_to_wait() {
+        for (state, is_lost) in [(None, true), (Some("waiting"), false), (Some("from_a_later_release"), true)] {
+            let answer = reply(json!({ "message": "a:1", "delivered": false, "state": state }));
+            assert_eq!(may_be_lost(&answer.reply().unwrap()), is_lost, "{state:?}");
+        }
+    }
+
+    fn reply(mut fields: Value) -> Answer {
+        fields["event"] = json!("reply");
+        Answer::of(fields.to_string())
     }
 }

@@ -15,6 +15,7 @@ use super::member::Member;
 use super::progress::Meter;
 use super::streams;
 use crate::command::backup::{Unnamed, by_way_of, wait_for_mark};
+use crate::command::wire::{BackedUp, Status};
 use crate::platform::process::requests_to_end;
 use crate::process::exit::Failure;
 use crate::settings::place::Target;
@@ -45,20 +46,20 @@ pub(super) fn run(target: &Target, from: Option<&Path>, path: &Path, json: bool)
 
 /// Returns the last index of the backup, which goes to `file` or else to stdout.
 fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result<u64, Failure> {
-    let status = member.ask(&json!({ "do": "status" }))?.reply()?;
+    let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
     let none = || Failure::Arguments("this member reports no --data-dir: name a data directory with --from".into());
-    let directory = Path::new(status["disk"]["path"].as_str().ok_or_else(none)?);
-    let wanted = status["confirmed"].as_u64().unwrap_or_default();
-    let mut may_be_behind = status["quorum"] == false;
+    let directory = &status.disk.ok_or_else(none)?.path;
+    let wanted = status.confirmed;
+    let mut may_be_behind = status.quorum == Some(false);
     let mut has_begun = false;
     let mut stream = |write: &mut dyn FnMut(&[u8]) -> Result<(), Failure>| {
         let answer = streams::receive(member, json!({ "do": "backup" }), ("copied", 0), |bytes| {
             has_begun = true;
             write(bytes)
         });
-        let reply = answer?.reply()?;
-        may_be_behind |= reply["behind"] == true;
-        Ok(reply["confirmed"].as_u64().unwrap_or_default())
+        let reply: BackedUp = answer?.reply()?;
+        may_be_behind |= reply.behind;
+        Ok(reply.confirmed)
     };
     let streamed = match file {
         Some(path) => backup::create(path, |mut file: &File, _| {
@@ -68,7 +69,7 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
     };
     let index = match streamed {
         // The member is too old to stream, or its disk has no room for a copy. Its directory may be in reach from here.
-        Err(Failure::Ask(refused)) if refused.is_refusal() && !has_begun && is_of(directory, &status["id"]) => {
+        Err(Failure::Ask(refused)) if refused.is_refusal() && !has_begun && is_of(directory, &status.id) => {
             wait_for_mark(directory, wanted)?;
             copy(directory, file, scratch)?
         }
@@ -96,9 +97,9 @@ fn of_directory(directory: &Path, file: Option<&Path>, scratch: &Path) -> Result
 }
 
 /// Returns true if a directory is that of a member. In a container, the member's path may name another one here.
-fn is_of(directory: &Path, member: &serde_json::Value) -> bool {
+fn is_of(directory: &Path, member: &str) -> bool {
     let identity = fs::read_to_string(directory.join("identity")).map(secure::Zeroizing::new);
-    identity.is_ok_and(|text| text.trim().parse::<secure::Identity>().is_ok_and(|own| *member == own.id().to_string()))
+    identity.is_ok_and(|text| text.trim().parse::<secure::Identity>().is_ok_and(|own| member == own.id().to_string()))
 }
 
 /// Backs up a directory without its member.

@@ -11,7 +11,8 @@ use serde_json::value::RawValue;
 use self::attachments::Attachments;
 use self::render::Entry;
 use super::find::find;
-use super::pages::{Page, unreadable};
+use super::pages::unreadable;
+use crate::command::wire::{Page, Status};
 use crate::options::{Export, Format};
 use crate::process::exit::Failure;
 use crate::settings::place::Target;
@@ -33,10 +34,10 @@ pub(super) fn run(
     let is_wanted =
         |at: &String| since.as_ref().is_none_or(|since| since <= at) && until.as_ref().is_none_or(|until| at < until);
     let mut member = find(target)?;
-    let status = member.ask(&json!({ "do": "status" }))?.reply()?;
+    let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
     let mut attachments = files.as_deref().map(Attachments::create).transpose()?;
-    let mut text = render::head(format, status["group"].as_str().unwrap_or_default());
-    if let Some(stranded @ 1..) = status["disk"]["stranded"].as_u64() {
+    let mut text = render::head(format, &status.group);
+    if let Some(stranded @ 1..) = status.disk.map(|disk| disk.stranded) {
         stderr::write(&format!(
             "the export omits messages that a snapshot or a merge displaced ({stranded}): `folkmoot search` finds them \
              on this member, and the view former_lines in its history.db lists them"
@@ -46,7 +47,7 @@ pub(super) fn run(
     while let Some(from) = next {
         question["from"] = json!(from);
         let answer = member.ask(&question)?;
-        answer.reply()?;
+        answer.check()?;
         let page: Page<&RawValue> = serde_json::from_str(&answer.line).map_err(unreadable)?;
         if let Some(first) = page.first {
             stderr::write(&format!(

@@ -9,10 +9,12 @@ use folkmoot::internal::{check_destination, finish_saving};
 use folkmoot::{FileError, FileId};
 use serde_json::json;
 
+use super::answer::Answer;
 use super::find::find;
-use super::member::{Answer, Member};
+use super::member::Member;
 use super::streams::{self, REFERENCE};
 use crate::command::json::answer;
+use crate::command::wire::{Fetched, Kind, Transferred};
 use crate::process::exit::Failure;
 use crate::settings::place::Target;
 use crate::stdio::stdout;
@@ -29,7 +31,7 @@ pub(super) fn run(target: &Target, file: &str, output: &Path, json: bool) -> Res
     if json {
         stdout::print(&answer.line)?;
     }
-    Ok(answer.reply().map(drop)?)
+    Ok(answer.check()?)
 }
 
 /// Saves a file, and returns the answer that the member's own `fetch` would give.
@@ -38,14 +40,19 @@ pub(super) fn save(member: &mut Member, id: FileId, path: &Path) -> Result<Answe
         Err(Failure::File(failed)) => return Ok(streams::refusal(failed)),
         other => other?,
     };
-    if streams::is_unknown(&saved) {
+    // A member that is too old to stream takes a path instead.
+    if saved.is_unknown_command() {
         let command =
             json!({ "do": "fetch", "file": id.to_string(), "output": streams::whole(path)?, "ref": REFERENCE });
         return Ok(member.ask_at_length(&command, |_| {})?);
     }
+    if saved.kind == Kind::Error {
+        return Ok(saved);
+    }
+    let Transferred { size } = saved.reply()?;
     let output = std::path::absolute(path).unwrap_or_else(|_| path.into());
-    let fields = json!({ "output": output.to_string_lossy(), "size": saved.fields["size"] });
-    Ok(if saved.reply().is_ok() { Answer::of(answer("reply", &streams::wishes(), fields)) } else { saved })
+    let fetched = Fetched { output: output.to_string_lossy().into(), size };
+    Ok(Answer::of(answer(Kind::Reply, &streams::wishes(), fetched)))
 }
 
 fn stream(member: &mut Member, id: FileId, path: &Path) -> Result<Answer, Failure> {
@@ -64,7 +71,7 @@ fn stream(member: &mut Member, id: FileId, path: &Path) -> Result<Answer, Failur
     loop {
         let offset = part.seek(SeekFrom::End(0)).map_err(unusable)?;
         let fetched = download(member, id, offset, |bytes| part.write_all(bytes).map_err(unusable))?;
-        if fetched.reply().is_err() {
+        if fetched.check().is_err() {
             if part.metadata().is_ok_and(|found| found.len() == 0) {
                 let _ = fs::remove_file(&partial);
             }

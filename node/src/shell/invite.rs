@@ -9,6 +9,7 @@ use serde_json::json;
 use super::find::find;
 use crate::command::DAY;
 use crate::command::text::phrases::notices;
+use crate::command::wire::{Invited, Text};
 use crate::display::qr;
 use crate::logs::diagnostics;
 use crate::options::InviteOptions;
@@ -51,10 +52,11 @@ fn ask_member(target: &Target, lifetime: Option<u64>, advertise: Vec<Address>, q
         Some(seconds) => json!({ "do": "invite", "seconds": seconds }),
         None => json!({ "do": "invite", "reusable": true, "shown": true }),
     };
-    let reply = find(target)?.ask(&command)?.reply()?;
-    let Some(line) = reply["invitation"].as_str() else {
+    let answer = find(target)?.ask(&command)?;
+    let invited: Invited = answer.reply()?;
+    let Some(line) = invited.invitation else {
         diagnostics::tell("this group has no secret, so nobody needs an invitation");
-        return Ok(print(reply["shown"].as_str().unwrap_or_default().trim_matches('*'))?);
+        return Ok(print(answer.reply::<Text>()?.shown.unwrap_or_default().trim_matches('*'))?);
     };
     let mut invitation: Invitation = line.parse()?;
     if !advertise.is_empty() {
@@ -62,7 +64,7 @@ fn ask_member(target: &Target, lifetime: Option<u64>, advertise: Vec<Address>, q
         invitation = rebuild(invitation.group(), invitation.secret().clone(), invitation.inviter(), advertise)?;
     }
     // A member before 0.1.3 always answers with a one-time invitation.
-    notices(&invitation, reply["seconds"].as_u64()).iter().for_each(|notice| diagnostics::tell(notice));
+    notices(&invitation, invited.seconds).iter().for_each(|notice| diagnostics::tell(notice));
     Ok(print(&text(&invitation, qr))?)
 }
 

@@ -9,13 +9,14 @@ use std::time::Duration;
 
 use folkmoot::LockOptions;
 use futures::{FutureExt as _, StreamExt as _};
-use serde_json::{Value, json};
+use serde_json::json;
 use transport::clock::uptime;
 use transport::runtime::{block_on, timeout};
 
+use super::answer::Answer;
 use super::connection::ANSWER_TIMEOUT;
 use super::find::{find, point_to_dev, through_restart};
-use super::member::Answer;
+use crate::command::wire::{Concluded, Guard, Kind};
 use crate::job::{Supervised, Tenure};
 use crate::logs::diagnostics;
 use crate::options::Locked;
@@ -31,7 +32,7 @@ const QUIET_WAIT: Duration = Duration::from_secs(1);
 
 /// A lock that the member holds for this process.
 struct Held {
-    member: Line<Value>,
+    member: Line<Answer>,
     token: String,
     until: Duration,
 }
@@ -79,7 +80,7 @@ fn acquire(target: &Target, name: &str, options: LockOptions) -> Result<Held, As
 
 impl Held {
     /// Returns `None` if the member ends first, or the lock has passed on before this process could use it.
-    async fn ask(mut member: Line<Value>, name: &str, options: LockOptions) -> Result<Option<Self>, AskError> {
+    async fn ask(mut member: Line<Answer>, name: &str, options: LockOptions) -> Result<Option<Self>, AskError> {
         let [ttl, stop_after] = [options.ttl, options.stop_after].map(|time| time.as_micros().div_ceil(1_000) as u64);
         let no_wait = !options.waits;
         let command = json!({
@@ -87,7 +88,7 @@ impl Held {
             "heartbeat": true, "handshake": true,
         });
         member.send(&command).await;
-        let fields = match timeout(if no_wait { 2 * ANSWER_TIMEOUT } else { QUIET_WAIT }, member.heard.next()).await {
+        let answer = match timeout(if no_wait { 2 * ANSWER_TIMEOUT } else { QUIET_WAIT }, member.heard.next()).await {
             Some(answer) => answer,
             None if no_wait => return Err(AskError::Silent(io::ErrorKind::TimedOut.into())),
             None => {
@@ -97,22 +98,28 @@ impl Held {
                 member.heard.next().await
             }
         };
-        let Some(fields) = fields.filter(|fields| fields["code"] != "left") else { return Ok(None) };
-        let mut latest = Answer { line: String::new(), fields }.reply()?;
+        let has_left = |answer: &Answer| answer.failed().is_some_and(|failed| failed.code == "left");
+        let Some(answer) = answer.filter(|answer| !has_left(answer)) else { return Ok(None) };
+        let mut latest: Guard = answer.reply()?;
         // After a suspension, later news is waiting on the connection.
         while let Some(Some(news)) = member.heard.next().now_or_never() {
-            latest = news;
+            if news.kind == Kind::Guard {
+                latest = news.fields()?;
+            }
         }
-        let token = latest["fence"].as_str().unwrap_or_default().into();
-        Ok(deadline(&latest).filter(|until| uptime() < *until).map(|until| Self { member, token, until }))
+        Ok(deadline(&latest).filter(|until| uptime() < *until).map(|until| Self { member, token: latest.fence, until }))
     }
 
     /// Tells the member that the work is about to begin. Returns false if the lock was lost before it heard that.
     async fn handshake(&mut self) -> bool {
         self.member.send(&json!({ "do": "alive" })).await;
         while let Some(Some(line)) = timeout(ANSWER_TIMEOUT, self.member.heard.next()).await {
-            let Some(until) = deadline(&line) else { return line["event"] == "reply" };
-            self.until = until;
+            match line.kind {
+                Kind::Reply => return true,
+                Kind::Error => return false,
+                Kind::Guard if !self.extend(&line) => return false,
+                _ => {}
+            }
         }
         false
     }
@@ -120,18 +127,26 @@ impl Held {
     /// Returns true once the group has confirmed the release.
     async fn release(mut self, patience: Duration) -> bool {
         self.member.send(&json!({ "do": "release", "ref": "release" })).await;
-        self.next("ref", "release", patience).await.is_some_and(|reply| reply["confirmed"] == true)
+        let answer = self.next(|line| line.kind != Kind::Other && line.reference == "release", patience).await;
+        answer.is_some_and(|answer| answer.reply().is_ok_and(|end: Concluded| end.is_confirmed()))
     }
 
-    /// Waits for the next line that has this value in a field.
-    async fn next(&mut self, field: &str, value: &str, patience: Duration) -> Option<Value> {
-        timeout(patience, self.member.heard.by_ref().filter(|line| ready(line[field] == value)).next()).await?
+    /// Waits for the next line that is wanted.
+    async fn next(&mut self, is_wanted: impl Fn(&Answer) -> bool, patience: Duration) -> Option<Answer> {
+        timeout(patience, self.member.heard.by_ref().filter(|line| ready(is_wanted(line))).next()).await?
+    }
+
+    /// Takes the deadline of a `guard` event. Returns false if the lock is lost.
+    fn extend(&mut self, news: &Answer) -> bool {
+        let Some(until) = news.fields().ok().as_ref().and_then(deadline) else { return false };
+        self.until = until;
+        true
     }
 }
 
-/// Returns the deadline in a line of the member, unless the lock is lost.
-fn deadline(line: &Value) -> Option<Duration> {
-    Duration::try_from_secs_f64(line["until"].as_f64().filter(|_| line["held"] == true)?).ok()
+/// Returns the deadline of a lock, unless it is lost.
+fn deadline(guard: &Guard) -> Option<Duration> {
+    Duration::try_from_secs_f64(guard.until).ok().filter(|_| guard.held)
 }
 
 impl Tenure for Held {
@@ -145,7 +160,7 @@ impl Tenure for Held {
 
     async fn nap(&mut self) -> bool {
         self.member.send(&json!({ "do": "alive" })).await;
-        let news = self.next("event", "guard", self.until.saturating_sub(uptime())).await;
-        news.as_ref().and_then(deadline).map(|until| self.until = until).is_some()
+        let news = self.next(|line| line.kind == Kind::Guard, self.until.saturating_sub(uptime())).await;
+        news.is_some_and(|news| self.extend(&news))
     }
 }

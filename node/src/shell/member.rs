@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::answer::Answer;
 use super::connection::{ANSWER_TIMEOUT, Connection};
+use crate::command::wire::{Kind, Status};
 use crate::platform::socket;
 use crate::process::exit::AskError;
 
@@ -16,15 +18,6 @@ const NAME_TIMEOUT: Duration = Duration::from_secs(1);
 /// A connection to a running member.
 #[derive(Debug)]
 pub(super) struct Member(BufReader<Connection>);
-
-/// The answer to a command.
-#[derive(Debug)]
-pub(super) struct Answer {
-    /// The line as the member wrote it.
-    pub(super) line: String,
-    /// Its fields.
-    pub(super) fields: Value,
-}
 
 /// The name of a member, and that of its group.
 pub(super) type Who = (String, String);
@@ -40,7 +33,7 @@ impl Member {
     ///
     /// The member does not answer at all.
     pub(super) fn for_transfer(mut self) -> Result<Self, AskError> {
-        self.ask(&json!({ "do": "leader" }))?.reply()?;
+        self.ask(&json!({ "do": "leader" }))?.check()?;
         self.0.get_mut().watch()?;
         Ok(self)
     }
@@ -53,10 +46,9 @@ impl Member {
     /// Asks for the names of the member and of its group.
     pub(super) fn who(&mut self) -> Result<Who, AskError> {
         self.0.get_ref().set_read_timeout(Some(NAME_TIMEOUT))?;
-        let Answer { fields, .. } = self.ask(&json!({ "do": "status" }))?;
+        let Status { name, group, .. } = self.ask(&json!({ "do": "status" }))?.fields()?;
         self.0.get_ref().set_read_timeout(Some(ANSWER_TIMEOUT))?;
-        let text = |field: &str| fields[field].as_str().unwrap_or_default().to_owned();
-        Ok((text("name"), text("group")))
+        Ok((name, group))
     }
 
     /// Sends a command, and waits for its answer.
@@ -72,8 +64,7 @@ impl Member {
     fn answer(&mut self, sent: io::Result<()>) -> Result<Answer, AskError> {
         // A member that has no room hangs up at once, and its line says so.
         let line = self.line()?.ok_or_else(|| sent.err().unwrap_or_else(|| io::ErrorKind::UnexpectedEof.into()))?;
-        let fields = serde_json::from_str(&line).map_err(io::Error::from)?;
-        Ok(Answer { line, fields })
+        Answer::parse(line)
     }
 
     /// Like [`ask`](Self::ask), for a command that may take as long as an election. It gives up only if the member, which
@@ -100,7 +91,7 @@ impl Member {
     /// # Errors
     ///
     /// The member ends first.
-    pub(super) fn ask_at_length(&mut self, command: &Value, watch: impl FnMut(&Value)) -> Result<Answer, AskError> {
+    pub(super) fn ask_at_length(&mut self, command: &Value, watch: impl FnMut(&Answer)) -> Result<Answer, AskError> {
         self.write(format!("{command}\n").as_bytes())?;
         self.next_answer(command, watch)
     }
@@ -116,15 +107,15 @@ impl Member {
         if read as u64 == count { Ok(bytes) } else { Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()) }
     }
 
-    /// Waits for the next line with the `ref` of a command.
-    pub(super) fn next_answer(&mut self, command: &Value, mut watch: impl FnMut(&Value)) -> Result<Answer, AskError> {
+    /// Waits for the next line with the `ref` of a command. It skips the kinds of lines that later releases may add.
+    pub(super) fn next_answer(&mut self, command: &Value, mut watch: impl FnMut(&Answer)) -> Result<Answer, AskError> {
         loop {
             let line = self.event()?.ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))?;
-            let fields: Value = serde_json::from_str(&line).map_err(io::Error::from)?;
-            if fields["ref"] == command["ref"] {
-                return Ok(Answer { line, fields });
+            let answer = Answer::parse(line)?;
+            if answer.kind != Kind::Other && answer.reference == command["ref"] {
+                return Ok(answer);
             }
-            watch(&fields);
+            watch(&answer);
         }
     }
 
@@ -150,25 +141,5 @@ impl Member {
         let is_end = self.0.read_line(&mut line)? == 0;
         line.truncate(line.trim_end().len());
         Ok((!is_end).then_some(line))
-    }
-}
-
-impl Answer {
-    /// Takes a line that this process has made in the member's place.
-    pub(super) fn of(line: String) -> Self {
-        Self { fields: serde_json::from_str(&line).unwrap_or_default(), line }
-    }
-
-    /// Returns the fields of a reply.
-    ///
-    /// # Errors
-    ///
-    /// The member refused the command.
-    pub(super) fn reply(&self) -> Result<Value, AskError> {
-        let text = |field: &str| self.fields[field].as_str().unwrap_or_default().to_owned();
-        if self.fields["event"] == "error" {
-            return Err(AskError::Refused { code: text("code"), message: text("message") });
-        }
-        Ok(self.fields.clone())
     }
 }

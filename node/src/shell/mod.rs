@@ -1,5 +1,6 @@
 //! The shell commands that start no member. Most of them ask a running one through its control socket.
 
+mod answer;
 mod ask;
 mod backup;
 pub(crate) mod check;

@@ -4,6 +4,7 @@ use folkmoot::text::escape;
 use serde_json::{Value, json};
 
 use super::find::{find, through_restart};
+use crate::command::wire::{Claimed, Concluded, Run, RunState};
 use crate::options::Once;
 use crate::platform::job;
 use crate::process::exit::Failure;
@@ -20,17 +21,21 @@ pub(crate) fn run(Once { key, target, command }: Once) -> Result<u8, Failure> {
     let failed = |source| Failure::Command { program: command.program.clone(), source };
     job::find(&command.program).map_err(failed)?;
     let mut member = find(&target)?;
-    let claim = member.ask_patiently(&json!({ "do": "once", "key": key }), || find(&target))?.reply()?;
-    if claim["won"] != true {
-        stderr::write(&escape(&format!("`{key}` is not run here: {}", describe(&claim))));
+    let Claimed { claim, rival, won } =
+        member.ask_patiently(&json!({ "do": "once", "key": key }), || find(&target))?.reply()?;
+    if !won {
+        let why = rival.map_or_else(|| "somebody else has claimed it".into(), describe);
+        stderr::write(&escape(&format!("`{key}` is not run here: {why}")));
         return Ok(0);
     }
     let ended = job::run_to_end(&command.program, &command.arguments).map_err(failed);
     let finish = json!({ "do": "finish", "code": ended.as_ref().ok(), "withdraw": ended.is_err() });
-    let is_confirmed = member.ask_patiently(&finish, || find(&target)).map(|answer| answer.fields["confirmed"] == true);
+    let is_confirmed = member
+        .ask_patiently(&finish, || find(&target))
+        .map(|answer| answer.reply().is_ok_and(|end: Concluded| end.is_confirmed()));
     if let Ok(code) = ended {
-        let again = json!({ "do": "finish", "code": code, "key": key, "claim": claim["claim"] });
-        if !is_confirmed.unwrap_or_else(|_| claim["claim"].is_string() && report_again(&again, &target)) {
+        let again = json!({ "do": "finish", "code": code, "key": key, "claim": claim });
+        if !is_confirmed.unwrap_or_else(|_| claim.is_some() && report_again(&again, &target)) {
             stderr::write("the command has ended, but the group has not confirmed that yet; nobody will repeat it");
         }
     }
@@ -40,15 +45,14 @@ pub(crate) fn run(Once { key, target, command }: Once) -> Result<u8, Failure> {
 /// Reports the end of a run to the member that has replaced the one which claimed it. Returns true if that is confirmed.
 fn report_again(finish: &Value, target: &Target) -> bool {
     through_restart(|| find(target)?.ask_patiently(finish, || find(target))?.reply())
-        .is_ok_and(|reply| reply["confirmed"] == true)
+        .is_ok_and(|end: Concluded| end.is_confirmed())
 }
 
 /// Says who has a key, and what has become of the run.
-fn describe(run: &Value) -> String {
-    let [runner, since] = ["runner", "since"].map(|field| run[field].as_str().unwrap_or_default());
-    let fate = match run["state"].as_str() {
-        Some("running") => "is still running it".into(),
-        Some("finished") => format!("it ended with {}", run["code"]),
+fn describe(Run { code, runner, since, state }: Run) -> String {
+    let fate = match (state, code) {
+        (RunState::Running, _) => "is still running it".into(),
+        (RunState::Finished, Some(code)) => format!("it ended with {code}"),
         _ => "vanished before its end, so it may be half done or still running".into(),
     };
     format!("{runner} began it at {since}, and {fate}")

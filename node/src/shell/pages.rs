@@ -4,30 +4,26 @@ use std::collections::BTreeMap;
 use std::io::{self, IsTerminal as _};
 use std::ops::Range;
 
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::member::Member;
 use crate::command::paging::MAX_LINES;
-use crate::command::text::history::{self, Row};
+use crate::command::text::history::Row;
 use crate::command::text::paint::Paint;
+use crate::command::text::shown::Shown;
+use crate::command::wire::Page;
 use crate::display::clock;
 use crate::process::exit::Failure;
 use crate::stdio::stdout;
 
-/// A reply with messages, the oldest first.
-#[derive(Deserialize)]
-pub(super) struct Page<T = Box<RawValue>> {
-    pub(super) entries: Vec<T>,
-    pub(super) more: bool,
-    pub(super) first: Option<u64>,
-}
+/// A page whose messages stay as the member wrote them.
+type RawPage = Page<Box<RawValue>>;
 
 /// Completes a member's `reply` with earlier pages, until it has the last `wanted` messages or all of them.
 pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize) -> Result<String, Failure> {
-    let Page { mut entries, more, .. } = parse::<Page>(reply)?;
+    let Page { mut entries, more, .. } = parse::<RawPage>(reply)?;
     if !more || wanted <= entries.len() {
         return Ok(reply.into());
     }
@@ -50,9 +46,9 @@ pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize) -> Resul
 }
 
 /// Formats a reply for a person.
-pub(super) fn shown(reply: &str, is_search: bool) -> Result<String, Failure> {
+pub(super) fn shown(reply: &str, format: fn(Vec<Row>, bool) -> Shown) -> Result<String, Failure> {
     let Page { entries, more, .. } = parse(reply)?;
-    let shown = if is_search { history::found(entries, more) } else { history::last(entries, more) };
+    let shown = format(entries, more);
     let painted = io::stdout().is_terminal().then(|| Paint::new(None).lines(&shown, stdout::columns(), clock::now()));
     Ok(painted.unwrap_or_else(|| shown.to_string()))
 }
@@ -61,8 +57,8 @@ fn between(member: &mut Member, mut indexes: Range<u64>) -> Result<Vec<Box<RawVa
     let mut found = Vec::new();
     while !indexes.is_empty() {
         let answer = member.ask(&json!({ "do": "history", "from": indexes.start }))?;
-        answer.reply()?;
-        let Page { entries, more, .. } = parse::<Page>(&answer.line)?;
+        answer.check()?;
+        let Page { entries, more, .. } = parse::<RawPage>(&answer.line)?;
         let last = entries.last().and_then(|entry| index(entry)).filter(|_| more);
         found.extend(entries.into_iter().filter(|entry| index(entry).is_some_and(|index| indexes.contains(&index))));
         indexes.start = last.map_or(indexes.end, |last| last + 1);

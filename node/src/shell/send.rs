@@ -6,13 +6,15 @@ use std::path::Path;
 
 use chat::file::{CHUNK_BYTES, MAX_FILE_BYTES, size};
 use folkmoot::FileError;
-use serde_json::{Value, json};
+use serde_json::json;
 
+use super::answer::Answer;
 use super::find::find;
-use super::member::{Answer, Member};
+use super::member::Member;
 use super::progress::{self, Meter};
 use super::streams::{self, REFERENCE};
 use crate::command::text::notices;
+use crate::command::wire::{Kind, Stored};
 use crate::process::exit::Failure;
 use crate::settings::place::Target;
 use crate::stdio::{stderr, stdout};
@@ -38,11 +40,11 @@ pub(super) fn run(target: &Target, path: &Path, name: Option<&str>, json: bool) 
     if json {
         stdout::print(&answer.line)?;
     }
-    let reply = answer.reply()?;
-    if reply["copies"] == 1 {
+    let Stored { file, copies, .. } = answer.reply()?;
+    if copies == 1 {
         stderr::write("no other member could take a copy, so the file is lost if this member is");
     }
-    if json { Ok(()) } else { Ok(stdout::print(reply["file"]["id"].as_str().unwrap_or_default())?) }
+    if json { Ok(()) } else { Ok(stdout::print(&file.id)?) }
 }
 
 fn open(path: &Path) -> Result<Content, FileError> {
@@ -84,15 +86,15 @@ fn upload(
         return Ok(streams::refusal(FileError::Source(io::Error::other("stdin is empty"))));
     }
     if progress::is_watched() {
-        member.ask_at_length(&json!({ "do": "events", "ref": "events" }), |_| {})?.reply()?;
+        member.ask_at_length(&json!({ "do": "events", "ref": "events" }), |_| {})?.check()?;
     }
     let own_name = if is_stdin { "stdin".into() } else { path.file_name().unwrap_or_default().to_string_lossy() };
     let command = json!({ "do": "upload", "name": name.unwrap_or(&own_name), "size": size, "ref": REFERENCE });
     let (mut meter, answer) = (Meter::new(), member.ask_at_length(&command, |_| {})?);
-    if streams::is_unknown(&answer) && !is_stdin && name.is_none() {
+    if answer.is_unknown_command() && !is_stdin && name.is_none() {
         let command = json!({ "do": "send", "path": streams::whole(path)?, "ref": REFERENCE });
         return Ok(member.ask_at_length(&command, |event| show(event, &mut meter))?);
-    } else if answer.fields["event"] != "continue" {
+    } else if answer.kind != Kind::Continue {
         return streams::unless_too_old(answer);
     }
     let (mut chunk, mut done) = (vec![0; CHUNK_BYTES], 0);
@@ -108,8 +110,8 @@ fn upload(
     Ok(member.next_answer(&command, |event| show(event, &mut meter))?)
 }
 
-fn show(event: &Value, meter: &mut Meter) {
-    if let Ok(transfer) = serde_json::from_value(event.clone()) {
+fn show(event: &Answer, meter: &mut Meter) {
+    if let Ok(transfer) = event.fields() {
         meter.show(&notices::transfer(&transfer));
     }
 }

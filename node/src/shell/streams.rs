@@ -6,10 +6,11 @@ use std::path::Path;
 use folkmoot::FileError;
 use serde_json::{Value, json};
 
-use super::member::{Answer, Member};
+use super::answer::Answer;
+use super::member::Member;
 use super::progress::Meter;
-use crate::command::CommandError;
-use crate::command::json::{Wishes, error};
+use crate::command::json::{Wishes, failure};
+use crate::command::wire::{Chunk, Kind, Progress, Transferred};
 use crate::platform::terminal;
 use crate::process::exit::Failure;
 use crate::stdio::stdout::OutputError;
@@ -50,17 +51,21 @@ pub(super) fn receive(
     mut write: impl FnMut(&[u8]) -> Result<(), Failure>,
 ) -> Result<Answer, Failure> {
     command["ref"] = json!(REFERENCE);
-    let (mut meter, mut answer) = (Meter::new(), member.ask_at_length(&command, |_| {})?);
+    let mut meter = Meter::new();
+    let mut answer = member.ask_at_length(&command, |_| {})?;
     loop {
-        let number = |field: &str| answer.fields[field].as_u64().unwrap_or_default();
-        match answer.fields["event"].as_str() {
-            Some("chunk") => {
-                write(&member.bytes(number("size"))?)?;
-                done += number("size");
-                meter.show_bytes(what, done, number("total"));
+        match answer.kind {
+            Kind::Chunk => {
+                let Chunk { size, total } = answer.fields()?;
+                write(&member.bytes(size)?)?;
+                done += size;
+                meter.show_bytes(what, done, total);
             }
-            Some("progress") => meter.show_entries(number("done"), number("total")),
-            _ if answer.fields["size"].as_u64().is_some_and(|size| done < size) => {
+            Kind::Progress => {
+                let entries: Progress = answer.fields()?;
+                meter.show_entries(entries.done, entries.total);
+            }
+            Kind::Reply if done < answer.fields::<Transferred>()?.size => {
                 return Err(Failure::History("the member has ended the transfer early".into()));
             }
             _ => return Ok(answer),
@@ -69,21 +74,15 @@ pub(super) fn receive(
     }
 }
 
-/// Returns true if a member is too old to stream. It takes paths instead.
-pub(super) fn is_unknown(answer: &Answer) -> bool {
-    answer.fields["code"] == "bad_command" && answer.line.contains("there is no command")
-}
-
 /// Fails if a member is too old for a command that has no form with a path.
 pub(super) fn unless_too_old(answer: Answer) -> Result<Answer, Failure> {
     let why = "this member's version takes only a file's path, without --name: upgrade it, or name a file";
-    if is_unknown(&answer) { Err(Failure::Arguments(why.into())) } else { Ok(answer) }
+    if answer.is_unknown_command() { Err(Failure::Arguments(why.into())) } else { Ok(answer) }
 }
 
 /// Returns the answer that a member gives for a failure which this process has met in its place.
 pub(super) fn refusal(failed: FileError) -> Answer {
-    let failed = CommandError::from(failed);
-    Answer::of(error(&wishes(), failed.code(), &failed))
+    Answer::of(failure(&wishes(), &failed.into()))
 }
 
 pub(super) fn wishes() -> Wishes {

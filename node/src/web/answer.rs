@@ -19,8 +19,7 @@ use super::files::{File, PROBE};
 use super::guard::Refusal;
 use super::stream::EventStream;
 use super::tally::Share;
-use crate::command::CommandError;
-use crate::command::json::{Wishes, error};
+use crate::command::json::{self, Wishes};
 
 /// A browser takes code and styles from this member alone, and shows the page in no other.
 const POLICY: HeaderValue = HeaderValue::from_static(
@@ -33,6 +32,9 @@ const PROBE_POLICY: HeaderValue = HeaderValue::from_static("default-src 'none'; 
 
 /// No page of another origin may embed an answer.
 const RESOURCE_POLICY: HeaderName = HeaderName::from_static("cross-origin-resource-policy");
+
+/// The header with the code of a refusal, whose body is plain text.
+const REFUSAL: HeaderName = HeaderName::from_static("folkmoot-refusal");
 
 /// The content of an answer.
 pub(super) enum Content {
@@ -110,8 +112,7 @@ pub(super) fn events(events: EventStream) -> Response<Content> {
 
 /// Returns the `error` line about a file.
 pub(super) fn failure(failed: FileError) -> String {
-    let failed = CommandError::from(failed);
-    error(&Wishes::default(), failed.code(), &failed)
+    json::failure(&Wishes::default(), &failed.into())
 }
 
 /// Returns so many bytes of a file that somebody sent, in a form that no browser renders.
@@ -145,8 +146,11 @@ pub(super) fn file(file: File, known: Option<&HeaderValue>) -> Response<Content>
 }
 
 /// Returns the reason of a refusal.
-pub(super) fn refusal(Refusal(status, why): Refusal) -> Response<Content> {
+pub(super) fn refusal(Refusal { status, why, code }: Refusal) -> Response<Content> {
     let mut answer = text(status, "text/plain; charset=utf-8", format!("{why}\n"), None);
+    if let Some(code) = code {
+        answer.headers_mut().insert(REFUSAL, HeaderValue::from_static(code));
+    }
     if status == StatusCode::UNAUTHORIZED {
         answer.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
     }
@@ -155,7 +159,7 @@ pub(super) fn refusal(Refusal(status, why): Refusal) -> Response<Content> {
 
 /// Returns the refusal of a method, and names the others.
 pub(super) fn other_method(allowed: &'static str) -> Response<Content> {
-    let mut answer = refusal(Refusal(StatusCode::METHOD_NOT_ALLOWED, "that method does nothing here"));
+    let mut answer = refusal(Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "that method does nothing here"));
     answer.headers_mut().insert(ALLOW, HeaderValue::from_static(allowed));
     answer
 }

@@ -24,11 +24,12 @@ use super::journal::Journal;
 use super::latest::Latest;
 use super::seats::{Seat, Seats};
 use super::tally::Tally;
-use crate::command::json::{Object, Request, Wishes, answer, error, outcome};
+use crate::command::json::{Object, Request, Wishes, answer, error, failure, outcome, outcome_with_mentions};
 use crate::command::paging::MAX_BEFORE_PAGE_BYTES;
 use crate::command::text::format;
 use crate::command::typed::Typed;
-use crate::command::{self, Command, CommandError, Outcome, Permission, Reply, plain, reports};
+use crate::command::wire::{Kind, Text};
+use crate::command::{self, BadCommand, Command, CommandError, Outcome, Permission, Reply, plain, reports};
 use crate::display::links::links;
 
 /// The most questions of guests that wait for other members, or for the disk.
@@ -98,8 +99,8 @@ impl Commands {
         match (caller, Own::parse(line)) {
             (Caller::Newcomer(_) | Caller::Guest(_), Ok(Own::Join { name })) => {
                 return match self.join(caller, &name, from).await {
-                    Ok(fields) => answer("reply", &wishes, fields),
-                    Err(refused) => error(&wishes, refused.code(), &refused),
+                    Ok(fields) => answer(Kind::Reply, &wishes, fields),
+                    Err(refused) => failure(&wishes, &refused),
                 };
             }
             (Caller::Newcomer(_), _) => return error(&wishes, "no_name", &"say first who you are: join"),
@@ -110,11 +111,11 @@ impl Commands {
                 if let (Caller::Guest(guest), Some(_)) = (caller, from) {
                     self.forward(guest, &Forwarded::Command(line.into())).await;
                 }
-                return answer("reply", &wishes, Object([]));
+                return answer(Kind::Reply, &wishes, Object([]));
             }
             (_, Ok(Own::Type { line, command, to: None, key, reply_to })) => {
                 wishes.shown = true;
-                let shown = |text| answer("reply", &wishes, Object([("shown", json!(text))]));
+                let shown = |text| answer(Kind::Reply, &wishes, Text { shown: Some(text) });
                 parsed = match plain::read(&line, command, &plain::known_names(&line, &self.node).await) {
                     Ok(Typed::Nothing) => return shown(String::new()),
                     Ok(Typed::Help) => return shown(format::help()),
@@ -130,7 +131,7 @@ impl Commands {
                         Ok(Command::Post { text, reply_to, key: key.and_then(|key| key.parse().ok()) })
                     }
                     Ok(Typed::Command(command)) => Ok(command),
-                    Err(invalid) => Err(invalid),
+                    Err(invalid) => Err(BadCommand::Invalid(invalid)),
                 };
             }
             _ => {}
@@ -150,9 +151,9 @@ impl Commands {
                 }
             }
             (Ok(command), _) => self.run(caller, command, from).await,
-            (Err(invalid), _) => Err(CommandError::Invalid(invalid)),
+            (Err(bad), _) => Err(bad.into()),
         };
-        outcome(&wishes, &done, &self.node)
+        outcome_with_mentions(&wishes, &done, &self.node).await
     }
 
     /// Sends the message for a file that the owner or a guest has uploaded.

@@ -21,7 +21,7 @@ enum Wanted {
 
 pub(super) async fn answer(node: &Node, id: &str, head: &Parts) -> Result<Response<Content>, Refusal> {
     let id: FileId =
-        id.parse().map_err(|_| Refusal(StatusCode::NOT_FOUND, "the id of a file has 64 hexadecimal digits"))?;
+        id.parse().map_err(|_| Refusal::new(StatusCode::NOT_FOUND, "the id of a file has 64 hexadecimal digits"))?;
     let (tag, is_head) = (format!("\"{id}\""), head.method == Method::HEAD);
     let is_same = head.headers.get(IF_RANGE).is_none_or(|known| *known == tag);
     let wanted =

@@ -29,7 +29,7 @@ macro_rules! files {
 
 static FILES: &[File] = &files!(
     "alerts" "api" "attachment" "attention" "calls" "clock" "complete" "compose" "connection" "dom" "emphasis" "events"
-    "files" "group" "hits" "log" "markup" "message" "notifications" "notifier" "outbox" "page" "photo" "picture"
+    "files" "group" "guess" "hits" "log" "markup" "message" "notifications" "notifier" "outbox" "page" "photo" "picture"
     "presence" "probe" "proposals" "reading" "search" "session" "sound" "storage" "syntax" "text" "ticker" "topic" "unread"
     "whispers"
 );

@@ -17,7 +17,22 @@ use crate::settings::public_url::PublicUrl;
 
 /// A reason to refuse a request, in the words of HTTP and of people.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Refusal(pub(super) StatusCode, pub(super) &'static str);
+pub(super) struct Refusal {
+    pub(super) status: StatusCode,
+    pub(super) why: &'static str,
+    /// A stable word, where a client must tell this refusal from others with its status, such as a proxy's.
+    pub(super) code: Option<&'static str>,
+}
+
+impl Refusal {
+    pub(super) const fn new(status: StatusCode, why: &'static str) -> Self {
+        Self { status, why, code: None }
+    }
+
+    pub(super) const fn with_code(self, code: &'static str) -> Self {
+        Self { code: Some(code), ..self }
+    }
+}
 
 /// The host names of this member, beside `localhost` and addresses.
 #[derive(Debug)]
@@ -61,7 +76,7 @@ impl Guard {
         self.check_host(request, local)?;
         self.check_origin(request)?;
         if request.method == Method::POST && !declares_json(&request.headers) {
-            return Err(Refusal(
+            return Err(Refusal::new(
                 StatusCode::UNSUPPORTED_MEDIA_TYPE,
                 "send JSON, with the content type application/json",
             ));
@@ -79,7 +94,7 @@ impl Guard {
                 || self.public.as_ref().is_some_and(|url| url.origin == origin)
         };
         if request.headers.contains_key(ORIGIN) && !only(&request.headers, ORIGIN).is_some_and(is_ours) {
-            return Err(Refusal(StatusCode::FORBIDDEN, "pages of other origins may ask for nothing here"));
+            return Err(Refusal::new(StatusCode::FORBIDDEN, "pages of other origins may ask for nothing here"));
         }
         Ok(())
     }
@@ -87,7 +102,7 @@ impl Guard {
     /// Checks only that a request means this member.
     pub(super) fn check_host(&self, request: &Parts, local: IpAddr) -> Result<(), Refusal> {
         let host = only(&request.headers, HOST).filter(|_| request.uri.authority().is_none());
-        host.is_some_and(|host| self.is_ours(host, local)).then_some(()).ok_or(Refusal(
+        host.is_some_and(|host| self.is_ours(host, local)).then_some(()).ok_or(Refusal::new(
             StatusCode::MISDIRECTED_REQUEST,
             "this member has another name: open the page by its link, or give the member a --web-url",
         ))
@@ -145,7 +160,7 @@ mod tests {
     fn verdict(request: hyper::http::request::Builder) -> u16 {
         let guard = Guard::new(vec!["alice.lan".into(), "203.0.113.7".into()], None, None);
         let (parts, ()) = request.body(()).unwrap().into_parts();
-        guard.check(&parts, LOCAL.parse().unwrap()).map_or_else(|refusal| refusal.0.as_u16(), |()| 200)
+        guard.check(&parts, LOCAL.parse().unwrap()).map_or_else(|refusal| refusal.status.as_u16(), |()| 200)
     }
 
     fn get(host: &str) -> hyper::http::request::Builder {

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use folkmoot::mention::Audience;
 use folkmoot::{Event, Leader, PeerId, Person, Report, Update};
 use serde_json::json;
 
@@ -25,6 +26,11 @@ pub(super) struct News {
 }
 
 impl News {
+    /// Sets the people who can be mentioned. Events keep them up to date from here on.
+    pub(super) fn set_audience(&mut self, audience: Audience) {
+        self.form.audience = Some(audience);
+    }
+
     /// Returns the lines about an update, and their only reader if they are not for all. `me` is this member.
     pub(super) fn handle_update(&mut self, update: &Update, me: PeerId) -> (Option<Reader>, Vec<String>) {
         let only = match update {

@@ -21,7 +21,7 @@ use transport::{OtherEnd, runtime};
 
 use super::journal::{Journal, Reader, Receipt};
 use crate::command::CommandError;
-use crate::command::json::{EventLines, Object, line};
+use crate::command::json::{EventLines, Object, audience, line};
 
 /// The most guests at one page.
 const MAX_USERS: usize = 1_000;
@@ -112,7 +112,12 @@ impl Seats {
         })?;
         other.accepted();
         // The task ends with the user.
-        let _ = self.spawner.spawn_local(deliver(lines, self.journal.clone(), Reader::Guest(seat.person)));
+        let _ = self.spawner.spawn_local(deliver(
+            lines,
+            self.node.clone(),
+            self.journal.clone(),
+            Reader::Guest(seat.person),
+        ));
         seat.user.replace(Some(user.clone()));
         self.review();
         Ok(user)
@@ -234,10 +239,11 @@ impl Drop for Presence {
 }
 
 /// Puts private lines to a guest into the journal, until the guest leaves this member.
-async fn deliver(mut lines: PrivateLines, journal: Rc<RefCell<Journal>>, to: Reader) {
+async fn deliver(mut lines: PrivateLines, node: Node, journal: Rc<RefCell<Journal>>, to: Reader) {
     while let Some(line) = lines.next().await {
+        let mut form = EventLines::for_page(audience(&node).await);
         let mut journal = journal.borrow_mut();
-        let shown = EventLines::default().of(&Event::Private(line.private().clone()));
+        let shown = form.of(&Event::Private(line.private().clone()));
         shown.for_each(|shown| journal.push(Some(to), shown));
         journal.await_receipt(to, Receipt::Guest(line));
         journal.wake();

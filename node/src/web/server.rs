@@ -57,16 +57,19 @@ const OPENING: [&str; 6] = [
 /// The header with which a client promises to acknowledge each private message.
 const RECEIPTS: &str = "folkmoot-receipts";
 
-/// The page recognises this refusal and those about names by their texts: see `refusalOf` in `page/api.js`.
+/// A page that was loaded from a member before 0.1.3 knows no codes. It recognises this refusal by its first four words,
+/// and those about names by their last.
 const NO_TOKEN: Refusal =
-    Refusal(StatusCode::UNAUTHORIZED, "this needs the token of a link: open the page by its link");
-const NO_NAME: Refusal = Refusal(StatusCode::FORBIDDEN, "say first who you are: join");
+    Refusal::new(StatusCode::UNAUTHORIZED, "this needs the token of a link: open the page by its link")
+        .with_code("no_token");
+const NO_NAME: Refusal = Refusal::new(StatusCode::FORBIDDEN, "say first who you are: join").with_code("no_name");
 const CROWDED: Refusal =
-    Refusal(StatusCode::SERVICE_UNAVAILABLE, "too many browsers open the page at once: try again in a moment");
-const NAME_TAKEN: Refusal = Refusal(StatusCode::FORBIDDEN, "somebody took your name while you were away: join");
+    Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "too many browsers open the page at once: try again in a moment");
+const NAME_TAKEN: Refusal =
+    Refusal::new(StatusCode::FORBIDDEN, "somebody took your name while you were away: join").with_code("name_in_use");
 const FULL: Refusal =
-    Refusal(StatusCode::SERVICE_UNAVAILABLE, "this member has too many users: open the page of another");
-const GONE: Refusal = Refusal(StatusCode::SERVICE_UNAVAILABLE, "this member does not answer, or has left");
+    Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "this member has too many users: open the page of another");
+const GONE: Refusal = Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "this member does not answer, or has left");
 
 /// The two ends of a connection.
 #[derive(Clone, Copy, Debug)]
@@ -157,7 +160,7 @@ impl Server {
             _ if ["/events", "/do", "/files"].contains(&path) || path.starts_with("/files/") => {
                 self.restricted(pass, &head, body, ends).await.unwrap_or_else(answer::refusal)
             }
-            _ => answer::refusal(Refusal(StatusCode::NOT_FOUND, "there is nothing here: the page is at /")),
+            _ => answer::refusal(Refusal::new(StatusCode::NOT_FOUND, "there is nothing here: the page is at /")),
         }
     }
 
@@ -328,11 +331,11 @@ impl Server {
 
 /// Reads a command.
 async fn read(body: Incoming) -> Result<String, Refusal> {
-    let late = Refusal(StatusCode::REQUEST_TIMEOUT, "the command did not arrive in time");
+    let late = Refusal::new(StatusCode::REQUEST_TIMEOUT, "the command did not arrive in time");
     let whole = runtime::timeout(BODY_TIMEOUT, Limited::new(body, MAX_BODY_BYTES).collect()).await.ok_or(late)?;
-    let too_long = |_| Refusal(StatusCode::PAYLOAD_TOO_LARGE, "a command has at most 1 MiB");
+    let too_long = |_| Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, "a command has at most 1 MiB");
     let bytes = whole.map_err(too_long)?.to_bytes();
-    String::from_utf8(bytes.into()).map_err(|_| Refusal(StatusCode::BAD_REQUEST, "a command is UTF-8"))
+    String::from_utf8(bytes.into()).map_err(|_| Refusal::new(StatusCode::BAD_REQUEST, "a command is UTF-8"))
 }
 
 #[cfg(test)]

@@ -26,6 +26,7 @@ use super::server::{Ends, Server};
 use super::tally::Tally;
 use super::tls::Tls;
 use super::{address, http};
+use crate::command::json::audience;
 use crate::display::links::links;
 
 /// The most events of one turn. The journal holds more, however long they are.
@@ -67,6 +68,7 @@ async fn server(node: Node, owner: Token, guard: Guard, spawner: LocalSpawner) -
     let status = node.status().await?;
     let leader = status.leader.as_ref().map(|leader| leader.id);
     let mut news = News::default();
+    news.set_audience(audience(&node).await);
     news.handle_event(&Event::Leader(status.leader.clone()));
     news.handle_event(&Event::Quorum { held: status.quorum, missing: status.missing });
     let journal = Rc::new(RefCell::new(Journal::new(rand::random())));
@@ -90,6 +92,7 @@ async fn server(node: Node, owner: Token, guard: Guard, spawner: LocalSpawner) -
 /// Puts all events into the journal, until the member leaves.
 async fn follow(mut updates: Updates, server: &Server, changes: &Sender<()>) {
     while let Some(first) = updates.next().await {
+        let mut has_lagged = false;
         for update in std::iter::once(first).chain(updates.all_ready().take(EVENTS_AT_ONCE)) {
             // A flood may have pushed out the news of a revocation.
             if matches!(update, Update::Guests | Update::Pages | Update::Event(Event::Lagged { .. })) {
@@ -99,7 +102,13 @@ async fn follow(mut updates: Updates, server: &Server, changes: &Sender<()>) {
             if let Update::Moving(Event::Left { id, .. }) = &update {
                 server.commands.seats.reclaim_name(Person::of(*id));
             }
+            has_lagged |= matches!(update, Update::Event(Event::Lagged { .. }));
             server.handle_update(&update);
+        }
+        // The lost events may have brought new names.
+        if has_lagged {
+            let audience = audience(&server.node).await;
+            server.news.borrow_mut().set_audience(audience);
         }
         server.journal.borrow_mut().wake();
         // All connections share this thread. Without a turn during a flood, they would lose their place in the journal.

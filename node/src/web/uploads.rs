@@ -47,12 +47,14 @@ pub(super) async fn answer(
     incoming: Incoming,
 ) -> Result<Response<Content>, Refusal> {
     let field = |name| form_urlencoded::parse(query.as_bytes()).find(|(key, _)| key == name).map(|(_, value)| value);
-    let invalid = |why| Refusal(StatusCode::BAD_REQUEST, why);
+    let invalid = |why| Refusal::new(StatusCode::BAD_REQUEST, why);
     if field("to").is_some() {
         return Err(invalid("nothing was sent: a file goes to everyone, and there are no private files"));
     }
-    let size =
-        incoming.size_hint().exact().ok_or(Refusal(StatusCode::LENGTH_REQUIRED, "a file needs a Content-Length"))?;
+    let size = incoming
+        .size_hint()
+        .exact()
+        .ok_or(Refusal::new(StatusCode::LENGTH_REQUIRED, "a file needs a Content-Length"))?;
     let key =
         field("key").map(|key| key.parse()).transpose().map_err(|_| invalid("a key has 32 hexadecimal digits"))?;
     let reply_to =
@@ -65,7 +67,10 @@ pub(super) async fn answer(
     };
     let free = select_all(uploads.iter().map(Mutex::lock)).map(|(slot, _, _)| slot);
     let Some(_slot) = runtime::timeout(SLOT_TIMEOUT, free).await else {
-        return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, "too many files are being sent: try again in a moment"));
+        return Err(Refusal::new(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "too many files are being sent: try again in a moment",
+        ));
     };
     let name = field("name").unwrap_or_default();
     let body = Body { incoming, rest: Bytes::new(), pass: pass.clone() };

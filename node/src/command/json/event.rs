@@ -3,13 +3,16 @@
 use std::fmt::{Display, Write as _};
 use std::net::SocketAddr;
 
-use folkmoot::mention::Callee;
-use folkmoot::{Address, Annotation, ByeReason, Entry, Event, Member, Message, MessageId, Name, Node, Report, Update};
+use folkmoot::mention::{Audience, Callee};
+use folkmoot::{
+    Address, Annotation, ByeReason, Entry, Event, Member, Message, MessageId, Name, Node, PeerId, Report, Update,
+};
 use serde::Serialize;
 use serde_json::Value::{self, Null};
 use serde_json::json;
 
 use super::line::{Object, Wishes, error, line};
+use super::mentions::{self, Marked};
 use crate::command::fields::{Annotated, KeptFields, TopicFields};
 use crate::command::text::notices;
 
@@ -20,13 +23,19 @@ pub(crate) struct EventLines {
     pub(crate) epoch: u64,
     /// The member whose mentions are marked.
     pub(crate) me: Option<Callee>,
+    /// For the page: the people whose mentions each message lists.
+    pub(crate) audience: Option<Audience>,
     /// The message of the last update, if that was a takedown. Its retraction needs no second line.
     taken_down: Option<MessageId>,
 }
 
 impl EventLines {
     pub(crate) fn new(epoch: u64, me: Callee) -> Self {
-        Self { epoch, me: Some(me), taken_down: None }
+        Self { epoch, me: Some(me), ..Self::default() }
+    }
+
+    pub(crate) fn for_page(audience: Audience) -> Self {
+        Self { audience: Some(audience), ..Self::default() }
     }
 
     /// Returns the lines for an update.
@@ -34,10 +43,15 @@ impl EventLines {
         let (mut rest, none) = (None, Annotation::default());
         let taken_down = self.taken_down.take();
         let first = match update {
-            Update::Event(Event::Message(message)) if !self.is_mentioned(message) => Some(line("message", message)),
+            Update::Event(Event::Message(message)) if self.audience.is_none() && !self.is_mentioned(message) => {
+                Some(line("message", message))
+            }
             Update::Event(Event::Message(message)) => Some(self.message(message, &none)),
             Update::Annotated(message, annotation) => Some(self.message(message, annotation)),
-            Update::Moving(Event::Left { id, name, reason, detail }) => {
+            Update::Moving(left @ Event::Left { id, name, reason, detail }) => {
+                if let Some(audience) = &mut self.audience {
+                    audience.handle_event(left);
+                }
                 let (reason, detail) = (json!(reason.as_str()), text(detail));
                 let fields = [
                     ("id", text(id)),
@@ -79,11 +93,16 @@ impl EventLines {
             #[serde(flatten)]
             message: &'a Message,
             #[serde(flatten)]
-            annotation: Annotated<'a>,
+            annotation: Annotated,
             #[serde(skip_serializing_if = "std::ops::Not::not")]
             mention: bool,
         }
-        line("message", Fields { message, annotation: annotation.into(), mention: self.is_mentioned(message) })
+        let fields = Fields { message, annotation: annotation.into(), mention: self.is_mentioned(message) };
+        line("message", self.marked(fields, &message.text, message.from_id))
+    }
+
+    fn marked<F>(&self, fields: F, text: &str, author: PeerId) -> Marked<F> {
+        Marked { fields, mentions: self.audience.as_ref().map(|audience| mentions::find(audience, text, Some(author))) }
     }
 
     fn is_mentioned(&self, message: &Message) -> bool {
@@ -95,10 +114,24 @@ impl EventLines {
         if let Event::Leader(Some(leader)) = happened {
             self.epoch = self.epoch.max(leader.epoch);
         }
+        self.follow_names(happened);
+        let first = match happened {
+            Event::Message(message) if self.audience.is_some() => Some(self.message(message, &Annotation::default())),
+            Event::Private(private) if self.audience.is_some() => {
+                Some(line("private", self.marked(private, &private.text, private.from_id)))
+            }
+            _ => event(happened, self.epoch),
+        };
+        first.into_iter().chain(complaint(happened))
+    }
+
+    fn follow_names(&mut self, event: &Event) {
         if let Some(me) = &mut self.me {
-            me.handle_event(happened);
+            me.handle_event(event);
         }
-        event(happened, self.epoch).into_iter().chain(complaint(happened))
+        if let Some(audience) = &mut self.audience {
+            audience.handle_event(event);
+        }
     }
 }
 

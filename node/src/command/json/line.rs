@@ -4,11 +4,13 @@ use std::fmt::Display;
 
 use folkmoot::{Node, Timestamp, text};
 use serde::{Serialize, Serializer};
+use serde_json::Value;
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
 
-use crate::command::reply::{self, Outcome, Reply};
+use crate::command::error::CommandError;
+use crate::command::reply::{self, Outcome};
 use crate::command::text::format::Ids;
+use crate::command::wire::{Failed, Kind, Text};
 use crate::display::clock::now;
 
 /// The wishes of a program for the answer to its command.
@@ -21,28 +23,41 @@ pub(crate) struct Wishes {
 }
 
 /// Returns one line of output: an event of the given kind with the current time and the fields of `body`.
-pub(crate) fn line(event: &str, body: impl Serialize) -> String {
+pub(crate) fn line(event: impl Serialize, body: impl Serialize) -> String {
     serde_json::to_string(&Line { event, at: now(), body }).expect("a line is made of texts, numbers and lists")
 }
 
 /// Returns the line for the outcome of a command: a `reply` or an `error`.
 pub(crate) fn outcome(wishes: &Wishes, outcome: &Outcome, node: &Node) -> String {
     match outcome {
-        Ok(reply) => {
-            let shown = if wishes.shown { reply::shown(outcome, node, Ids::Short, now()) } else { None };
-            answer("reply", wishes, Told { reply, shown: shown.map(|shown| shown.to_string()) })
-        }
-        Err(failed) => error(wishes, failed.code(), failed),
+        Ok(reply) => success(wishes, reply, outcome, node),
+        Err(failed) => failure(wishes, failed),
     }
+}
+
+/// Returns the `reply` line with these fields, and with the console's text for the outcome if that is wanted.
+pub(super) fn success(wishes: &Wishes, fields: impl Serialize, outcome: &Outcome, node: &Node) -> String {
+    let shown = if wishes.shown { reply::shown(outcome, node, Ids::Short, now()) } else { None };
+    let text = Text { shown: shown.map(|shown| shown.to_string()) };
+    answer(Kind::Reply, wishes, Told { fields, text })
+}
+
+/// Returns the `error` line of a command.
+pub(crate) fn failure(wishes: &Wishes, failed: &CommandError) -> String {
+    answer(
+        Kind::Error,
+        wishes,
+        Failed { code: failed.code().into(), message: failed.to_string(), cause: failed.cause() },
+    )
 }
 
 /// Returns an `error` line. `code` is a stable word, `message` a sentence for people.
 pub(crate) fn error(wishes: &Wishes, code: &str, message: &dyn Display) -> String {
-    answer("error", wishes, Object([("code", json!(code)), ("message", json!(message.to_string()))]))
+    answer(Kind::Error, wishes, Failed { code: code.into(), message: message.to_string(), cause: None })
 }
 
 /// Returns a line that answers a command.
-pub(crate) fn answer(event: &str, wishes: &Wishes, body: impl Serialize) -> String {
+pub(crate) fn answer(event: Kind, wishes: &Wishes, body: impl Serialize) -> String {
     line(event, Answer { reference: &wishes.reference, body })
 }
 
@@ -56,8 +71,8 @@ impl<const N: usize> Serialize for Object<N> {
 }
 
 #[derive(Serialize)]
-struct Line<'a, B> {
-    event: &'a str,
+struct Line<E, B> {
+    event: E,
     #[serde(serialize_with = "text::display")]
     at: Timestamp,
     #[serde(flatten)]
@@ -74,15 +89,17 @@ struct Answer<'a, B> {
 
 /// A reply, and the text of the console for it.
 #[derive(Serialize)]
-struct Told<'a> {
+struct Told<F> {
     #[serde(flatten)]
-    reply: &'a Reply,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    shown: Option<String>,
+    fields: F,
+    #[serde(flatten)]
+    text: Text,
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::super::request::Request;
     use super::*;
 

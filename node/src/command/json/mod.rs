@@ -2,8 +2,10 @@
 
 mod event;
 mod line;
+mod mentions;
 mod request;
 
 pub(crate) use self::event::{EventLines, Ways, bye, ready};
-pub(crate) use self::line::{Object, Wishes, answer, error, line, outcome};
+pub(crate) use self::line::{Object, Wishes, answer, error, failure, line, outcome};
+pub(crate) use self::mentions::{audience, outcome_with_mentions};
 pub(crate) use self::request::Request;

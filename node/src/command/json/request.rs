@@ -9,21 +9,20 @@ use serde_json::value::RawValue;
 
 use super::event;
 use super::line::{self, Wishes};
-use crate::command::{self, Arguments, Command, CommandError, Motion, Reply, Target};
+use crate::command::{self, Arguments, BadCommand, Command, Motion, Reply, Target};
 use crate::stdio::stdin::{Input, MAX_LINE_BYTES};
 
 /// A command of a program.
 #[derive(Debug)]
 pub(crate) struct Request {
     pub(crate) wishes: Wishes,
-    /// The command. An error is a sentence for people.
-    pub(crate) command: Result<Command, String>,
+    pub(crate) command: Result<Command, BadCommand>,
 }
 
 impl Request {
     /// Reads a piece of input. Returns `None` at its end.
     pub(crate) fn read(input: Input) -> Option<Self> {
-        let invalid = |why| Some(Self { wishes: Wishes::default(), command: Err(why) });
+        let invalid = |why| Some(Self { wishes: Wishes::default(), command: Err(BadCommand::Invalid(why)) });
         match input {
             Input::Line(line) => Some(Self::parse(&line)),
             Input::TooLong => invalid(format!("the line is longer than {MAX_LINE_BYTES} bytes")),
@@ -38,20 +37,21 @@ impl Request {
             Ok(fields) => Fields(fields),
             Err(error) => {
                 let why = format!("the line is not a JSON object: {error}");
-                return Self { wishes: Wishes::default(), command: Err(why) };
+                return Self { wishes: Wishes::default(), command: Err(BadCommand::Invalid(why)) };
             }
         };
         let reference = fields.0.remove("ref");
         let wishes = Wishes { reference, shown: fields.get("shown") == Ok(true) };
-        let command = fields.get::<String>("do").and_then(|name| {
+        let command = fields.get::<String>("do").map_err(BadCommand::Invalid).and_then(|name| {
             let has_recipient = fields.0.get("to").is_some_and(|to| to.get() != "null");
             if has_recipient && ["say", "reply", "propose", "type"].contains(&&*name) {
-                return Err(format!(
+                return Err(BadCommand::Invalid(format!(
                     "nothing was sent: {name:?} goes to everyone, so use \"msg\" with the field \"to\""
-                ));
+                )));
             }
             if has_recipient && name == "send" {
-                return Err("nothing was sent: a file goes to everyone, and there are no private files".into());
+                let why = "nothing was sent: a file goes to everyone, and there are no private files";
+                return Err(BadCommand::Invalid(why.into()));
             }
             command::read(&name, &mut fields)
         });
@@ -67,7 +67,7 @@ impl Request {
     pub(crate) async fn answer(self, node: &Node) -> String {
         let outcome = match self.command {
             Ok(command) => command.run(node).await,
-            Err(invalid) => Err(CommandError::Invalid(invalid)),
+            Err(bad) => Err(bad.into()),
         };
         if let Ok(Reply::Leaving) = outcome {
             node.leave().await;
@@ -264,7 +264,7 @@ mod tests {
             (r#"{"ref":7,"do":"takeover"}"#, "\"lost\""),
             (r#"{"ref":7,"do":"takeover","lost":"bob"}"#, "\"lost\""),
         ] {
-            let message = Request::parse(line).command.unwrap_err();
+            let message = Request::parse(line).command.unwrap_err().to_string();
             assert!(message.contains(says), "{line}: {message}");
             assert_eq!(reference(line).as_deref(), line.contains("ref").then_some("7"), "{line}");
         }

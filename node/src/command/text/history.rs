@@ -5,6 +5,7 @@ use serde::Deserialize;
 
 use super::notices;
 use super::shown::Shown;
+use crate::command::wire::File;
 
 /// The mark before a line that has no place yet.
 const NO_PLACE: &str = "·";
@@ -19,18 +20,13 @@ pub(crate) struct Row {
     file: Option<File>,
 }
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct File {
-    pub(crate) id: String,
-}
-
 pub(crate) fn rows(page: &Posts) -> Vec<Row> {
     let row = |Post { line: Line { index, message }, annotation, .. }: &Post| Row {
         index: index.map(Index::number),
         sent_at: message.sent_at.to_string(),
         from: message.from.to_string(),
         text: message.text.clone(),
-        file: annotation.file.as_ref().map(|file| File { id: file.id.to_string() }),
+        file: annotation.file.as_ref().map(File::from),
     };
     page.posts.iter().map(row).collect()
 }

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use chat::file::FileName;
 use folkmoot::FileId;
 use folkmoot::text::escape;
-use serde::Deserialize;
 
 use super::super::fetch;
 use super::super::find::find;
+use crate::command::wire::File;
 use crate::process::exit::Failure;
 use crate::settings::place::Target;
 use crate::stdio::stderr;
@@ -19,14 +19,6 @@ const ID_DIGITS: usize = 12;
 
 /// The most bytes of a name that follow them. File systems take 255, and a partial file has a longer name.
 const MAX_NAME_BYTES: usize = 120;
-
-/// A file, as the reply to `history` has it.
-#[derive(Deserialize)]
-pub(super) struct File {
-    pub(super) id: String,
-    #[serde(default)]
-    name: String,
-}
 
 pub(super) struct Attachments {
     /// As the person gave it, so that links work wherever the document and the directory go together.
@@ -49,7 +41,7 @@ impl Attachments {
         let start = name.char_indices().map(|(at, _)| at).find(|at| name.len() - at <= MAX_NAME_BYTES);
         let path = self.directory.join(format!("{:.ID_DIGITS$}-{}", id.to_string(), &name[start.unwrap_or(0)..]));
         // A transfer that fails here leaves its connection in the middle of a file.
-        if let Err(refused) = fetch::save(&mut find(target)?.for_transfer()?, id, &path)?.reply() {
+        if let Err(refused) = fetch::save(&mut find(target)?.for_transfer()?, id, &path)?.check() {
             stderr::write(&format!("{} is not saved: {refused}", escape(name)));
             self.missing += 1;
             return Ok(None);

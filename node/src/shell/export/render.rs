@@ -5,7 +5,7 @@ use chat::markup::{Span, spans};
 use folkmoot::text;
 use serde::Deserialize;
 
-use super::attachments::File;
+use crate::command::wire::File;
 use crate::options::Format;
 
 /// A message, as the reply to `history` has it.

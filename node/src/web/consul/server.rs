@@ -92,8 +92,8 @@ impl Server {
     fn check(&self, head: &Parts, local: IpAddr) -> Result<(), Refusal> {
         let other_host =
             "this member has another name: use its address, or the name in its --advertise or its certificate";
-        self.guard.check_host(head, local).map_err(|refusal| Refusal(refusal.0, other_host.into()))?;
-        self.guard.check_origin(head).map_err(|refusal| Refusal(refusal.0, refusal.1.into()))?;
+        self.guard.check_host(head, local).map_err(|refusal| Refusal(refusal.status, other_host.into()))?;
+        self.guard.check_origin(head).map_err(|refusal| Refusal(refusal.status, refusal.why.into()))?;
         let given = head.headers.get("x-consul-token").map(|token| token.as_bytes());
         let given = given.or_else(|| guard::bearer(&head.headers).map(str::as_bytes));
         if self.token.as_ref().is_some_and(|token| !token.is(given.unwrap_or_default())) {

@@ -1,0 +1,309 @@
+//! The JSON replies that a member writes and the shell reads.
+//!
+//! The two may be of different versions. So a field that some release lacks is optional, unknown fields are ignored, and
+//! each enum has a variant for words that it does not know. Fields stand in the order in which releases write them.
+
+use std::path::PathBuf;
+
+use folkmoot::{FindingKind, KeptState};
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
+
+/// The `event` of a line that belongs to a command.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Kind {
+    Reply,
+    /// Has the fields of [`Failed`].
+    Error,
+    /// The member is ready for the bytes of an upload.
+    Continue,
+    Chunk,
+    Progress,
+    Guard,
+    #[serde(other)]
+    Other,
+}
+
+/// An error.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Failed {
+    /// A stable word for programs.
+    pub(crate) code: String,
+    /// A sentence for people, which any release may reword.
+    pub(crate) message: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) cause: Option<Cause>,
+}
+
+/// Tells apart errors that were released with the same code. Members before 0.1.3 give none.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Cause {
+    UnknownCommand,
+    #[serde(other)]
+    Other,
+}
+
+/// The console's text for a reply or an event, if the command asked for it.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Text {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) shown: Option<String>,
+}
+
+/// The reply to `msg`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Sent {
+    pub(crate) message: String,
+    pub(crate) delivered: bool,
+    /// Only for a message that may wait.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) state: Option<SentState>,
+}
+
+/// What has become of a private message that may wait.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum SentState {
+    Waiting,
+    Delivered,
+    Expired,
+    Retracted,
+    #[serde(other)]
+    Other,
+}
+
+impl From<KeptState> for SentState {
+    fn from(state: KeptState) -> Self {
+        match state {
+            KeptState::Waiting => Self::Waiting,
+            KeptState::Delivered => Self::Delivered,
+            KeptState::Expired => Self::Expired,
+            KeptState::Retracted => Self::Retracted,
+            _ => Self::Other,
+        }
+    }
+}
+
+/// The reply to `leader`, without its tags. While nobody leads, the fields about the leader are null.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Leadership {
+    pub(crate) id: Option<String>,
+    pub(crate) name: Option<String>,
+    pub(crate) epoch: Option<u64>,
+    pub(crate) me: bool,
+    pub(crate) since: Option<String>,
+    pub(crate) reason: Option<String>,
+    pub(crate) fence: Option<String>,
+    /// Whether the member holds the lease. Version 0.1.0 does not say.
+    pub(crate) lease: Option<bool>,
+}
+
+/// The reply to `history` and `search`: messages, the oldest first.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Page<T> {
+    pub(crate) entries: Vec<T>,
+    pub(crate) more: bool,
+    /// The first index that the member has, if that is later than the one asked for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) first: Option<u64>,
+}
+
+/// The reply to `invite`. The member lends its text as `T`, so that no further copy of the secret stays in its memory.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Invited<T = String> {
+    /// `None` if the group has no secret.
+    pub(crate) invitation: Option<T>,
+    /// The lifetime of a one-time invitation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) seconds: Option<u64>,
+}
+
+/// The reply to `doctor`. The member writes each finding as a whole [`folkmoot::Finding`].
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Diagnosis<F = Finding> {
+    pub(crate) findings: Vec<F>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) certificate_expires: Option<String>,
+}
+
+/// What the shell reads of a finding.
+#[derive(Debug, Deserialize)]
+#[serde(untagged)]
+pub(crate) enum Finding {
+    Known { kind: FindingKind },
+    Other(IgnoredAny),
+}
+
+/// What the shell reads of the reply to `status`, which has [`folkmoot::Status`] and [`folkmoot::Details`] whole.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Status {
+    pub(crate) id: String,
+    pub(crate) name: String,
+    pub(crate) group: String,
+    pub(crate) confirmed: u64,
+    pub(crate) quorum: Option<bool>,
+    pub(crate) disk: Option<Disk>,
+}
+
+/// A member's data directory.
+#[derive(Debug, Deserialize)]
+pub(crate) struct Disk {
+    pub(crate) path: PathBuf,
+    /// The number of messages that only this member's search finds.
+    #[serde(default)]
+    pub(crate) stranded: u64,
+}
+
+/// A file that a message brings.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct File {
+    pub(crate) id: String,
+    pub(crate) name: String,
+    pub(crate) size: u64,
+    pub(crate) image: bool,
+}
+
+impl From<&folkmoot::Attachment> for File {
+    fn from(file: &folkmoot::Attachment) -> Self {
+        Self { id: file.id.to_string(), name: file.name.as_str().into(), size: file.size, image: file.image }
+    }
+}
+
+/// The reply to `send` and `upload`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Stored {
+    pub(crate) file: File,
+    pub(crate) message: String,
+    pub(crate) copies: usize,
+}
+
+/// The reply to `fetch`.
+#[derive(Debug, Serialize)]
+pub(crate) struct Fetched {
+    pub(crate) output: String,
+    pub(crate) size: u64,
+}
+
+/// Announces the next `size` bytes of a transfer of `total` bytes.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Chunk {
+    pub(crate) size: u64,
+    pub(crate) total: u64,
+}
+
+/// The number of entries that a backup has copied so far.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Progress {
+    pub(crate) done: u64,
+    pub(crate) total: u64,
+}
+
+/// The reply to `download`, and part of every other reply that follows chunks.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Transferred {
+    pub(crate) size: u64,
+}
+
+/// The reply to `backup`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct BackedUp {
+    /// True if the backup may lack the latest changes.
+    #[serde(default)]
+    pub(crate) behind: bool,
+    /// Its last index.
+    pub(crate) confirmed: u64,
+    #[serde(flatten)]
+    pub(crate) transferred: Transferred,
+}
+
+/// The reply to `lead` and `lock`, and each `guard` event after it.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Guard {
+    pub(crate) held: bool,
+    pub(crate) fence: String,
+    /// The deadline, as the machine's uptime in seconds.
+    pub(crate) until: f64,
+}
+
+/// The reply to `finish` and `release`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Concluded {
+    /// Whether the group has confirmed the end. That of a guard of the lease needs no confirmation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) confirmed: Option<bool>,
+}
+
+impl Concluded {
+    pub(crate) fn is_confirmed(&self) -> bool {
+        self.confirmed == Some(true)
+    }
+}
+
+/// The reply to `once`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Claimed {
+    /// The id of a claim that has won. Older members give none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) claim: Option<String>,
+    /// The run that has the key instead.
+    #[serde(flatten)]
+    pub(crate) rival: Option<Run>,
+    pub(crate) won: bool,
+}
+
+/// The run of a once-key.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Run {
+    /// The exit code, once it has finished.
+    pub(crate) code: Option<u8>,
+    pub(crate) runner: String,
+    pub(crate) since: String,
+    pub(crate) state: RunState,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum RunState {
+    Running,
+    Finished,
+    /// Nothing is known of its end.
+    #[serde(other)]
+    Lost,
+}
+
+#[cfg(test)]
+mod tests {
+    use serde::de::DeserializeOwned;
+
+    use super::*;
+
+    #[test]
+    fn released_replies_keep_their_bytes() {
+        survives::<Failed>(r#"{"code":"empty","message":"x"}"#);
+        survives::<Sent>(r#"{"message":"a:1","delivered":false}"#);
+        survives::<Sent>(r#"{"message":"a:1","delivered":false,"state":"waiting"}"#);
+        survives::<Leadership>(
+            r#"{"id":null,"name":null,"epoch":null,"me":false,"since":null,"reason":null,"fence":null,"lease":false}"#,
+        );
+        survives::<Page<u8>>(r#"{"entries":[],"more":false,"first":3}"#);
+        survives::<Invited>(r#"{"invitation":"i","seconds":60}"#);
+        survives::<Invited>(r#"{"invitation":null}"#);
+        survives::<Stored>(r#"{"file":{"id":"f","name":"n","size":1,"image":false},"message":"a:1","copies":2}"#);
+        survives::<Chunk>(r#"{"size":1,"total":2}"#);
+        survives::<Progress>(r#"{"done":1,"total":2}"#);
+        survives::<BackedUp>(r#"{"behind":false,"confirmed":7,"size":9}"#);
+        survives::<Guard>(r#"{"held":true,"fence":"00","until":1.5}"#);
+        survives::<Concluded>("{}");
+        survives::<Claimed>(r#"{"claim":"a:1","won":true}"#);
+        survives::<Claimed>(r#"{"code":null,"runner":"al","since":"t","state":"lost","won":false}"#);
+    }
+
+    #[track_caller]
+    fn survives<T: Serialize + DeserializeOwned>(json: &str) {
+        assert_eq!(serde_json::to_string(&serde_json::from_str::<T>(json).unwrap()).unwrap(), json);
+    }
+}

@@ -1,0 +1,119 @@
+//! A line from a member, kept whole for `--json`, and read as one of the types in [`wire`](crate::command::wire).
+
+use std::io;
+
+use serde::Deserialize;
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+use crate::command::wire::{Cause, Failed, Kind};
+use crate::process::exit::AskError;
+
+/// The answer to a command, or an event that comes before it.
+#[derive(Debug, Deserialize)]
+#[serde(try_from = "Box<RawValue>")]
+pub(super) struct Answer {
+    /// The line as the member wrote it.
+    pub(super) line: String,
+    pub(super) kind: Kind,
+    /// The `ref` of the command, or null.
+    pub(super) reference: Value,
+    pub(super) at: Option<String>,
+}
+
+impl Answer {
+    /// Reads the fields that all lines have.
+    pub(super) fn parse(line: String) -> Result<Self, AskError> {
+        #[derive(Deserialize)]
+        struct Head {
+            event: Kind,
+            #[serde(default, rename = "ref")]
+            reference: Value,
+            at: Option<String>,
+        }
+        let Head { event, reference, at } = serde_json::from_str(&line).map_err(io::Error::from)?;
+        Ok(Self { line, kind: event, reference, at })
+    }
+
+    /// Takes a line that this process has made in the member's place.
+    pub(super) fn of(line: String) -> Self {
+        Self::parse(line).expect("this program's own lines have an event")
+    }
+
+    /// Returns the fields of a reply.
+    ///
+    /// # Errors
+    ///
+    /// The member refused the command, or the line lacks those fields.
+    pub(super) fn reply<'a, T: Deserialize<'a>>(&'a self) -> Result<T, AskError> {
+        self.check()?;
+        self.fields()
+    }
+
+    /// Fails if the member refused the command.
+    pub(super) fn check(&self) -> Result<(), AskError> {
+        if self.kind != Kind::Error {
+            return Ok(());
+        }
+        let Failed { code, message, .. } = self.fields()?;
+        Err(AskError::Refused { code, message })
+    }
+
+    /// Returns the fields of a line of any kind.
+    pub(super) fn fields<'a, T: Deserialize<'a>>(&'a self) -> Result<T, AskError> {
+        Ok(serde_json::from_str(&self.line).map_err(io::Error::from)?)
+    }
+
+    /// Returns the error, if the line is one.
+    pub(super) fn failed(&self) -> Option<Failed> {
+        if self.kind == Kind::Error { self.fields().ok() } else { None }
+    }
+
+    /// Returns true if the member's version lacks the command.
+    pub(super) fn is_unknown_command(&self) -> bool {
+        self.failed().is_some_and(|failed| match failed.cause {
+            Some(cause) => cause == Cause::UnknownCommand,
+            // Fallback for members before 0.1.3, which give no cause.
+            None => failed.code == "bad_command" && failed.message.starts_with("there is no command"),
+        })
+    }
+}
+
+impl TryFrom<Box<RawValue>> for Answer {
+    type Error = AskError;
+
+    fn try_from(line: Box<RawValue>) -> Result<Self, AskError> {
+        Self::parse(line.get().into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::command::json::{Request, failure};
+
+    #[test]
+    fn the_cause_marks_an_unknown_command_and_the_text_counts_only_without_one() {
+        for (cause, message, is_unknown) in [
+            (Some("unknown_command"), "reworded", true),
+            (Some("from_a_later_release"), "there is no command to run", false),
+            (None, "there is no command \"upload\": say and leave are known", true),
+            (None, "`there is no command` is not the id of a file", false),
+        ] {
+            let line = json!({ "event": "error", "code": "bad_command", "message": message, "cause": cause });
+            assert_eq!(Answer::of(line.to_string()).is_unknown_command(), is_unknown, "{line}");
+        }
+    }
+
+    #[test]
+    fn a_member_gives_the_cause_beside_the_released_code() {
+        for (line, cause) in [(r#"{"do":"dance"}"#, Some(Cause::UnknownCommand)), (r#"{"do":"say"}"#, None)] {
+            let Request { wishes, command } = Request::parse(line);
+            let failed = Answer::of(failure(&wishes, &command.unwrap_err().into())).failed().unwrap();
+            assert_eq!(failed.code, "bad_command");
+            assert_eq!(failed.cause, cause);
+        }
+    }
+}
