@@ -182,7 +182,6 @@ impl Builder {
     }
 
     async fn launch(self, machine: Option<StartMachine>) -> Result<(Node, Events), BuildError> {
-        // The future is large, and would weigh on the caller's stack.
-        Box::pin(start(self.config, self.extras, machine)).await
+        start(self.config, self.extras, machine).await
     }
 }

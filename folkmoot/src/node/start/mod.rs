@@ -57,7 +57,18 @@ struct Held {
 }
 
 /// Starts a member: see [`Node::start`].
-pub(super) async fn start(
+///
+/// The body of an `async fn` is compiled in the crate that awaits it, along with the destructors of all that it holds.
+/// Behind a trait object, the member and its driver are compiled only here, and stay off the caller's stack.
+pub(super) fn start(
+    config: Config,
+    extras: Extras,
+    machine: Option<StartMachine>,
+) -> BoxFuture<'static, Result<(Node, Events), BuildError>> {
+    Box::pin(start_or_release(config, extras, machine))
+}
+
+async fn start_or_release(
     config: Config,
     extras: Extras,
     machine: Option<StartMachine>,
