@@ -44,6 +44,19 @@ fn without_a_quorum_or_a_disk_it_takes_a_second_member() {
 }
 
 #[test]
+fn a_peer_that_lacks_the_message_is_asked_again_until_it_has_it() {
+    let (mut world, hosts, hook) = crew(1, 5, 0.0);
+    hosts[2..].iter().for_each(|host| world.power_off(*host));
+    world.run(secs(5));
+    world.mutate(Mutation::Swallow("Lines"));
+    let request = world.send_alert(hosts[0], hook, "three are down").unwrap();
+    world.run(ms(100));
+    assert!(world.sent(&["Alert"]) > 1);
+    world.mend();
+    world.await_alert(request).unwrap();
+}
+
+#[test]
 fn a_confirmation_by_one_diskless_voter_is_not_enough_while_another_member_is_there() {
     let (mut world, hosts, hook) = crew(1, 1, 0.0);
     let newcomer = world.add_host();

@@ -80,7 +80,8 @@ fn a_full_member_is_asked_ever_less_often_and_gets_its_copy_once_it_has_room() {
     assert_eq!(world.sent(&["FileRequest"]), 0);
 }
 
-/// The first holder in line gets its copy only after its own pass, so the other must not leave the repair to it.
+/// A partition or a death leaves a repair with one new copy instead of two. Its holder is first in line, but has no
+/// pass due, so the other must not leave the rest to it.
 #[test]
 fn rare_schedules_regain_their_copies() {
     play_all(&[1231, 1235], play);
