@@ -92,6 +92,9 @@ pub enum StepDownError {
     /// The successor did not take over in time.
     #[error("nobody took over, so the lead stays where it is: `doctor` may say why")]
     Declined,
+    /// This member took over in place of the one that was named.
+    #[error("{0} took over instead: the member that you named may have failed, or another handover came between")]
+    Superseded(Name),
     /// The member has left.
     #[error(transparent)]
     Ended(#[from] Ended),

@@ -14,7 +14,7 @@ const SUCCESSION_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Clone, Debug)]
 pub(crate) struct Handover {
     former: Option<PeerId>,
-    /// The key of the heir's name, if one was named.
+    /// The heir's name or id, if one was given.
     heir: Option<String>,
     /// `None` while the leader waits for its work to stop, which has a limit of its own.
     deadline: Option<Instant>,
@@ -22,7 +22,7 @@ pub(crate) struct Handover {
 
 impl Handover {
     pub(crate) fn new(heir: Option<&str>, group: &Group) -> Self {
-        Self { former: group.leader().map(|leader| leader.id), heir: heir.map(Name::key_of), deadline: None }
+        Self { former: group.leader().map(|leader| leader.id), heir: heir.map(str::to_owned), deadline: None }
     }
 
     pub(super) fn poll(&mut self, work: &Work, group: &Group, now: Instant) -> Option<Result<Leader, StepDownError>> {
@@ -31,11 +31,18 @@ impl Handover {
             return None;
         }
         let deadline = *self.deadline.get_or_insert(now + SUCCESSION_TIMEOUT);
-        match group.recorded_leader() {
-            // The heir may have led all along.
-            Some(leader) if Some(leader.id) != self.former || Some(leader.name.key()) == self.heir => Some(Ok(leader)),
-            Some(leader) if leader.me => Some(Err(StepDownError::Declined)),
-            _ => (deadline <= now).then_some(Err(StepDownError::Declined)),
+        let is_late = deadline <= now;
+        let Some(leader) = group.recorded_leader() else { return is_late.then_some(Err(StepDownError::Declined)) };
+        let has_moved = Some(leader.id) != self.former;
+        match &self.heir {
+            // This includes an heir that has led all along.
+            Some(heir) if Name::key_of(heir) == leader.name.key() || Name::id_in(heir) == Some(leader.id) => {
+                Some(Ok(leader))
+            }
+            // The lead may only be passing through that member.
+            Some(_) if has_moved => is_late.then_some(Err(StepDownError::Superseded(leader.name))),
+            None if has_moved => Some(Ok(leader)),
+            _ => (leader.me || is_late).then_some(Err(StepDownError::Declined)),
         }
     }
 
