@@ -91,6 +91,11 @@ impl Stored {
         stored.copies = replicated.await?;
         let expired = has_expired();
         node.call(move |cx| cx.member.chat().check_upload(number, file, expired, cx.now)).await??;
+        // The count includes this member's copy, which may have been discarded or have expired meanwhile.
+        stored.copies -= usize::from(!files.has(file));
+        if stored.copies == 0 {
+            return Err(FileError::Unavailable(file));
+        }
         Ok(stored)
     }
 

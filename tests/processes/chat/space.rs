@@ -5,7 +5,7 @@
 use mesh_tests::client::Client;
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, eventually_within, place_of, until_voters};
-use mesh_tests::{Launch, PATIENCE, ports, unique_group};
+use mesh_tests::{Cluster, Launch, PATIENCE, ports, unique_group};
 use serde_json::json;
 
 use super::Crew;
@@ -173,4 +173,24 @@ fn a_bad_guest_quota_or_file_expiry_ends_with_2_and_names_the_option() {
         let outcome = Launch::new("alice", &unique_group()).switch(&format!("{option}={value}")).run();
         assert!(outcome.code == 2 && outcome.stderr.concat().contains(option), "{option}={value}: {outcome:?}");
     }
+}
+
+#[test]
+fn a_file_whose_only_copy_is_discarded_while_it_is_sent_is_not_announced() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "notes").unwrap();
+    let mut mesh = Cluster::empty();
+    for name in ["alice", "bob"] {
+        mesh.start(mesh.through_first(name).with("--timeout", 30_000)).ready();
+    }
+    mesh.say_to_all("bob", "here");
+    let alice = mesh.peer("alice");
+    // The upload waits for bob until he is killed.
+    mesh.peer("bob").stop();
+    alice.tell(json!({"do": "send", "path": file.path(), "ref": "send"}));
+    let held = || alice.ask(json!({"do": "files"}))["files"][0]["id"].clone();
+    eventually("the file is stored", || held().is_string());
+    assert!(alice.ask(json!({"do": "discard", "file": held()})).is("reply"));
+    mesh.peer("bob").kill();
+    assert_eq!(alice.wait("the outcome", |event| event["ref"] == "send")["code"], "unknown_file");
 }
