@@ -45,8 +45,11 @@ fn founders_wait_for_all_and_say_for_whom() {
     for path in ["/ready", "/leader", "/"] {
         assert!(get(web, path).starts_with("HTTP/1.1 503") && get(web, path).contains(&waiting), "{}", get(web, path));
     }
-    let status = trio.ask(0, &["status"]);
-    assert!(status.code == 3 && status.stderr[0].contains(&waiting), "{status:?}");
+    // The member hangs up at once, which races with the writing of the command.
+    for command in ["status", "upgrade", "step-down"].repeat(10) {
+        let refused = trio.ask(0, &[command]);
+        assert!(refused.code == 3 && refused.stderr[0].contains(&waiting), "{command}: {refused:?}");
+    }
     let _carol = trio.start(2, &["--voters", "3"]);
     trio.until_leads(0);
     assert!(get(web, "/leader").starts_with("HTTP/1.1 200"));

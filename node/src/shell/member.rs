@@ -92,8 +92,11 @@ impl Member {
     ///
     /// The member ends first.
     pub(super) fn ask_at_length(&mut self, command: &Value, watch: impl FnMut(&Answer)) -> Result<Answer, AskError> {
-        self.write(format!("{command}\n").as_bytes())?;
-        self.next_answer(command, watch)
+        match self.0.get_mut().write_all(format!("{command}\n").as_bytes()) {
+            Ok(()) => self.next_answer(command, watch),
+            // A member that is still starting says so and hangs up, often before the command is written.
+            failed => self.answer(failed),
+        }
     }
 
     pub(super) fn write(&mut self, bytes: &[u8]) -> Result<(), AskError> {
