@@ -46,7 +46,7 @@ mod tests {
             return;
         }
         let me = env::current_exe().unwrap();
-        let name = "cli::process::panics::tests::a_panic_in_a_task_of_the_runtime_ends_the_process_with_a_line";
+        let name = "process::panics::tests::a_panic_in_a_task_of_the_runtime_ends_the_process_with_a_line";
         let ended = Command::new(me).args(["--exact", name, "--nocapture"]).env(CHILD, "1").output().unwrap();
         let said = String::from_utf8_lossy(&ended.stderr).into_owned();
         assert_eq!(ended.status.code(), Some(FAULT), "{said}");

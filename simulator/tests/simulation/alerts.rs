@@ -93,20 +93,19 @@ fn a_lone_survivor_answers_once_its_disk_has_the_alert() {
 /// Sends alerts into faults, and cuts a poster's power before or just after the answer. Returns how many were accepted.
 fn play(seed: u64) -> usize {
     let mut dice = SmallRng::seed_from_u64(seed);
-    let (mut world, hosts, hook) =
-        crew(seed, dice.random_range(2..=5), *[0.0, 0.5, 1.0, 1.0].choose(&mut dice).unwrap());
+    let (mut world, hosts, hook) = crew(seed, dice.random_range(2..=5), pick(&[0.0, 0.5, 1.0, 1.0], &mut dice));
     world.fail_quietly();
     let mut accepted = 0;
     for round in 0..3 {
         for _ in 0..dice.random_range(0..4) {
             disturb(&mut world, &hosts, &mut dice);
-            world.run(ms(*[0, 20, 900, 3000].choose(&mut dice).unwrap()));
+            world.run(ms(pick(&[0, 20, 900, 3000], &mut dice)));
         }
         // A sender posts the same body to several members.
         let body = format!("alert {round}");
-        world.send_alert(*hosts.choose(&mut dice).unwrap(), hook, &body);
+        world.send_alert(pick(&hosts, &mut dice), hook, &body);
         world.run(ms(dice.random_range(0..3)));
-        let receiver = *hosts.choose(&mut dice).unwrap();
+        let receiver = pick(&hosts, &mut dice);
         if let Some(request) = world.send_alert(receiver, hook, &body) {
             if dice.random_bool(0.7) {
                 accepted += usize::from(world.await_alert(request).is_ok());
@@ -129,8 +128,8 @@ fn play(seed: u64) -> usize {
 
 /// Inflicts a fault that kills nobody.
 pub(crate) fn disturb(world: &mut World, hosts: &[HostId], dice: &mut SmallRng) {
-    let victim = *hosts.choose(dice).unwrap();
-    let other = *hosts.choose(dice).unwrap();
+    let victim = pick(hosts, dice);
+    let other = pick(hosts, dice);
     let time = ms(dice.random_range(100..15_000));
     match dice.random_range(0..6) {
         0 => world.pause(victim),
@@ -145,12 +144,16 @@ pub(crate) fn disturb(world: &mut World, hosts: &[HostId], dice: &mut SmallRng) 
     }
 }
 
+pub(crate) fn pick<T: Copy>(choices: &[T], dice: &mut SmallRng) -> T {
+    *choices.choose(dice).expect("there is a choice")
+}
+
 /// Starts a group with a hook. The hosts come in the order in which they are asked to post.
 fn crew(seed: u64, size: usize, share_with_disks: f64) -> (World, Vec<HostId>, Token) {
     let mut world = World::new(seed);
     world.give_disks(share_with_disks);
     let mut hosts = world.group_of(size);
-    hosts.sort_by_key(|host| world.group(*host).unwrap().me().id);
+    hosts.sort_by_key(|host| world.group(*host).map(|group| group.me().id));
     world.serve_pages();
     let hook = world.create_hook(hosts[0], "prom");
     world.run(secs(4 * size as u64));

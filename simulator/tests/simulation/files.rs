@@ -1,11 +1,10 @@
 //! A file gets three copies, and regains them after its holders have died.
 
 use rand::rngs::SmallRng;
-use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use simulator::sim::{HostId, Identity, Mutation, World};
 
-use crate::alerts::disturb;
+use crate::alerts::{disturb, pick};
 use crate::schedules::{ms, secs};
 use crate::services::{must_catch, play_all};
 
@@ -89,22 +88,22 @@ fn rare_schedules_regain_their_copies() {
 
 fn play(seed: u64) {
     let mut dice = SmallRng::seed_from_u64(seed);
-    let (mut world, hosts) = group(seed, dice.random_range(3..=6), *[0.5, 1.0].choose(&mut dice).unwrap(), None);
+    let (mut world, hosts) = group(seed, dice.random_range(3..=6), pick(&[0.5, 1.0], &mut dice), None);
     world.fail_quietly();
     for host in hosts.iter().filter(|_| dice.random_bool(0.15)) {
         world.set_room_for_files(*host, false);
     }
     for _ in 0..dice.random_range(3..12) {
-        let any = *hosts.choose(&mut dice).unwrap();
+        let any = pick(&hosts, &mut dice);
         // One member lives throughout, so that the others have a group to return to.
-        let mortal = *hosts[1..].choose(&mut dice).unwrap();
+        let mortal = pick(&hosts[1..], &mut dice);
         match dice.random_range(0..8) {
             0 => world.power_off(mortal),
-            1 => world.restart(mortal, *[Identity::Kept, Identity::Lost].choose(&mut dice).unwrap(), secs(2)),
+            1 => world.restart(mortal, pick(&[Identity::Kept, Identity::Lost], &mut dice), secs(2)),
             2..=4 => disturb(&mut world, &hosts, &mut dice),
-            _ => _ = world.send_file(any, *[1, MEGABYTE, 15 * MEGABYTE].choose(&mut dice).unwrap()),
+            _ => _ = world.send_file(any, pick(&[1, MEGABYTE, 15 * MEGABYTE], &mut dice)),
         }
-        world.run(ms(*[0, 100, 2000, 11_000].choose(&mut dice).unwrap()));
+        world.run(ms(pick(&[0, 100, 2000, 11_000], &mut dice)));
     }
     world.peace();
     world.run(secs(2));
