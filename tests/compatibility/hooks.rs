@@ -1,8 +1,10 @@
 //! Hooks and the topic beside members of 0.1.2, and of 0.1.1, which know neither.
 
+use std::cell::Cell;
+
 use mesh_tests::http::Hook;
-use mesh_tests::places::{place_of, until_voters};
-use mesh_tests::{eventually, program};
+use mesh_tests::places::{eventually, place_of, until_voters};
+use mesh_tests::program;
 use serde_json::json;
 
 use crate::access::{Mixed, texts};
@@ -59,7 +61,7 @@ fn a_data_directory_goes_back_to_the_release_and_forward_again_with_its_hooks_an
 fn either_version_posts_the_alerts_that_the_other_receives() {
     let mut mixed = Mixed::of(&["alice", "bob"]);
     let hook = Hook::create(mixed.mesh.peer("alice"), "prom");
-    let mut number = 0;
+    let number = Cell::new(0);
     // The poster is the member with the least id, so each version is the poster once.
     for (older, newer) in [("alice", "bob"), ("bob", "alice")] {
         mixed.restart(older, &V0_1_2.node()).ready();
@@ -67,8 +69,8 @@ fn either_version_posts_the_alerts_that_the_other_receives() {
         mixed.mesh.agree();
         eventually("one member posts the alerts of both", || {
             let [first, second] = [older, newer].map(|receiver| {
-                number += 1;
-                let alert = format!("alert {number}");
+                number.set(number.get() + 1);
+                let alert = format!("alert {}", number.get());
                 assert_eq!(hook.post(mixed.mesh.peer(receiver), &alert).status, 200);
                 mixed.mesh.peer(newer).hears(&alert).text("from_id")
             });
