@@ -121,7 +121,10 @@ impl Inputs {
         (calls, messages): (Receiver<Call>, Receiver<Submit>),
         users: UserInputs,
     ) -> Self {
-        let (work, timer, rest, command) = (FuturesUnordered::new(), Timer::default(), None, None);
+        let work = FuturesUnordered::new();
+        let timer = Timer::default();
+        let rest = None;
+        let command = None;
         Self { storage, machine, work, links, calls, messages, rest, users, command, timer, is_abandoned: false }
     }
 

@@ -41,7 +41,8 @@ mod tests {
 
     #[test]
     fn each_public_event_is_one_line_with_its_time() {
-        let (id, name) = (PeerId::new(Uuid::nil()), "Bob".parse::<folkmoot::Name>().unwrap());
+        let id = PeerId::new(Uuid::nil());
+        let name: folkmoot::Name = "Bob".parse().unwrap();
         let left = Event::Left { id, name: name.clone(), reason: LeftReason::Failed, detail: "silent".into() };
         let renamed = Event::Renamed { id, from: name.clone(), to: "Bob-2".parse().unwrap() };
         let leader = Leader { id, name, epoch: 1, me: true, reason: String::new(), since: Timestamp::default() };

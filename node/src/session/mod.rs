@@ -158,7 +158,8 @@ impl Session {
             Either::Left(_) => {}
             Either::Right(_) => return ExitReason::Signal,
         }
-        let (mut timer, mut due) = (Timer::default(), None);
+        let mut timer = Timer::default();
+        let mut due = None;
         loop {
             // Events that are there come first. Each command may add some, and the mailbox must not fill up.
             if let Some(why) = self.catch_up_until(signals, face).await {

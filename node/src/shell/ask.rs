@@ -104,7 +104,8 @@ fn has_fault(diagnosis: &Diagnosis) -> bool {
 /// Reads the text of a message from stdin, without the line break that ends it.
 fn read_text() -> Result<String, Failure> {
     // UTF-16 takes twice the room, and a byte order mark and a line break some more.
-    let (limit, mut bytes) = (2 * MAX_TEXT_BYTES + 8, Vec::new());
+    let limit = 2 * MAX_TEXT_BYTES + 8;
+    let mut bytes = Vec::new();
     let read = io::stdin().take(limit as u64 + 1).read_to_end(&mut bytes);
     read.map_err(Failure::stdin)?;
     let refuse = |why: &str| Failure::Arguments(format!("stdin {why}, so nothing was sent: `send` takes it as a file"));
