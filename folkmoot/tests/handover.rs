@@ -14,8 +14,14 @@ fn of_two_handovers_at_once_the_one_that_is_replaced_fails() {
             Node::start(config).await.unwrap().0
         };
         let alice = start("alice", None).await;
-        let _bob = start("bob", Some(&alice)).await;
+        let bob = start("bob", Some(&alice)).await;
         let carol = start("carol", Some(&alice)).await;
+        // An heir keeps the lead only against members that it already knows, so the group must have settled.
+        for member in [&alice, &bob, &carol] {
+            while member.status().await.unwrap().voters < 3 {
+                runtime::sleep(Duration::from_millis(5)).await;
+            }
+        }
         let carols_id = carol.id().to_string();
 
         // The guard delays the first handover until the member has taken the second. Calls keep their order.
