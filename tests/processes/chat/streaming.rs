@@ -154,7 +154,9 @@ fn a_growing_file_is_sent_as_it_was_but_a_rewritten_one_is_not() {
         log.write_all(b"more").and_then(|()| log.set_modified(std::time::UNIX_EPOCH)).unwrap();
         writeln!(&socket, "{}", json!({"event": "continue", "ref": "transfer"})).unwrap();
         assert_eq!(std::io::copy(&mut commands.take(4 << 20), &mut std::io::sink()).unwrap(), expected);
-        let _ = writeln!(&socket, "{}", json!({"event": "reply", "ref": "transfer"}));
+        let file = json!({"id": "0".repeat(64), "name": "log", "size": 4 << 20, "image": false});
+        let stored = json!({"event": "reply", "ref": "transfer", "file": file, "message": "m", "copies": 1});
+        let _ = writeln!(&socket, "{stored}");
         assert_eq!(send.exit_code(), i32::from(is_rewritten));
     }
 }
