@@ -44,6 +44,13 @@ pub(crate) enum Job {
     SyncMessages(u64),
 }
 
+impl Job {
+    /// Returns true if the job waits until the disk has it.
+    pub(super) fn syncs(&self) -> bool {
+        !matches!(self, Self::Read(_) | Self::ReadDisplaced(_) | Self::Keep(_) | Self::Forget(..))
+    }
+}
+
 /// The part of the log up to a snapshot.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Part {

@@ -1,6 +1,7 @@
 //! The disks, which outlive their processes.
 //!
 //! A disk does one job at a time, in order. Like a transaction, a write takes effect all at once when it completes.
+//! A slow disk does all jobs that have gathered in one commit, as the store does.
 
 mod contents;
 
@@ -38,6 +39,10 @@ pub(crate) struct Disk {
     /// The number of batches that the log has submitted.
     pub(super) commits: u64,
     hung_until: Option<Instant>,
+    /// The time that each sync takes beyond the usual.
+    sync_time: Duration,
+    /// The number of jobs in the current commit.
+    committing: usize,
     /// True if the process was told that the disk does not keep up.
     is_behind: bool,
     /// The last process that used it, if all that process's jobs were done.
@@ -90,8 +95,8 @@ impl Disk {
             self.start_job(scheduler, owner);
             return None;
         }
-        let (_, job) = self.jobs.pop_front()?;
-        let result = self.contents.perform(job);
+        self.jobs.front()?;
+        let result: Vec<_> = self.jobs.drain(..self.committing).filter_map(|(_, job)| self.contents.perform(job)).collect();
         if !self.is_idle() {
             self.start_job(scheduler, owner);
         }
@@ -103,6 +108,10 @@ impl Disk {
     pub(super) fn falls_behind(&mut self, now: Instant) -> bool {
         let is_late = self.jobs.front().is_some_and(|(since, _)| *since + TIMEOUT <= now);
         is_late && !std::mem::replace(&mut self.is_behind, true)
+    }
+
+    pub(super) fn set_sync_time(&mut self, sync_time: Duration) {
+        self.sync_time = sync_time;
     }
 
     pub(super) fn hang(&mut self, until: Instant) {
@@ -148,12 +157,21 @@ impl Disk {
         self.jobs.is_empty()
     }
 
-    fn start_job(&self, scheduler: &mut Scheduler, owner: Pid) {
-        let (takes, now) = (scheduler.between(JOB_TIME), scheduler.now());
+    fn start_job(&mut self, scheduler: &mut Scheduler, owner: Pid) {
+        let now = scheduler.now();
+        let mut takes = scheduler.between(JOB_TIME);
+        self.committing = if self.sync_time.is_zero() { 1 } else { self.jobs.len() };
+        if self.is_syncing() {
+            takes += self.sync_time;
+        }
         let hung_until = self.hung_until.filter(|until| *until > now);
         scheduler.at(hung_until.unwrap_or(now) + takes, Event::DiskDone(owner));
-        if hung_until.is_some() {
-            scheduler.after(TIMEOUT, Event::DiskLate(owner));
+        if let Some((since, _)) = self.jobs.front() {
+            scheduler.at((*since + TIMEOUT).max(now), Event::DiskLate(owner));
         }
+    }
+
+    fn is_syncing(&self) -> bool {
+        self.jobs.iter().take(self.committing).any(|(_, job)| job.syncs())
     }
 }

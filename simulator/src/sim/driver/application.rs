@@ -77,6 +77,10 @@ impl Driver<'_> {
 
     // The state machine.
 
+    pub(crate) fn stop_state_machine(&mut self) {
+        self.process.application.has_stopped = true;
+    }
+
     pub(super) fn begin_task(&mut self, task: Task) {
         let (takes, input) = match task {
             Task::RefuseReads(_) => return,

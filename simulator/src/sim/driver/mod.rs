@@ -80,6 +80,7 @@ impl Driver<'_> {
                 self.invariants().claims.note_ended(claim, state);
                 self.step_member(|member, _| member.end_run(claim, state, None));
             }
+            Input::Task(_) | Input::Downloaded(..) if self.process.application.has_stopped => {}
             Input::Task(task) => {
                 let outcome = self.finish_task(task);
                 self.handle_outcome(outcome);
@@ -100,7 +101,6 @@ impl Driver<'_> {
             Input::Patience(links) => self.step(|group, now| group.handle_patience(&links, now)),
             Input::DiskFit(fit) => self.step(|group, now| {
                 group.handle_disk(fit, now);
-                group.handle_disk_failure(!fit, now);
             }),
             Input::Displaced(read, mut page) => {
                 page.retain(|_| !self.mutations.has(&Mutation::NoSalvage));

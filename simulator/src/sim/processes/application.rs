@@ -40,6 +40,8 @@ pub(crate) struct LockedJob {
 pub(crate) struct Application {
     /// How much longer than usual a task of the state machine takes.
     pub(crate) task_delay: Duration,
+    /// True once the state machine does no more tasks.
+    pub(crate) has_stopped: bool,
     /// What the group was last told about the founders' addresses.
     pub(crate) listed: Option<Vec<(Address, Option<PeerId>)>>,
     pub(crate) job: Option<Job>,

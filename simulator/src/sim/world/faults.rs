@@ -244,6 +244,7 @@ impl World {
             if let Some(process) = self.processes.get(host)
                 && let Some(disk) = self.disks.get_mut(process.info.id)
             {
+                disk.set_sync_time(Duration::ZERO);
                 disk.unhang(&mut self.scheduler, process.pid);
             }
         }

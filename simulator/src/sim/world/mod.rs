@@ -4,6 +4,7 @@ mod faults;
 mod files;
 mod hooks;
 mod locks;
+mod slowness;
 mod views;
 mod work;
 mod workload;

@@ -143,3 +143,23 @@ fn clock_jump() {
     must_end_well(&mut world);
     calm.must_last(&world);
 }
+
+#[test]
+fn a_member_that_resumes_reports_only_the_peers_that_are_gone() {
+    for seed in 0..testkit::rounds(10) {
+        for (sleeper, deaths) in [(0, 0), (2, 0), (2, 1)] {
+            let mut world = World::new(seed);
+            let hosts = world.group_of(4);
+            world.run(secs(5));
+            world.pause(hosts[sleeper]);
+            if deaths > 0 {
+                world.power_off(hosts[3]);
+            }
+            world.run(secs(3));
+            world.resume(hosts[sleeper]);
+            world.run(secs(4));
+            let (departures, _) = world.commotion()[&hosts[sleeper]];
+            assert_eq!(departures, deaths, "seed {seed}");
+        }
+    }
+}

@@ -5,73 +5,15 @@ use std::time::Duration;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
-use simulator::sim::{Health, HostId, Identity, Mutation, Probe, Program, Rule, Verdict, Workload, World};
+use simulator::sim::{Health, Mutation, Probe, Program, Rule, Verdict, Workload, World};
 
+use super::site::{Site, job, witness};
 use super::{seeds, some_seed_trips};
-use crate::services::{SECOND, STEP, loud_world, play_all};
+use crate::services::{SECOND, STEP, play_all};
 
 const BROKEN: Health = Health::Fails(Duration::from_millis(100));
 
-/// A world whose service manager restarts each member within two seconds.
-struct Site {
-    world: World,
-    hosts: Vec<HostId>,
-    priorities: Vec<u16>,
-    /// The host that stays down.
-    retired: Option<HostId>,
-}
-
 impl Site {
-    /// Starts one host for each workload. The first has the highest priority.
-    fn new(seed: u64, workloads: &[Workload]) -> Self {
-        let (mut world, hosts) = loud_world(seed, workloads.len());
-        hosts.iter().zip(workloads).for_each(|(host, workload)| world.change_workload(*host, |it| *it = *workload));
-        Self { priorities: (0..hosts.len() as u16).rev().collect(), world, hosts, retired: None }
-    }
-
-    /// Runs for at most `limit`, until `holds`. Returns true if it does.
-    fn run_until(&mut self, limit: Duration, holds: impl Fn(&World) -> bool) -> bool {
-        let end = self.world.elapsed() + limit;
-        while self.world.elapsed() < end {
-            for (host, priority) in
-                self.hosts.iter().zip(&self.priorities).filter(|(host, _)| Some(**host) != self.retired)
-            {
-                self.world.serve(*host, Identity::Kept, *priority);
-            }
-            if self.world.run_until((SECOND * 2).min(end - self.world.elapsed()), STEP * 2, &holds).is_some() {
-                return true;
-            }
-        }
-        false
-    }
-
-    fn run(&mut self, time: Duration) {
-        self.run_until(time, |_| false);
-    }
-
-    fn must_work_on(&mut self, at: usize, limit: Duration) {
-        let host = self.hosts[at];
-        if !self.run_until(limit, |world| world.worker() == Some(host)) {
-            self.world.fail(&format!("the work does not get to {host} within {limit:?}"));
-        }
-    }
-
-    fn change(&mut self, at: usize, change: impl FnOnce(&mut Workload)) {
-        self.world.change_workload(self.hosts[at], change);
-    }
-
-    /// Returns the number of times that the work starts on a healthy host.
-    fn healthy_starts(&mut self, time: Duration) -> usize {
-        let (end, mut starts) = (self.world.elapsed() + time, 0);
-        loop {
-            let (worker, left) = (self.world.worker(), end.saturating_sub(self.world.elapsed()));
-            if !self.run_until(left, |world| world.worker() != worker) {
-                return starts;
-            }
-            starts += usize::from(self.world.worker().is_some());
-        }
-    }
-
     fn workloads(&self) -> Vec<Workload> {
         self.hosts.iter().filter(|host| Some(**host) != self.retired).map(|host| self.world.workload(*host)).collect()
     }
@@ -110,14 +52,6 @@ impl Site {
             self.world.must_report(Some(worker));
         }
     }
-}
-
-fn job() -> Workload {
-    Workload { program: Program::Job, ..Workload::default() }
-}
-
-fn witness() -> Workload {
-    Workload { program: Program::None, ..Workload::default() }
 }
 
 fn any_workload(dice: &mut SmallRng) -> Workload {

@@ -2,9 +2,13 @@
 //!
 //! Each promise is also broken on purpose, by a mutation that brings back the behaviour of version 0.1.1.
 
+mod broken;
 mod candidates;
 mod keys;
+mod readiness;
 mod rollouts;
+mod site;
+mod slow;
 
 use simulator::sim::Mutation;
 
