@@ -12,8 +12,9 @@ use member::work::CheckRun;
 use overlay::{Class, Connection, DialFailure, DialId, Incarnation, PeerId};
 
 use super::ids::{LinkEnd, Pid};
+use super::network::Access;
 use super::payload::Payload;
-use super::plan::{Act, Start};
+use super::plan::{Act, Load, Start};
 use super::state::State;
 
 /// Something that happens at a scheduled time. Events for a process that has exited are dropped.
@@ -35,6 +36,10 @@ pub(crate) enum Event {
     LinkTimeout(LinkEnd, u32),
     /// The queue towards this end, which drains at this rate, was long one timeout ago.
     Backlog(LinkEnd, u64),
+    /// A limited uplink or downlink is free for its next packet.
+    Transmit(Access),
+    /// The next message of a load is due, unless loads were stopped since this generation.
+    Load(Load, u32),
     /// A fault rule begins or ends.
     RulesChange,
     /// A disk finishes a job.

@@ -54,9 +54,9 @@ mod world;
 
 pub use self::ids::HostId;
 pub use self::mutations::Mutation;
-pub use self::network::{Counters, Latency};
+pub use self::network::{Access, Counters, Latency};
 pub use self::observer::Trace;
-pub use self::plan::{Act, Chat, Identity, Plan, Rule, Start, Verdict, Who, Whom};
+pub use self::plan::{Act, Chat, Identity, Load, Plan, Rule, Start, Verdict, Who, Whom};
 pub use self::scale::{Messages, Scale};
 pub use self::timing::{HEARTBEAT, TIMEOUT};
 pub use self::world::World;

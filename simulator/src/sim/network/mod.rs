@@ -2,6 +2,8 @@
 //!
 //! The network never calls into a process. It schedules events, and returns what its caller has to pass on.
 
+mod bandwidth;
+mod bottleneck;
 mod health;
 mod link;
 mod routes;
@@ -12,6 +14,8 @@ use std::time::{Duration, Instant};
 
 use overlay::{Class, Connection, DialError, DialId, MAX_PATIENCE, Patience, PeerId, PeerInfo, Refusal};
 
+pub use self::bottleneck::Access;
+use self::bottleneck::Bottleneck;
 use self::link::{End, Link};
 pub use self::routes::Latency;
 use self::routes::Routes;
@@ -40,12 +44,15 @@ pub struct Counters {
     pub messages: BTreeMap<&'static str, u64>,
     /// Bytes sent by the groups, without link-state gossip.
     pub bytes: u64,
+    /// Bytes that have arrived, with framing and gossip, by sender and receiver.
+    pub traffic: BTreeMap<(HostId, HostId), u64>,
 }
 
 pub(crate) struct Network {
     routes: Routes,
     /// Every connection that was ever opened, so that no id is reused.
     links: Vec<Link>,
+    bottlenecks: BTreeMap<Access, Bottleneck>,
     counters: Counters,
     /// True while some link's timeout is longer than the default.
     is_patient: bool,
@@ -61,6 +68,7 @@ impl Network {
         Self {
             routes: Routes::default(),
             links: Vec::new(),
+            bottlenecks: BTreeMap::new(),
             counters: Counters::default(),
             is_patient: false,
             throttled_until: now,
@@ -148,6 +156,7 @@ impl Network {
 
     /// Closes one end without telling the other. Returns true if the link was up there.
     pub(super) fn close(&mut self, end: LinkEnd) -> bool {
+        self.drop_queued(end);
         self.end_mut(end).take_stalled().iter().for_each(|(_, payload)| self.discard(payload));
         let end = self.end_mut(end);
         end.is_closed = true;
@@ -196,6 +205,11 @@ impl Network {
             self.topology_in_flight += 1;
             self.note_topology_change(scheduler.now());
         }
+        self.shape(scheduler, to, class, payload);
+    }
+
+    /// Applies the rule of its route to a payload that has passed any bottleneck.
+    fn propagate(&mut self, scheduler: &mut Scheduler, to: LinkEnd, class: Class, payload: Payload) {
         let (sender, receiver) = self.route_to(to);
         match *self.routes.verdict(sender, receiver) {
             Verdict::Drop => self.end_mut(to).stalled.push_back((class, payload)),
@@ -269,6 +283,7 @@ impl Network {
     pub(super) fn arrive(&mut self, to: LinkEnd, class: Class, payload: Payload) -> Option<Payload> {
         let (sender, receiver) = self.route_to(to);
         if self.routes.passes(sender, receiver) {
+            *self.counters.traffic.entry((sender, receiver)).or_default() += payload.size() as u64 + OVERHEAD;
             return Some(payload);
         }
         // It goes ahead of whatever was sent during the partition.
@@ -331,7 +346,8 @@ impl Network {
     /// Returns true if messages may currently be lost or very late.
     pub(super) fn is_lossy(&self, now: Instant) -> bool {
         let is_lossy = |verdict: &Verdict| matches!(verdict, Verdict::Lose(_) | Verdict::Throttle(_) | Verdict::Far(_));
-        self.is_patient || now < self.throttled_until || self.routes.verdicts().any(is_lossy)
+        let is_thin = now < self.throttled_until || !self.bottlenecks.is_empty();
+        self.is_patient || is_thin || self.routes.verdicts().any(is_lossy)
     }
 
     /// Returns the process that owns an end.

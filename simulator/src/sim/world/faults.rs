@@ -163,11 +163,12 @@ impl World {
         rules.into_iter().for_each(|rule| self.rule(rule));
     }
 
-    /// Removes all fault rules.
+    /// Removes all fault rules and limits of bandwidth.
     pub fn heal(&mut self) {
         self.log(format_args!("the network is well"));
         self.network.routes_mut().clear_rules();
         self.apply_rules();
+        self.network.lift_limits(&mut self.scheduler);
     }
 
     /// Closes the link between two processes. Both notice.

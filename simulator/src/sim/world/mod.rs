@@ -3,6 +3,7 @@
 mod faults;
 mod files;
 mod hooks;
+mod load;
 mod locks;
 mod slowness;
 mod views;
@@ -40,6 +41,8 @@ pub struct World {
     serials: Serials,
     /// The share of private messages to gateway users that the user does not read.
     slow_clients: f64,
+    /// Counts how often the loads were stopped.
+    load_generation: u32,
 }
 
 impl fmt::Debug for World {
@@ -65,6 +68,7 @@ impl World {
             mutations: Mutations::default(),
             serials: Serials::default(),
             slow_clients: 0.0,
+            load_generation: 0,
         }
     }
 
@@ -167,6 +171,8 @@ impl World {
                     self.close(to.other(), Unreachable::Slow);
                 }
             }
+            Event::Transmit(access) => self.network.transmit(&mut self.scheduler, access),
+            Event::Load(load, generation) => self.continue_load(load, generation),
             Event::RulesChange => self.apply_rules(),
             Event::Act(act) => self.perform(&act),
             Event::Restart(start, id, incarnation) => self.start_as(&start, id, incarnation),
