@@ -22,6 +22,7 @@ LONG_PATIENCE = 300
 WAN_SECONDS = 600
 TEXT_BYTES = 1000
 LEFT = '("event":"left")'
+ETCD_LEADER = r"(?:elected leader|changed leader from \w+ to) (\w+)"
 
 SERVE = "import socket; s = socket.create_server(('', 9)); print('up', flush=True); s.accept()[0].sendall(bytes({}))"
 FETCH = """import socket, time; began = time.monotonic()
@@ -142,7 +143,7 @@ def wan(site: Site) -> None:
     leased = most(members, '("lease":true)', began) / WAN_SECONDS
     print(f"Folkmoot: {most(members, LEFT, began)} departures, {changes} leader changes, lease held {leased:.1%}")
     print(f"Serf: {most(agents, '(EventMemberFailed)', began)} departures")
-    changes = leader_changes(servers, r"(?:elected leader|changed leader from \w+ to) (\w+)", began)
+    changes = leader_changes(servers, ETCD_LEADER, began)
     print(f"etcd: {changes} leader changes")
 
 
