@@ -3,7 +3,7 @@
 //! Each is a frame of its own: the byte [`ENVELOPE`], a `u16` tag, and the content. Members of version 0.1.0 drop all
 //! such frames, and later ones drop the tags they do not know. The content of a tag never changes.
 
-use history::{Ballot, DiskState, Holes, Offer, Regime};
+use history::{Ballot, DiskState, FlowMessage, Holes, Offer, Regime};
 use overlay::{DecodeError, PeerId, decode, encode};
 use serde::{Deserialize, Serialize};
 
@@ -41,6 +41,9 @@ pub(crate) const HEADLESS: u64 = 32;
 /// The bit of a member that is only an [observer](crate::service::Service::is_observer) if the voters are fixed.
 pub(crate) const OBSERVER: u64 = 64;
 
+/// The bit of a member that understands tag 17, and waits for a third member's messages if the leader names them.
+pub(crate) const FLOW: u64 = 512;
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Envelope {
     /// Tag 0, the first message on each new contact, even before admission. A peer answers the first one it gets,
@@ -74,6 +77,8 @@ pub(crate) enum Envelope {
     Levels(Levels),
     /// Tag 14, urgent, with each tag 13 once the number of voters has changed, and every second while there is one voter.
     Counts(Counts),
+    /// Tag 17, urgent: flow control for members that have fallen behind.
+    Flow(FlowMessage<PeerId>),
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -116,6 +121,7 @@ impl Envelope {
             Self::BarrierAt(number, index) => encode(&(ENVELOPE, 12_u16, number, index)),
             Self::Levels(levels) => encode(&(ENVELOPE, 13_u16, levels)),
             Self::Counts(counts) => encode(&(ENVELOPE, 14_u16, counts)),
+            Self::Flow(message) => encode(&(ENVELOPE, 17_u16, message)),
         }
     }
 
@@ -137,6 +143,7 @@ impl Envelope {
             [0, 12, content @ ..] => decode(content).map(|(number, index)| Self::BarrierAt(number, index)),
             [0, 13, content @ ..] => decode(content).map(Self::Levels),
             [0, 14, content @ ..] => decode(content).map(Self::Counts),
+            [0, 17, content @ ..] => decode(content).map(Self::Flow),
             _ => Err(DecodeError::FrameKind(ENVELOPE)),
         }
     }
@@ -148,7 +155,7 @@ impl Envelope {
 
     pub(crate) fn is_urgent(&self) -> bool {
         let is_of_the_lead = matches!(self, Self::Renewal(_) | Self::Grant(..) | Self::Appointment);
-        is_of_the_lead || self.is_for_gate() || matches!(self, Self::Barrier(_) | Self::BarrierAt(..))
+        is_of_the_lead || self.is_for_gate() || matches!(self, Self::Barrier(_) | Self::BarrierAt(..) | Self::Flow(_))
     }
 }
 
@@ -165,7 +172,7 @@ pub(crate) mod tests {
     use crate::service::{Charter, Level};
 
     /// One envelope of each tag, with its bytes.
-    pub(crate) fn golden() -> [(Envelope, String); 16] {
+    pub(crate) fn golden() -> [(Envelope, String); 18] {
         let (uuid, id) = (Uuid::from_bytes([7; 16]), "07".repeat(16));
         let mut state = DiskState::default();
         state.has_history = true;
@@ -192,6 +199,11 @@ pub(crate) mod tests {
             (Envelope::Appointment, "02000a".into()),
             (Envelope::Levels(Levels { understood: Level::TWO, bound: Level::ONE }), "02000d00020001".into()),
             (Envelope::Counts(counts), format!("02000e{one}0a01")),
+            (
+                Envelope::Flow(FlowMessage::Progress { history: ballot.regime, decided: 2 }),
+                format!("02001100000000{zero}{id}{two}"),
+            ),
+            (Envelope::Flow(FlowMessage::Request(history::Feed::Nothing)), "0200110000000100000002".into()),
             (Envelope::Barrier(1), format!("02000b{one}")),
             (Envelope::BarrierAt(1, 2), format!("02000c{one}{two}")),
             (Envelope::Private("a".parse().unwrap(), line), format!("020007{one}61{id}{two}{id}{id}{zero}{one}62")),

@@ -199,6 +199,7 @@ impl Message {
             Self::Decisions(_) => "Decisions",
             Self::Envelope(Envelope::Renewal(_) | Envelope::Grant(..)) => "Lease",
             Self::Envelope(Envelope::Stance(..)) => "Stance",
+            Self::Envelope(Envelope::Flow(_)) => "Flow",
             Self::Envelope(_) => "Envelope",
         }
     }

@@ -3,8 +3,11 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use crate::pool::MAX_PULL_ANSWER_BYTES;
 use crate::{Batch, Session};
+
+/// The greatest weight of an answer, unless its first batch is heavier. The messages that start a merge queue behind
+/// it, and the merge brings the same lines again.
+const MAX_ANSWER_BYTES: usize = 32 * 1024;
 
 /// The lines of an answer, up to a size limit, and the state of the other wanted lines.
 #[derive(Debug, PartialEq, Eq)]
@@ -20,14 +23,14 @@ pub(crate) struct Answer {
 impl Answer {
     /// Looks for the wanted numbers of each session among the lines of a log.
     pub(crate) fn new<'a>(log: impl Iterator<Item = &'a Batch>, mut wanted: BTreeMap<Session, Range<u64>>) -> Self {
-        let (mut lines, mut rest, mut room) = (Vec::new(), Vec::new(), MAX_PULL_ANSWER_BYTES);
+        let (mut lines, mut rest, mut room) = (Vec::new(), Vec::new(), MAX_ANSWER_BYTES);
         for batch in log {
             let Some(numbers) = wanted.get_mut(&batch.session()) else { continue };
             let Some(found) = batch.numbered(numbers.clone()).filter(|_| batch.numbers().contains(&numbers.start))
             else {
                 continue;
             };
-            match room.checked_sub(found.weight()) {
+            match room.checked_sub(found.weight()).or(lines.is_empty().then_some(0)) {
                 Some(left) => {
                     (room, numbers.start) = (left, found.numbers().end);
                     lines.push(found);
@@ -75,7 +78,7 @@ mod tests {
 
     #[test]
     fn what_has_no_room_is_to_be_asked_for_again() {
-        let log: Vec<_> = (0..3).map(|number| line(1, number, MAX_PULL_ANSWER_BYTES / 2)).collect();
+        let log: Vec<_> = (0..3).map(|number| line(1, number, MAX_ANSWER_BYTES / 2)).collect();
         let Answer { lines, rest, next } = Answer::new(log.iter(), [(session(1), 0..3)].into());
         assert_eq!((lines.len() as u64, next.len()), (rest[0].1, 0));
         assert!(lines.len() < 3);

@@ -56,6 +56,11 @@ impl Author {
         self.user.is_some()
     }
 
+    /// Returns the id of the peer that sends the author's lines.
+    pub(crate) fn peer(&self) -> Uuid {
+        self.peer
+    }
+
     /// Returns true if both speak through the same run, so that their lines are of one session.
     pub(crate) fn shares_run(&self, other: &Self) -> bool {
         (self.peer, self.run) == (other.peer, other.run)

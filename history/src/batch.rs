@@ -245,6 +245,11 @@ impl Batch {
 }
 
 impl Stamp {
+    /// Returns true if this peer or one of its users wrote the line.
+    pub(crate) fn is_from(&self, peer: impl Into<u128>) -> bool {
+        self.author.is_some_and(|author| author.peer().as_u128() == peer.into())
+    }
+
     /// Returns the numbers of this line and the next ones, `len` in all.
     pub(crate) fn numbers(&self, len: u32) -> Range<u64> {
         self.id.number..self.id.number.saturating_add(len.into())

@@ -1,49 +1,31 @@
 //! New entries on their way to followers, without the lines that those have.
 //!
-//! A leader sends its own lines to everybody when they are said, and would send them again as entries of the log.
+//! An author sends its lines to everybody, and the leader would send them again as entries of the log.
 //! Instead it names them, as the compact blocks of Bitcoin name known transactions (BIP 152). This is compression
 //! alone: the receiver completes the message from its pool before its log sees it. If it cannot, the log asks for the
 //! entries, as after any loss.
 
-use std::time::{Duration, Instant};
+mod inbox;
+mod naming;
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+pub(crate) use self::inbox::Inbox;
+pub(crate) use self::naming::Naming;
 use crate::batch::Stamp;
-use crate::log::{Entries, LogMessage, Peer, Piece, within_message};
+use crate::early::Early;
+use crate::log::{Entries, Log, LogMessage, Peer, Piece, within_message};
 use crate::{Ballot, Batch, Pool, Session};
 
-/// The fewest bytes of lines that are worth a name. A line alone is almost always shorter.
-const MIN_KNOWN_BYTES: usize = 4096;
+/// The fewest bytes of lines that are worth a name, which takes about 130 bytes and a hash at both ends.
+const MIN_KNOWN_BYTES: usize = 512;
 
-/// The time for which a leader names no lines, after a follower has lost entries. During a flood, the pool of a
-/// follower may lack lines for longer than its log.
-const WHOLE_TIME: Duration = Duration::from_secs(10);
-
-/// The leader's choice whether to name lines.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Naming {
-    /// The time until which messages have all lines, because a follower lacked some.
-    whole_until: Option<Instant>,
-}
-
-impl Naming {
-    /// Names no lines for a while.
-    pub(crate) fn pause(&mut self, now: Instant) {
-        self.whole_until = Some(now + WHOLE_TIME);
-    }
-
-    /// Leaves the lines of a session out of a message, unless a follower lacked some or there are too few of them.
-    pub(crate) fn compact<P: Peer>(
-        &self,
-        message: &LogMessage<P>,
-        session: Session,
-        now: Instant,
-    ) -> Option<CompactAccept<P>> {
-        let may_name = self.whole_until.is_none_or(|until| until <= now);
-        if may_name { CompactAccept::new(message, session) } else { None }
-    }
+/// The lines that a follower has received from their authors.
+#[derive(Clone, Copy)]
+pub(crate) struct Received<'a, P> {
+    pub(crate) pool: &'a Pool<P>,
+    pub(crate) early: &'a Early,
 }
 
 /// An [`Accept`](LogMessage::Accept) without lines that its receivers have.
@@ -75,12 +57,16 @@ impl<P: Peer> CompactAccept<P> {
     /// Leaves the lines of a session out of a message, because most receivers have them. Returns `None` if there are
     /// too few of them.
     pub fn new(message: &LogMessage<P>, session: Session) -> Option<Self> {
+        Self::naming(message, |lines| lines.session() == session && is_worth_a_name(lines))
+    }
+
+    /// Leaves the chosen lines out of a message. Returns `None` if there are none.
+    fn naming(message: &LogMessage<P>, is_known: impl Fn(&Batch) -> bool) -> Option<Self> {
         let LogMessage::Accept { ballot, prev_len, entries, decided } = message else { return None };
-        let is_known = |lines: &&Batch| lines.session() == session && lines.framed_bodies().len() >= MIN_KNOWN_BYTES;
-        if !entries.batches().any(|lines| is_known(&lines)) {
+        if !entries.batches().any(&is_known) {
             return None;
         }
-        let compact = |piece: &Piece<P>| match piece.lines().filter(is_known) {
+        let compact = |piece: &Piece<P>| match piece.lines().filter(|lines| is_known(lines)) {
             Some(lines) => CompactPiece::Known(KnownLines::new(lines)),
             None => CompactPiece::Whole(piece.clone()),
         };
@@ -88,19 +74,35 @@ impl<P: Peer> CompactAccept<P> {
         Some(Self { ballot: *ballot, prev_len: *prev_len, pieces, decided: *decided })
     }
 
-    /// Returns the ballot of the leader that sent the message.
-    pub(crate) fn ballot(&self) -> Ballot<P> {
-        self.ballot
+    /// Returns true if the log needs these entries next, and a third member may still deliver lines that they name.
+    fn awaits_author(&self, received: Received<'_, P>, log: &Log<P>) -> bool {
+        let is_under_way = |piece: &CompactPiece<P>| match piece {
+            CompactPiece::Whole(_) => false,
+            CompactPiece::Known(known) => {
+                !known.has_arrived(received)
+                    && log.reachable().any(|peer| peer != self.ballot.peer && known.stamp.is_from(peer))
+            }
+        };
+        log.follows(self.ballot) && self.prev_len == log.accepted_len() && self.pieces.iter().any(is_under_way)
     }
 
-    /// Completes the message with lines of the pool. Without a pool, or if it has not exactly the named lines, the
+    /// Returns roughly how many bytes the message takes in memory.
+    fn weight(&self) -> usize {
+        let weight = |piece: &CompactPiece<P>| match piece {
+            CompactPiece::Whole(piece) => piece.weight(),
+            CompactPiece::Known(_) => MIN_KNOWN_BYTES,
+        };
+        self.pieces.iter().map(weight).sum()
+    }
+
+    /// Completes the message with received lines. Without them, or if they are not exactly the named ones, the
     /// result has no entries, and the log asks for them.
-    pub(crate) fn complete(self, pool: Option<&Pool<P>>) -> LogMessage<P> {
+    fn complete(self, received: Option<Received<'_, P>>) -> LogMessage<P> {
         let Self { ballot, prev_len, pieces, decided } = self;
         let count = pieces.len();
         let found = pieces.into_iter().map_while(|piece| match piece {
             CompactPiece::Whole(piece) => Some(piece.normal()),
-            CompactPiece::Known(known) => known.find(pool?).map(Piece::Lines),
+            CompactPiece::Known(known) => known.find(received?).map(Piece::Lines),
         });
         // A few names may stand for more lines than an honest message has.
         let entries = within_message(found);
@@ -115,13 +117,27 @@ impl KnownLines {
         Self { stamp: lines.stamp().clone(), len: lines.count() as u32, digest }
     }
 
-    /// Returns the lines, if the pool has exactly these.
-    fn find<P: Peer>(self, pool: &Pool<P>) -> Option<Batch> {
+    /// Returns true if the last of the lines or a later one has arrived, so that waiting would bring nothing.
+    fn has_arrived<P: Peer>(&self, received: Received<'_, P>) -> bool {
+        let session = self.stamp.id.session;
+        let end = self.stamp.numbers(self.len).end;
+        end <= received.pool.next(session) || received.early.kept(session, end - 1..u64::MAX).next().is_some()
+    }
+
+    /// Returns the lines, if exactly these were received.
+    fn find<P: Peer>(self, received: Received<'_, P>) -> Option<Batch> {
         let Self { stamp, len, digest } = self;
-        let kept: Vec<Batch> = pool.kept(stamp.id.session, stamp.numbers(len)).collect();
+        let mut kept: Vec<Batch> = received.pool.kept(stamp.id.session, stamp.numbers(len)).collect();
+        if kept.is_empty() {
+            kept.extend(received.early.kept(stamp.id.session, stamp.numbers(len)));
+        }
         let bodies = Batch::join_bodies(&kept)?;
         if Sha256::digest(&bodies)[..] == digest { Batch::from_parts(stamp, len, bodies) } else { None }
     }
+}
+
+fn is_worth_a_name(lines: &Batch) -> bool {
+    lines.framed_bodies().len() >= MIN_KNOWN_BYTES
 }
 
 #[cfg(test)]
@@ -152,6 +168,10 @@ mod tests {
         pool
     }
 
+    fn completed(accept: CompactAccept<u8>, lines: &[Say]) -> LogMessage<u8> {
+        accept.complete(Some(Received { pool: &pool(lines), early: &Early::default() }))
+    }
+
     /// Returns new entries of a leader.
     fn accept(pieces: impl IntoIterator<Item = Piece<u8>>) -> LogMessage<u8> {
         let ballot = Ballot { regime: Regime::founded(ME), round: 1, peer: ME };
@@ -174,12 +194,12 @@ mod tests {
         let compact = CompactAccept::new(&message, session()).unwrap();
         let are_known = compact.pieces.iter().map(|piece| matches!(piece, CompactPiece::Known(_)));
         assert!(are_known.eq([true, false, true]));
-        assert_eq!(compact.complete(Some(&pool(&lines))), message);
+        assert_eq!(completed(compact, &lines), message);
     }
 
     #[test]
     fn short_lines_and_those_of_others_travel_whole() {
-        let (short, long) = (accept([entry(&line(0, 4000, 1))]), accept([entry(&line(0, 5000, 1))]));
+        let (short, long) = (accept([entry(&line(0, 500, 1))]), accept([entry(&line(0, 5000, 1))]));
         assert_eq!(CompactAccept::new(&short, session()), None);
         assert_eq!(CompactAccept::new(&long, Session::new(Uuid::nil())), None);
     }
@@ -189,7 +209,7 @@ mod tests {
         let lines = [line(0, 5000, 1), line(1, 5000, 2)];
         let compact = CompactAccept::new(&accept(lines.iter().map(entry)), session()).unwrap();
         for others in [vec![], vec![lines[0].clone()], vec![lines[0].clone(), line(1, 5000, 9)]] {
-            assert_eq!(compact.clone().complete(Some(&pool(&others))), accept([]));
+            assert_eq!(completed(compact.clone(), &others), accept([]));
         }
         assert_eq!(compact.complete(None), accept([]));
     }
@@ -201,6 +221,6 @@ mod tests {
             CompactAccept::new(&accept(lines.iter().map(entry)), session()).unwrap();
         let pieces = std::iter::repeat_n(pieces, 100).flatten().collect();
         let many = CompactAccept { ballot, prev_len, pieces, decided };
-        assert_eq!(many.complete(Some(&pool(&lines))), accept([]));
+        assert_eq!(completed(many, &lines), accept([]));
     }
 }

@@ -5,12 +5,14 @@ use std::time::Instant;
 
 use bytes::Bytes;
 
-use crate::answer::Answer;
 use crate::batch::GrowingBatch;
-use crate::compact::Naming;
+use crate::compact::{Inbox, Naming, Received};
+use crate::early::Early;
 use crate::event::HistoryEvent;
-use crate::log::{Alarm, Durable, Entry, Log, LogConfig, LogEvent, LogMessage, Loss, Peer, Piece, Write};
+use crate::flow::{Feed, Flow, FlowMessage};
+use crate::log::{Alarm, Beat, Durable, Entry, Log, LogConfig, LogEvent, LogMessage, Loss, Peer, Piece, Write};
 use crate::pool::{Baseline, Event, Limits, MAX_BODY_BYTES, Message, Pool, Range, SayError, To, Transmit, Want};
+use crate::pulls;
 use crate::queue::Queue;
 use crate::{Author, Batch, CompactAccept, DiskState, Holes, Index, LogTransmit, MessageId, Offer, Say, Session};
 
@@ -26,7 +28,7 @@ const MAX_RECALLED: usize = 64;
 /// lines leave the pool.
 ///
 /// The application drives it as it drives [`Log`] and [`Pool`]. Each has its own messages, so there are two kinds to
-/// send.
+/// send. A third kind, [`FlowMessage`], is optional and helps members on thin links to catch up.
 #[derive(Clone, Debug)]
 pub struct History<P> {
     pool: Pool<P>,
@@ -36,7 +38,10 @@ pub struct History<P> {
     saying: Option<GrowingBatch>,
     /// The time of the last line said here, until the log knows of it.
     said: Option<Instant>,
-    naming: Naming,
+    naming: Naming<P>,
+    inbox: Inbox<P>,
+    early: Early,
+    flow: Flow<P>,
     /// Tells by its body if a line that has lost its place is offered again.
     is_repeatable: fn(&[u8]) -> bool,
     events: VecDeque<HistoryEvent<P>>,
@@ -78,7 +83,10 @@ impl<P: Peer> History<P> {
             queue: Queue::default(),
             saying: None,
             said: None,
-            naming: Naming::default(),
+            naming: Naming::new(),
+            inbox: Inbox::new(),
+            early: Early::default(),
+            flow: Flow::new(now),
             is_repeatable: |_| true,
             events: VecDeque::new(),
         };
@@ -183,6 +191,8 @@ impl<P: Peer> History<P> {
     pub fn handle_unreachable(&mut self, peer: P, loss: Loss, now: Instant) {
         self.pool.handle_unreachable(peer, now);
         self.log.handle_unreachable(peer, loss, now);
+        self.flow.handle_unreachable(peer);
+        self.naming.forget(peer);
         self.pump(now);
     }
 
@@ -235,11 +245,17 @@ impl<P: Peer> History<P> {
         }
         self.recall(&message, now);
         let is_elsewhere = self.log.is_elsewhere(from);
-        if let Message::Pull { wants } = &mut message {
-            self.answer_from_log(from, wants, self.log.may_be_elsewhere(from));
-        }
-        if let (true, Message::Digest { ranges, .. }) = (self.queue.leads(), &message) {
-            self.look_for_passed_over(ranges, now);
+        match &mut message {
+            Message::Lines(lines) => {
+                self.flow.note_received(from, lines);
+                self.early.offer(lines, &self.pool, now);
+            }
+            Message::Pull { wants } => {
+                wants.retain(|want| self.serves(from, want, now));
+                pulls::answer_from_log(from, wants, &mut self.pool, &self.log);
+            }
+            Message::Digest { ranges, .. } if self.queue.leads() => self.look_for_passed_over(ranges, now),
+            Message::Digest { .. } | Message::Rest { .. } => {}
         }
         // A leader has every confirmed line of its history. If it lacks a confirmed line, the sender confirmed that
         // line in a history that it has left.
@@ -251,6 +267,19 @@ impl<P: Peer> History<P> {
             self.pool.handle_message(from, message, now);
         }
         self.pump(now);
+    }
+
+    /// Returns false for a pull whose answer would cross this member's link more than once. The peer repeats it.
+    fn serves(&self, peer: P, want: &Want, now: Instant) -> bool {
+        // Whatever the leader confirms during a merge, this member has to fetch back. Later it gets only the names.
+        if self.pool.has_passed(want.session, want.from) {
+            return !self.flow.is_merging();
+        }
+        // A backlog goes to the leader alone, whose log brings it to everybody else.
+        let gets_it_from_leader =
+            self.log.feeder().is_some_and(|leader| leader != peer) && !self.log.is_elsewhere(peer);
+        let withholds_backlog = gets_it_from_leader || self.flow.is_rejoining(now);
+        !(withholds_backlog && pulls::is_backlog(want, &self.pool))
     }
 
     /// Reminds the pool of sessions that it has forgotten and the log still knows, if there are more lines of them. It
@@ -280,51 +309,48 @@ impl<P: Peer> History<P> {
         }
     }
 
-    /// Answers pulls for lines that have left the pool. A peer of this history gets them with the log. A peer of
-    /// another history needs them from here, or it could not show the lines that follow. The answer reports lost lines
-    /// as lost.
-    fn answer_from_log(&mut self, from: P, wants: &mut [Want], is_elsewhere: bool) {
-        let mut wanted = self.pool.wanted_of_log(wants);
-        if !is_elsewhere {
-            wanted.retain(|session, numbers| self.log.applied().next(*session) < numbers.end);
-        }
-        if wanted.is_empty() {
-            return;
-        }
-        // A peer of this history gets the lines with the log, so the answer has none of them.
-        let lines = is_elsewhere.then(|| self.log.lines()).into_iter().flatten().map(|(_, lines)| lines);
-        let Answer { lines, rest, next } = Answer::new(lines, wanted);
-        lines.into_iter().for_each(|lines| self.pool.send_lines(To::One(from), lines));
-        self.pool.send_rest(from, &rest);
-        for want in wants {
-            if let Some(next) = next.get(&want.session) {
-                want.from = *next;
-            }
-        }
-    }
-
     /// Handles a message from another log.
     pub fn handle_log_message(&mut self, from: P, message: LogMessage<P>, now: Instant) {
-        // A follower that had all entries of this leader has lost some, perhaps for want of lines.
-        if matches!(message, LogMessage::Ask { ballot, accepted, .. } if accepted == Some(ballot) && self.log.follows(ballot))
-        {
-            self.naming.pause(now);
+        if let Some(message) = self.inbox.pass(from, message, now) {
+            self.pass_to_log(from, message, now);
+        }
+        self.pump(now);
+    }
+
+    fn pass_to_log(&mut self, from: P, message: LogMessage<P>, now: Instant) {
+        match message {
+            // A follower that had all entries of this leader has lost some, perhaps for want of lines.
+            LogMessage::Ask { ballot, accepted, .. } if accepted == Some(ballot) && self.log.follows(ballot) => {
+                self.naming.handle_loss(from, now);
+            }
+            LogMessage::Beat(Beat { regime: Some(history), decided, .. }) => {
+                self.flow.handle_message(from, FlowMessage::Progress { history, decided }, &mut self.log, now);
+            }
+            _ => {}
         }
         let was_elsewhere = self.log.is_elsewhere(from);
         self.log.handle_message(from, message, now);
         if was_elsewhere != self.log.is_elsewhere(from) {
             self.pool.meet(from);
         }
-        self.pump(now);
     }
 
     /// Handles a message from another log that names lines instead of having them.
     pub fn handle_compact(&mut self, from: P, accept: CompactAccept<P>, now: Instant) {
-        let ballot = accept.ballot();
-        // The log would not take the entries of another leader, so they are not worth the work.
-        let is_followed = ballot.peer == from && self.log.follows(ballot);
-        let accept = accept.complete(is_followed.then_some(&self.pool));
-        self.handle_log_message(from, accept, now);
+        self.inbox.push_compact(from, accept, now);
+        self.pump(now);
+    }
+
+    /// Handles a peer's message of flow control.
+    pub fn handle_flow_message(&mut self, from: P, message: FlowMessage<P>, now: Instant) {
+        if !self.log.reachable().any(|peer| peer == from) {
+            return;
+        }
+        if let FlowMessage::Request(_) = message {
+            self.naming.excuse(from, now);
+        }
+        self.flow.handle_message(from, message, &mut self.log, now);
+        self.pump(now);
     }
 
     /// Notes that everything up to the write with this ticket would survive a crash.
@@ -367,12 +393,41 @@ impl<P: Peer> History<P> {
     /// Returns the next message of the pool.
     pub fn poll_pool_transmit(&mut self) -> Option<Transmit<P>> {
         self.pump_said();
-        self.pool.poll_transmit()
+        // During a merge the log is fetching all that the pool lacks.
+        let is_needless =
+            |transmit: &Transmit<P>| self.flow.is_merging() && matches!(transmit.message, Message::Pull { .. });
+        std::iter::from_fn(|| self.pool.poll_transmit()).find(|transmit| !is_needless(transmit))
     }
 
-    /// Leaves lines out of a message of this log, if its receivers most likely have them. Returns `None` otherwise.
+    /// Returns the next message of flow control, with its receivers.
+    pub fn poll_flow_transmit(&mut self) -> Option<(To<P>, FlowMessage<P>)> {
+        self.flow.poll_transmit()
+    }
+
+    /// Returns false while a peer is catching up, and wants to be left out of the pool's messages to [`To::All`].
+    pub fn is_listening(&self, peer: P) -> bool {
+        self.flow.feed_of(peer) != Feed::Nothing
+    }
+
+    /// Returns true while this member fetches entries instead of having them pushed, because it has fallen behind.
+    pub fn is_behind(&self) -> bool {
+        self.flow.is_behind()
+    }
+
+    /// Removes from a transmit the receivers that most likely have its lines, and returns them with a message that
+    /// leaves those out. `can_wait` tells if a receiver's version waits for lines that are still on their way to it.
+    pub fn split_compact(
+        &self,
+        transmit: &mut LogTransmit<P>,
+        can_wait: impl Fn(P) -> bool,
+        now: Instant,
+    ) -> Option<(Vec<P>, CompactAccept<P>)> {
+        self.naming.split(transmit, can_wait, now)
+    }
+
+    /// Leaves own lines out of a message of this log, if all receivers most likely have them. Returns `None` otherwise.
     pub fn compact(&self, message: &LogMessage<P>, now: Instant) -> Option<CompactAccept<P>> {
-        self.naming.compact(message, self.pool.session(), now)
+        if self.naming.suits_all(now) { CompactAccept::new(message, self.pool.session()) } else { None }
     }
 
     /// Returns the next message of the log.
@@ -389,7 +444,7 @@ impl<P: Peer> History<P> {
 
     /// Returns the time at which [`handle_timeout`](Self::handle_timeout) next has work to do.
     pub fn poll_timeout(&self) -> Option<Instant> {
-        self.pool.poll_timeout().into_iter().chain(self.log.poll_timeout()).min()
+        self.pool.poll_timeout().into_iter().chain(self.log.poll_timeout()).chain(self.inbox.deadline(&self.log)).min()
     }
 
     /// Returns the pool: the lines that were said and are not confirmed.
@@ -435,9 +490,19 @@ impl<P: Peer> History<P> {
     fn pump(&mut self, now: Instant) {
         self.said = None;
         self.end_batch(now);
+        while let Some((from, message)) =
+            self.inbox.pop(Received { pool: &self.pool, early: &self.early }, &self.log, now)
+        {
+            self.pass_to_log(from, message, now);
+        }
         while let Some(event) = self.log.poll_event() {
             self.decided(event, now);
         }
+        if self.flow.is_merging() {
+            // Like a newcomer, this member would rather hear the group than wait for all that was said before it came.
+            self.early.skip_overdue(&mut self.pool, now);
+        }
+        self.early.release(self.log.me(), &mut self.pool, now);
         if self.queue.propose(&mut self.pool, &mut self.log, now) {
             self.events.push_back(HistoryEvent::Leads);
         }
@@ -447,6 +512,7 @@ impl<P: Peer> History<P> {
         while let Some(event) = self.pool.poll_event() {
             self.events.push_back(HistoryEvent::Said(event));
         }
+        self.flow.review(&mut self.log, now);
     }
 
     fn decided(&mut self, event: LogEvent<P>, now: Instant) {
@@ -476,6 +542,7 @@ impl<P: Peer> History<P> {
     }
 
     fn confirm(&mut self, index: Index, piece: Piece<P>, applies: bool, now: Instant) {
+        self.flow.note_decided(piece.weight());
         let (mut unseen, mut later) = (None, Vec::new());
         match &piece {
             _ if !applies => {}

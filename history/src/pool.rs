@@ -42,7 +42,6 @@ use crate::{Author, Batch, MessageId, Session};
 
 use crate::Say;
 pub(crate) use gaps::Lost;
-pub(crate) use limits::MAX_PULL_ANSWER_BYTES;
 pub use limits::{Limits, MAX_BODY_BYTES, MAX_HEADS};
 pub use message::{Baseline, Message, Range, Want};
 pub use output::{Counts, Event, SayError, To, Transmit};

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
+use crate::log::longest_transit;
 use crate::{Batch, Limits, Log, Peer, Pool, Regime, Say, Session, Verdict};
 
 /// The pause before an offer or a failed read is repeated.
@@ -56,7 +57,7 @@ enum Stage {
     ReadDue,
     Reading,
     ReadFailed { retry_at: Instant },
-    Offering { page: VecDeque<Say>, due: Instant },
+    Offering { page: VecDeque<Say>, due: Instant, attempts: u32 },
     Finished,
 }
 
@@ -75,7 +76,7 @@ impl<P: Peer> Salvage<P> {
             return self.restart();
         }
         match &mut self.stage {
-            Stage::Offering { page, .. } => {
+            Stage::Offering { page, due, attempts } => {
                 while let Some(say) = page.front() {
                     match applied.verdict(say) {
                         Verdict::Applied => return,
@@ -85,6 +86,10 @@ impl<P: Peer> Salvage<P> {
                         _ => {}
                     }
                     page.pop_front();
+                    if *attempts > 0 {
+                        // The page is getting through, so repeating it would only fill the link.
+                        *due = (*due).max(now + HEAD_START);
+                    }
                 }
                 self.stage = Stage::ReadDue;
             }
@@ -93,6 +98,13 @@ impl<P: Peer> Salvage<P> {
                 self.restart();
             }
             _ => {}
+        }
+    }
+
+    /// Puts off the next offer for a moment.
+    pub fn postpone(&mut self, now: Instant) {
+        if let Stage::Offering { due, .. } = &mut self.stage {
+            *due = (*due).max(now + RETRY);
         }
     }
 
@@ -114,7 +126,7 @@ impl<P: Peer> Salvage<P> {
             Some(page) if page.is_empty() => Stage::Finished,
             Some(page) => {
                 self.read.after = page.last().map(|say| (say.lamport, say.id.session));
-                Stage::Offering { page: page.into(), due: self.opens_at }
+                Stage::Offering { page: page.into(), due: self.opens_at, attempts: 0 }
             }
         };
     }
@@ -122,12 +134,19 @@ impl<P: Peer> Salvage<P> {
     /// Returns what is due for the leader. A line is withheld unless its body `may_replay`, or the pool offers it anyway.
     pub fn poll_offers(&mut self, pool: &Pool<P>, may_replay: fn(&[u8]) -> bool, now: Instant) -> Vec<Offer> {
         let mut offers = Vec::new();
-        if let Stage::Offering { page, due } = &mut self.stage
+        if let Stage::Offering { page, due, attempts } = &mut self.stage
             && *due <= now
         {
-            *due = now + RETRY;
-            let replays =
-                |say: &Say| may_replay(&say.body) || pool.delivered_lines(say.id.session, say.id.number).is_some();
+            *attempts = attempts.saturating_add(1);
+            // The leader pulls what the pool has, so such a page is offered only if that stalls.
+            let is_pooled = |say: &Say| pool.delivered_lines(say.id.session, say.id.number).is_some();
+            if *attempts == 1 && page.iter().all(is_pooled) {
+                *due = now + HEAD_START;
+                return offers;
+            }
+            let bytes: usize = page.iter().map(|say| say.body.len()).sum();
+            *due = now + RETRY + longest_transit(bytes);
+            let replays = |say: &Say| may_replay(&say.body) || is_pooled(say);
             let continues = |a: &Say, b: &Say| {
                 (a.id.session, a.id.number + 1, replays(a)) == (b.id.session, b.id.number, replays(b))
             };

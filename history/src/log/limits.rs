@@ -55,6 +55,11 @@ pub(crate) const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest time for which a takeover waits for reachable members that do not answer.
 pub(crate) const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// Returns the time that so many bytes take at 256 kbit/s. Repeating them any sooner could clog a thin link.
+pub(crate) fn longest_transit(bytes: usize) -> Duration {
+    Duration::from_millis(bytes as u64 / 32)
+}
+
 /// The settings of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct LogConfig {

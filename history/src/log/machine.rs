@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 
-use super::catch_up::learner::CatchUp;
+use super::catch_up::state::CatchUp;
 use super::clock::Clock;
 use super::effects::{Effects, Review};
 use super::merge::policy;
@@ -159,7 +159,10 @@ impl<P: Peer> Log<P> {
     pub fn handle_unreachable(&mut self, peer: P, loss: Loss, now: Instant) {
         self.step(now, |log| {
             log.peers.lose(peer, loss, now);
-            log.catch_up.end_fetch(peer);
+            log.catch_up.handle_unreachable(peer);
+            if let Some(leading) = log.lead.leading_mut() {
+                leading.handle_unreachable(peer);
+            }
             log.effects.review(Review::Voters);
             log.effects.review(Review::Preference);
         });
@@ -215,6 +218,25 @@ impl<P: Peer> Log<P> {
     /// Sets how much longer than usual an answer may take, because links are slow.
     pub fn set_slack(&mut self, slack: Duration) {
         self.clock.patience = 4 * self.clock.heartbeat + slack;
+    }
+
+    /// Notes whether this log is far behind its leader's. It then fetches without a break, from the fastest peer.
+    pub(crate) fn set_behind(&mut self, is_behind: bool) {
+        self.catch_up.set_behind(is_behind);
+    }
+
+    /// Stops sending new entries to a peer, if this one leads.
+    pub(crate) fn pause_entries(&mut self, peer: P) {
+        if let Some(leading) = self.lead.leading_mut() {
+            leading.pause(peer);
+        }
+    }
+
+    /// Undoes [`pause_entries`](Self::pause_entries).
+    pub(crate) fn resume_entries(&mut self, peer: P) {
+        if let Some(leading) = self.lead.leading_mut() {
+            leading.resume(peer);
+        }
     }
 
     /// Advances the time to `now`. An early call changes nothing.

@@ -96,7 +96,7 @@ mod view;
 
 use std::time::Instant;
 
-use catch_up::learner::CatchUp;
+use catch_up::state::CatchUp;
 use clock::Clock;
 use effects::Effects;
 use merge::preference::Preference;
@@ -108,6 +108,7 @@ use replica::Replica;
 pub use durable::{Durable, Op, Write};
 pub use entries::Entries;
 pub use entry::{Config, Entry, Fork, Peer, RunningHash};
+pub(crate) use limits::longest_transit;
 pub use limits::{LogConfig, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MAX_STATE_BYTES, MAX_VOTERS};
 pub use lineage::Lineage;
 pub use message::{Beat, Lesson, LogMessage, Prepare, Promise, Snapshot, SnapshotPiece, Standing, SyncPiece};

@@ -56,6 +56,11 @@ impl<P: Peer> Log<P> {
             }
             LogMessage::Nack { promised } => self.replica.see(Some(promised)),
             LogMessage::Stale { chain, decided } => self.on_stale(peer, chain, decided),
+            LogMessage::Fetch { from, .. }
+                if self.lead.leading().is_some_and(|leading| leading.is_syncing(peer, from, self.clock.now)) =>
+            {
+                dropped("Fetch", peer, "a sync is bringing those entries");
+            }
             LogMessage::Fetch { regime, from, hash } => self.server().on_fetch(peer, regime, from, hash),
             LogMessage::Learn(batch) => self.on_learn(peer, batch),
             LogMessage::Snapshot(piece) => {
@@ -115,6 +120,7 @@ impl<P: Peer> Log<P> {
         match output {
             AfterSync::Send(to, message) => self.effects.send(to, *message),
             AfterSync::Accepted(leader, ballot, len) => self.release_acknowledgement(leader, ballot, len),
+            AfterSync::Learnt { from, history, decided } => self.learner().on_written(from, history, decided),
             AfterSync::OwnPromise(ballot) => {
                 let need = self.proposer().on_own_promise(ballot);
                 self.supply(need);

@@ -1,7 +1,7 @@
 //! The read access to a log.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::entry::{Config, Entry, Peer, RunningHash};
 use super::limits::TAKEOVER_TIMEOUT;
@@ -159,6 +159,34 @@ impl<P: Peer> Log<P> {
     /// Returns the ballot under which this peer leads, or `None` if it does not lead.
     pub fn established(&self) -> Option<Ballot<P>> {
         self.lead.leading().map(Leading::ballot)
+    }
+
+    /// Returns the elected leader.
+    pub(crate) fn leader(&self) -> Option<P> {
+        self.peers.leader()
+    }
+
+    /// Returns the leader, if it has a quorum and this log is in step with it.
+    pub(crate) fn feeder(&self) -> Option<P> {
+        self.catch_up.feeder(&self.peers)
+    }
+
+    pub(crate) fn reachable(&self) -> impl Iterator<Item = P> {
+        self.peers.members().reachable()
+    }
+
+    pub(crate) fn heartbeat(&self) -> Duration {
+        self.clock.heartbeat
+    }
+
+    /// Returns the time that an answer may take.
+    pub(crate) fn patience(&self) -> Duration {
+        self.clock.patience
+    }
+
+    /// Returns true while this log fetches the history of a sure leader, in order to give up its own.
+    pub(crate) fn is_switching(&self) -> bool {
+        self.catch_up.is_switching() && self.peers.view().is_some_and(|view| view.sure)
     }
 
     /// Returns true if the application keeps state of its own.

@@ -129,6 +129,18 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         self.from_elsewhere = false;
     }
 
+    /// Returns the number of `session` that the pool takes next.
+    pub(crate) fn next(&self, session: Session) -> u64 {
+        self.streams.next(session)
+    }
+
+    /// Gives up the missing lines before these, so that the pool takes these next.
+    pub(crate) fn skip_before(&mut self, lines: &Batch, now: Instant) {
+        self.fetches.forget(lines.session());
+        self.missing.forget(lines.session());
+        self.skip(lines.session(), lines.numbers().start, lines.lamports().0.saturating_sub(1), now);
+    }
+
     /// Returns true if the table has this session.
     pub(crate) fn knows(&self, session: Session) -> bool {
         self.streams.get(session).is_some()

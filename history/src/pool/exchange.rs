@@ -98,7 +98,9 @@ impl<P: Copy + Ord> Pool<P> {
         // If a range begins above the next number, the peer has the wanted lines neither in its pool nor in its log.
         let is_lost = |range: &&Range| {
             let is_of_others = range.session != self.session && range.is_sound(self.horizon());
-            is_of_others && range.lo > self.streams.next(range.session) && !self.is_written_off(range)
+            // A full pool has refused the lines of the answer, which is no sign that they are lost.
+            let is_beyond = range.lo > self.streams.next(range.session) && self.can_take(range.session);
+            is_of_others && is_beyond && !self.is_written_off(range)
         };
         let lost: Vec<Range> = ranges.iter().filter(is_lost).copied().collect();
         if lost.iter().any(|range| !self.missing.contains(range.session)) {
@@ -257,10 +259,16 @@ impl<P: Copy + Ord> Pool<P> {
         (skip.to < hi).then(|| self.want(session, skip.peer, hi, now))?
     }
 
-    /// Returns the request for `peer`, which has `session` up to `hi`. Returns `None` while another pull is under way.
+    /// Returns the request for `peer`, which has `session` up to `hi`. Returns `None` while another pull is under way,
+    /// or while the pool would refuse the answer.
     fn want(&mut self, session: Session, peer: P, hi: u64, now: Instant) -> Option<Want> {
         let from = self.streams.next(session);
-        self.fetches.ask(session, peer, hi, now).then_some(Want { session, from })
+        (self.can_take(session) && self.fetches.ask(session, peer, hi, now)).then_some(Want { session, from })
+    }
+
+    fn can_take(&self, session: Session) -> bool {
+        let (lines, bytes) = self.streams.room(session, &self.limits);
+        lines > 0 && bytes > 0
     }
 
     fn pull(&mut self, peer: P, wants: Vec<Want>) {

@@ -33,7 +33,7 @@ pub(super) const GIVE_UP: Duration = Duration::from_secs(3);
 /// The most bytes in answer to one pull. The sender announces the rest, and the receiver pulls again.
 ///
 /// The limit keeps an answer from filling a link's queue. It costs one round trip for some thousand lines.
-pub(crate) const MAX_PULL_ANSWER_BYTES: usize = 256 * 1024;
+pub(super) const MAX_PULL_ANSWER_BYTES: usize = 256 * 1024;
 
 /// The greatest plausible lead of a Lamport time over all times seen so far. The pool ignores a message beyond it.
 ///

@@ -20,6 +20,7 @@
 //! | ordered display | a line is shown at most once, each author's in the order said | [`owners`] |
 //! | exactly once | a line is confirmed once, each author's in the order said | [`once`] |
 //! | delivery | a line is shown at every unpaused member that could reach a holder for 3 s without a break | [`spread`] |
+//! | catching up | a member catches up while writes fill 80 % of its link, at 1.5 times the missing bytes at most | [`catching_up`] |
 //! | convergence | after the faults: one leader, the highest rank; a full mesh; one roster; one log | [`convergence`] |
 //! | single reconfiguration | at most one configuration is undecided | [`configs`] |
 //! | proposal outcome | a proposal's state is the fold of the log; accepted means that the members did not change and all consented | [`proposals`] |
@@ -70,6 +71,7 @@ pub mod authors;
 mod awaited;
 pub mod ballots;
 pub mod bounds;
+pub mod catching_up;
 pub mod causes;
 pub mod claims;
 pub mod configs;

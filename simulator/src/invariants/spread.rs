@@ -307,6 +307,12 @@ impl Spread {
         }
     }
 
+    /// Returns true if the latest process of a peer has shown a line.
+    pub fn was_shown(&self, id: MessageId, peer: PeerId) -> bool {
+        let run = self.ids.get(&peer).map_or(0, |run| bit(*run));
+        self.lines.iter().rev().any(|line| line.id == id && line.shown & run != 0)
+    }
+
     /// Returns the number of lines that were said.
     pub fn lines(&self) -> usize {
         self.lines.len()

@@ -27,7 +27,10 @@ fn five(mut world: World) -> (World, Vec<HostId>) {
 
 /// Returns three fixed voters at rest, the one with the job first.
 fn service(seed: u64) -> (World, Vec<HostId>) {
-    let mut world = on_a_fast_network(seed);
+    service_in(on_a_fast_network(seed))
+}
+
+fn service_in(mut world: World) -> (World, Vec<HostId>) {
     let mut hosts = world.fix_voters(3);
     recover(&mut world, &hosts);
     world.run(SECOND * 10);
@@ -166,7 +169,10 @@ fn a_follower_that_is_late_in_a_flood_waits_for_the_leader_and_skips_nothing() {
 
 #[test]
 fn concurrent_writers_share_one_commit_and_a_single_one_never_waits() {
-    let (mut world, hosts) = service(1);
+    let mut world = on_a_fast_network(1);
+    // Trimming the log takes a commit of its own, which may fall into any round.
+    world.keep_whole_logs();
+    let (mut world, hosts) = service_in(world);
     let mut round = |writers: u64| {
         let (before, end) = (world.commits(hosts[1]), confirmed(&world, hosts[0]) + writers);
         (0..writers).for_each(|_| world.append(hosts[0]));

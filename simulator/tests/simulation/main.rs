@@ -2,6 +2,7 @@
 
 mod alerts;
 mod basics;
+mod catching_up;
 mod costs;
 mod files;
 mod hostile;

@@ -29,7 +29,7 @@ use self::versions::Versions;
 use super::context::Context;
 use super::members::Members;
 use super::settings::Settings;
-use crate::envelope::{EXTENSIONS, Envelope, NETWORKS};
+use crate::envelope::{EXTENSIONS, Envelope, FLOW, NETWORKS};
 use crate::extension::Extension;
 use crate::lease::{self, Action, Leasing, Record, Wish};
 use crate::message::Message;
@@ -100,6 +100,7 @@ impl Layers {
 
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, why: Unreachable, cx: &mut Context) {
         self.versions.handle_unreachable(peer);
+        cx.timeline.note_flow_control(peer, false);
         cx.outbox.extend(Extension::Lost(peer));
         self.recovery.handle_unreachable(peer, cx);
         self.pre_vote.handle_unreachable(peer);
@@ -117,11 +118,13 @@ impl Layers {
     ) {
         match envelope {
             Envelope::Hello(hello) => {
+                cx.timeline.note_flow_control(from, hello.features & FLOW != 0);
                 if self.versions.handle_hello(from, &hello) {
                     self.greet(from, members, cx);
                 }
             }
             Envelope::Disk(report) => self.recovery.handle_report(from, report, cx),
+            Envelope::Flow(message) => cx.timeline.history_mut().handle_flow_message(from, message, cx.now.instant),
             Envelope::Voters(names) => members.remember_names(names),
             Envelope::Offers(offers) => cx.timeline.history_mut().handle_offers(offers, cx.now.instant),
             Envelope::Renewal(renewal) => {

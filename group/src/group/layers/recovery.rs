@@ -127,6 +127,10 @@ impl Recovery {
         let Some(salvage) = &mut self.salvage else { return };
         let (history, now) = (cx.timeline.history(), cx.now.instant);
         salvage.review(history.log(), now);
+        if history.is_behind() {
+            // The log cannot show yet which lines the leader has, and would have to fetch back those that it takes.
+            return salvage.postpone(now);
+        }
         let offers = salvage.poll_offers(history.pool(), extension::is_chat, now);
         match members.election().leader().filter(|_| !offers.is_empty() && cx.timeline.has_quorum()) {
             Some(leader) if leader == members.me().id => cx.timeline.history_mut().handle_offers(offers, now),

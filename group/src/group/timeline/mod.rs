@@ -34,6 +34,7 @@ use super::output::Output;
 use super::peers::{Peers, run_of};
 use super::settings::Settings;
 use crate::body::Body;
+use crate::envelope::Envelope;
 use crate::error::BacklogFull;
 use crate::event::Event;
 use crate::fold::Fold;
@@ -79,6 +80,8 @@ pub(super) struct Timeline {
     delivery: Delivery,
     quorum: Quorum,
     coalescing: Coalescing,
+    /// The reachable peers whose versions have flow control.
+    flow_peers: BTreeSet<PeerId>,
     /// The entries after the welcome's that were decided along with some of those.
     later: Option<Decided>,
     /// The voters that are back under another id, so that nobody misses them.
@@ -111,6 +114,7 @@ impl Timeline {
                 history,
                 delivery,
                 quorum: Quorum::default(),
+                flow_peers: BTreeSet::new(),
                 later: None,
                 excused: Vec::new(),
                 missed_through: None,
@@ -277,14 +281,28 @@ impl Timeline {
         self.quorum.name_missing(peers, outbox);
     }
 
-    /// Sends the messages of the pool. `partners` are the members in reach.
+    /// Notes whether a peer takes part in flow control.
+    pub(super) fn note_flow_control(&mut self, peer: PeerId, takes_part: bool) {
+        if takes_part {
+            self.flow_peers.insert(peer);
+        } else {
+            self.flow_peers.remove(&peer);
+        }
+    }
+
+    /// Sends the messages of the pool and of flow control. `partners` are the members in reach.
     pub(super) fn send_lines(&mut self, partners: &BTreeSet<PeerId>, outbox: &mut Outbox) {
         while let Some(transmit) = self.history.poll_pool_transmit() {
             let to = match transmit.to {
-                To::All => partners.iter().copied().collect(),
+                To::All => partners.iter().copied().filter(|peer| self.history.is_listening(*peer)).collect(),
                 To::One(peer) => vec![peer],
             };
             outbox.multicast(to, Message::Pool(transmit.message));
+        }
+        while let Some((to, message)) = self.history.poll_flow_transmit() {
+            let receivers = partners.intersection(&self.flow_peers).copied();
+            let receivers = receivers.filter(|peer| to == To::All || to == To::One(*peer));
+            outbox.multicast(receivers.collect(), Message::Envelope(Envelope::Flow(message)));
         }
     }
 
@@ -306,12 +324,12 @@ impl Timeline {
             moved = true;
             self.coalescing.push(transmit, now);
         }
-        while let Some(transmit) = self.coalescing.poll_transmit(now) {
-            let message = match self.history.compact(&transmit.message, now) {
-                Some(accept) => Message::Compact(Box::new(accept)),
-                None => Message::Log(Box::new(transmit.message)),
-            };
-            outbox.multicast(transmit.to, message);
+        while let Some(mut transmit) = self.coalescing.poll_transmit(now) {
+            let can_wait = |peer| self.flow_peers.contains(&peer);
+            if let Some((to, accept)) = self.history.split_compact(&mut transmit, can_wait, now) {
+                outbox.multicast(to, Message::Compact(Box::new(accept)));
+            }
+            outbox.multicast(transmit.to, Message::Log(Box::new(transmit.message)));
         }
         moved
     }

@@ -4,13 +4,10 @@
 //! sure of another history, and then sends the entries decided there. No status, answer or snapshot of any other peer
 //! does that, except to a founder whose log nobody has used.
 
-use std::time::Instant;
-
-use bytes::Bytes;
-
 use crate::log::catch_up::sources::Sources;
+use crate::log::catch_up::state::{CatchUp, Fetching, PartialSnapshot};
 use crate::log::clock::Clock;
-use crate::log::dedup::{MAX_APPLIED_SESSIONS, SessionRow};
+use crate::log::dedup::MAX_APPLIED_SESSIONS;
 use crate::log::effects::{AfterSync, Effects};
 use crate::log::entry::{Peer, RunningHash};
 use crate::log::limits::MAX_STATE_BYTES;
@@ -21,35 +18,6 @@ use crate::log::output::{Alarm, LogEvent};
 use crate::log::peers::{HistorySource, Peers};
 use crate::log::replica::Replica;
 use crate::{Applied, Regime};
-
-/// The entries under way from other peers.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct CatchUp<P> {
-    fetching: Option<Fetching<P>>,
-    switch: Option<HistorySwitch<P>>,
-    partial: Option<PartialSnapshot<P>>,
-    sources: Option<Sources<P>>,
-    /// The leader whose last beat showed that it has a quorum, and that this log has all that it had sent.
-    in_step_with: Option<P>,
-}
-
-/// The fetch under way; there is one at a time. If no answer comes in time, the log may ask another peer.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Fetching<P> {
-    peer: P,
-    until: Instant,
-}
-
-/// A snapshot that still lacks rows.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct PartialSnapshot<P> {
-    peer: P,
-    regime: Regime<P>,
-    index: u64,
-    rows: Vec<SessionRow>,
-    floor: u64,
-    state: Bytes,
-}
 
 /// What became of a batch of decided entries.
 #[must_use]
@@ -73,31 +41,6 @@ pub(crate) struct Learner<'a, P> {
     pub(crate) effects: &'a mut Effects<P>,
 }
 
-impl<P: Peer> CatchUp<P> {
-    pub(crate) fn new() -> Self {
-        Self { fetching: None, switch: None, partial: None, sources: None, in_step_with: None }
-    }
-
-    pub(crate) fn seeks_source(&self, decided: u64, now: Instant) -> bool {
-        self.sources.as_ref().is_some_and(|sources| sources.is_under_way(decided, now))
-    }
-
-    /// Ends a fetch from `peer`, because it has answered or is gone. The next fetch may go to another.
-    pub(crate) fn end_fetch(&mut self, peer: P) {
-        self.fetching.take_if(|fetching| fetching.peer == peer);
-    }
-
-    /// Ends a history switch, because another leader is elected.
-    pub(crate) fn cancel_switch(&mut self) {
-        self.switch = None;
-    }
-
-    /// Ends a history switch if it began in another history than `regime`, the present one.
-    pub(crate) fn review(&mut self, regime: Option<Regime<P>>) {
-        self.switch.take_if(|switch| switch.origin() != regime);
-    }
-}
-
 impl<P: Peer> Learner<'_, P> {
     /// Compares this log with that of a peer, and raises an alarm if they diverge. The shorter log fetches the rest.
     pub(crate) fn on_status(&mut self, from: P, theirs: Standing<P>, reply: bool) {
@@ -119,7 +62,7 @@ impl<P: Peer> Learner<'_, P> {
                 Some(mine) if mine != hash => self.emit_diverged(from, decided),
                 // The rest is on its way. A fetch would bring it twice, or bring a snapshot that skips it.
                 _ if self.replica.decided() < decided && self.is_fed_by_other(from) => {}
-                _ if self.replica.decided() < decided => self.fetch(from, regime),
+                _ if self.replica.decided() < decided => self.fetch_from_best(from, regime),
                 _ => answers |= self.replica.decided() > decided,
             },
             Some(regime) => {
@@ -143,6 +86,14 @@ impl<P: Peer> Learner<'_, P> {
     pub(crate) fn on_beat(&mut self, from: P, beat: &Beat<P>) {
         let is_in_step = beat.regime == self.replica.decided_history() && beat.decided <= self.replica.decided();
         self.catch_up.in_step_with = (is_in_step && beat.sure).then_some(from);
+        if self.catch_up.is_behind() {
+            self.catch_up.goal = beat.decided;
+        }
+        let has_overtaken_fetch = self.catch_up.fetching.as_ref().is_some_and(|it| it.after < self.replica.decided());
+        if has_overtaken_fetch && self.replica.acceptor().is_aligned() && !self.catch_up.is_switching() {
+            // A sync has brought the entries, and the leader does not answer a fetch of those.
+            self.catch_up.fetching.take_if(|fetching| fetching.peer == from);
+        }
         let Some(regime) = beat.regime else {
             return;
         };
@@ -162,39 +113,64 @@ impl<P: Peer> Learner<'_, P> {
                 self.pursue_switch();
             }
         } else if self.replica.decided() < beat.decided && (!is_synced || self.replica.len() < beat.decided) {
-            self.fetch(from, regime);
+            self.fetch_from_best(from, regime);
         }
+    }
+
+    /// Puts the next fetch behind the writes so far, or the whole history could pile up in memory before a slow disk.
+    fn fetch_after_writes(&mut self, from: P, history: Regime<P>, decided: u64) {
+        if !self.catch_up.is_waiting(self.clock) {
+            self.catch_up.writing_since = Some(self.clock.now);
+            self.effects.disk.after_writes(AfterSync::Learnt { from, history, decided });
+        }
+    }
+
+    /// Fetches the next batch, now that the disk is ready for it. The sender of the last had `decided` entries.
+    pub(crate) fn on_written(&mut self, from: P, regime: Regime<P>, decided: u64) {
+        let has_waited = self.catch_up.writing_since.take().is_some();
+        if has_waited && self.replica.decided() < decided.max(self.catch_up.goal) {
+            self.fetch_from_best(from, regime);
+        }
+    }
+
+    /// Fetches from a peer that is known to be ahead, or from a more promising one if this log is far behind.
+    fn fetch_from_best(&mut self, ahead: P, regime: Regime<P>) {
+        if self.catch_up.is_waiting(self.clock) {
+            return;
+        }
+        if let Some(silent) = self.catch_up.fetching.as_ref().map(|fetching| fetching.peer) {
+            self.catch_up.end_fetch(silent, 0, self.clock);
+        }
+        let speeds = self.catch_up.speeds.as_ref().filter(|_| self.replica.decided_history() == Some(regime));
+        let best = speeds.and_then(|speeds| {
+            speeds.choose(self.peers.statuses().members(regime), self.peers.leader(), self.clock.now)
+        });
+        self.fetch(best.unwrap_or(ahead), regime);
     }
 
     /// Asks a peer for decided entries of this history, unless another fetch is under way.
     pub(crate) fn fetch(&mut self, peer: P, regime: Regime<P>) {
-        if let Some(fetch) = self.begin_fetch(peer, regime) {
-            self.effects.send(peer, fetch);
+        if self.catch_up.is_waiting(self.clock) || !self.peers.members().is_reachable(peer) {
+            return;
         }
-    }
-
-    fn begin_fetch(&mut self, peer: P, regime: Regime<P>) -> Option<LogMessage<P>> {
-        let waits = self.catch_up.fetching.as_ref().is_some_and(|fetching| self.clock.now < fetching.until);
-        if waits || !self.peers.members().is_reachable(peer) {
-            return None;
-        }
-        self.catch_up.fetching = Some(Fetching { peer, until: self.clock.now + self.clock.patience });
+        self.catch_up.writing_since = None;
         let Request { from, hash } = match self.switch_to(regime, peer) {
             Some(switch) => switch.request(self.replica.prefix()),
             None => Request { from: self.replica.decided(), hash: self.replica.prefix().hash() },
         };
-        Some(LogMessage::Fetch { regime, from, hash })
+        self.catch_up.fetching = Some(Fetching { peer, after: from, since: self.clock.now });
+        self.effects.send(peer, LogMessage::Fetch { regime, from, hash });
     }
 
     /// Returns true if a leader other than `peer` sends this log each new entry.
     fn is_fed_by_other(&self, peer: P) -> bool {
-        let leader = self.catch_up.in_step_with.filter(|leader| self.peers.leader() == Some(*leader));
-        leader.is_some_and(|leader| leader != peer && self.peers.members().is_reachable(leader))
+        self.catch_up.feeder(self.peers).is_some_and(|leader| leader != peer)
     }
 
-    /// Returns true if this log learns from `peer`: it leads, or this log asked it last.
+    /// Returns true if this log learns from `peer`: it leads, or this log has asked it.
     fn is_source(&self, peer: P) -> bool {
-        let was_asked = self.catch_up.fetching.as_ref().is_some_and(|fetching| fetching.peer == peer);
+        let was_asked =
+            self.catch_up.awaits(peer) || self.catch_up.speeds.as_ref().is_some_and(|speeds| speeds.was_asked(peer));
         // A long snapshot comes in pieces, and this log may have asked another peer meanwhile.
         let continues = self.catch_up.partial.as_ref().is_some_and(|partial| partial.peer == peer);
         self.peers.leader() == Some(peer) || was_asked || continues
@@ -207,10 +183,11 @@ impl<P: Peer> Learner<'_, P> {
             dropped("Learn", from, "it is unrequested, or malformed");
             return LearnOutcome::NotAppended;
         }
+        let is_answer = self.catch_up.fetching.as_ref().is_some_and(|it| it.peer == from && after <= it.after);
         // The leader's news and repeated answers come beside the batch that is under way. Asking again would double it.
         let continues = (after..after + entries.len()).contains(&self.replica.decided());
-        if continues || entries.is_empty() || self.replica.decided_history() != Some(regime) {
-            self.catch_up.end_fetch(from);
+        if continues || entries.is_empty() || is_answer && self.replica.decided_history() != Some(regime) {
+            self.catch_up.end_fetch(from, entries.weight(), self.clock);
         }
         if self.switch_to(regime, from).is_some() {
             self.continue_switch(&batch);
@@ -229,7 +206,7 @@ impl<P: Peer> Learner<'_, P> {
             sources.rule_out(from);
         }
         if after > before {
-            self.fetch(from, regime);
+            self.fetch_from_best(from, regime);
             return LearnOutcome::NotAppended;
         }
         let mine = self.replica.prefix().hash_at(after);
@@ -243,15 +220,20 @@ impl<P: Peer> Learner<'_, P> {
             dropped("Learn", from, "that history lacks entries decided here");
             return LearnOutcome::NotAppended;
         }
+        let is_last = decided <= after + entries.len();
+        if continues && !is_last {
+            // The next batch travels while this one is written.
+            self.fetch_after_writes(from, regime, decided);
+        }
         let mut entries = batch.entries;
         let leader_ballot = self.peers.leader_ballot();
         let is_displaced = self.replica.learn(entries.split_off(before - after), leader_ballot, self.effects);
-        if before < self.replica.decided()
-            && self.replica.decided() < decided
-            && let Some(fetch) = self.begin_fetch(from, regime)
-        {
-            // A long catch-up goes at the pace of the disk, or the whole history would wait for it in memory.
-            self.effects.disk.after_writes(AfterSync::Send(from, Box::new(fetch)));
+        if continues && self.replica.decided() == before {
+            // The entries did not fit, and the same request would only bring them again.
+            self.catch_up.writing_since = None;
+        } else if continues && is_last && is_answer && self.catch_up.is_behind() {
+            // More may have been decided meanwhile. By the end of the write it is known whether this log is still behind.
+            self.fetch_after_writes(from, regime, decided);
         }
         if is_displaced { LearnOutcome::Displaced } else { LearnOutcome::Appended }
     }
@@ -291,7 +273,7 @@ impl<P: Peer> Learner<'_, P> {
             let prefix = self.replica.prefix();
             let shared = prefix.lineage().shared(&theirs.lineage);
             self.catch_up.switch = Some(HistorySwitch::new(target, shared, prefix));
-            self.catch_up.fetching = None;
+            self.catch_up.stop_waiting();
         }
         self.fetch(target.peer, target.history);
     }
@@ -309,6 +291,9 @@ impl<P: Peer> Learner<'_, P> {
             self.catch_up.switch = None;
             self.replica.switch_history(replacement, self.peers.leader_ballot(), self.effects);
             self.peers.report(target.peer, self.replica, self.effects);
+            if self.replica.decided() < batch.decided {
+                self.fetch(target.peer, target.history);
+            }
         } else if progress == Progress::Advanced && !switch.is_ready() {
             self.fetch(target.peer, target.history);
         }
@@ -328,7 +313,9 @@ impl<P: Peer> Learner<'_, P> {
             dropped("Snapshot", from, "it is unrequested, outdated or malformed");
             return false;
         }
-        if self.has_store && at == 0 && self.switch_to(regime, from).is_none() && self.asks_elsewhere(from, regime) {
+        // A newcomer without a disk has missed nothing, and could not keep the old entries.
+        let wants_entries = self.has_store || self.replica.decided() > 0;
+        if wants_entries && at == 0 && self.switch_to(regime, from).is_none() && self.asks_elsewhere(from, regime) {
             return false;
         }
         let known = self.catch_up.partial.take();
@@ -353,7 +340,7 @@ impl<P: Peer> Learner<'_, P> {
         } else if let Some(switch) = &mut self.catch_up.switch {
             switch.on_snapshot(snapshot, self.replica.prefix());
         }
-        self.catch_up.fetching = None;
+        self.catch_up.stop_waiting();
         self.fetch(from, regime);
         installs
     }
@@ -369,7 +356,7 @@ impl<P: Peer> Learner<'_, P> {
             return false;
         }
         let next = sources.next(regime, self.peers);
-        self.catch_up.end_fetch(from);
+        self.catch_up.end_fetch(from, 0, self.clock);
         if let Some(peer) = next {
             self.fetch(peer, regime);
         }

@@ -1,4 +1,4 @@
-//! The search for a peer that still has old entries, which a member with a disk makes before it settles for a snapshot.
+//! The search for a peer that still has old entries, which a member makes before it settles for a snapshot.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -11,11 +11,15 @@ use crate::log::peers::Peers;
 /// The longest search. A peer whose disk hangs never answers.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The same while a peer with a working disk has yet to answer. Its answer may wait in a long queue on a thin link.
+const DISK_TIMEOUT: Duration = Duration::from_secs(60);
+
 /// A search for the entries after one index.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Sources<P> {
     pub(crate) after: u64,
     began: Instant,
+    timeout: Duration,
     /// The peers that have answered without those entries.
     lacking: BTreeSet<P>,
     asked: Option<P>,
@@ -23,11 +27,11 @@ pub(crate) struct Sources<P> {
 
 impl<P: Peer> Sources<P> {
     pub(crate) fn new(after: u64, now: Instant) -> Self {
-        Self { after, began: now, lacking: BTreeSet::new(), asked: None }
+        Self { after, began: now, timeout: SEARCH_TIMEOUT, lacking: BTreeSet::new(), asked: None }
     }
 
     pub(crate) fn is_under_way(&self, decided: u64, now: Instant) -> bool {
-        self.after == decided && now < self.began + SEARCH_TIMEOUT
+        self.after == decided && now < self.began + self.timeout
     }
 
     pub(crate) fn rule_out(&mut self, peer: P) {
@@ -42,10 +46,12 @@ impl<P: Peer> Sources<P> {
     }
 
     /// Returns true once there is nobody left to ask, and no member whose link may still be coming up.
-    pub(crate) fn is_exhausted(&self, regime: Regime<P>, peers: &Peers<P>, now: Instant) -> bool {
+    pub(crate) fn is_exhausted(&mut self, regime: Regime<P>, peers: &Peers<P>, now: Instant) -> bool {
+        let awaits_disk = self.candidates(regime, peers).any(|peer| peers.has_durable_state(peer));
+        self.timeout = if awaits_disk { DISK_TIMEOUT } else { SEARCH_TIMEOUT };
         let is_heard = |peer: &P| *peer == peers.me() || peers.statuses().get(*peer).is_some();
         let knows_all = peers.members().ranked().iter().all(is_heard) || self.began + TAKEOVER_TIMEOUT <= now;
-        knows_all && self.candidates(regime, peers).next().is_none() || self.began + SEARCH_TIMEOUT <= now
+        knows_all && self.candidates(regime, peers).next().is_none() || self.began + self.timeout <= now
     }
 
     fn candidates(&self, regime: Regime<P>, peers: &Peers<P>) -> impl Iterator<Item = P> {

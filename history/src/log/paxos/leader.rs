@@ -9,6 +9,7 @@ use crate::log::effects::Effects;
 use crate::log::entry::{Peer, RunningHash};
 use crate::log::message::{Beat, LogMessage, SyncPiece};
 use crate::log::paxos::choice::Prior;
+use crate::log::paxos::streaming::Streaming;
 use crate::log::peers::Peers;
 use crate::log::quorum::QuorumRule;
 use crate::log::replica::Replica;
@@ -21,6 +22,7 @@ pub(crate) struct Leading<P> {
     /// The ballot under which the leader's initial log was accepted, and the length of that log.
     prior: Prior<P>,
     progress: BTreeMap<P, Progress>,
+    streaming: Streaming<P>,
     /// The number of decided entries that the learners were sent.
     sent_to_learners: u64,
     /// True if a peer may not know yet how much is decided.
@@ -63,6 +65,7 @@ impl<P: Peer> Leading<P> {
             ballot,
             prior,
             progress: BTreeMap::new(),
+            streaming: Streaming::new(),
             sent_to_learners: decided,
             beat_due: true,
             next_beat: now,
@@ -103,6 +106,29 @@ impl<P: Peer> Leading<P> {
         self.recruits = spares;
     }
 
+    /// Sends a peer no entries unless it fetches them.
+    pub(crate) fn pause(&mut self, peer: P) {
+        self.streaming.pause(peer);
+        if let Some(progress) = self.progress.get_mut(&peer) {
+            progress.sent = None;
+        }
+    }
+
+    /// Ends a [pause](Self::pause). A heartbeat makes the peer ask for a sync before it falls behind again.
+    pub(crate) fn resume(&mut self, peer: P) {
+        self.streaming.resume(peer);
+        self.beat_due = true;
+    }
+
+    pub(crate) fn handle_unreachable(&mut self, peer: P) {
+        self.streaming.forget(peer);
+    }
+
+    /// Returns true if a sync that is under way brings a peer the entries after `index`.
+    pub(crate) fn is_syncing(&self, peer: P, index: u64, now: Instant) -> bool {
+        self.streaming.is_bringing(peer, index, now)
+    }
+
     /// Returns the length of the log that a follower has on disk.
     pub(crate) fn acked(&self, follower: P) -> u64 {
         self.progress.get(&follower).map_or(0, |progress| progress.acked)
@@ -137,6 +163,7 @@ impl<P: Peer> Leading<P> {
         theirs: Reported<P>,
         window: usize,
         replica: &Replica<P>,
+        now: Instant,
         effects: &mut Effects<P>,
     ) {
         let Reported { accepted, len, decided, hash } = theirs;
@@ -154,14 +181,20 @@ impl<P: Peer> Leading<P> {
         if start < prefix.base() || !is_agreed {
             return;
         }
+        if self.is_syncing(to, start, now) {
+            return;
+        }
+        let window = self.streaming.sync_limit(to, window);
         if prefix.after(start).try_fold(window, |room, piece| room.checked_sub(piece.weight())).is_none() {
             self.progress.entry(to).or_default().sent = None;
             return;
         }
         let mut from = start;
+        let mut weight = 0;
         loop {
             let entries = within_message(replica.accepted_after(from));
             let next = from + entries.len();
+            weight += entries.weight();
             let regime = prefix.regime();
             let sync =
                 LogMessage::Sync(SyncPiece { ballot, regime, prior, start, hash: known, from, entries, len: total });
@@ -171,7 +204,8 @@ impl<P: Peer> Leading<P> {
             }
             from = next;
         }
-        self.progress.entry(to).or_default().sent = Some(total);
+        self.progress.entry(to).or_default().sent = (!self.streaming.is_paused(to)).then_some(total);
+        self.streaming.note_sync(to, start..total, weight, now);
     }
 
     /// Sends followers and learners the entries that they were not sent yet, and heartbeats. `is_unrivalled` matters
@@ -199,7 +233,9 @@ impl<P: Peer> Leading<P> {
             self.next_beat = clock.now + clock.heartbeat;
             self.decided_before = (self.decided_before.1, decided);
         }
-        let synced = targets.iter().copied().filter(|peer| beats || due && !told.contains(peer)).collect();
+        let is_fed = |peer: &P| !self.streaming.is_paused(*peer);
+        let synced =
+            targets.iter().copied().filter(|peer| beats || due && !told.contains(peer) && is_fed(peer)).collect();
         let learners: Vec<P> = peers.members().reachable().filter(|peer| !targets.contains(peer)).collect();
         let regime = replica.decided_history();
         let sure = is_unrivalled() && self.has_fresh_quorum(replica, peers);
@@ -209,7 +245,7 @@ impl<P: Peer> Leading<P> {
             && sent_to_learners >= replica.prefix().base()
             && let Some(batch) = replica.prefix().batch(sent_to_learners)
         {
-            effects.send_all(learners.clone(), LogMessage::Learn(batch));
+            effects.send_all(learners.iter().copied().filter(is_fed).collect(), LogMessage::Learn(batch));
         }
         if beats {
             effects.send_all(learners, LogMessage::Beat(Beat { ballot, regime, len, decided, sync: false, sure }));

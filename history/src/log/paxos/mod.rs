@@ -9,3 +9,4 @@ pub(super) mod follower;
 pub(super) mod leader;
 pub(super) mod prepare;
 pub(super) mod proposer;
+mod streaming;

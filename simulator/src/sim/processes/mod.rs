@@ -30,6 +30,8 @@ pub(crate) struct Processes {
     hosts: Vec<Host>,
     /// The number of processes started so far.
     runs: u32,
+    /// True if new members of a group with fixed voters run without `--keep`.
+    pub(super) keeps_whole_log: bool,
     /// How much of the log new processes keep in memory.
     memory: Memory,
     /// The hosts that every process lists, if the voters are fixed.
@@ -199,7 +201,8 @@ impl Processes {
         }
         if let Some((founders, disk)) = self.founders.as_ref().zip(disk) {
             if workload.has_state_machine {
-                (setup.snapshot, setup.keep) = (Some(disk.saved.snapshot()), Some(Limit::Bytes(KEEP_ENTRIES)));
+                setup.snapshot = Some(disk.saved.snapshot());
+                setup.keep = (!self.keeps_whole_log).then_some(Limit::Bytes(KEEP_ENTRIES));
                 setup.keyspace = workload.has_keyspace.then(|| disk.saved.image());
             }
             setup.work = workload.setup();

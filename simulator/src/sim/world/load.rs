@@ -22,6 +22,11 @@ impl World {
         self.limit(Access::Downlink(host), rate);
     }
 
+    /// Keeps new members of a group with fixed voters from trimming their logs, so that a load leaves a backlog.
+    pub fn keep_whole_logs(&mut self) {
+        self.processes.keeps_whole_log = true;
+    }
+
     /// Starts a load, which goes on in the background while time passes.
     pub fn start_load(&mut self, load: Load) {
         self.log(format_args!("{load:?}"));

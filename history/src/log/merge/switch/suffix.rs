@@ -4,7 +4,7 @@ use super::Request;
 use crate::Regime;
 use crate::log::entries::Entries;
 use crate::log::entry::{Peer, RunningHash};
-use crate::log::limits::MAX_SYNC_BYTES;
+use crate::log::limits::MAX_MESSAGE_BYTES;
 use crate::log::message::Snapshot;
 use crate::log::replica::histories::{Anchor, Replacement};
 use crate::log::replica::prefix::Prefix;
@@ -71,8 +71,8 @@ impl<P: Peer> Suffix<P> {
 
     /// Returns true if this is enough to switch with. The other log has `their_decided` entries.
     pub(super) fn suffices(&self, their_decided: u64, prefix: &Prefix<P>) -> bool {
-        // Ordinary catch-up brings the rest of a long log.
-        let is_long_enough = self.end() >= their_decided || self.entries.weight() >= MAX_SYNC_BYTES;
+        // Ordinary catch-up brings the rest of a long log. It can choose its source, and shows messages as they come.
+        let is_long_enough = self.end() >= their_decided || self.entries.weight() >= MAX_MESSAGE_BYTES;
         // Invariant 2: a prefix may shrink only as it changes its history. Rolling back for a suffix that ends before
         // the target begins could leave it shorter, and in the same history.
         let drops_nothing = self.anchor == Anchor::Common(prefix.decided());

@@ -1,0 +1,74 @@
+//! The leader's choice of the followers to which it names messages instead of sending them.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use super::{CompactAccept, is_worth_a_name};
+use crate::{Batch, LogMessage, LogTransmit, Peer};
+
+/// The time for which a follower gets whole entries after it has lost some. During a flood, its pool may lack messages
+/// for longer than its log.
+const WHOLE_TIME: Duration = Duration::from_secs(10);
+
+/// The time for which a follower is expected to ask for entries after a request of flow control.
+const EXCUSE_TIME: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Debug)]
+pub(crate) struct Naming<P> {
+    whole_until: BTreeMap<P, Instant>,
+    excused_until: BTreeMap<P, Instant>,
+}
+
+impl<P: Peer> Naming<P> {
+    pub(crate) fn new() -> Self {
+        Self { whole_until: BTreeMap::new(), excused_until: BTreeMap::new() }
+    }
+
+    /// Notes that a follower has asked for entries again, perhaps because it could not resolve a name.
+    pub(crate) fn handle_loss(&mut self, follower: P, now: Instant) {
+        if self.excused_until.get(&follower).is_none_or(|until| *until <= now) {
+            self.whole_until.insert(follower, now + WHOLE_TIME);
+        }
+    }
+
+    /// Notes that a follower lacks entries because it has fallen behind. Whole entries would only set it back again.
+    pub(crate) fn excuse(&mut self, follower: P, now: Instant) {
+        self.whole_until.remove(&follower);
+        self.excused_until.insert(follower, now + EXCUSE_TIME);
+    }
+
+    pub(crate) fn forget(&mut self, follower: P) {
+        self.whole_until.remove(&follower);
+        self.excused_until.remove(&follower);
+    }
+
+    /// Returns true if no follower needs whole entries.
+    pub(crate) fn suits_all(&self, now: Instant) -> bool {
+        self.whole_until.values().all(|until| *until <= now)
+    }
+
+    /// See [`History::split_compact`](crate::History::split_compact).
+    pub(crate) fn split(
+        &self,
+        transmit: &mut LogTransmit<P>,
+        can_wait: impl Fn(P) -> bool,
+        now: Instant,
+    ) -> Option<(Vec<P>, CompactAccept<P>)> {
+        let LogMessage::Accept { ballot, entries, .. } = &transmit.message else { return None };
+        let named = || entries.batches().filter(|lines| is_worth_a_name(lines));
+        named().next()?;
+        let resolves = |follower: &P| {
+            // The leader's messages travel ahead of their entries, whereas a third member's may arrive after them.
+            let is_there = |lines: &Batch| lines.stamp().is_from(ballot.peer) || lines.stamp().is_from(*follower);
+            self.whole_until.get(follower).is_none_or(|until| *until <= now)
+                && (can_wait(*follower) || named().all(is_there))
+        };
+        let (resolving, others): (Vec<P>, Vec<P>) = transmit.to.iter().copied().partition(resolves);
+        if resolving.is_empty() {
+            return None;
+        }
+        let accept = CompactAccept::naming(&transmit.message, is_worth_a_name)?;
+        transmit.to = others;
+        Some((resolving, accept))
+    }
+}

@@ -1,0 +1,125 @@
+//! Whether this member is behind its leader.
+//!
+//! A busy follower always lacks some entries, so lag is measured in time: how long ago the leader reported the first
+//! length that this log has not reached.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use tracing::debug;
+
+use crate::{Log, Peer, Regime};
+
+/// The most reports on record. Only the latest few matter, once the log has almost caught up.
+const MAX_MARKS: usize = 32;
+
+/// A member that falls behind again within this time has a link that cannot carry what is pushed to it.
+const RELAPSE: Duration = Duration::from_secs(10);
+
+/// How long such a member goes on fetching, which takes fewer bytes, before it tries the stream again.
+const RESPITE: Duration = Duration::from_secs(60);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Position {
+    InStep,
+    Behind,
+    /// Behind, because this member gives up its history for the leader's.
+    Merging,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Lag<P> {
+    position: Position,
+    /// The leader and the history that the marks are about.
+    leader: Option<P>,
+    history: Option<Regime<P>>,
+    /// The reported lengths that the log has not reached, oldest first.
+    marks: VecDeque<Mark>,
+    /// The greatest reported length, and when it was first reported.
+    latest: Option<Mark>,
+    caught_up_at: Option<Instant>,
+    respite_until: Option<Instant>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Mark {
+    decided: u64,
+    at: Instant,
+}
+
+impl<P: Peer> Lag<P> {
+    pub(super) fn new() -> Self {
+        Self {
+            position: Position::InStep,
+            leader: None,
+            history: None,
+            marks: VecDeque::new(),
+            latest: None,
+            caught_up_at: None,
+            respite_until: None,
+        }
+    }
+
+    /// Notes how much a peer has decided, if it is the elected leader.
+    pub(super) fn note(&mut self, from: P, history: Regime<P>, decided: u64, log: &Log<P>, now: Instant) {
+        if self.leader != Some(from) {
+            return;
+        }
+        if self.history.replace(history) != Some(history) {
+            self.marks.clear();
+            self.latest = None;
+        }
+        if self.latest.is_some_and(|latest| decided <= latest.decided) {
+            return;
+        }
+        self.latest = Some(Mark { decided, at: now });
+        match self.marks.back_mut() {
+            Some(last) if now < last.at + log.heartbeat() / 2 => last.decided = decided,
+            _ => self.marks.push_back(Mark { decided, at: now }),
+        }
+        if self.marks.len() > MAX_MARKS {
+            self.marks.pop_front();
+        }
+    }
+
+    pub(super) fn review(&mut self, log: &Log<P>, now: Instant) {
+        if self.leader != log.leader() {
+            *self = Self { leader: log.leader(), ..Self::new() };
+        }
+        let lag = self.measure(log, now);
+        let position = match self.position {
+            _ if log.is_switching() => Position::Merging,
+            Position::InStep if lag >= log.patience() => Position::Behind,
+            Position::Behind if self.has_respite(log, now) => Position::Behind,
+            // The gap between the two thresholds leaves time for the leader's sync to arrive.
+            _ if lag < log.patience() / 2 => Position::InStep,
+            unchanged => unchanged,
+        };
+        if std::mem::replace(&mut self.position, position) != position {
+            debug!(?position, ?lag, "the position behind the leader changed");
+            let is_relapse = self.caught_up_at.is_some_and(|at| now < at + RELAPSE);
+            self.respite_until = is_relapse.then(|| now + RESPITE);
+            self.caught_up_at = (position == Position::InStep).then_some(now);
+        }
+    }
+
+    pub(super) fn position(&self) -> Position {
+        self.position
+    }
+
+    /// Returns true if this member should go on fetching. Once the leader decides nothing more, either the load has
+    /// ended or the group needs this member's vote.
+    fn has_respite(&self, log: &Log<P>, now: Instant) -> bool {
+        let is_growing = self.latest.is_some_and(|latest| now < latest.at + log.patience());
+        is_growing && self.respite_until.is_some_and(|until| now < until)
+    }
+
+    fn measure(&mut self, log: &Log<P>, now: Instant) -> Duration {
+        // Lengths of different histories cannot be compared. Such a log may also need a sync to enter the leader's.
+        if self.marks.is_empty() || self.history != log.regime() {
+            return Duration::ZERO;
+        }
+        self.marks.retain(|mark| log.decided() < mark.decided);
+        self.marks.front().map_or(Duration::ZERO, |mark| now.saturating_duration_since(mark.at))
+    }
+}

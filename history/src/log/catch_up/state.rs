@@ -1,0 +1,138 @@
+//! What a learner remembers between inputs.
+
+use std::time::Instant;
+
+use bytes::Bytes;
+
+use crate::Regime;
+use crate::log::catch_up::sources::Sources;
+use crate::log::catch_up::speeds::Speeds;
+use crate::log::clock::Clock;
+use crate::log::dedup::SessionRow;
+use crate::log::entry::Peer;
+use crate::log::merge::switch::HistorySwitch;
+use crate::log::peers::Peers;
+
+/// How many times longer than usual a log that is far behind waits for a batch. Its link is probably full, and asking
+/// again too soon would bring the batch twice.
+const PATIENCE_WHILE_BEHIND: u32 = 4;
+
+/// The entries under way from other peers.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct CatchUp<P> {
+    pub(super) fetching: Option<Fetching<P>>,
+    /// The time since which the next fetch has been waiting for the disk.
+    pub(super) writing_since: Option<Instant>,
+    pub(super) switch: Option<HistorySwitch<P>>,
+    pub(super) partial: Option<PartialSnapshot<P>>,
+    pub(super) sources: Option<Sources<P>>,
+    /// Present while this log is far behind.
+    pub(super) speeds: Option<Speeds<P>>,
+    /// The leader's decided length while this log is far behind, and otherwise 0.
+    pub(super) goal: u64,
+    /// The leader whose last beat showed that it has a quorum, and that this log has all that it had sent.
+    pub(super) in_step_with: Option<P>,
+}
+
+/// The fetch under way; there is one at a time. If no answer comes in time, the log may ask another peer.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Fetching<P> {
+    pub(super) peer: P,
+    /// The index after which the wanted entries begin.
+    pub(super) after: u64,
+    pub(super) since: Instant,
+}
+
+/// A snapshot that still lacks rows.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct PartialSnapshot<P> {
+    pub(super) peer: P,
+    pub(super) regime: Regime<P>,
+    pub(super) index: u64,
+    pub(super) rows: Vec<SessionRow>,
+    pub(super) floor: u64,
+    pub(super) state: Bytes,
+}
+
+impl<P: Peer> CatchUp<P> {
+    pub(crate) fn new() -> Self {
+        Self {
+            fetching: None,
+            writing_since: None,
+            switch: None,
+            partial: None,
+            sources: None,
+            speeds: None,
+            goal: 0,
+            in_step_with: None,
+        }
+    }
+
+    pub(crate) fn set_behind(&mut self, is_behind: bool) {
+        if self.is_behind() != is_behind {
+            self.speeds = is_behind.then(Speeds::new);
+            self.goal = 0;
+        }
+    }
+
+    pub(crate) fn handle_unreachable(&mut self, peer: P) {
+        self.fetching.take_if(|fetching| fetching.peer == peer);
+        if let Some(speeds) = &mut self.speeds {
+            speeds.forget(peer);
+        }
+    }
+
+    /// Ends a fetch from `peer`, which has brought entries of this weight. The next fetch may go to another.
+    pub(super) fn end_fetch(&mut self, peer: P, weight: usize, clock: Clock) {
+        if let Some(fetching) = self.fetching.take_if(|fetching| fetching.peer == peer)
+            && let Some(speeds) = &mut self.speeds
+        {
+            speeds.note(peer, weight, fetching.since, clock);
+        }
+    }
+
+    /// Lets the next fetch go out at once, because it is for other entries than the last.
+    pub(super) fn stop_waiting(&mut self) {
+        self.fetching = None;
+        self.writing_since = None;
+    }
+
+    /// Ends a history switch, because another leader is elected.
+    pub(crate) fn cancel_switch(&mut self) {
+        self.switch = None;
+    }
+
+    /// Ends a history switch if it began in another history than `regime`, the present one.
+    pub(crate) fn review(&mut self, regime: Option<Regime<P>>) {
+        self.switch.take_if(|switch| switch.origin() != regime);
+    }
+
+    pub(crate) fn seeks_source(&self, decided: u64, now: Instant) -> bool {
+        self.sources.as_ref().is_some_and(|sources| sources.is_under_way(decided, now))
+    }
+
+    pub(crate) fn is_switching(&self) -> bool {
+        self.switch.is_some()
+    }
+
+    /// Returns the leader, if it sends this log each new entry.
+    pub(crate) fn feeder(&self, peers: &Peers<P>) -> Option<P> {
+        self.in_step_with.filter(|leader| peers.leader() == Some(*leader) && peers.members().is_reachable(*leader))
+    }
+
+    pub(super) fn is_behind(&self) -> bool {
+        self.speeds.is_some()
+    }
+
+    /// Returns true if the last fetch went to this peer, and is unanswered.
+    pub(super) fn awaits(&self, peer: P) -> bool {
+        self.fetching.as_ref().is_some_and(|fetching| fetching.peer == peer)
+    }
+
+    /// Returns true if it is too early for another fetch.
+    pub(super) fn is_waiting(&self, clock: Clock) -> bool {
+        let patience = if self.is_behind() { clock.patience * PATIENCE_WHILE_BEHIND } else { clock.patience };
+        self.fetching.as_ref().is_some_and(|fetching| clock.now < fetching.since + patience)
+            || self.writing_since.is_some_and(|since| clock.now < since + clock.patience)
+    }
+}

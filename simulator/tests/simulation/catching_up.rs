@@ -1,0 +1,293 @@
+//! Members that lack part of the history, over thin links and under load.
+
+use std::time::Duration;
+
+use group::Memory;
+use simulator::invariants::catching_up::Backlog;
+use simulator::sim::{Access, HostId, Identity, Load, Rule, Start, Verdict, Who, World};
+
+/// 1 Mbit/s, in bytes a second.
+const MBIT: u64 = 125_000;
+
+/// What a log entry takes on the wire beside its padding.
+const ENTRY_OVERHEAD: u64 = 160;
+
+const STEP: Duration = Duration::from_millis(50);
+
+#[test]
+fn a_voter_catches_up_while_the_leader_writes_long_messages() {
+    Absence::default().must_be_made_up(1);
+}
+
+#[test]
+fn a_voter_catches_up_while_the_leader_writes_short_messages() {
+    Absence { bytes: 100, bandwidth: MBIT / 4, ..Absence::default() }.must_be_made_up(2);
+}
+
+#[test]
+fn a_voter_catches_up_while_a_follower_writes_long_messages() {
+    Absence { authors: &[1], bytes: 50_000, ..Absence::default() }.must_be_made_up(3);
+}
+
+#[test]
+fn a_voter_catches_up_while_a_follower_writes_short_messages() {
+    Absence { authors: &[1], bytes: 100, bandwidth: MBIT / 4, ..Absence::default() }.must_be_made_up(4);
+}
+
+#[test]
+fn a_member_without_a_vote_catches_up_under_load() {
+    Absence { is_spare: true, authors: &[0, 1], bytes: 3_000, ..Absence::default() }.must_be_made_up(5);
+}
+
+#[test]
+fn members_catch_up_under_any_load_that_their_links_can_carry() {
+    for seed in 0..testkit::rounds(6) {
+        let pick = |choices: u64| (seed % choices) as usize;
+        // The numbers of choices have no common factor, so the seeds go through all combinations.
+        let absence = Absence {
+            is_spare: pick(2) == 1,
+            authors: [&[0][..], &[1], &[0, 1]][pick(3)],
+            bandwidth: [MBIT / 4, MBIT / 2, MBIT, 2 * MBIT, MBIT / 3][pick(5)],
+            bytes: [300, 1_000, 3_000, 30_000, 6_000, 2_000, 20_000][pick(7)],
+            percent: 80 - 3 * pick(11) as u64,
+        };
+        absence.must_be_made_up(seed);
+    }
+}
+
+#[test]
+fn a_voter_that_fetches_votes_again_as_soon_as_it_is_needed() {
+    let (mut world, hosts) = three_voters(1);
+    world.thin(hosts[2], MBIT / 4);
+    // Pushed twice, these short messages would overfill the link.
+    world.start_load(load(hosts[0], 300, MBIT / 4 * 6 / 10));
+    world.run(secs(30));
+    must_keep_up(&mut world, hosts[2], secs(1));
+    world.crash(hosts[1]);
+    let goal = confirmed(&world, hosts[0]) + 10;
+    assert!(world.run_until(secs(3), STEP, |world| confirmed(world, hosts[0]) > goal).is_some());
+    must_end_well(&mut world);
+}
+
+#[test]
+fn entries_do_not_wait_for_an_author_whose_messages_reach_only_the_leader_in_time() {
+    let (mut world, hosts) = three_voters(1);
+    let author = world.add_host();
+    world.serve(author, Identity::Lost, 0);
+    world.must_settle();
+    world.rule(Rule::new(Who::One(author), Who::But(vec![hosts[0]]), secs(0)..secs(9), Verdict::Throttle(2_000)));
+    let before = confirmed(&world, hosts[0]);
+    world.say(author, 10_000);
+    assert!(world.run_until(5 * STEP, STEP, |world| confirmed(world, hosts[0]) > before).is_some());
+    must_end_well(&mut world);
+}
+
+#[test]
+fn a_backlog_comes_from_a_peer_with_a_fast_uplink() {
+    for thin in [0, 1] {
+        let (mut world, hosts) = three_voters(thin as u64);
+        world.crash(hosts[2]);
+        let bytes = write(&mut world, hosts[1], 300, 10_000);
+        world.limit(Access::Uplink(hosts[thin]), MBIT / 2);
+        world.serve(hosts[2], Identity::Kept, 1);
+        must_catch_up(&mut world, hosts[2], Backlog { bytes, growth: 0, bandwidth: 10 * MBIT });
+        must_end_well(&mut world);
+    }
+}
+
+#[test]
+fn a_thin_leader_does_not_repeat_what_a_follower_has_sent_to_all() {
+    for bytes in [1_500, 6_000] {
+        let (mut world, hosts) = three_voters(1);
+        world.limit(Access::Uplink(hosts[0]), MBIT / 4);
+        world.forget_counts();
+        world.start_load(load(hosts[1], bytes, 24_000));
+        must_keep_up(&mut world, hosts[2], secs(1));
+        assert!(world.sent_by(hosts[0]) < world.sent_by(hosts[1]) / 3, "{:?}", world.counters());
+        must_end_well(&mut world);
+    }
+}
+
+#[test]
+fn a_member_without_a_disk_gets_from_a_disk_what_the_leader_has_forgotten() {
+    for seed in 0..testkit::rounds(4) {
+        let mut world = World::new(seed);
+        world.set_memory(Memory { entries: 50, snapshot: 20 });
+        let hosts = world.group_of(2);
+        world.give_disks(1.0);
+        join(&mut world, &hosts);
+        world.run(secs(5));
+        world.rules(Rule::around(hosts[1], secs(0)..secs(5), &Verdict::Lose(1.0)));
+        write(&mut world, hosts[0], 300, 10);
+        must_end_well(&mut world);
+        assert_eq!(world.group(hosts[1]).map(|group| group.history().log().leaps()), Some(0), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_merge_sends_each_history_once_while_the_winner_is_heard() {
+    for bandwidth in [2 * MBIT, MBIT / 2] {
+        let mut world = World::new(bandwidth);
+        world.give_disks(1.0);
+        let winner = world.group_of(2)[0];
+        let loser = join(&mut world, &[]);
+        world.run(secs(3));
+        let missing = write(&mut world, winner, 1_100, 2_000);
+        write(&mut world, loser, 1_000, 2_000);
+        let goal = confirmed(&world, winner) + 1_000;
+        world.thin(loser, bandwidth);
+        world.forget_counts();
+        join(&mut world, &[winner, loser]);
+        let deadline = world.elapsed() + secs(3 * missing / bandwidth);
+        let mut said = 0;
+        while confirmed(&world, loser) < goal + said {
+            world.run(secs(1));
+            must_be_heard(&mut world, winner, loser, secs(13));
+            said += 1;
+            assert!(world.elapsed() < deadline, "{bandwidth} B/s: {:?}", world.counters());
+        }
+        println!("lacked {missing} bytes, received {}, sent {}", world.received_by(loser), world.sent_by(loser));
+        let traffic = world.received_by(loser).max(world.sent_by(loser));
+        assert!(traffic <= missing * 3 / 2, "{bandwidth} B/s: {:?}", world.counters());
+        must_end_well(&mut world);
+    }
+}
+
+#[test]
+fn a_newcomer_hears_people_while_it_catches_up_beside_a_heavy_writer() {
+    let (mut world, hosts) = three_voters(1);
+    write(&mut world, hosts[0], 1_000, 2_000);
+    let newcomer = world.add_host();
+    world.thin(newcomer, MBIT);
+    world.serve(newcomer, Identity::Lost, 0);
+    world.run(secs(4));
+    world.start_load(load(hosts[0], 5_000, MBIT * 7 / 10));
+    for _ in 0..3 {
+        must_be_heard(&mut world, hosts[1], newcomer, secs(7));
+    }
+    must_catch_up(&mut world, newcomer, Backlog { bytes: 2_000_000, growth: MBIT * 7 / 10, bandwidth: MBIT });
+    must_end_well(&mut world);
+}
+
+/// A member with a thin link is down for six seconds, while others write.
+#[derive(Debug)]
+struct Absence {
+    is_spare: bool,
+    /// The voters that write. The leader is number 0.
+    authors: &'static [usize],
+    bytes: u64,
+    bandwidth: u64,
+    /// The share of the bandwidth that the writes fill.
+    percent: u64,
+}
+
+impl Default for Absence {
+    fn default() -> Self {
+        Self { is_spare: false, authors: &[0], bytes: 13_750, bandwidth: MBIT, percent: 80 }
+    }
+}
+
+impl Absence {
+    fn must_be_made_up(&self, seed: u64) {
+        println!("{self:?}");
+        let (mut world, hosts) = three_voters(seed);
+        let member = if self.is_spare { world.add_host() } else { hosts[2] };
+        world.serve(member, Identity::Lost, 0);
+        world.must_settle();
+        world.thin(member, self.bandwidth);
+        world.crash(member);
+        let growth = self.bandwidth * self.percent / 100;
+        for author in self.authors {
+            world.start_load(load(hosts[*author], self.bytes, growth / self.authors.len() as u64));
+        }
+        world.run(secs(6));
+        world.serve(member, Identity::Kept, 0);
+        must_catch_up(&mut world, member, Backlog { bytes: 6 * growth, growth, bandwidth: self.bandwidth });
+        must_keep_up(&mut world, member, secs(5));
+        must_end_well(&mut world);
+    }
+}
+
+/// Runs until a member has all that was confirmed a second earlier.
+fn must_catch_up(world: &mut World, member: HostId, backlog: Backlog) {
+    world.forget_counts();
+    let began = world.elapsed();
+    let mut took = None;
+    while took.is_none() && world.elapsed() - began < backlog.deadline() {
+        took = reaches_the_others(world, member, secs(1)).then(|| world.elapsed() - began);
+    }
+    println!("caught up after {took:?} with {} bytes: {backlog:?}", world.received_by(member));
+    backlog.check(took, world.received_by(member)).unwrap_or_else(|what| world.fail(&what));
+}
+
+/// Checks for 20 s that a member never trails the others by more than `lag`.
+fn must_keep_up(world: &mut World, member: HostId, lag: Duration) {
+    let end = world.elapsed() + secs(20);
+    while world.elapsed() < end {
+        world.run(STEP);
+        if !reaches_the_others(world, member, lag) {
+            world.fail(&format!("{member} has fallen behind by more than {lag:?}"));
+        }
+    }
+}
+
+fn reaches_the_others(world: &mut World, member: HostId, limit: Duration) -> bool {
+    let goal = world.running().into_iter().map(|host| confirmed(world, host)).max();
+    world.run_until(limit, STEP, |world| Some(confirmed(world, member)) >= goal).is_some()
+}
+
+fn must_be_heard(world: &mut World, author: HostId, hearer: HostId, limit: Duration) {
+    let message = world.say(author, 10).expect("the author has room");
+    let hearer = world.group(hearer).expect("the hearer runs").me().id;
+    if world.run_until(limit, STEP, |world| world.invariants().spread.was_shown(message, hearer)).is_none() {
+        world.fail(&format!("{message} was not shown within {limit:?}"));
+    }
+}
+
+fn must_end_well(world: &mut World) {
+    world.stop_loads();
+    world.peace();
+    world.must_settle();
+    world.all_heard().unwrap_or_else(|what| world.fail(&what));
+}
+
+/// Starts three fixed voters, of which the first leads.
+fn three_voters(seed: u64) -> (World, Vec<HostId>) {
+    let mut world = World::new(seed);
+    world.keep_whole_logs();
+    let hosts = world.fix_voters(3);
+    for (host, priority) in hosts.iter().zip([3, 2, 1]) {
+        world.serve(*host, Identity::Lost, priority);
+    }
+    world.must_settle();
+    (world, hosts)
+}
+
+fn join(world: &mut World, via: &[HostId]) -> HostId {
+    let host = world.add_host();
+    world.start(&Start::joining(host, via));
+    host
+}
+
+/// Writes messages in quick succession, and returns their size in the log.
+fn write(world: &mut World, author: HostId, count: u64, bytes: u64) -> u64 {
+    for _ in 0..count {
+        world.say(author, bytes as usize).expect("the author has room");
+        world.run(Duration::from_millis(12));
+    }
+    world.run(secs(1));
+    count * (bytes + ENTRY_OVERHEAD)
+}
+
+/// Returns the load that adds `growth` bytes a second to the log.
+fn load(host: HostId, bytes: u64, growth: u64) -> Load {
+    Load { host, bytes: bytes as usize, every: Duration::from_micros((bytes + ENTRY_OVERHEAD) * 1_000_000 / growth) }
+}
+
+fn confirmed(world: &World, host: HostId) -> u64 {
+    world.group(host).map_or(0, |group| group.history().log().decided())
+}
+
+fn secs(seconds: u64) -> Duration {
+    Duration::from_secs(seconds)
+}
