@@ -10,6 +10,9 @@ const EFFICIENCY: f64 = 0.88;
 /// The time for finding the group and a good source, during which the backlog grows.
 const START: Duration = Duration::from_secs(4);
 
+/// What a member may receive before it starts to fetch: a welcome of 256 KiB, and as much again in live traffic.
+const JOINING_BYTES: f64 = 512.0 * 1024.0;
+
 /// What a member faces when it returns. Sizes are those of log entries on the wire.
 #[derive(Clone, Copy, Debug)]
 pub struct Backlog {
@@ -25,7 +28,8 @@ impl Backlog {
     /// Returns the time within which the member must have caught up.
     pub fn deadline(&self) -> Duration {
         let spare = self.bandwidth as f64 * EFFICIENCY - self.growth as f64;
-        START + Duration::from_secs_f64(self.missing_after(START) / spare)
+        let start = START + Duration::from_secs_f64(JOINING_BYTES / self.bandwidth as f64);
+        start + Duration::from_secs_f64(self.missing_after(start) / spare)
     }
 
     /// Judges a catch-up by the time that it took, if it ended, and by the bytes that the member received meanwhile.
@@ -55,11 +59,11 @@ mod tests {
 
     #[test]
     fn a_slow_or_wasteful_catch_up_is_seen() {
-        let backlog = Backlog { bytes: 1_000, growth: 0, bandwidth: 100 };
+        let backlog = Backlog { bytes: 10_000_000, growth: 0, bandwidth: 1_000_000 };
         let after = |seconds| Some(Duration::from_secs(seconds));
-        backlog.check(after(15), 1_500).unwrap();
-        assert!(backlog.check(after(15), 1_501).is_err());
-        assert!(backlog.check(after(16), 1_000).is_err());
+        backlog.check(after(15), 15_000_000).unwrap();
+        assert!(backlog.check(after(15), 15_000_001).is_err());
+        assert!(backlog.check(after(16), 10_000_000).is_err());
         assert!(backlog.check(None, 0).is_err());
     }
 }

@@ -11,8 +11,7 @@ use member::state::{Outcome, Task};
 use member::work::CheckRun;
 use overlay::{Class, Connection, DialFailure, DialId, Incarnation, PeerId};
 
-use super::ids::{LinkEnd, Pid};
-use super::network::Access;
+use super::ids::{Access, LinkEnd, Pid};
 use super::payload::Payload;
 use super::plan::{Act, Load, Start};
 use super::state::State;

@@ -72,3 +72,12 @@ impl LinkEnd {
         [Side::Dialler, Side::Acceptor].map(|side| Self { side, ..self })
     }
 }
+
+/// One direction of a host's access to the network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Access {
+    /// Everything that the host sends.
+    Uplink(HostId),
+    /// Everything that the host receives.
+    Downlink(HostId),
+}

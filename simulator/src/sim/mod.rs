@@ -52,9 +52,9 @@ mod state;
 mod timing;
 mod world;
 
-pub use self::ids::HostId;
+pub use self::ids::{Access, HostId};
 pub use self::mutations::Mutation;
-pub use self::network::{Access, Counters, Latency};
+pub use self::network::{Counters, Latency};
 pub use self::observer::Trace;
 pub use self::plan::{Act, Chat, Identity, Load, Plan, Rule, Start, Verdict, Who, Whom};
 pub use self::scale::{Messages, Scale};

@@ -41,14 +41,14 @@ fn a_member_without_a_vote_catches_up_under_load() {
 
 #[test]
 fn members_catch_up_under_any_load_that_their_links_can_carry() {
-    for seed in 0..testkit::rounds(6) {
+    for seed in testkit::seeds("SIM", 30, 10) {
         let pick = |choices: u64| (seed % choices) as usize;
         // The numbers of choices have no common factor, so the seeds go through all combinations.
         let absence = Absence {
             is_spare: pick(2) == 1,
             authors: [&[0][..], &[1], &[0, 1]][pick(3)],
             bandwidth: [MBIT / 4, MBIT / 2, MBIT, 2 * MBIT, MBIT / 3][pick(5)],
-            bytes: [300, 1_000, 3_000, 30_000, 6_000, 2_000, 20_000][pick(7)],
+            bytes: [3_000, 1_000, 300, 30_000, 6_000, 2_000, 20_000][pick(7)],
             percent: 80 - 3 * pick(11) as u64,
         };
         absence.must_be_made_up(seed);

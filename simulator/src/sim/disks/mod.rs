@@ -96,7 +96,8 @@ impl Disk {
             return None;
         }
         self.jobs.front()?;
-        let result: Vec<_> = self.jobs.drain(..self.committing).filter_map(|(_, job)| self.contents.perform(job)).collect();
+        let result: Vec<_> =
+            self.jobs.drain(..self.committing).filter_map(|(_, job)| self.contents.perform(job)).collect();
         if !self.is_idle() {
             self.start_job(scheduler, owner);
         }

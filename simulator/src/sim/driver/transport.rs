@@ -127,6 +127,7 @@ impl Driver<'_> {
             }
             Payload::Frame(frame) => {
                 let frames = self.read_burst(end, frame.bytes);
+                frames[1..].iter().for_each(|further| self.network.count_arrival(end, further.len()));
                 self.deliver(from, frame.kind, frames);
             }
             Payload::Relayed(relay, frame) => self.handle_relayed(relay, frame),

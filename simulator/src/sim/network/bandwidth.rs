@@ -5,9 +5,9 @@ use std::time::Duration;
 use overlay::Class;
 
 use super::Network;
-use super::bottleneck::{Access, Bottleneck, Segment};
+use super::bottleneck::{Bottleneck, Segment};
 use crate::sim::event::Event;
-use crate::sim::ids::LinkEnd;
+use crate::sim::ids::{Access, LinkEnd};
 use crate::sim::payload::Payload;
 use crate::sim::scheduler::Scheduler;
 

@@ -6,20 +6,11 @@ use std::time::Duration;
 use overlay::Class;
 
 use super::{KERNEL, OVERHEAD, QUEUE_LIMIT};
-use crate::sim::ids::{HostId, LinkEnd};
+use crate::sim::ids::LinkEnd;
 use crate::sim::payload::Payload;
 
 /// The most bytes that one connection sends before the next gets its turn.
 const PACKET: u64 = 1_448;
-
-/// One direction of a host's access to the network.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Access {
-    /// Everything that the host sends.
-    Uplink(HostId),
-    /// Everything that the host receives.
-    Downlink(HostId),
-}
 
 #[derive(Debug, Default)]
 pub(super) struct Bottleneck {

@@ -14,13 +14,12 @@ use std::time::{Duration, Instant};
 
 use overlay::{Class, Connection, DialError, DialId, MAX_PATIENCE, Patience, PeerId, PeerInfo, Refusal};
 
-pub use self::bottleneck::Access;
 use self::bottleneck::Bottleneck;
 use self::link::{End, Link};
 pub use self::routes::Latency;
 use self::routes::Routes;
 use super::event::{Event, Input};
-use super::ids::{HostId, LinkEnd, Pid, Side};
+use super::ids::{Access, HostId, LinkEnd, Pid, Side};
 use super::payload::Payload;
 use super::plan::Verdict;
 use super::processes::Processes;
@@ -283,7 +282,7 @@ impl Network {
     pub(super) fn arrive(&mut self, to: LinkEnd, class: Class, payload: Payload) -> Option<Payload> {
         let (sender, receiver) = self.route_to(to);
         if self.routes.passes(sender, receiver) {
-            *self.counters.traffic.entry((sender, receiver)).or_default() += payload.size() as u64 + OVERHEAD;
+            self.count_arrival(to, payload.size());
             return Some(payload);
         }
         // It goes ahead of whatever was sent during the partition.
@@ -323,6 +322,11 @@ impl Network {
 
     pub(super) fn count_bytes(&mut self, bytes: usize) {
         self.counters.bytes += bytes as u64;
+    }
+
+    pub(super) fn count_arrival(&mut self, at: LinkEnd, bytes: usize) {
+        let route = self.route_to(at);
+        *self.counters.traffic.entry(route).or_default() += bytes as u64 + OVERHEAD;
     }
 
     pub(super) fn reset_counters(&mut self) {

@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use super::World;
 use crate::sim::event::Event;
-use crate::sim::ids::HostId;
-use crate::sim::network::Access;
+use crate::sim::ids::{Access, HostId};
 use crate::sim::plan::Load;
 
 impl World {
