@@ -19,6 +19,7 @@ fn is_refused(visitor: &Visitor) -> bool {
 fn behind_a_load_balancer_a_guest_is_one_person_and_a_repeat_is_dropped() {
     let mesh = mesh(&["alice", "bob", "carol"]);
     let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| mesh.peer(name));
+    until_voters(&mesh, 3);
     let dora = newcomer(alice).at(bob).join("dora");
     let mut stream = dora.at(carol).follow("");
     let say = json!({"do": "say", "text": "once", "key": "ab".repeat(16)}).to_string();
@@ -31,6 +32,7 @@ fn behind_a_load_balancer_a_guest_is_one_person_and_a_repeat_is_dropped() {
     dora.at(alice).act(&say);
     dora.at(alice).act(r#"{"do":"say","text":"done"}"#);
     assert_eq!(alice.hears("done")["from"], "dora");
+    eventually("the last message is confirmed", || history(alice).iter().any(|entry| entry["text"] == "done"));
     assert_eq!((alice.times_heard("once"), history(alice).len()), (1, 2));
     let retract = json!({"do": "retract", "message": alice.hears("once")["id"]}).to_string();
     assert_eq!(dora.at(alice).act(&retract)["event"], "reply", "it is still hers");
