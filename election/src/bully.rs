@@ -146,7 +146,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     pub fn handle_fit(&mut self, fit: bool, now: Instant) {
         self.step(now, |this| {
             if this.is_leader() && !fit {
-                this.hold.fell(now);
+                this.hold.fell(this.leadership.config(), now);
             }
             this.view.set_fit(fit);
         });
@@ -168,7 +168,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     pub fn hand_over(&mut self, to: P, now: Instant) {
         self.step(now, |this| {
             if this.is_leader() && this.view.reaches(to) {
-                this.hold.fell(now);
+                this.hold.fell(this.leadership.config(), now);
                 this.yield_to(to, Reason::Yielded(this.view.me()), now);
             }
         });
@@ -228,7 +228,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         round.alone_until = self.slept_until;
         match self.leadership.state() {
             State::NotMember => return,
-            State::Leading(_) => self.hold.fell(now),
+            State::Leading(_) => self.hold.fell(self.leadership.config(), now),
             State::Following(following) => round.doubted = Some(following.leader),
             State::Deferring(_) | State::Probing(_) => {}
         }
@@ -291,7 +291,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     /// Follows the leader of `epoch`, last heard at `heard`.
     fn follow(&mut self, epoch: Epoch<P>, heard: Instant, reason: Reason<P>, now: Instant) {
         if self.is_leader() {
-            self.hold.fell(now);
+            self.hold.fell(self.leadership.config(), now);
         }
         if self.epoch() != Some(epoch) {
             self.hold.forget_asking();

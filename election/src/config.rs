@@ -15,7 +15,7 @@ pub(crate) const MAX_PROBED: usize = 7;
 /// seconds are longer than the meeting takes, and shorter than the time after which people call a group stable.
 pub(crate) const WEIGHT_WINDOW: Duration = Duration::from_secs(2);
 
-/// The longest time between two falls that doubles the hold.
+/// The longest time from the end of a hold to a fall that doubles it.
 ///
 /// A flapping link fails several times a minute. A machine that reboots twice a day must not pay for it.
 pub(crate) const FLAP_WINDOW: Duration = Duration::from_secs(60);
@@ -41,7 +41,7 @@ pub struct Config {
     /// A longer hold keeps a leader longer that is not the highest-ranked. A shorter one lets a flapping link move the
     /// leadership to and fro.
     pub hold: Duration,
-    /// The limit of `hold`, which doubles for each fall within a minute of the one before. Default 60 s.
+    /// The limit of `hold`, which doubles for each fall within a minute of the last hold's end. Default 60 s.
     ///
     /// A higher limit spares the group more of a flapping peer, and keeps a cured one waiting for longer.
     pub hold_max: Duration,

@@ -8,7 +8,7 @@ use crate::config::FLAP_WINDOW;
 /// The wait of a peer that outranks its leader. Recent falls lengthen it.
 ///
 /// Without the wait, a flapping peer would take over at each return and be lost again soon after. Each time all members
-/// would elect twice. Each fall within a minute of the one before doubles the wait. A peer counts its own falls, so the
+/// would elect twice. Each fall within a minute of the wait's end doubles the wait. A peer counts its own falls, so the
 /// others need to know nothing. A peer that restarts with a new id is a newcomer of low seniority.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Preemption {
@@ -33,8 +33,8 @@ impl Preemption {
     }
 
     /// Notes a fall: this peer stopped leading against its will.
-    pub(crate) fn fell(&mut self, now: Instant) {
-        self.doublings = if self.fell_lately(now) { self.doublings.saturating_add(1) } else { 0 };
+    pub(crate) fn fell(&mut self, config: &Config, now: Instant) {
+        self.doublings = if self.fell_lately(config, now) { self.doublings.saturating_add(1) } else { 0 };
         self.fall = Some(now);
     }
 
@@ -73,13 +73,17 @@ impl Preemption {
     }
 
     fn length(&self, config: &Config, now: Instant) -> Duration {
-        let doublings = if self.fell_lately(now) { self.doublings } else { 0 };
-        let factor = 2u32.saturating_pow(doublings);
-        config.hold.saturating_mul(factor).min(config.hold_max)
+        Self::doubled(config, if self.fell_lately(config, now) { self.doublings } else { 0 })
     }
 
-    fn fell_lately(&self, now: Instant) -> bool {
-        self.fall.is_some_and(|fall| now.saturating_duration_since(fall) < FLAP_WINDOW)
+    /// The wait itself is no time of peace, because a peer that does not lead cannot fall.
+    fn fell_lately(&self, config: &Config, now: Instant) -> bool {
+        let window = FLAP_WINDOW.saturating_add(Self::doubled(config, self.doublings));
+        self.fall.is_some_and(|fall| now.saturating_duration_since(fall) < window)
+    }
+
+    fn doubled(config: &Config, doublings: u32) -> Duration {
+        config.hold.saturating_mul(2u32.saturating_pow(doublings)).min(config.hold_max)
     }
 }
 
@@ -94,13 +98,17 @@ mod tests {
         let mut hold = Preemption::new();
         let mut lengths = Vec::new();
         for _ in 0..8 {
-            hold.fell(now);
+            hold.fell(&config, now);
             lengths.push(hold.length(&config, now).as_secs());
             now += Duration::from_secs(59);
         }
         assert_eq!(lengths, [2, 4, 8, 16, 32, 60, 60, 60]);
 
-        now += Duration::from_secs(1);
+        now += Duration::from_secs(5);
+        hold.fell(&config, now);
+        assert_eq!(hold.length(&config, now).as_secs(), 60, "it fell again as soon as its wait was over");
+
+        now += Duration::from_secs(120);
         assert_eq!(hold.length(&config, now).as_secs(), 2, "a minute of peace");
     }
 
