@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{SyncSender, TrySendError, sync_channel};
@@ -47,7 +48,10 @@ impl<T: Send + 'static> Worker<T> {
         let job: Job<T> = Box::new(move |asked| {
             // If the caller has gone, nobody needs the answer.
             if !reply.is_canceled() {
-                let _ = reply.send(question(asked));
+                // A fault in one read must not end the thread, on which catch-up and the state machine depend.
+                let answer = catch_unwind(AssertUnwindSafe(|| question(asked)));
+                let fault = |_| Err(HistoryError::Disk("a read ended by an internal fault".into()));
+                let _ = reply.send(answer.unwrap_or_else(fault));
             }
         });
         let taken = self.jobs.try_send(job).map_err(|error| match error {
@@ -64,5 +68,19 @@ impl<T: Send + 'static> Worker<T> {
 impl<T> fmt::Debug for Worker<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Worker").finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::executor::block_on;
+
+    use super::*;
+
+    #[test]
+    fn a_request_that_panics_fails_alone() {
+        let worker = Worker::start("test", 7, Arc::default(), async_channel::bounded(1).0).unwrap();
+        assert!(block_on(worker.ask::<(), _>(|_| panic!("a bug"))).is_err());
+        assert_eq!(block_on(worker.ask(|state| Ok(*state))), Ok(7));
     }
 }
