@@ -82,6 +82,7 @@ pub use crate::status::diagnosis::{Finding, FindingKind};
 pub use crate::status::reports::{Details, Disk, Report};
 pub use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
 pub use crate::transfer::files::{Download, FileError};
+pub use ::group::fitness::{Bottleneck, BottleneckKind};
 pub use ::group::service::{
     Level, Obstacle, Run, RunKey, RunKeyError, RunState, StepDownError, Tag, TagError, Tags, Unready, UpgradeError,
     VoterCountError, VotersError,

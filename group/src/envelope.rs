@@ -8,6 +8,7 @@ use overlay::{DecodeError, PeerId, decode, encode};
 use serde::{Deserialize, Serialize};
 
 use crate::condition::Condition;
+use crate::fitness::{Probe, Vitals};
 use crate::lease::Renewal;
 use crate::name::Name;
 use crate::private_line::PrivateLine;
@@ -40,6 +41,9 @@ pub(crate) const HEADLESS: u64 = 32;
 
 /// The bit of a member that is only an [observer](crate::service::Service::is_observer) if the voters are fixed.
 pub(crate) const OBSERVER: u64 = 64;
+
+/// The bit of a peer that sends and understands tags 15 and 16.
+pub(crate) const FITNESS: u64 = 128;
 
 /// The bit of a member that understands tag 17, and waits for a third member's messages if the leader names them.
 pub(crate) const FLOW: u64 = 512;
@@ -77,6 +81,10 @@ pub(crate) enum Envelope {
     Levels(Levels),
     /// Tag 14, urgent, with each tag 13 once the number of voters has changed, and every second while there is one voter.
     Counts(Counts),
+    /// Tag 15, urgent, about every second: to everybody while the sender has a trouble, and to a leader that is slow.
+    Vitals(Vitals),
+    /// Tag 16: a measurement of the link. Only the answer to a ping is urgent.
+    Probe(Probe),
     /// Tag 17, urgent: flow control for members that have fallen behind.
     Flow(FlowMessage<PeerId>),
 }
@@ -121,6 +129,8 @@ impl Envelope {
             Self::BarrierAt(number, index) => encode(&(ENVELOPE, 12_u16, number, index)),
             Self::Levels(levels) => encode(&(ENVELOPE, 13_u16, levels)),
             Self::Counts(counts) => encode(&(ENVELOPE, 14_u16, counts)),
+            Self::Vitals(vitals) => encode(&(ENVELOPE, 15_u16, vitals)),
+            Self::Probe(probe) => encode(&(ENVELOPE, 16_u16, probe)),
             Self::Flow(message) => encode(&(ENVELOPE, 17_u16, message)),
         }
     }
@@ -143,6 +153,8 @@ impl Envelope {
             [0, 12, content @ ..] => decode(content).map(|(number, index)| Self::BarrierAt(number, index)),
             [0, 13, content @ ..] => decode(content).map(Self::Levels),
             [0, 14, content @ ..] => decode(content).map(Self::Counts),
+            [0, 15, content @ ..] => decode(content).map(Self::Vitals),
+            [0, 16, content @ ..] => decode(content).map(Self::Probe),
             [0, 17, content @ ..] => decode(content).map(Self::Flow),
             _ => Err(DecodeError::FrameKind(ENVELOPE)),
         }
@@ -155,7 +167,11 @@ impl Envelope {
 
     pub(crate) fn is_urgent(&self) -> bool {
         let is_of_the_lead = matches!(self, Self::Renewal(_) | Self::Grant(..) | Self::Appointment);
-        is_of_the_lead || self.is_for_gate() || matches!(self, Self::Barrier(_) | Self::BarrierAt(..) | Self::Flow(_))
+        let is_of_fitness = matches!(self, Self::Vitals(_) | Self::Probe(Probe::Pong(_)));
+        is_of_the_lead
+            || is_of_fitness
+            || self.is_for_gate()
+            || matches!(self, Self::Barrier(_) | Self::BarrierAt(..) | Self::Flow(_))
     }
 }
 
@@ -172,7 +188,7 @@ pub(crate) mod tests {
     use crate::service::{Charter, Level};
 
     /// One envelope of each tag, with its bytes.
-    pub(crate) fn golden() -> [(Envelope, String); 18] {
+    pub(crate) fn golden() -> [(Envelope, String); 21] {
         let (uuid, id) = (Uuid::from_bytes([7; 16]), "07".repeat(16));
         let mut state = DiskState::default();
         state.has_history = true;
@@ -192,7 +208,12 @@ pub(crate) mod tests {
             Counts { current: 1.try_into().unwrap(), accepted: CountSet::default().with(1).with(3), has_seed: true };
         let mut tags = Tags::default();
         tags.insert("a=b".parse().unwrap()).unwrap();
+        let vitals =
+            Vitals { sync_time: second, slow_links: vec![(peer, second)], has_bandwidth: true, ..Vitals::default() };
         [
+            (Envelope::Vitals(vitals), format!("02000f00000003{one}0000000000{one}{id}{one}00000000000100")),
+            (Envelope::Probe(Probe::Ping(second)), format!("02001000000000{one}00000000")),
+            (Envelope::Probe(Probe::Echo(second, "a".into())), format!("02001000000003{one}00000000{one}61")),
             (Envelope::Stance(Stance::Blank(1.try_into().unwrap()), true), format!("02000800000002{one}01")),
             (Envelope::Stance(Stance::Bound(charter), false), format!("02000800000003{one}{id}0100")),
             (Envelope::Tags(tags), format!("020009{one}{one}61{one}62")),

@@ -6,6 +6,7 @@ mod direct;
 mod engine;
 mod forgers;
 mod gate;
+mod health;
 mod inspect;
 mod layers;
 mod members;

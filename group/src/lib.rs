@@ -101,6 +101,7 @@ mod envelope;
 mod error;
 mod event;
 pub mod extension;
+pub mod fitness;
 mod fold;
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;

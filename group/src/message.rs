@@ -199,6 +199,7 @@ impl Message {
             Self::Decisions(_) => "Decisions",
             Self::Envelope(Envelope::Renewal(_) | Envelope::Grant(..)) => "Lease",
             Self::Envelope(Envelope::Stance(..)) => "Stance",
+            Self::Envelope(Envelope::Vitals(_) | Envelope::Probe(_)) => "Fitness",
             Self::Envelope(Envelope::Flow(_)) => "Flow",
             Self::Envelope(_) => "Envelope",
         }
@@ -211,7 +212,10 @@ impl Message {
             Self::Pool(message) => matches!(message, history::Message::Lines(_)),
             Self::Log(_) | Self::Compact(_) | Self::Private(_) | Self::Claims(_) | Self::Request(..) => true,
             Self::Decisions(_) => true,
-            Self::Envelope(envelope) => matches!(envelope, Envelope::Offers(_) | Envelope::Private(..)),
+            Self::Envelope(envelope) => matches!(
+                envelope,
+                Envelope::Offers(_) | Envelope::Private(..) | Envelope::Vitals(_) | Envelope::Probe(_)
+            ),
             Self::Have(_) | Self::Pull | Self::Roster(_) | Self::Change(_) | Self::Join(_) | Self::Welcome(_) => false,
             Self::Refused { .. } | Self::Election(_) | Self::PrivateAck(_) | Self::Response(..) => false,
         }

@@ -29,6 +29,9 @@ const SILENT_GRACE: Duration = Duration::from_secs(5);
 /// The same in a group of two, where no third member can vouch for the silent one.
 const SILENT_GRACE_OF_TWO: Duration = Duration::from_secs(10);
 
+/// The time that links get to come back after a pause of this process, in timeouts.
+const RECONNECTION: u32 = 2;
+
 /// The knowledge of a peer at one moment.
 #[derive(Clone, Copy)]
 pub(crate) struct View<'a> {
@@ -70,6 +73,8 @@ pub(crate) struct Presence {
     epoch: Option<election::Epoch<PeerId>>,
     /// The members for which something is due. A large group at rest has none of them.
     unsettled: BTreeSet<PeerId>,
+    /// Until then, a lost link is most likely due to this process's own pause.
+    reconnects_until: Option<Instant>,
 }
 
 impl Presence {
@@ -81,7 +86,13 @@ impl Presence {
             hosted: BTreeSet::new(),
             epoch: None,
             unsettled: BTreeSet::new(),
+            reconnects_until: None,
         }
+    }
+
+    /// Notes that this process was paused. The others have given up their links to it, although they are well.
+    pub(crate) fn handle_resumed(&mut self, now: Instant) {
+        self.reconnects_until = Some(now + self.timeout * RECONNECTION);
     }
 
     // Changes. Each returns the events for the application.
@@ -110,7 +121,9 @@ impl Presence {
     ) -> Vec<Event> {
         match self.members.get_mut(&peer) {
             // The roster may have the next run already.
-            Some(member) if run.is_none_or(|run| run == member.run) => member.lose(why, view.now),
+            Some(member) if run.is_none_or(|run| run == member.run) => {
+                member.lose(why, self.reconnects_until, view.now)
+            }
             _ => return Vec::new(),
         }
         self.follow([peer], &Notes::default(), view)
@@ -199,7 +212,7 @@ impl Presence {
     /// Returns the reason why a member is not present.
     pub(crate) fn absence(&self, peer: PeerId) -> Option<Unreachable> {
         match self.members.get(&peer)?.sight {
-            Sight::Absent(_, why) => Some(why),
+            Sight::Absent(_, why) | Sight::Reconnecting(_, why) => Some(why),
             _ => None,
         }
     }

@@ -8,6 +8,9 @@ const MAX_FAILURES: u8 = 3;
 /// The time in which a job may start up: until it has passed its check once, failures count only after this.
 const START_PERIOD: Duration = Duration::from_secs(60);
 
+/// The least of it that a job gets which has failed its check before.
+const MIN_START_PERIOD: Duration = Duration::from_secs(5);
+
 /// The kinds of check.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
@@ -37,8 +40,11 @@ pub(crate) struct Check {
     /// The start of the run under way, or of the next.
     at: Instant,
     is_running: bool,
-    counts_from: Instant,
-    has_passed: bool,
+    started: Instant,
+    /// Until the check first passes, failures count only after this time.
+    start_period: Duration,
+    /// The time until it first passed.
+    startup: Option<Duration>,
     failures: u8,
     /// The last failure.
     reason: Option<String>,
@@ -46,11 +52,26 @@ pub(crate) struct Check {
 
 impl Check {
     pub(crate) fn new(kind: CheckKind, interval: Duration, now: Instant) -> Self {
-        let (at, counts_from) = match kind {
-            CheckKind::Host => (now, now),
-            CheckKind::Job => (now + interval.min(START_PERIOD), now + START_PERIOD),
+        let (at, start_period) = match kind {
+            CheckKind::Host => (now, Duration::ZERO),
+            CheckKind::Job => (now + interval.min(START_PERIOD), START_PERIOD),
         };
-        Self { kind, interval, at, is_running: false, counts_from, has_passed: false, failures: 0, reason: None }
+        Self {
+            kind,
+            interval,
+            at,
+            is_running: false,
+            started: now,
+            start_period,
+            startup: None,
+            failures: 0,
+            reason: None,
+        }
+    }
+
+    /// Gives a job only twice the time in which it has started before, or without that, the whole start period.
+    pub(crate) fn expect_startup(&mut self, startup: Option<Duration>) {
+        self.start_period = startup.map_or(START_PERIOD, |time| (time * 2).clamp(MIN_START_PERIOD, START_PERIOD));
     }
 
     pub(crate) fn poll(&mut self, now: Instant) -> Option<CheckRun> {
@@ -65,8 +86,10 @@ impl Check {
             return;
         }
         (self.at, self.is_running) = (self.at + self.interval, false);
-        self.has_passed |= result.is_ok();
-        let counts = result.is_err() && (self.has_passed || self.counts_from <= now);
+        if result.is_ok() {
+            self.startup.get_or_insert(now - self.started);
+        }
+        let counts = result.is_err() && (self.has_passed() || self.started + self.start_period <= now);
         self.failures = if counts { self.failures.saturating_add(1) } else { 0 };
         // A verdict keeps its first reason, so that one which varies is not announced again and again.
         if self.failures <= MAX_FAILURES {
@@ -79,7 +102,11 @@ impl Check {
     }
 
     pub(crate) fn has_passed(&self) -> bool {
-        self.has_passed
+        self.startup.is_some()
+    }
+
+    pub(crate) fn startup(&self) -> Option<Duration> {
+        self.startup
     }
 
     pub(crate) fn has_verdict(&self) -> bool {
@@ -89,7 +116,7 @@ impl Check {
     /// Returns why the check does not count as passing, if it does not.
     pub(crate) fn objection(&self) -> Option<String> {
         let kind = if self.kind == CheckKind::Host { "host" } else { "job" };
-        (self.has_verdict() || !self.has_passed).then(|| match &self.reason {
+        (self.has_verdict() || !self.has_passed()).then(|| match &self.reason {
             Some(reason) => format!("its {kind} check fails ({reason})"),
             None => format!("its {kind} check has not passed yet"),
         })

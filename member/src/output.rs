@@ -106,4 +106,6 @@ pub enum Output {
     ListFiles,
     /// The question whether it still holds one: see [`Member::handle_file_check`](crate::Member::handle_file_check).
     CheckFile(FileId),
+    /// A request to sync the disk, only to [measure](crate::Member::handle_disk) how long that takes.
+    ProbeDisk,
 }

@@ -67,4 +67,6 @@ pub enum Outcome {
     Loaded(Snapshot),
     /// The reason why a read, a save or a download has failed and changed nothing.
     Failed(String),
+    /// The reason why the state machine has stopped for good. This may come at any time.
+    Stopped(String),
 }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use chat::Record;
 use futures::channel::oneshot;
 use group::Name;
+use group::fitness::DiskSample;
 use overlay::PeerId;
 
 use super::batch::{Batch, Refusal};
@@ -52,6 +53,10 @@ struct State {
     bounds: LogBounds,
     last_ticket: u64,
     syncs: Syncs,
+    /// When the writer last began or ended a commit.
+    began: Option<Instant>,
+    /// The longest sync since the last sample.
+    synced_in: Option<Duration>,
     /// The names that go with the next batch.
     names: Option<Vec<(PeerId, Name)>>,
     /// The chat's records and the chores that go with it, and those who wait for the decided length after them.
@@ -146,8 +151,30 @@ impl Queue {
     pub(super) fn done(&self, count: usize, took: Duration) {
         let mut state = self.lock();
         state.syncs.note(took);
+        state.began = Some(Instant::now());
         let weight = state.outstanding.drain(..count).map(|written| written.weight).sum::<usize>();
         state.bytes -= weight;
+    }
+
+    /// Notes that the writer begins a commit. The wait for earlier ones, or for a checkpoint, is no hang.
+    pub(super) fn note_begun(&self, now: Instant) {
+        self.lock().began = Some(now);
+    }
+
+    pub(super) fn note_synced(&self, took: Duration) {
+        let mut state = self.lock();
+        state.synced_in = state.synced_in.max(Some(took));
+    }
+
+    pub(super) fn sample(&self, now: Instant) -> DiskSample {
+        let mut state = self.lock();
+        let mut sample = DiskSample::default();
+        sample.synced_in = state.synced_in.take();
+        if let Some(oldest) = state.outstanding.front() {
+            sample.backlog = now - oldest.since;
+            sample.busy_for = state.began.max(Some(oldest.since)).map(|since| now - since);
+        }
+        sample
     }
 
     /// Returns the time at which the oldest unwritten batch was handed in.

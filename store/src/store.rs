@@ -11,6 +11,7 @@ use std::time::Instant;
 use async_channel::Receiver;
 use chat::{Annotation, Record};
 use futures::FutureExt as _;
+use group::fitness::DiskSample;
 use group::service::{Charter, Level};
 use group::{HistoryError, Line, Name, Page, Pattern, Recovered};
 use history::{Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Say, Session};
@@ -156,6 +157,11 @@ impl Store {
     /// than `timeout` for a write.
     pub fn oldest_unwritten(&self) -> Option<Instant> {
         self.queue.oldest()
+    }
+
+    /// Returns how the disk keeps up. Each sync appears in one sample only, and errors come as events instead.
+    pub fn sample(&self) -> DiskSample {
+        self.queue.sample(Instant::now())
     }
 
     /// Returns what the store held when it was opened, beside what is in [`Found`].

@@ -148,6 +148,7 @@ impl Writer {
         }
         if told.is_some() {
             tracing::info!("the disk takes writes again");
+            self.queue.note_begun(Instant::now());
             self.tell(Event::Recovered);
         }
         true
@@ -159,7 +160,10 @@ impl Writer {
         if again && !self.database.rewrite()? {
             return Err(busy());
         }
+        let began = Instant::now();
+        self.queue.note_begun(began);
         if self.database.commit(batches)? {
+            self.queue.note_synced(began.elapsed());
             let mark = HighWater { id: self.id, commits: self.database.log.commits };
             // The mark is only a second witness, and may be behind.
             if let Err(error) = self.mark.write(mark) {

@@ -140,3 +140,43 @@ fn without_a_quorum_writes_are_not_applied_and_only_local_reads_answer() {
         });
     });
 }
+
+/// A machine that panics at its first entry if it has the bug.
+struct Fragile {
+    has_bug: bool,
+}
+
+impl StateMachine for Fragile {
+    type Output = ();
+
+    fn apply(&mut self, _: &Entry) {
+        assert!(!self.has_bug, "a bug at one host");
+    }
+
+    fn save(&self, _: &mut dyn Write) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn load(&mut self, _: &mut dyn Read) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn a_leader_whose_state_machine_panics_hands_over_and_says_why() {
+    on_own_event_loop(|| {
+        let trio = Trio::new();
+        let start = |at| builder(&trio, at).start_with(Fragile { has_bug: at == 0 }).map(Result::unwrap);
+        let ((alice, _, at_alice), (bob, _, at_bob), (carol, ..)) = block_on(soon(join3(start(0), start(1), start(2))));
+        eventually("alice leads", || block_on(alice.lease()).unwrap().is_some());
+        assert_eq!(block_on(at_bob.submit(1, Bytes::new())), Ok(()));
+
+        eventually("bob leads", || block_on(bob.lease()).unwrap().is_some());
+        assert_eq!(block_on(alice.unready()), Ok(Some(node::Unready::Stopped)));
+        assert_eq!(block_on(at_alice.submit(1, Bytes::new())), Err(SubmitError::NotApplied(Unavailable::Stopped)));
+        assert_eq!(block_on(at_bob.submit(1, Bytes::new())), Ok(()));
+        eventually("carol knows why", || {
+            block_on(carol.diagnose()).unwrap().iter().any(|found| found.problem.contains("a bug at one host"))
+        });
+    });
+}

@@ -12,6 +12,7 @@ mod load;
 mod locks;
 mod one_at_a_time;
 mod power;
+mod preload;
 mod state;
 mod trio;
 mod voters;

@@ -286,17 +286,16 @@ impl Driver {
         }
     }
 
-    /// Tells the group if the disk has fallen behind or caught up, and then gives the disk its remaining work.
+    /// Shows the member how the disk keeps up, and then gives the disk its remaining work.
     fn drive_storage(&mut self, now: Now) {
-        if let Some([before, health]) = self.outputs.storage.as_mut().and_then(|it| it.poll_health(Instant::now())) {
-            self.member.group_mut().handle_disk(!health.is_behind, now);
-            if health.trouble != before.trouble {
-                self.member.group_mut().handle_disk_failure(health.trouble.is_some(), now);
-                self.outputs.readers.push(Event::Disk { trouble: health.trouble });
-            }
+        let Some(storage) = &self.outputs.storage else { return };
+        if self.member.handle_disk(storage.sample(), now) {
             self.carry_out();
         }
         let Some(storage) = &mut self.outputs.storage else { return };
+        if let Some(event) = storage.poll_trouble(self.member.group()) {
+            self.outputs.readers.push(event);
+        }
         storage.write_behind(self.member.group(), Instant::now());
         while let Some(job) = storage.start_job() {
             self.inputs.add(job.map(Input::Job));

@@ -9,13 +9,12 @@ use group::service::Level;
 use group::{Condition, Group, Listed, Now};
 use member::Member;
 use overlay::{Address, DialError, LinkHealth, PeerId, Refusal};
-use store::Syncs;
 use tracing::warn;
 use transport::Mesh;
 
 use super::outputs::Outputs;
 use crate::status::diagnosis::{Finding, Host, black_hole_to_group, blame_secrets, diagnose};
-use crate::status::{capacity, locks, voters, work};
+use crate::status::{bottlenecks, capacity, locks, voters, work};
 
 const LOG_TARGET: &str = "node::driver::monitor";
 
@@ -28,15 +27,6 @@ const WARN_INTERVAL: Duration = Duration::from_secs(3);
 /// How long a diagnosis waits for the driver to wake anyway: a little more than the default heartbeat.
 const SLACK: Duration = Duration::from_millis(300);
 
-/// The mean time of a write from which a disk is slow.
-const SLOW_WRITE: Duration = Duration::from_millis(100);
-
-/// The number of writes over which that mean is taken.
-const WRITES: u32 = 4;
-
-/// The time after which a slow disk is judged again, however few writes there were. A quiet group may make none.
-const SLOW_MEMORY: Duration = Duration::from_secs(60);
-
 #[derive(Debug, Default)]
 pub(crate) struct Monitor {
     timeout: Duration,
@@ -44,10 +34,6 @@ pub(crate) struct Monitor {
     seeds: Vec<Address>,
     next_sample: Option<Instant>,
     next_diagnosis: Option<Instant>,
-    /// The number and the total time of the writes when the disk was last judged.
-    writes: (u64, Duration),
-    /// When that verdict lapses, if the disk was slow.
-    slow_until: Option<Instant>,
     /// The current warnings, each with the number of diagnoses that have found it.
     warnings: BTreeMap<String, u8>,
     other_versions: BTreeSet<Address>,
@@ -69,13 +55,12 @@ impl Monitor {
         if self.next_sample > Some(now.instant) {
             return;
         }
-        let (mesh, storage) = (outputs.mesh(), outputs.storage.as_ref());
+        let mesh = outputs.mesh();
         follow_secrets(member, mesh, now);
         let group = member.group_mut();
         self.next_sample = Some(now.instant + SAMPLE_INTERVAL);
         let mut own = condition(group, mesh, self.timeout);
-        own.has_slow_disk =
-            storage.is_some_and(|storage| self.is_slow(&storage.syncs(), now.instant) || !storage.details().fit);
+        own.has_slow_disk = group.has_slow_disk();
         group.handle_condition(own, now);
         group.handle_seeds(group.is_member() && self.seeds.iter().any(|seed| !self.is_own(seed)), now);
         mesh.set_voters(group.history().log().voters().into_iter().collect());
@@ -130,17 +115,6 @@ impl Monitor {
 
     pub(crate) fn seed_error(&self, address: &Address) -> Option<&DialError> {
         self.seed_errors.get(address)
-    }
-
-    fn is_slow(&mut self, syncs: &Syncs, now: Instant) -> bool {
-        let count: u64 = syncs.counts.iter().sum();
-        let new = u32::try_from(count - self.writes.0).unwrap_or(u32::MAX);
-        if new >= WRITES || self.slow_until.is_some_and(|until| until <= now) {
-            let is_slow = new > 0 && syncs.sum - self.writes.1 >= SLOW_WRITE * new;
-            self.slow_until = is_slow.then(|| now + SLOW_MEMORY);
-            self.writes = (count, syncs.sum);
-        }
-        self.slow_until.is_some()
     }
 
     fn warn<'a>(&mut self, findings: impl Iterator<Item = &'a Finding>) {
@@ -209,6 +183,7 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade));
     findings.extend(voters::diagnose(group, now.instant));
     findings.extend(voters::diagnose_lag(group, now.instant));
+    bottlenecks::diagnose(group, &mut findings);
     // A member that is catching up may not have come to the beginning of the locks.
     let status = member.lock_status().filter(|status| status.begun || group.readiness(now.instant).is_ok());
     findings.extend(status.and_then(|status| locks::diagnose(status, group.level())));
@@ -226,21 +201,4 @@ pub(super) fn usage(member: &Member, outputs: &Outputs, now: Now) -> Vec<(Capaci
     let once_keys = (Capacity::OnceKeys, member.group().run_key_usage(now));
     [vec![files, once_keys, (Capacity::Removals, member.group().register().usage())], member.chat().usage(), of_locks]
         .concat()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_disk_counts_as_slow_only_while_its_recent_writes_are() {
-        let (mut monitor, mut syncs, start) = (Monitor::default(), Syncs::default(), Instant::now());
-        for (second, slow_writes, is_slow) in
-            [(0, 4, true), (59, 1, true), (60, 0, true), (120, 0, false), (200, 1, false)]
-        {
-            syncs.counts[0] += slow_writes;
-            syncs.sum += Duration::from_secs(slow_writes);
-            assert_eq!(monitor.is_slow(&syncs, start + Duration::from_secs(second)), is_slow, "after {second} s");
-        }
-    }
 }

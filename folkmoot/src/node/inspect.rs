@@ -2,6 +2,7 @@
 
 use chat::mention::Callee;
 use chat::{Capacity, Topic};
+use group::fitness::Bottleneck;
 use group::service::Unready;
 use group::{Ended, Name};
 use member::work::WorkStatus;
@@ -78,6 +79,15 @@ impl Node {
     /// This member has left.
     pub async fn work(&self) -> Result<WorkStatus, Ended> {
         self.call(|cx| cx.member.work(cx.now.instant)).await
+    }
+
+    /// Returns the disks and links that keep slowing down this member or a reachable one.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn bottlenecks(&self) -> Result<Vec<Bottleneck>, Ended> {
+        self.call(|cx| cx.member.group().bottlenecks()).await
     }
 
     /// Returns why a rollout must not go on to the next host yet, or `None` if this member is ready.

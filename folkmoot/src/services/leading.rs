@@ -62,7 +62,7 @@ impl Leading {
         while self.term().nap().await {}
     }
 
-    /// Drops the guard because the work has failed, for a reason that all members get to see. After three quick failures in
+    /// Drops the guard because the work has failed, for a reason that all members get to see. After three failures in
     /// a row this member rests, and another gets the work. A panic that drops a guard counts as well.
     ///
     /// It takes effect once all clones are gone. A guard that is simply dropped counts as a success.

@@ -75,10 +75,12 @@ pub enum FindingKind {
     ResizeStalled,
     /// A member with a data directory lacks `--locks`, or the group lacks the level for them.
     LacksLocks,
-    /// This member of a group with fixed voters lacks confirmed entries, or the state that they lead to.
+    /// A member is far behind the log, or this one lacks the state that the log leads to.
     CatchingUp,
     /// This member's snapshot of the state is damaged or gone.
     DamagedSnapshot,
+    /// Messages keep queueing up on a link.
+    SlowLink,
 }
 
 impl Finding {
@@ -136,6 +138,7 @@ impl FindingKind {
             Self::LacksLocks => "start or restart them with --locks, one at a time",
             Self::CatchingUp => "if this lasts, read its warnings, give it a faster link, or write less for a while",
             Self::DamagedSnapshot => "check its disk, and do not restart it until `doctor` no longer reports this",
+            Self::SlowLink => "check the bandwidth and load of both hosts, the first above all, or write less",
             Self::NearLimit => "make room before it is full",
             Self::Certificate => "put a valid certificate and key at --web-cert and --web-key, which needs no restart",
             Self::NotifyFailed => "check the command, and read the chat for the calls that it missed",

@@ -30,6 +30,8 @@ pub(crate) enum Job {
     DiscardReplaced,
     SaveCharter(Charter),
     Sync,
+    /// Sync, only so that the store measures how long that takes.
+    Probe,
     /// Make the batches that were submitted until `flushed` survive a loss of power.
     SyncMessages {
         ticket: u64,
@@ -72,6 +74,7 @@ impl Job {
                 | Self::DiscardReplaced
                 | Self::SaveCharter(_)
                 | Self::Sync
+                | Self::Probe
                 | Self::SyncMessages { .. }
                 | Self::AwaitRecords(_)
                 | Self::Acknowledge(..)
@@ -114,6 +117,7 @@ impl Job {
                 then(upkeep.save_charter(charter), |done| done.map_or(Done::Nothing, |_| Done::CharterSaved))
             }
             Self::Sync => then(upkeep.sync(), |confirmed| Done::State(Outcome::Synced(confirmed.unwrap_or(0)))),
+            Self::Probe => then(upkeep.sync(), |_| Done::Nothing),
             Self::SyncMessages { ticket, .. } => {
                 then(upkeep.sync(), move |synced| synced.map_or(Done::Nothing, |_| Done::MessagesSynced(ticket)))
             }

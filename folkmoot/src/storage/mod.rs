@@ -1,7 +1,6 @@
 //! A member's data directory. Batches and jobs go in and results come back, and the driver waits for neither.
 
 mod archive;
-mod health;
 mod jobs;
 mod overflow;
 mod pages;
@@ -17,6 +16,7 @@ use async_channel::Receiver;
 use election::Epoch;
 use futures::future::BoxFuture;
 use group::Group;
+use group::fitness::DiskSample;
 use group::service::Duty;
 use history::Op;
 use member::Output;
@@ -26,7 +26,6 @@ use store::{Batch, Displaced, Event, Keep, OpenError, Opened, Shortage, Store, S
 use transport::runtime;
 
 use self::archive::Archive;
-use self::health::Health;
 pub(crate) use self::jobs::{Done, Job};
 use self::overflow::Overflow;
 use self::pending::Pending;
@@ -44,7 +43,6 @@ pub(crate) struct Storage {
     store: Store,
     path: PathBuf,
     keep: Option<Keep>,
-    timeout: Duration,
     /// The tickets of the log's last write, and of the last that is done.
     ticket: u64,
     written: u64,
@@ -63,18 +61,12 @@ pub(crate) struct Storage {
     salvaged_at: Option<u64>,
     /// The error of a write that the store is trying again.
     error: Option<String>,
-    /// When the last such write succeeded. Those that waited behind it have not hung.
-    recovered_at: Option<Instant>,
-    /// The health of the disk, as far as the group knows.
-    health: Health,
+    /// The reason why nothing is written, as the application knows it.
+    trouble: Option<String>,
 }
 
 impl Storage {
-    pub(crate) async fn open(
-        path: &Path,
-        keep: Option<Keep>,
-        timeout: Duration,
-    ) -> Result<(Self, Receiver<Event>, Saved), OpenError> {
+    pub(crate) async fn open(path: &Path, keep: Option<Keep>) -> Result<(Self, Receiver<Event>, Saved), OpenError> {
         let (directory, unusable) = (path.to_owned(), |why| OpenError { path: path.to_owned(), why });
         // The store checks its whole database, which may take minutes.
         let opened = runtime::spawn_blocking(move || Store::open(&directory)).await;
@@ -84,7 +76,6 @@ impl Storage {
             store,
             path: std::path::absolute(path).unwrap_or_else(|_| path.into()),
             keep,
-            timeout,
             ticket: 0,
             written: 0,
             overflow: Overflow::default(),
@@ -96,8 +87,7 @@ impl Storage {
             roster_version: None,
             salvaged_at: None,
             error: None,
-            recovered_at: None,
-            health: Health::default(),
+            trouble: None,
         };
         Ok((storage, events, saved))
     }
@@ -121,6 +111,7 @@ impl Storage {
             Output::ReadDisplaced(read) => self.push(Job::ReadDisplaced(read)),
             Output::Duty(Duty::Store(charter)) => self.push(Job::SaveCharter(charter)),
             Output::Acknowledge(sender, id) => self.push(Job::Acknowledge(sender, id)),
+            Output::ProbeDisk => self.push(Job::Probe),
             Output::MeasureLog => self.push(Job::Measure(self.keep?)),
             Output::State(Task::Read(index)) => self.push(Job::ReadForState(index)),
             Output::State(Task::FindStart(index)) => self.push(Job::FindStart(index)),
@@ -166,7 +157,7 @@ impl Storage {
     pub(crate) fn handle_event(&mut self, event: &Event) {
         match event {
             Event::WriteFailed { reason } => self.error = Some(reason.clone()),
-            Event::Recovered => (self.error, self.recovered_at) = (None, Some(Instant::now())),
+            Event::Recovered => self.error = None,
             Event::Written { ticket } => self.written = *ticket,
             Event::Damaged { .. } => {}
         }
@@ -200,14 +191,21 @@ impl Storage {
         self.overflow.is_empty() && self.store.oldest_unwritten().is_none_or(|oldest| oldest > until)
     }
 
-    /// If the health of the disk has changed, returns it before and after.
-    pub(crate) fn poll_health(&mut self, now: Instant) -> Option<[Health; 2]> {
-        let health = Health::of(self.error.as_ref(), self.waiting_since(), self.timeout, now);
-        (health != self.health).then(|| [std::mem::replace(&mut self.health, health.clone()), health])
+    /// Returns how the disk keeps up, for the member to judge.
+    pub(crate) fn sample(&self) -> DiskSample {
+        let mut sample = self.store.sample();
+        sample.error.clone_from(&self.error);
+        sample.backlog += self.overflow.waited();
+        sample
     }
 
-    fn waiting_since(&self) -> Option<Instant> {
-        self.store.oldest_unwritten().and_then(|oldest| self.recovered_at.max(Some(oldest)))
+    /// Returns the event for the application, if the disk has stopped or resumed taking writes.
+    pub(crate) fn poll_trouble(&mut self, group: &Group) -> Option<group::Event> {
+        if self.trouble.as_deref() == group.disk_trouble() {
+            return None;
+        }
+        self.trouble = group.disk_trouble().map(str::to_owned);
+        Some(group::Event::Disk { trouble: self.trouble.clone() })
     }
 
     /// Returns what has become of the displaced entries, if there were any and the outcome is final.
@@ -225,10 +223,9 @@ impl Storage {
         self.store.close().await;
     }
 
-    /// Returns the time at which a write is due, or the health may change.
+    /// Returns the time at which a write is due.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        let late = self.waiting_since().and_then(|oldest| self.health.worsens_at(oldest, self.timeout));
-        self.flush_at.into_iter().chain(late).min()
+        self.flush_at
     }
 
     /// Returns the reason why the member must leave, once the store has refused a batch or taken nothing for too long.
@@ -237,7 +234,7 @@ impl Storage {
     }
 
     pub(crate) fn details(&self) -> Disk {
-        Disk { path: self.path.clone(), fit: self.health.trouble.is_none(), displaced: self.store.displaced().1 }
+        Disk { path: self.path.clone(), fit: self.trouble.is_none(), displaced: self.store.displaced().1 }
     }
 
     pub(crate) fn archive(&self) -> Archive<'_> {
@@ -265,7 +262,7 @@ mod tests {
     #[test]
     fn a_message_sent_just_before_the_end_is_kept() {
         let directory = tempfile::tempdir().unwrap();
-        let open = || runtime::block_on(Storage::open(directory.path(), None, Duration::from_secs(1))).unwrap();
+        let open = || runtime::block_on(Storage::open(directory.path(), None)).unwrap();
         let (mut storage, _events, _) = open();
         let id = MessageId { session: Session::new(Uuid::from_u128(7)), number: 0 };
         let line =

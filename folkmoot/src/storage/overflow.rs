@@ -1,6 +1,7 @@
 //! The batches that do not fit into the store's queue yet, and the limit at which the member gives up on its disk.
 
 use std::collections::VecDeque;
+use std::time::{Duration, Instant};
 
 use store::{Batch, Refusal, Store};
 
@@ -12,7 +13,7 @@ const MAX_BEHIND_BYTES: usize = 512 << 20;
 
 #[derive(Debug, Default)]
 pub(super) struct Overflow {
-    batches: VecDeque<Batch>,
+    batches: VecDeque<(Instant, Batch)>,
     bytes: usize,
     /// The reason why the store gets no more batches. None may follow a refused one, which would then seem written.
     refusal: Option<String>,
@@ -31,7 +32,7 @@ impl Overflow {
         let left = if self.batches.is_empty() { self.offer(batch, store) } else { Some(batch) };
         if let Some(batch) = left {
             self.bytes += batch.weight();
-            self.batches.push_back(batch);
+            self.batches.push_back((Instant::now(), batch));
         }
         if is_failing && self.bytes > MAX_FAILING_BYTES {
             self.refuse("the disk has taken nothing for too long: make room and start again".into());
@@ -42,13 +43,18 @@ impl Overflow {
 
     /// Submits as many of the waiting batches as fit.
     pub(super) fn drain(&mut self, store: &Store) {
-        while let Some(batch) = self.batches.pop_front() {
+        while let Some((since, batch)) = self.batches.pop_front() {
             self.bytes -= batch.weight();
             if let Some(batch) = self.offer(batch, store) {
                 self.bytes += batch.weight();
-                return self.batches.push_front(batch);
+                return self.batches.push_front((since, batch));
             }
         }
+    }
+
+    /// Returns how long the oldest batch has waited for room.
+    pub(super) fn waited(&self) -> Duration {
+        self.batches.front().map(|(since, _)| since.elapsed()).unwrap_or_default()
     }
 
     pub(super) fn refusal(&self) -> Option<&String> {

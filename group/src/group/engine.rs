@@ -69,7 +69,7 @@ impl Engine {
         let membership = Membership::new(&settings, now.instant);
         let direct = DirectMessages::new(run_of(&settings.me).private_session());
         let Service { tags, has_keyspace, is_observer, .. } = service.unwrap_or_default();
-        let mut layers = Layers::new(&settings, tags);
+        let mut layers = Layers::new(&settings, tags, now.instant);
         layers.versions.is_observer = is_observer;
         let saved = SavedState::new(has_keyspace);
         let (requests, replies, users, forgers, rhythm, mut outbox) = Default::default();
@@ -105,6 +105,11 @@ impl Engine {
 
     pub(super) fn handle_timeout(&mut self) {
         let now = self.cx.now.instant;
+        // A timer that is this late shows that the process was stopped or starved.
+        if self.poll_timeout().is_some_and(|due| due + self.layers.timeout / 2 < now) {
+            self.members.handle_resumed(now);
+            self.layers.handle_resumed(now);
+        }
         let is_heartbeat = self.members.election().poll_timeout().is_some_and(|due| due <= now);
         if is_heartbeat && self.members.election().is_leader() {
             self.align_gossip();
@@ -274,7 +279,7 @@ impl Engine {
         self.drain();
         self.saved.handle_origin(self.voting.fold().keyspace_origin());
         self.saved.update_log(self.is_observer(self.members.me().id), &mut self.cx);
-        self.layers.review(&self.members, &mut self.cx);
+        self.layers.review(&mut self.members, &mut self.cx);
         self.voting.review(&self.members, &mut self.cx);
         self.voting.put_notes(&self.members, &mut self.cx);
         self.advance();

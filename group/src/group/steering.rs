@@ -83,7 +83,7 @@ impl Group {
         self.engine.layers.patience
     }
 
-    /// Returns false while this member's disk does not keep up, and once it has begun to leave.
+    /// Returns false while this member's disk hangs or fails, and once it has begun to leave.
     pub fn is_fit(&self) -> bool {
         self.engine.members.election().may_lead()
     }
@@ -92,7 +92,7 @@ impl Group {
     pub fn is_behind(&self, now: Instant) -> bool {
         let Engine { members, layers, saved, .. } = &self.engine;
         let follows = members.election().leader().is_some() && !self.believes_to_lead();
-        follows && layers.lag.is_behind(layers.patience, now) || saved.is_restoring()
+        follows && layers.lag.is_behind(now) || saved.is_restoring()
     }
 
     /// Checks that a rollout may go on to the next host. Without fixed voters a leader and a quorum are enough.
@@ -104,16 +104,17 @@ impl Group {
         let (Engine { layers, saved, .. }, log) = (&self.engine, self.history().log());
         let is_seated = log.config().is_some_and(|(_, config)| config.voters.contains(&log.me()));
         let is_spare = !is_seated && log.disk_state().has_history && !saved.is_lacking();
-        let is_current = layers.lag.is_current(log, layers.patience, now) && log.config().is_some();
+        let is_current = layers.lag.is_current(log, now) && log.config().is_some();
         let require = |holds: bool, otherwise| if holds { Ok(()) } else { Err(otherwise) };
+        require(self.machine_fault().is_none(), Unready::Stopped)?;
         require(self.leader().is_some(), Unready::NoLeader)?;
         require(self.has_quorum(), Unready::NoQuorum)?;
         if self.charter().is_some() {
             require(!self.is_leaving() && !layers.handover.is_leaving(), Unready::Leaving)?;
             require(!log.disk_state().has_failed, Unready::Disk)?;
-            require(is_current, Unready::Behind)?;
+            require(is_current && !layers.checkup.has_overwhelmed_disk(), Unready::Behind)?;
             require(!saved.is_restoring(), Unready::Restoring)?;
-            require(!is_spare || log.missing_voters().is_empty(), Unready::Unseated)?;
+            require(!is_spare || layers.has_seen_all_voters || log.missing_voters().is_empty(), Unready::Unseated)?;
         }
         Ok(())
     }

@@ -21,6 +21,8 @@ pub(super) enum Sight {
     Expected(Instant),
     /// Reachable, or this peer itself.
     Here,
+    /// Lost for this reason just after a pause of this process. Until this instant, its link may come back unnoticed.
+    Reconnecting(Instant, Unreachable),
     /// Unreachable since this instant, for this reason.
     Absent(Instant, Unreachable),
     /// Reachable, but not in the roster. Until this instant, its leader may still add it, as happens when two groups
@@ -74,7 +76,7 @@ impl Member {
     /// Returns the next time at which this peer gives up on the member or on a user.
     pub(super) fn due(&self) -> Option<Instant> {
         let link = match self.sight {
-            Sight::Expected(until) | Sight::Unlisted(until, _) => Some(until),
+            Sight::Expected(until) | Sight::Unlisted(until, _) | Sight::Reconnecting(until, _) => Some(until),
             Sight::Here | Sight::Absent(..) => None,
         };
         self.users.values().filter_map(|seen| seen.unlisted).chain(link).min()
@@ -85,13 +87,20 @@ impl Member {
         self.users.get(&user).filter(|seen| seen.is_shown).map(|seen| &seen.name)
     }
 
-    /// Marks the member as unreachable, or updates the reason.
-    pub(super) fn lose(&mut self, why: Unreachable, now: Instant) {
+    /// Marks the member as unreachable, or updates the reason. Unless its process is known to have ended, it may have
+    /// a `grace` in which to come back.
+    pub(super) fn lose(&mut self, why: Unreachable, grace: Option<Instant>, now: Instant) {
+        let is_final =
+            matches!(why, Unreachable::Gone | Unreachable::Left | Unreachable::Restarted | Unreachable::Barred);
+        let grace = grace.filter(|until| now < *until && !is_final);
         self.sight = match self.sight {
             // No later reason can be worse.
             Sight::Absent(_, Unreachable::Gone | Unreachable::Left) => return,
             Sight::Absent(since, _) => Sight::Absent(since, why),
-            Sight::Here | Sight::Expected(_) | Sight::Unlisted(..) => Sight::Absent(now, why),
+            Sight::Here | Sight::Reconnecting(..) => {
+                grace.map_or(Sight::Absent(now, why), |until| Sight::Reconnecting(until, why))
+            }
+            Sight::Expected(_) | Sight::Unlisted(..) => Sight::Absent(now, why),
         };
     }
 
@@ -109,6 +118,7 @@ impl Member {
             _ if is_listed && is_reached => Sight::Here,
             Sight::Unlisted(until, _) if is_listed => Sight::Expected(until),
             Sight::Unlisted(until, why) if until <= now => Sight::Absent(now, why),
+            Sight::Reconnecting(until, why) if until <= now || !is_listed => Sight::Absent(now, why),
             Sight::Here if !is_listed => Sight::Unlisted(now + timeout * EXPECTATION, dropped),
             // Two groups are meeting, and their rosters arrive in turn, before all members have links.
             Sight::Expected(until) if !is_listed && notes.is_replaced => Sight::Unlisted(until, dropped),

@@ -16,16 +16,19 @@ pub enum Unready {
     /// Its disk has failed or hangs.
     #[error("this member's disk does not work")]
     Disk,
-    /// It lacks confirmed entries, or has not heard lately how many there are.
+    /// It lacks confirmed entries, or has not heard how many there are since it was out of touch.
     #[error("this member is catching up")]
     Behind,
     /// Its state machine waits for another member's snapshot.
     #[error("this member is fetching the state")]
     Restoring,
-    /// A voter is missing, and this member has not taken its seat yet.
+    /// A voter has been missing since this member came, and this member has not taken its seat yet.
     #[error("this member is about to replace a missing voter")]
     Unseated,
     /// It is leaving, although it may still wait for its work to stop or for its seat to pass on.
     #[error("this member is leaving")]
     Leaving,
+    /// Its state machine has panicked, or could not load a snapshot.
+    #[error("this member's state machine has stopped, so it must be restarted")]
+    Stopped,
 }

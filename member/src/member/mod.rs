@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use chat::{AlertError, Chat, FileId, HookId, SecretTag};
 use group::extension::Extension;
+use group::fitness::DiskSample;
 use group::service::Position;
 use group::{Group, Name, Now, Settings};
 use history::Ballot;
@@ -116,7 +117,7 @@ impl Member {
     /// 5. **The state machine** gets its next task, and then its reads, writes and **locks** go on.
     /// 6. **Claims** go on, callers get their verdicts, and the news of runs is appended.
     /// 7. **Alerts**, an operator's **operations** and the copies of **files** go on.
-    /// 8. **Retention**, the group's duties and its reads of displaced messages, which only ask for the disk.
+    /// 8. **Retention**, the group's duties, probes and reads of displaced messages, which only ask for the disk.
     pub fn poll_output(&mut self, now: Now) -> Option<Output> {
         while self.outbox.is_empty() && self.step(now) {}
         self.outbox.pop_front()
@@ -156,8 +157,17 @@ impl Member {
         }
     }
 
+    /// Takes the state of the disk: at the start, and whenever a write may have begun or ended. Returns true if there may
+    /// be new outputs. Only a driver that calls this gets [`Output::ProbeDisk`].
+    pub fn handle_disk(&mut self, sample: DiskSample, now: Now) -> bool {
+        self.group.handle_disk_sample(sample, now)
+    }
+
     /// Takes the outcome of the last [`Output::State`].
     pub fn handle_outcome(&mut self, mut outcome: Outcome, now: Now) {
+        if let Outcome::Stopped(reason) = outcome {
+            return self.group.handle_machine_fault(reason, now);
+        }
         let Self { group, replica: Some(replica), locks, outbox, .. } = self else { return };
         let Some(locks) = locks else { return replica.handle_outcome(outcome, group, outbox, now) };
         locks.handle_outcome(&mut outcome, group);
@@ -347,6 +357,7 @@ impl Member {
             let output = None
                 .or_else(|| retention.as_mut()?.poll(now.instant).then_some(Output::MeasureLog))
                 .or_else(|| group.poll_duty().map(Output::Duty))
+                .or_else(|| group.poll_disk_probe().then_some(Output::ProbeDisk))
                 .or_else(|| group.poll_displaced().map(Output::ReadDisplaced));
             outbox.extend(output);
         }

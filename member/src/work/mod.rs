@@ -15,6 +15,7 @@ mod watch;
 use std::time::{Duration, Instant};
 
 use group::extension::Extension;
+use group::fitness::Fitness;
 use group::service::{Machine, StepDownError, Willingness};
 use group::{Group, Listed, Name, Now, text};
 use overlay::{Incarnation, PeerId};
@@ -124,6 +125,9 @@ impl Work {
         self.own.review(guards, group, now);
         outbox.extend(self.own.poll_check(now.instant).map(Output::Check));
         self.wake_at = self.own.next_change(now.instant);
+        if group.charter().is_none() && self.steer_by_fitness(group, now) {
+            return true;
+        }
         if group.is_observer(group.me().id) {
             if self.observe(group, now) {
                 return true;
@@ -225,7 +229,10 @@ impl Work {
         }
         let Some(rank) = group.rank() else { return false };
         self.follow_older_leader(group);
-        let (me, others) = (candidate(rank, candidacy, self.own.setback_at(), group), self.others(group, now.instant));
+        let me = Candidate::idle(rank, group, now.instant).with(candidacy, self.own.setback_at(), group);
+        let others = self.others(group, now.instant);
+        // A person who names a member has probably repaired it.
+        self.own.has_standby = !group.is_appointed() && others.iter().any(|other| other.tier == Tier::Ready);
         let may_move = self.may_move(group, now.instant);
         match succession::lead(&me, &others) {
             Move::TakeTurn if may_move => {
@@ -252,11 +259,29 @@ impl Work {
         let willingness = if self.is_loading { willingness.min(Willingness::FillsVacancy) } else { willingness };
         let may_work = match me.tier {
             Tier::Barred | Tier::Resting | Tier::Due => false,
-            // A slow disk is no reason to stop work that nobody else can do.
+            // Work that runs already goes on until the handover.
             Tier::Unfit => guards.is_held(),
             Tier::Idle | Tier::Checked | Tier::Ready => true,
         };
         group.steer(willingness, may_work, now)
+    }
+
+    /// Without fixed voters the lead ignores the work, but a slow member still makes way for a better one.
+    fn steer_by_fitness(&mut self, group: &mut Group, now: Now) -> bool {
+        let Some(rank) = group.rank().filter(|rank| group.fitness_of(rank.peer) == Fitness::Slow) else {
+            return group.steer(Willingness::Preempts, true, now);
+        };
+        let me = Candidate::idle(rank, group, now.instant);
+        let partners = group.partners();
+        let ranks = group.roster().map(|member| member.rank).filter(|rank| partners.contains(&rank.peer));
+        let others: Vec<_> = ranks.map(|rank| Candidate::idle(rank, group, now.instant)).collect();
+        if self.may_move(group, now.instant)
+            && let Move::HandOver(heir) = succession::lead(&me, &others)
+        {
+            self.hand_over(heir, group, now);
+            return true;
+        }
+        group.steer(succession::willingness(&me, false, group.leader().map(|it| it.id), &others), true, now)
     }
 
     /// Keeps the lead and the lease away from an observer. Returns true if this has given the group something to do.
@@ -295,7 +320,7 @@ impl Work {
         };
         let has_job = self.announced.as_ref().is_some_and(|(own, _)| own.program.is_some());
         match self.peers.get(heir.rank.peer).map(|heard| &heard.candidacy) {
-            Some(Candidacy { name, .. }) if !heir.may_lead => {
+            Some(Candidacy { name, machine, .. }) if !may_lead(*machine, group) => {
                 Err(StepDownError::Barred(name.clone(), LACKS_LOCKS.into()))
             }
             Some(Candidacy { name, tier: Tier::Barred | Tier::Resting | Tier::Due, reason, .. }) => {
@@ -355,12 +380,13 @@ impl Work {
 
     fn others(&self, group: &Group, now: Instant) -> Vec<Candidate> {
         let other = |Listed { rank, .. }: Listed<'_>| {
+            let idle = Candidate::idle(rank, group, now);
             let mut other = match self.peers.get(rank.peer) {
-                Some(heard) => candidate(rank, &heard.candidacy, heard.setback_at, group),
+                Some(heard) => idle.with(&heard.candidacy, heard.setback_at, group),
                 None => {
                     let is_ready = group.is_older(rank.peer) && !self.peers.has_stepped_down(rank.peer);
                     let tier = if is_ready { Tier::Ready } else { Tier::Idle };
-                    Candidate { rank, tier, may_lead: may_lead(None, group), suspect_since: None, is_running: true }
+                    Candidate { tier, may_lead: idle.may_lead && may_lead(None, group), ..idle }
                 }
             };
             other.suspect_since = other.suspect_since.or(group.is_crash_looping(rank.peer, now).then_some(now));
@@ -380,10 +406,4 @@ impl Work {
     fn leaders_candidacy(&self, group: &Group) -> Option<&Candidacy> {
         self.candidacy_of(group.leader()?.id, group)
     }
-}
-
-fn candidate(rank: election::Rank<PeerId>, candidacy: &Candidacy, setback_at: Instant, group: &Group) -> Candidate {
-    let (tier, is_running) = (candidacy.tier, candidacy.is_running());
-    let suspect_since = candidacy.record.is_suspect().then_some(setback_at);
-    Candidate { rank, tier, may_lead: may_lead(candidacy.machine, group), suspect_since, is_running }
 }

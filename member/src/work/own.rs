@@ -21,6 +21,12 @@ const SETTLE: Duration = Duration::from_secs(3);
 /// The longest gap between two guards within one run, so that a busy loop of guards is not announced each time.
 const MAX_GAP: Duration = Duration::from_millis(500);
 
+/// After a late failure, work must outlast the failed attempt this many times to clear the record.
+const OUTLAST: u32 = 4;
+
+/// The time that it must last if an earlier process made that attempt, since the record does not say how long it took.
+const OUTLAST_UNKNOWN: Duration = Duration::from_secs(24 * 3_600);
+
 /// The settings of a member's work.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -53,6 +59,12 @@ pub(super) struct Own {
     record: Record,
     /// The time of the record's last setback.
     setback_at: Instant,
+    /// How long work must run well to clear the record.
+    steady_after: Duration,
+    /// While a failed job check is on record: how long the job took to pass it before, or zero if it never has.
+    startup: Option<Duration>,
+    /// True if another member is ready to do the work instead.
+    pub(super) has_standby: bool,
     run: Option<Run>,
     /// When the application last held or wanted a guard.
     wanted_at: Option<Instant>,
@@ -96,6 +108,9 @@ impl Own {
             obstruction: None,
             record: Record::default(),
             setback_at: now,
+            steady_after: STEADY,
+            startup: None,
+            has_standby: false,
             run: None,
             wanted_at: None,
             tenure: None,
@@ -123,6 +138,10 @@ impl Own {
             CheckKind::Job => self.run.as_mut().and_then(|run| run.check.as_mut()),
         };
         let Some(check) = check else { return };
+        if run.kind == CheckKind::Job {
+            // A start may rightly take longer after a failure, so it is cut short only if another host can step in.
+            check.expect_startup(self.startup.filter(|_| self.has_standby));
+        }
         check.handle_result(run, result, now);
         match (run.kind, check.objection().filter(|_| check.has_verdict())) {
             (CheckKind::Job, Some(reason)) => {
@@ -130,6 +149,7 @@ impl Own {
                 if !check.has_passed() {
                     self.record.skip_to_longest_rest();
                 }
+                self.startup = Some(check.startup().or(self.startup).unwrap_or_default());
                 self.fail(Failure::Fatal(reason), now);
             }
             (CheckKind::Host, Some(_)) => self.lapse(now),
@@ -144,7 +164,9 @@ impl Own {
     /// Takes over the record of an earlier run under this name, unless this one has a newer one.
     pub(super) fn recall(&mut self, record: Record, setback_at: Instant) {
         if !self.has_own_record && (self.record == Record::default() || self.setback_at < setback_at) {
-            (self.record, self.setback_at) = (record, setback_at);
+            self.steady_after = if record.may_have_failed_late() { OUTLAST_UNKNOWN } else { STEADY };
+            self.record = record;
+            self.setback_at = setback_at;
         }
     }
 
@@ -193,15 +215,7 @@ impl Own {
             let serves = lease.is_some() && self.host_check.as_ref().is_some_and(|check| check.objection().is_none());
             *has_worked |= serves || self.run.is_some() && self.host_check.is_none();
         }
-        if self.record.waits(self.setback_at).rest <= now {
-            self.end_rest();
-        }
-        let is_steady = matches!(self.activity(now), Activity::Running(_)) && self.has_run_for(STEADY, now);
-        let is_kept = self.record.is_exhausted() && self.has_work(guards, now);
-        if is_steady || !is_kept && self.setback_at + FORGET_AFTER <= now {
-            self.record.forget();
-            self.has_own_record |= is_steady;
-        }
+        self.review_record(guards, now);
     }
 
     pub(super) fn poll_check(&mut self, now: Instant) -> Option<CheckRun> {
@@ -255,8 +269,32 @@ impl Own {
         self.wanted_at.is_some() || self.setup.program.is_some() || self.host_check.is_some()
     }
 
+    /// Ends a rest that is over, and clears a record that success or time has outdated.
+    fn review_record(&mut self, guards: &Guards, now: Instant) {
+        if self.record.waits(self.setback_at).rest <= now {
+            self.end_rest();
+        }
+        let is_steady = self.running_for(now) >= Some(self.steady_after);
+        // The current attempt may yet fail as the last did, however long ago that was.
+        let is_kept = self.run.is_some() || self.record.is_exhausted() && self.has_work(guards, now);
+        if is_steady || !is_kept && self.setback_at + FORGET_AFTER <= now {
+            self.record.forget();
+            self.has_own_record |= is_steady;
+        }
+        if self.record.failures == 0 {
+            self.steady_after = STEADY;
+            self.startup = None;
+        }
+    }
+
     fn fail(&mut self, failure: Failure, now: Instant) {
-        self.record.fail(failure);
+        match self.running_for(now).filter(|lasted| *lasted >= STEADY) {
+            Some(lasted) => {
+                self.steady_after = self.steady_after.max(lasted * OUTLAST);
+                self.record.fail_late(failure);
+            }
+            None => self.record.fail(failure),
+        }
         shorten(&mut self.record.reason);
         self.has_failed_guard = true;
         (self.setback_at, self.run, self.is_missed, self.has_own_record) = (now, None, true, true);
@@ -271,7 +309,9 @@ impl Own {
 
     fn standing(&self, has_work: bool, group: &Group, now: Instant) -> (Tier, Option<String>) {
         let failure = || Some(self.record.reason.clone()).filter(|reason| !reason.is_empty());
-        let bar = self.obstruction.clone().or_else(|| self.host_check.as_ref()?.objection());
+        let fault =
+            group.machine_fault().map(|why| format!("its state machine has stopped and needs a restart ({why})"));
+        let bar = fault.or_else(|| self.obstruction.clone()).or_else(|| self.host_check.as_ref()?.objection());
         if bar.is_some() {
             (Tier::Barred, bar)
         } else if !has_work && self.host_check.is_none() {
@@ -281,7 +321,7 @@ impl Own {
         } else if self.is_leaving {
             (Tier::Unfit, Some("it is leaving".into()))
         } else if !group.is_fit() {
-            (Tier::Unfit, Some("its disk is slow or has failed".into()))
+            (Tier::Unfit, Some("its disk hangs or has failed".into()))
         } else if group.is_behind(now) {
             (Tier::Unfit, Some("it is catching up".into()))
         } else if !has_work {
@@ -292,6 +332,8 @@ impl Own {
             (Tier::Ready, Some("its work kept failing, so it waits for a vacancy or for `step-down`".into()))
         } else if self.tenure.is_none() && now < self.record.waits(self.setback_at).hold {
             (Tier::Ready, Some("it has given the lead up repeatedly, and waits before it takes it back".into()))
+        } else if self.tenure.is_none() && group.is_on_probation(now) {
+            (Tier::Ready, Some("its disk or link has been slow, so it displaces no leader for now".into()))
         } else {
             let unproved = self.run.as_ref().and_then(|run| run.check.as_ref()?.objection());
             let is_retrying = self.tenure.is_some() && !matches!(self.activity(now), Activity::Running(_));
@@ -304,6 +346,12 @@ impl Own {
         let has_lasted = self.record.failures == 0 || self.has_run_for(SETTLE, now);
         let is_proved = run.check.as_ref().map_or(has_lasted, Check::has_passed);
         if is_proved { Activity::Running(run.began_wall) } else { Activity::Starting(run.began_wall) }
+    }
+
+    /// Returns how long the work has run, if it runs well as far as anybody can tell.
+    fn running_for(&self, now: Instant) -> Option<Duration> {
+        let run = self.run.as_ref().filter(|_| matches!(self.activity(now), Activity::Running(_)))?;
+        Some(now - run.began)
     }
 
     fn has_run_for(&self, time: Duration, now: Instant) -> bool {

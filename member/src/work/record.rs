@@ -1,11 +1,11 @@
-//! A member's recent setbacks, and the waits that follow from them. It works like a circuit breaker: three quick failures
-//! open it, and after the rest a single one opens it again, for twice as long.
+//! A member's recent setbacks, and the waits that follow from them. It works like a circuit breaker: three failures
+//! in a row open it, and after the rest a single one opens it again, for twice as long.
 
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-/// The number of quick failures in a row after which a member rests.
+/// The number of failures in a row after which a member rests.
 const MAX_FAILURES: u8 = 3;
 
 /// The first rest. Each further one is twice as long.
@@ -20,7 +20,7 @@ const MAX_RETRIES: u8 = 6;
 /// The longest part of a rest that a member sits out while nobody else can work.
 const MAX_PAUSE: Duration = Duration::from_secs(30);
 
-/// Work that has run well for this long clears the record, and a failure after it is no longer quick.
+/// Work that has run well for this long clears a record of quick failures. A failure after it is *late*.
 pub(super) const STEADY: Duration = Duration::from_secs(60);
 
 /// The time without a setback after which a record is forgotten. An exhausted one lasts until its member restarts.
@@ -41,7 +41,7 @@ pub enum Failure {
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Record {
-    /// The quick failures in a row.
+    /// The failures in a row.
     pub(super) failures: u8,
     /// The rests since the work last succeeded.
     rests: u8,
@@ -68,6 +68,23 @@ impl Record {
         if self.failures >= MAX_FAILURES {
             (self.rests, self.is_resting) = (self.rests.saturating_add(1), true);
         }
+    }
+
+    /// Counts a late failure.
+    pub(super) fn fail_late(&mut self, failure: Failure) {
+        let is_repeated = self.failures > 0;
+        self.fail(failure);
+        // Each further attempt would cost healthy work more than a short rest gives it.
+        if is_repeated && self.is_resting {
+            self.rests = self.rests.max(MAX_RETRIES);
+        }
+        // This is no busy loop, so a pause would only prolong the outage.
+        self.pauses = false;
+    }
+
+    /// Returns false if the last failure is known to have been quick.
+    pub(super) fn may_have_failed_late(&self) -> bool {
+        self.failures > 0 && !self.pauses
     }
 
     /// Makes the next rest the longest.

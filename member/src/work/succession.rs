@@ -7,21 +7,26 @@ use std::cmp::Reverse;
 use std::time::Instant;
 
 use election::{Rank, Willingness};
+use group::Group;
+use group::fitness::Fitness;
 use overlay::PeerId;
 
-use super::candidacy::Tier;
+use super::candidacy::{Candidacy, Tier, may_lead};
 
 /// A reachable member, or this one.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Candidate {
     pub(super) rank: Rank<PeerId>,
     pub(super) tier: Tier,
-    /// False if it lacks the group's keyspace. Any other member is a better leader then, even one that cannot work.
+    /// False if it is broken, or lacks the group's keyspace. Any other member leads better, even one that cannot work.
     pub(super) may_lead: bool,
     /// The time of its last setback, unless its work has succeeded since.
     pub(super) suspect_since: Option<Instant>,
     /// True if its work is known to run, or will never say.
     pub(super) is_running: bool,
+    pub(super) is_slow: bool,
+    /// True if this member is slow, and that one has shown that it is clearly better.
+    pub(super) is_faster: bool,
 }
 
 /// What a leader should do.
@@ -34,9 +39,40 @@ pub(super) enum Move {
 }
 
 impl Candidate {
+    /// Returns a member as far as the group knows it, without regard to its work.
+    pub(super) fn idle(rank: Rank<PeerId>, group: &Group, now: Instant) -> Self {
+        let fitness = group.fitness_of(rank.peer);
+        Self {
+            rank,
+            tier: Tier::Idle,
+            may_lead: fitness != Fitness::Broken,
+            suspect_since: None,
+            is_running: true,
+            // While histories meet, a member must take the lead that it is given for the sake of its history.
+            is_slow: fitness <= Fitness::Slow && !group.history().log().meets_others(),
+            is_faster: group.should_yield_to(rank.peer, now),
+        }
+    }
+
+    /// Adds what the member has announced.
+    pub(super) fn with(self, candidacy: &Candidacy, setback_at: Instant, group: &Group) -> Self {
+        Self {
+            tier: candidacy.tier,
+            may_lead: self.may_lead && may_lead(candidacy.machine, group),
+            suspect_since: candidacy.record.is_suspect().then_some(setback_at),
+            is_running: candidacy.is_running(),
+            ..self
+        }
+    }
+
     /// Orders heirs. Untried members come before suspects, or two broken ones could take turns for ever.
     fn preference(&self) -> impl Ord + use<> {
-        (self.may_lead, self.tier, Reverse(self.suspect_since), self.rank)
+        (self.may_lead, self.tier, Reverse(self.suspect_since), !self.is_slow, self.rank)
+    }
+
+    /// Returns true if it would do the work as surely as `other`. Slow work is better than none.
+    fn can_replace(&self, other: &Self) -> bool {
+        self.may_lead && self.tier >= other.tier && self.suspect_since.is_none()
     }
 }
 
@@ -51,7 +87,8 @@ pub(super) fn lead(me: &Candidate, others: &[Candidate]) -> Move {
         Tier::Due => (heir.tier, Reverse(heir.suspect_since)) > (me.tier, Reverse(me.suspect_since)),
         tier => heir.tier > tier.max(Tier::Idle),
     };
-    match best_heir(others).filter(is_better) {
+    let faster = others.iter().filter(|other| other.is_faster && other.can_replace(me));
+    match best_heir(others).filter(is_better).or_else(|| faster.max_by_key(|other| other.preference())) {
         Some(heir) => Move::HandOver(heir.rank.peer),
         None if me.tier == Tier::Due => Move::TakeTurn,
         None => Move::Stay,
@@ -66,7 +103,10 @@ pub(super) fn willingness(
     others: &[Candidate],
 ) -> Willingness {
     let is_leader = |other: &&Candidate| Some(other.rank.peer) == leader;
-    if others.iter().any(|other| (me.may_lead, me.tier) < (other.may_lead, other.tier) && !is_leader(&other)) {
+    let goes_first = |other: &Candidate| {
+        (me.may_lead, me.tier) < (other.may_lead, other.tier) || me.is_slow && !other.is_slow && other.can_replace(me)
+    };
+    if others.iter().any(|other| goes_first(other) && !is_leader(&other)) {
         return Willingness::Passes;
     }
     // A suspect waits for the leader's work to prove itself, or a slow failure would never reach its verdict.
@@ -105,6 +145,8 @@ mod tests {
             may_lead: true,
             suspect_since: failed.map(|at| start + Duration::from_secs(at)),
             is_running: false,
+            is_slow: false,
+            is_faster: false,
         };
         (0..).zip(each).map(member).collect()
     }

@@ -7,8 +7,8 @@ use std::time::Instant;
 
 use folkmoot::internal::capacity;
 use folkmoot::{
-    Capacity, Event, Link, LockStatus, Member, MessageId, Name, Node, PeerId, Status, Syncs, Traffic, WorkState,
-    WorkStatus,
+    Bottleneck, Capacity, Event, Link, LockStatus, Member, MessageId, Name, Node, PeerId, Status, Syncs, Traffic, Via,
+    WorkState, WorkStatus,
 };
 use prometheus_client::encoding::prometheus_text::{CONTENT_TYPE, encode};
 use prometheus_client::encoding::{EncodeMetric, MetricEncoder, NoLabelSet};
@@ -73,6 +73,7 @@ pub(super) struct Scrape<'a> {
     pub(super) members: &'a [Member],
     pub(super) work: &'a WorkStatus,
     pub(super) usage: &'a [(Capacity, f64)],
+    pub(super) bottlenecks: &'a [Bottleneck],
     pub(super) locks: Option<LockStatus>,
     pub(super) is_ready: bool,
     pub(super) streams: usize,
@@ -215,6 +216,7 @@ impl Scrape<'_> {
         several(registry, "link_rtt_seconds", "The last round trip over a link", trips);
         self.fill_links(registry);
         self.fill_work(registry);
+        self.fill_bottlenecks(registry);
         self.fill_locks(registry);
         if let Some(syncs) = &status.syncs {
             let help = "Time until the data directory has a write on disk";
@@ -236,6 +238,24 @@ impl Scrape<'_> {
             Some((vec![("peer", self.label(&link.name, link.id))], *bytes as f64))
         });
         several(registry, "queue_bytes", "Bytes that wait for a member", queued);
+    }
+
+    fn fill_bottlenecks(&self, registry: &mut Registry) {
+        let mut delays = Vec::new();
+        for member in self.members.iter().filter(|member| member.via == Via::Peer) {
+            for kind in ["disk", "link", "lag"] {
+                let found = self.bottlenecks.iter().filter(|it| it.member == member.id && it.kind.as_str() == kind);
+                let delay = found.map(|it| it.delay).max().unwrap_or_default();
+                let labels = vec![("peer", self.label(&member.name, member.id)), ("kind", kind.to_owned())];
+                delays.push((labels, delay.as_secs_f64()));
+            }
+        }
+        several(
+            registry,
+            "bottleneck_seconds",
+            "The delay by a member's disk, link or lag, or 0 unless it lasts",
+            delays,
+        );
     }
 
     fn fill_locks(&self, registry: &mut Registry) {

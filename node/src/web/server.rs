@@ -222,6 +222,7 @@ impl Server {
         let node = &self.node;
         let asked = try_join5(node.present(), node.work(), node.unready(), node.usage(), node.details()).await;
         let Ok((members, work, unready, usage, details)) = asked else { return answer::refusal(GONE) };
+        let Ok(bottlenecks) = node.bottlenecks().await else { return answer::refusal(GONE) };
         let (streams, names) = (self.streams.sum(), names());
         let scrape = Scrape {
             node,
@@ -229,6 +230,7 @@ impl Server {
             members: &members,
             work: &work,
             usage: &usage,
+            bottlenecks: &bottlenecks,
             locks: details.locks,
             is_ready: unready.is_none(),
             streams,

@@ -50,6 +50,9 @@
 //! | running work, staying work | work runs on a member that can do it, and stays there unless that is outranked | [`work`] |
 //! | visible work | every member says where work runs, or why it has stalled | [`work`] |
 //! | safe rollout | a member is ready only when it could vote | [`work`] |
+//! | slow is not stopped | while a quorum's writes finish within five timeouts, entries are confirmed and the job runs | `sim/world/slowness.rs` |
+//! | undisturbed work | neither an equally slow member nor an unproven one interrupts the job | `sim/world/slowness.rs` |
+//! | named culprit | every member names the disk or link that stays slow | `sim/world/slowness.rs` |
 //! | single runner | one claim of a key wins in 30 days, unless it withdraws | [`claims`] |
 //! | honest verdicts | at level 2 nobody is told of a running key whose claim has not won | [`claims`] |
 //! | recorded runs | at rest a key is held only by a claim that won, with the real end of its run | [`claims`] |

@@ -43,8 +43,6 @@ pub(crate) enum Event {
     RulesChange,
     /// A disk finishes a job.
     DiskDone(Pid),
-    /// A disk was hanging one timeout ago.
-    DiskLate(Pid),
     /// A step of a schedule is due.
     Act(Act),
     /// A process restarts with its previous identity.
@@ -68,8 +66,8 @@ pub(crate) enum Input {
     Read(Read<PeerId>, Entries<PeerId>),
     /// A page of the messages that a rollback cut from the log.
     Displaced(DisplacedRead, Vec<Say>),
-    /// Whether the disk keeps up.
-    DiskFit(bool),
+    /// The disk has finished a commit, with the time that it took if it synced.
+    DiskProgress(Option<Duration>),
     /// The initial configuration is durable.
     Stored,
     /// The result of a request that this process served as leader.

@@ -51,6 +51,21 @@ fn a_leader_that_hung_for_a_moment_leads_again_after_its_hold() {
 }
 
 #[test]
+fn a_member_that_resumes_does_not_report_healthy_peers_as_gone() {
+    let mesh = Cluster::of(["alice", "bob", "carol"]);
+    let carol = mesh.peer("carol");
+    for round in 0..3 {
+        carol.stop();
+        // The length of the pause is the input here.
+        thread::sleep(Duration::from_secs(3));
+        carol.resume();
+        mesh.agree();
+        mesh.say_to_all("alice", &format!("round {round}"));
+    }
+    assert_eq!(carol.count(|event| event.is("left")), 0);
+}
+
+#[test]
 fn a_hung_member_is_told_of_as_failed_and_comes_back() {
     let mesh = Cluster::of(["alice", "bob", "carol"]);
     mesh.peer("carol").stop();

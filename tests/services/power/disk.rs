@@ -11,6 +11,8 @@ use std::sync::OnceLock;
 
 use mesh_tests::program;
 
+use crate::preload;
+
 pub(super) struct Disk {
     root: PathBuf,
     record: PathBuf,
@@ -107,17 +109,7 @@ fn list(directory: &Path) -> String {
 
 fn library() -> &'static Path {
     static LIBRARY: OnceLock<PathBuf> = OnceLock::new();
-    LIBRARY.get_or_init(|| {
-        // Another run of the tests may be using the library, so it is replaced in one step.
-        let library = Path::new(env!("CARGO_TARGET_TMPDIR")).join("disk.so");
-        let draft = library.with_extension(std::process::id().to_string());
-        fs::create_dir_all(env!("CARGO_TARGET_TMPDIR")).unwrap();
-        let mut compiler = Command::new("cc");
-        compiler.args("-std=c11 -Wall -Wextra -Werror -shared -fPIC -pthread -o".split(' ')).arg(&draft);
-        assert!(compiler.arg(program::root().join("tests/services/power/disk.c")).status().unwrap().success());
-        fs::rename(draft, &library).unwrap();
-        library
-    })
+    LIBRARY.get_or_init(|| preload::compile("power/disk.c"))
 }
 
 #[test]

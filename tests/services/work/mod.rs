@@ -5,6 +5,7 @@ mod clients;
 mod guards;
 mod once;
 mod reports;
+mod slow;
 mod steering;
 mod supervisor;
 

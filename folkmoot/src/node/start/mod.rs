@@ -165,7 +165,7 @@ async fn start_holding(
 async fn open(held: &mut Held, config: &Config, extras: &Extras) -> Result<(Option<Saved>, BlobStore), OpenError> {
     let quota = extras.file_quota;
     let Some(path) = config.data_dir.clone() else { return Ok((None, BlobStore::open(None, quota))) };
-    let (mut storage, events, saved) = Storage::open(&path, extras.keep, config.timeout).await?;
+    let (mut storage, events, saved) = Storage::open(&path, extras.keep).await?;
     if extras.keep.is_some() {
         storage.push(Job::DiscardReplaced);
     }

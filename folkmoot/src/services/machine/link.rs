@@ -46,6 +46,8 @@ impl Link {
     pub(crate) fn handle(&mut self, input: Input, member: &mut Member, now: Now) {
         self.last_request += 1;
         match input {
+            // Dropping the writer tells its caller that the entry was not sent, so it can safely try another member.
+            Input::Write(..) if member.group().machine_fault().is_some() => {}
             Input::Write(kind, bytes, writer) => {
                 self.writers.insert(self.last_request, writer);
                 member.submit(self.last_request, kind, bytes, now);

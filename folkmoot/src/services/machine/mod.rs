@@ -26,7 +26,8 @@ pub(crate) use self::worker::{Started, start};
 
 /// State that follows from the confirmed entries alone: see [`Builder::start_with`](crate::Builder::start_with).
 ///
-/// It runs on a thread of its own, so its methods may block without costing the member its lead.
+/// It runs on a thread of its own, so its methods may block without costing the member its lead. If one panics, the
+/// member gives up the lead and is [not ready](crate::Unready::Stopped) until it is started again.
 pub trait StateMachine: Send + 'static {
     /// What an entry gives the caller that submitted it.
     type Output: Send;

@@ -1,6 +1,8 @@
 //! The thread of a state machine. It does the member's tasks, answers reads and serves pieces of snapshots.
 
+use std::any::Any;
 use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -103,13 +105,35 @@ fn load(machine: &mut impl StateMachine, state: &mut StateFile) -> io::Result<Pr
     machine.load(&mut from).map(|()| progress)
 }
 
+fn message_of(panic: &(dyn Any + Send)) -> &str {
+    let formatted = panic.downcast_ref::<String>().map(String::as_str);
+    formatted.or(panic.downcast_ref::<&str>().copied()).unwrap_or("no message")
+}
+
 impl<M: StateMachine> Worker<M> {
+    /// Works until the member has left, or tells it why the machine has stopped before.
     fn run(mut self, work: &mpsc::Receiver<Work<M>>, callers: &mpsc::Receiver<Expected<M>>, driver: &Sender<Input>) {
+        // The state is never used again after a panic.
+        let reason = match catch_unwind(AssertUnwindSafe(|| self.serve(work, callers, driver))) {
+            Ok(Ok(())) => return,
+            Ok(Err(error)) => format!("it cannot load a snapshot: {error}"),
+            Err(panic) => format!("it panicked: {}", message_of(&*panic)),
+        };
+        error!(target: LOG_TARGET, "the state machine has stopped, because {}", group::text::escape(&reason));
+        let _ = block_on(driver.send(Input::Outcome(Outcome::Stopped(reason))));
+    }
+
+    fn serve(
+        &mut self,
+        work: &mpsc::Receiver<Work<M>>,
+        callers: &mpsc::Receiver<Expected<M>>,
+        driver: &Sender<Input>,
+    ) -> io::Result<()> {
         loop {
             let (next, now) = (work.recv_timeout(TICK), Instant::now());
             callers.try_iter().for_each(|(id, reply)| self.waiting.expect(id, reply, now));
             let outcome = match next {
-                Ok(Work::Task(None)) | Err(RecvTimeoutError::Disconnected) => return,
+                Ok(Work::Task(None)) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
                 Ok(work) => self.handle(work, now),
                 Err(RecvTimeoutError::Timeout) => Ok(None),
             };
@@ -118,16 +142,8 @@ impl<M: StateMachine> Worker<M> {
             {
                 let _ = block_on(driver.send(Input::Keyspace(image.into())));
             }
-            match outcome {
-                Ok(Some(outcome)) => drop(block_on(driver.send(Input::Outcome(outcome)))),
-                Ok(None) => {}
-                Err(error) => {
-                    return error!(
-                        target: LOG_TARGET,
-                        %error,
-                        "the state machine has stopped, because it cannot load a snapshot"
-                    );
-                }
+            if let Some(outcome) = outcome? {
+                let _ = block_on(driver.send(Input::Outcome(outcome)));
             }
             let now = Instant::now();
             self.waiting.review((&self.machine, self.progress.position().index()), now);

@@ -1,11 +1,13 @@
 //! The features that rest on the envelope between members. Each is a state machine above the roster and the history.
 
 mod barriers;
+mod checkup;
 mod damping;
 mod handover;
 mod lag;
 mod pre_vote;
 mod recovery;
+mod reports;
 mod survey;
 mod versions;
 
@@ -16,6 +18,7 @@ use history::{Ballot, LogMessage};
 use overlay::{PeerId, PeerInfo, Unreachable};
 
 use self::barriers::Barriers;
+use self::checkup::Checkup;
 use self::damping::Damping;
 pub(super) use self::handover::Cause;
 use self::handover::Handover;
@@ -31,6 +34,7 @@ use super::members::Members;
 use super::settings::Settings;
 use crate::envelope::{EXTENSIONS, Envelope, FLOW, NETWORKS};
 use crate::extension::Extension;
+use crate::fitness::Fitness;
 use crate::lease::{self, Action, Leasing, Record, Wish};
 use crate::message::Message;
 use crate::service::Tags;
@@ -46,6 +50,9 @@ pub(super) struct Layers {
     pub(super) handover: Handover,
     pub(super) barriers: Barriers,
     pub(super) lag: Lag,
+    pub(super) checkup: Checkup,
+    /// True once this member was current while every seat was filled. It is no missing voter's replacement then.
+    pub(super) has_seen_all_voters: bool,
     /// How far the application wants this member to lead, and what the election was last told.
     pub(super) willingness: Willingness,
     told: Willingness,
@@ -60,7 +67,7 @@ pub(super) struct Layers {
 }
 
 impl Layers {
-    pub(super) fn new(&Settings { ref me, heartbeat, timeout, seed, .. }: &Settings, tags: Tags) -> Self {
+    pub(super) fn new(&Settings { ref me, heartbeat, timeout, seed, .. }: &Settings, tags: Tags, now: Instant) -> Self {
         let (versions, recovery, mut survey, pre_vote, damping, handover): (_, _, Survey, _, _, _) = Default::default();
         let (leasing, barriers) = (Leasing::new(me.id, heartbeat, timeout), Barriers::new(seed, timeout));
         survey.handle_tags(me.id, tags);
@@ -73,7 +80,9 @@ impl Layers {
             damping,
             handover,
             barriers,
-            lag: Lag::default(),
+            lag: Lag::new(timeout),
+            checkup: Checkup::new(timeout, now),
+            has_seen_all_voters: false,
             willingness: Willingness::default(),
             told: Willingness::default(),
             withholds_lease: false,
@@ -107,6 +116,13 @@ impl Layers {
         self.survey.handle_unreachable(peer);
         self.damping.handle_unreachable(peer, why, cx.now.instant);
         self.handover.handle_unreachable(peer);
+        self.checkup.handle_unreachable(peer);
+    }
+
+    /// Notes that this process was paused until now.
+    pub(super) fn handle_resumed(&mut self, now: Instant) {
+        self.lag.lose_touch();
+        self.checkup.handle_resumed(now);
     }
 
     pub(super) fn handle_envelope(
@@ -128,6 +144,9 @@ impl Layers {
             Envelope::Voters(names) => members.remember_names(names),
             Envelope::Offers(offers) => cx.timeline.history_mut().handle_offers(offers, cx.now.instant),
             Envelope::Renewal(renewal) => {
+                if let Some((decided, _)) = renewal.noted.filter(|_| members.election().leader() == Some(from)) {
+                    self.lag.handle_length(renewal.ballot, decided, cx.now.instant);
+                }
                 if self.leasing.handle_renewal(from, renewal, cx.timeline.history().log()) {
                     cx.outbox.send(from, Message::Envelope(Envelope::Grant(renewal.ballot, renewal.round)));
                 }
@@ -143,6 +162,12 @@ impl Layers {
             }
             Envelope::Barrier(number) => self.barriers.handle_request(from, number),
             Envelope::BarrierAt(number, index) => self.barriers.handle_answer(number, index),
+            Envelope::Vitals(vitals) => self.checkup.reports.handle_vitals(from, vitals, cx.now.instant),
+            Envelope::Probe(probe) => {
+                if let Some(answer) = self.checkup.links.handle_probe(from, probe, cx.now.instant) {
+                    cx.outbox.send(from, Message::Envelope(Envelope::Probe(answer)));
+                }
+            }
             // The engine gives these to other parts.
             Envelope::Private(..) | Envelope::Stance(..) | Envelope::Levels(_) | Envelope::Counts(_) => {}
         }
@@ -155,7 +180,7 @@ impl Layers {
                 self.leasing.handle_base_vote(from, *ballot, cx.timeline.history().log());
             }
             LogMessage::Beat(beat) if members.election().leader() == Some(from) => {
-                self.lag.handle_beat(beat.ballot, beat.decided, cx.now.instant);
+                self.lag.handle_length(beat.ballot, beat.decided, cx.now.instant);
             }
             _ => {}
         }
@@ -164,7 +189,9 @@ impl Layers {
     /// Tells the election how far this member wants to lead. One that a person has appointed takes its turn in any case.
     pub(super) fn update_willingness(&mut self, members: &mut Members, now: Instant) {
         let least = if self.handover.is_appointed() { Willingness::FillsVacancy } else { Willingness::Passes };
-        let willingness = self.willingness.max(least);
+        let is_fit = self.checkup.own.fitness == Fitness::Fit;
+        let most = if is_fit { Willingness::Preempts } else { Willingness::FillsVacancy };
+        let willingness = self.willingness.clamp(least, most);
         if std::mem::replace(&mut self.told, willingness) != willingness {
             members.election_mut().handle_willingness(willingness, now);
         }
@@ -197,7 +224,16 @@ impl Layers {
         self.handover.begin(cause, now + self.patience);
     }
 
-    pub(super) fn review(&mut self, members: &Members, cx: &mut Context) {
+    pub(super) fn review(&mut self, members: &mut Members, cx: &mut Context) {
+        let log = cx.timeline.history().log();
+        self.lag.review(log, cx.now.instant);
+        if !cx.timeline.has_quorum() {
+            self.lag.lose_touch();
+        }
+        if !self.has_seen_all_voters && log.fixed_voters().is_some() {
+            self.has_seen_all_voters = self.lag.is_current(log, cx.now.instant) && log.missing_voters().is_empty();
+        }
+        self.checkup.review(&self.lag, &self.versions, members, cx);
         self.recovery.review(&self.versions, members, cx);
     }
 
@@ -210,7 +246,6 @@ impl Layers {
         members: &Members,
         cx: &mut Context,
     ) -> Option<Cause> {
-        self.lag.review(cx.timeline.history().log(), cx.now.instant);
         self.pre_vote.review(self.patience / 2, members, cx);
         self.review_lease(record, is_leaving, members, cx);
         if self.leasing.is_new() {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use overlay::PeerId;
 
 use crate::envelope::{
-    EXTENSIONS, Envelope, FLOW, HEADLESS, Hello, IDENTITIES, NETWORKS, OBSERVER, RECOVERY, UNANSWERED,
+    EXTENSIONS, Envelope, FITNESS, FLOW, HEADLESS, Hello, IDENTITIES, NETWORKS, OBSERVER, RECOVERY, UNANSWERED,
 };
 use crate::group::outbox::Outbox;
 use crate::message::Message;
@@ -32,7 +32,8 @@ impl Versions {
         let unanswered = if self.peers.contains_key(&peer) { 0 } else { UNANSWERED };
         let headless = if self.is_headless { HEADLESS } else { 0 };
         let observer = if self.is_observer { OBSERVER } else { 0 };
-        let features = RECOVERY | NETWORKS | IDENTITIES | FLOW | extensions | unanswered | headless | observer;
+        let features =
+            RECOVERY | NETWORKS | IDENTITIES | FITNESS | FLOW | extensions | unanswered | headless | observer;
         let hello = Hello { version: VERSION.into(), features };
         outbox.send(peer, Message::Envelope(Envelope::Hello(hello)));
     }

@@ -382,6 +382,11 @@ impl Members {
         cx.timeline.history_mut().handle_unreachable(peer, loss(why), now);
     }
 
+    /// Notes that this process was paused until now.
+    pub(super) fn handle_resumed(&mut self, now: Instant) {
+        self.presence.handle_resumed(now);
+    }
+
     /// Gives up on members whose links never came up, and on those that no leader added to its roster.
     pub(super) fn handle_timeout(&mut self, cx: &mut Context) {
         self.observe(cx, Presence::handle_timeout);

@@ -42,6 +42,8 @@ pub(crate) enum Job {
     Delete(Part),
     /// Returns this ticket. Jobs run in order, so all messages before it are durable by then.
     SyncMessages(u64),
+    /// Only syncs.
+    Probe,
 }
 
 impl Job {
@@ -142,6 +144,7 @@ impl Contents {
                 return Some(Input::Deleted);
             }
             Job::SyncMessages(ticket) => return Some(Input::MessagesSynced(ticket)),
+            Job::Probe => {}
             Job::Records(records) => records.into_iter().for_each(|record| {
                 self.record_writes += 1;
                 self.records.insert((record.kind.clone(), record.key.clone()), (self.record_writes, record));

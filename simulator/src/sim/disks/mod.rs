@@ -9,13 +9,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
+use group::fitness::DiskSample;
 use overlay::PeerId;
 
 pub(super) use self::contents::{Contents, Job};
 use super::event::{Event, Input};
 use super::ids::Pid;
 use super::scheduler::Scheduler;
-use super::timing::TIMEOUT;
 
 /// How long one job takes.
 const JOB_TIME: Range<Duration> = Duration::from_micros(100)..Duration::from_millis(6);
@@ -43,8 +43,8 @@ pub(crate) struct Disk {
     sync_time: Duration,
     /// The number of jobs in the current commit.
     committing: usize,
-    /// True if the process was told that the disk does not keep up.
-    is_behind: bool,
+    /// When that commit began.
+    busy_since: Option<Instant>,
     /// The last process that used it, if all that process's jobs were done.
     flushed_by: Option<u32>,
 }
@@ -89,26 +89,29 @@ impl Disk {
         }
     }
 
-    /// Completes the first job, and returns the inputs for the process. Returns `None` if the disk hangs or is idle.
+    /// Completes the current commit, and returns the inputs for the process. Returns `None` if the disk hangs or is idle.
     pub(super) fn complete(&mut self, scheduler: &mut Scheduler, owner: Pid) -> Option<Vec<Input>> {
-        if self.is_hung(scheduler.now()) {
+        if self.is_hung(scheduler.now()) && !self.is_idle() {
             self.start_job(scheduler, owner);
             return None;
         }
+        let took = scheduler.now() - self.busy_since.take()?;
+        let mut inputs = vec![Input::DiskProgress(self.is_syncing().then_some(took))];
+        inputs.extend(self.jobs.drain(..self.committing).filter_map(|(_, job)| self.contents.perform(job)));
         self.jobs.front()?;
         let result: Vec<_> =
             self.jobs.drain(..self.committing).filter_map(|(_, job)| self.contents.perform(job)).collect();
         if !self.is_idle() {
             self.start_job(scheduler, owner);
         }
-        let recovery = std::mem::take(&mut self.is_behind).then_some(Input::DiskFit(true));
-        Some(recovery.into_iter().chain(result).collect())
+        Some(inputs)
     }
 
-    /// Returns true if a job has waited for a whole timeout and the process has yet to be told.
-    pub(super) fn falls_behind(&mut self, now: Instant) -> bool {
-        let is_late = self.jobs.front().is_some_and(|(since, _)| *since + TIMEOUT <= now);
-        is_late && !std::mem::replace(&mut self.is_behind, true)
+    pub(super) fn sample(&self, now: Instant) -> DiskSample {
+        let mut sample = DiskSample::default();
+        sample.busy_for = self.busy_since.map(|since| now - since);
+        sample.backlog = self.jobs.front().map(|(since, _)| now - *since).unwrap_or_default();
+        sample
     }
 
     pub(super) fn set_sync_time(&mut self, sync_time: Duration) {
@@ -134,7 +137,8 @@ impl Disk {
         {
             self.contents.perform(job);
         }
-        (self.hung_until, self.is_behind) = (None, false);
+        self.hung_until = None;
+        self.busy_since = None;
     }
 
     /// Gives access to the contents for changes that take no simulated time.
@@ -160,6 +164,7 @@ impl Disk {
 
     fn start_job(&mut self, scheduler: &mut Scheduler, owner: Pid) {
         let now = scheduler.now();
+        self.busy_since.get_or_insert(now);
         let mut takes = scheduler.between(JOB_TIME);
         self.committing = if self.sync_time.is_zero() { 1 } else { self.jobs.len() };
         if self.is_syncing() {
@@ -167,9 +172,6 @@ impl Disk {
         }
         let hung_until = self.hung_until.filter(|until| *until > now);
         scheduler.at(hung_until.unwrap_or(now) + takes, Event::DiskDone(owner));
-        if let Some((since, _)) = self.jobs.front() {
-            scheduler.at((*since + TIMEOUT).max(now), Event::DiskLate(owner));
-        }
     }
 
     fn is_syncing(&self) -> bool {

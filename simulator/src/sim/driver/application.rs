@@ -79,6 +79,7 @@ impl Driver<'_> {
 
     pub(crate) fn stop_state_machine(&mut self) {
         self.process.application.has_stopped = true;
+        self.input(Input::Outcome(Outcome::Stopped("simulated".into())));
     }
 
     pub(super) fn begin_task(&mut self, task: Task) {

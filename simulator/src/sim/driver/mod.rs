@@ -99,9 +99,11 @@ impl Driver<'_> {
             Input::Copied(file, size) => self.finish_copy(file, size),
             Input::ReportCopy { to, request, file } => self.report_copy(to, request, file),
             Input::Patience(links) => self.step(|group, now| group.handle_patience(&links, now)),
-            Input::DiskFit(fit) => self.step(|group, now| {
-                group.handle_disk(fit, now);
-            }),
+            Input::DiskProgress(synced_in) => {
+                if self.sample_disk(synced_in) {
+                    self.flush();
+                }
+            }
             Input::Displaced(read, mut page) => {
                 page.retain(|_| !self.mutations.has(&Mutation::NoSalvage));
                 self.step(|group, now| group.handle_displaced(read, Some(page), now));
@@ -192,10 +194,12 @@ impl Driver<'_> {
         inputs.into_iter().for_each(|input| self.input(input));
     }
 
-    pub(super) fn handle_disk_late(&mut self) {
-        if self.disks.get_mut(self.process.info.id).is_some_and(|disk| disk.falls_behind(self.scheduler.now())) {
-            self.input(Input::DiskFit(false));
-        }
+    /// Shows the member the state of its disk, if it has one. Returns true if that may have caused outputs.
+    pub(super) fn sample_disk(&mut self, synced_in: Option<Duration>) -> bool {
+        let Some(disk) = self.disks.get(self.process.info.id) else { return false };
+        let mut sample = disk.sample(self.scheduler.now());
+        sample.synced_in = synced_in;
+        self.call_member(|member, now| member.handle_disk(sample, now))
     }
 
     // Outputs.

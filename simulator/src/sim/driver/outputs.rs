@@ -35,6 +35,7 @@ impl Driver<'_> {
                 return self.serve_files(from, content);
             }
             Output::Store(_) | Output::Extension(_) => return,
+            Output::ProbeDisk => return self.submit(Job::Probe),
             Output::ListFiles => return self.list_files(),
             Output::CheckFile(file) => return self.check_file(file),
             Output::FindAuthor(request, message) => return self.find_author(request, message),
@@ -123,6 +124,7 @@ impl Driver<'_> {
             Some(disk) => disk.submit(self.scheduler, self.process.pid, job),
             None => self.fail(&format!("has no disk for {job:?}")),
         }
+        self.sample_disk(None);
     }
 
     /// Delivers a private message to a gateway user. A user that does not read is disconnected.

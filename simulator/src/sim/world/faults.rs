@@ -55,6 +55,7 @@ impl World {
             if let Some(earlier) = driver.disks.get(id).and_then(Disk::flushed_by) {
                 driver.observer.invariants_mut().inherit(driver.process.pid.run, earlier);
             }
+            driver.sample_disk(None);
             driver.flush();
         });
     }

@@ -149,7 +149,6 @@ impl World {
             Event::Wake(pid) => self.drive_pid(pid, |driver| driver.wake()),
             Event::Input(pid, input) => self.drive_pid(pid, |driver| driver.input(input)),
             Event::DiskDone(pid) => self.drive_pid(pid, |driver| driver.handle_disk_done()),
-            Event::DiskLate(pid) => self.drive_pid(pid, |driver| driver.handle_disk_late()),
             Event::Heartbeat => self.heartbeat(),
             Event::Hashes(hashes) => {
                 hashes.into_iter().for_each(|(from, hash)| self.deliver_hash(from, hash));

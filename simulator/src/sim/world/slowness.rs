@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use group::fitness::Bottleneck;
+
 use super::World;
 use crate::sim::ids::HostId;
 
@@ -29,6 +31,17 @@ impl World {
         let Some(first) = run(self) else { self.fail("slow is not stopped: no job runs") };
         if self.run_until(time, STEP, |world| run(world) != Some(first)).is_some() {
             self.fail("undisturbed work: a healthy job was stopped");
+        }
+    }
+
+    /// Fails unless every member blames this host alone, each time for one of these kinds of bottleneck.
+    pub fn must_blame(&self, culprit: HostId, kinds: &[&str]) {
+        let is_right = |it: &Bottleneck| self.host_of(it.member) == Some(culprit) && kinds.contains(&it.kind.as_str());
+        for process in self.processes.iter() {
+            let found = process.group().bottlenecks();
+            if found.is_empty() || !found.iter().all(is_right) {
+                self.fail(&format!("named culprit: it is {culprit}, and {} reports {found:?}", process.pid.host));
+            }
         }
     }
 

@@ -4,6 +4,7 @@
 
 mod broken;
 mod candidates;
+mod culprits;
 mod keys;
 mod readiness;
 mod rollouts;

@@ -173,6 +173,7 @@ fn a_leader_does_not_yield_to_members_whose_own_links_are_thin() {
         let mut site = Site::roomy(9);
         thin.for_each(|at| site.world.thin(site.hosts[at], THIN * 2));
         site.write_steadily(author, 32_000);
-        site.world.must_work_undisturbed(SECOND * 25);
+        let leader = site.hosts[0];
+        assert!(!site.run_until(SECOND * 20, |world| world.leader_of(leader) != Some(leader)), "author {author}");
     }
 }

@@ -1,0 +1,54 @@
+//! How long a member that was unfit must keep up before it may displace a leader.
+
+use std::time::{Duration, Instant};
+
+/// The first probation, in timeouts.
+const PROBATION_TIMEOUTS: u32 = 10;
+
+/// The factor for each further loss of the lead. Each relapse interrupts the work twice, so doubling would be too gentle.
+const GROWTH: u32 = 4;
+
+/// The longest probation. After twice as long without a relapse, earlier ones are forgotten.
+const MAX_PROBATION: Duration = Duration::from_secs(3_600);
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Probation {
+    /// When this member was last unfit.
+    unfit_at: Option<Instant>,
+    /// How often it has lost the lead for that.
+    falls: u32,
+    /// True if its link was the reason. A follower's link has less to carry, so its calm proves nothing.
+    owes_trial: bool,
+}
+
+impl Probation {
+    pub(crate) fn handle_unfit(&mut self, now: Instant) {
+        if !self.was_unfit_within(MAX_PROBATION * 2, now) {
+            *self = Self::default();
+        }
+        self.unfit_at = Some(now);
+    }
+
+    pub(crate) fn handle_fall(&mut self, was_congested: bool) {
+        self.falls = self.falls.saturating_add(1);
+        self.owes_trial |= was_congested;
+    }
+
+    pub(crate) fn handle_trial_passed(&mut self) {
+        self.owes_trial = false;
+    }
+
+    /// The debt lapses, because a healthy link that is merely long never passes.
+    pub(crate) fn owes_trial(&self, now: Instant) -> bool {
+        self.owes_trial && self.was_unfit_within(MAX_PROBATION, now)
+    }
+
+    pub(crate) fn is_running(&self, timeout: Duration, now: Instant) -> bool {
+        let factor = GROWTH.saturating_pow(self.falls.saturating_sub(1));
+        self.was_unfit_within((timeout * PROBATION_TIMEOUTS).saturating_mul(factor).min(MAX_PROBATION), now)
+    }
+
+    fn was_unfit_within(&self, time: Duration, now: Instant) -> bool {
+        self.unfit_at.is_some_and(|at| now < at + time)
+    }
+}

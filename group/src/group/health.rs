@@ -1,0 +1,109 @@
+//! The inputs from which a member judges its [fitness](crate::fitness), and what it knows of everybody's.
+
+use std::cmp::Reverse;
+use std::time::Instant;
+
+use overlay::PeerId;
+
+use super::{Group, Now};
+use crate::envelope::FITNESS;
+use crate::fitness::{Bottleneck, BottleneckKind, DiskSample, Fitness};
+
+impl Group {
+    /// Takes the state of the disk: at the start, and whenever a write may have begun or ended. Returns true if there may
+    /// be new outputs.
+    ///
+    /// A driver that calls this must also serve [`poll_disk_probe`](Self::poll_disk_probe). It needs neither
+    /// [`handle_disk`](Self::handle_disk) nor [`handle_disk_failure`](Self::handle_disk_failure).
+    pub fn handle_disk_sample(&mut self, sample: DiskSample, now: Now) -> bool {
+        let is_news = self.engine.layers.checkup.handle_disk(sample, now.instant);
+        if is_news {
+            self.step(now, |_| {});
+        }
+        is_news
+    }
+
+    /// Returns true if the driver should sync its disk, only to see how long that takes.
+    pub fn poll_disk_probe(&mut self) -> bool {
+        std::mem::take(&mut self.engine.layers.checkup.wants_disk_probe)
+    }
+
+    /// Notes that the application's state machine has stopped for good. The member still votes, because its log is whole.
+    pub fn handle_machine_fault(&mut self, reason: String, now: Now) {
+        self.step(now, |engine| engine.layers.checkup.handle_fault(reason, now.instant));
+    }
+
+    /// Returns the reason why the state machine has stopped.
+    pub fn machine_fault(&self) -> Option<&str> {
+        self.engine.layers.checkup.fault.as_deref()
+    }
+
+    /// Returns the reason why the disk takes no writes.
+    pub fn disk_trouble(&self) -> Option<&str> {
+        self.engine.layers.checkup.disk_trouble.as_deref()
+    }
+
+    /// Returns true if this member's disk is slow or has failed.
+    pub fn has_slow_disk(&self) -> bool {
+        self.engine.layers.checkup.own.has_slow_disk
+    }
+
+    /// Returns the fitness of this member or a reachable one. A peer that has reported nothing is presumed fit.
+    pub fn fitness_of(&self, peer: PeerId) -> Fitness {
+        let layers = &self.engine.layers;
+        if peer == self.me().id {
+            layers.checkup.own.fitness
+        } else if layers.versions.supports(peer, FITNESS) {
+            layers.checkup.reports.get(peer).map(|theirs| theirs.fitness).unwrap_or_default()
+        } else if self.conditions().get(&peer).is_some_and(|theirs| theirs.has_slow_disk) {
+            Fitness::Slow
+        } else {
+            Fitness::Fit
+        }
+    }
+
+    /// Returns true if this member was slow or broken too recently to displace a leader.
+    pub fn is_on_probation(&self, now: Instant) -> bool {
+        self.engine.layers.checkup.is_on_probation(now)
+    }
+
+    /// Returns true if this member stays slow, and a peer would clearly lead better.
+    pub fn should_yield_to(&self, peer: PeerId, now: Instant) -> bool {
+        let layers = &self.engine.layers;
+        // While histories meet, the one that stays decides who leads.
+        if !layers.checkup.seeks_heir(now) || self.history().log().meets_others() {
+            return false;
+        }
+        if layers.versions.supports(peer, FITNESS) {
+            return layers.checkup.reports.get(peer).is_some_and(|theirs| layers.checkup.is_outdone_by(theirs));
+        }
+        // An older member cannot prove itself, and gets the benefit of the doubt as it would from its own version.
+        layers.checkup.has_stalling_disk() && self.fitness_of(peer) == Fitness::Fit
+    }
+
+    /// Returns what keeps slowing down this member and the reachable ones. Members before version 0.1.3 report none.
+    pub fn bottlenecks(&self) -> Vec<Bottleneck> {
+        let checkup = &self.engine.layers.checkup;
+        let voters = self.history().log().voters();
+        let mut all = Vec::new();
+        for (member, vitals) in checkup.reports.iter().chain([(self.me().id, &checkup.own)]) {
+            if vitals.has_slow_disk {
+                all.push(Bottleneck { member, kind: BottleneckKind::Disk, delay: vitals.sync_time });
+            }
+            all.extend(vitals.lag.map(|delay| Bottleneck { member, kind: BottleneckKind::Lag, delay }));
+            // A voter that reaches others promptly has shown that the fault is at the far end.
+            let is_cleared = !vitals.is_congested && voters.contains(&member);
+            for &(peer, delay) in vitals.slow_links.iter().filter(|(peer, _)| self.engine.members.is_reached(*peer)) {
+                all.push(match is_cleared {
+                    true => Bottleneck { member: peer, kind: BottleneckKind::Link(member), delay },
+                    false => Bottleneck { member, kind: BottleneckKind::Link(peer), delay },
+                });
+            }
+        }
+        // An observer's troubles are its own.
+        all.retain(|found| found.member == self.me().id || !self.is_observer(found.member));
+        all.sort_by_key(|found| (found.member, found.kind, Reverse(found.delay)));
+        all.dedup_by_key(|found| (found.member, found.kind));
+        all
+    }
+}

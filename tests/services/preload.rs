@@ -1,0 +1,21 @@
+//! Small libraries for `LD_PRELOAD`, which stand in for faulty disks.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use mesh_tests::program;
+
+/// Compiles a C file of this folder. Call it once in a process.
+pub(crate) fn compile(source: &str) -> PathBuf {
+    let source = program::root().join("tests/services").join(source);
+    let library = Path::new(env!("CARGO_TARGET_TMPDIR")).join(source.file_name().unwrap()).with_extension("so");
+    // Another run of the tests may be using the library, so it is replaced in one step.
+    let draft = library.with_extension(std::process::id().to_string());
+    fs::create_dir_all(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let mut compiler = Command::new("cc");
+    compiler.args("-std=c11 -Wall -Wextra -Werror -shared -fPIC -pthread -o".split(' ')).arg(&draft);
+    assert!(compiler.arg(source).status().unwrap().success());
+    fs::rename(draft, &library).unwrap();
+    library
+}

@@ -1,0 +1,92 @@
+//! Job hosts whose disks turn slow or hang.
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::sync::LazyLock;
+
+use mesh_tests::http::exchange;
+use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::{Process, ports};
+use serde_json::json;
+
+use super::LIMIT;
+use crate::preload;
+use crate::trio::{NAMES, Trio, spawn};
+
+static LIBRARY: LazyLock<PathBuf> = LazyLock::new(|| preload::compile("work/slow.c"));
+
+struct Hosts {
+    _members: [Process; 3],
+    trio: Trio,
+    pages: [u16; 3],
+}
+
+impl Hosts {
+    fn start() -> Self {
+        let trio = Trio::new();
+        let pages = [(); 3].map(|()| ports::free());
+        let members = [0, 1, 2].map(|at| {
+            let mut command =
+                trio.command(at, &["run", "--on-leader", "--voters", "3", "--web", &pages[at].to_string()]);
+            command.env("LD_PRELOAD", &*LIBRARY).env("SYNC_TIME", format!("{at}.sync"));
+            spawn(NAMES[at], command.args(["--", "sh", "-c", "echo $FOLKMOOT_NAME >>starts; exec sleep 600"]))
+        });
+        trio.until_works(0);
+        let hosts = Self { _members: members, trio, pages };
+        eventually("the job has begun", || hosts.starts().ends_with("alice\n"));
+        hosts
+    }
+
+    fn set_sync_time(&self, at: usize, ms: u64) {
+        File::create(self.trio.path(&format!("{at}.sync"))).unwrap().set_len(ms).unwrap();
+    }
+
+    fn say(&self) {
+        self.trio.connect(2).ask(&json!({"do": "say", "text": "hello"})).unwrap();
+    }
+
+    fn get(&self, at: usize, path: &str) -> String {
+        exchange(self.pages[at], format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).body
+    }
+
+    fn starts(&self) -> String {
+        fs::read_to_string(self.trio.path("starts")).unwrap_or_default()
+    }
+}
+
+#[test]
+fn a_slow_leader_of_a_quiet_group_makes_way_is_named_everywhere_and_returns_once_it_is_well() {
+    let hosts = Hosts::start();
+    hosts.set_sync_time(0, 1_300);
+    hosts.say();
+    hosts.trio.until_works(1);
+    for at in 0..3 {
+        eventually("the disk is named", || hosts.trio.finding(at, "slow_disk")["members"] == json!(["alice"]));
+    }
+    let metrics = hosts.get(2, "/metrics");
+    let delays = metrics.lines().filter(|line| line.starts_with("folkmoot_bottleneck_seconds"));
+    let named: Vec<_> = delays.filter(|line| !line.ends_with(" 0.0")).collect();
+    assert!(matches!(named[..], [line] if line.contains(r#"peer="alice",kind="disk""#)), "{metrics}");
+    hosts.set_sync_time(0, 0);
+    eventually_within(LIMIT * 2, "the job is back", || hosts.starts().ends_with("bob\nalice\n"));
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn the_job_runs_on_while_all_disks_are_slow_and_moves_when_one_hangs() {
+    let hosts = Hosts::start();
+    let starts = hosts.starts();
+    (0..3).for_each(|at| hosts.set_sync_time(at, 1_200));
+    for _ in 0..6 {
+        let confirmed = || hosts.trio.status(2)["confirmed"].as_u64();
+        let before = confirmed();
+        hosts.say();
+        eventually("the message is confirmed", || confirmed() > before);
+    }
+    assert_eq!(hosts.starts(), starts);
+    hosts.set_sync_time(0, 600_000);
+    eventually_within(LIMIT, "alice says why she is not ready", || {
+        hosts.get(0, "/ready").contains("disk does not work")
+    });
+    hosts.trio.until_works(1);
+}
