@@ -59,6 +59,33 @@ groups:
           summary: "{{ $labels.instance }} is {{ $value | humanize }} lines behind its group"
           description: Its disk or its network is too slow.
 
+      # The function max_over_time bridges the short breaks of a trouble that comes and goes.
+      - alert: FolkmootMemberIsSlow
+        expr: max by (group, peer, kind) (max_over_time(folkmoot_bottleneck_seconds[1m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.peer }} of {{ $labels.group }} is delayed {{ $value | humanizeDuration }} by its {{ $labels.kind }}"
+          description: Run folkmoot doctor at any member. It names the disk or the link.
+
+      - alert: FolkmootMemberRestartsOften
+        expr: changes(process_start_time_seconds{job="folkmoot"}[30m]) >= 3
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times in 30 minutes"
+          description: Read its log, and check whether the machine ran out of memory.
+
+      # Work that fails late runs nearly all the time, so it never counts as stalled.
+      - alert: FolkmootWorkFailsOften
+        expr: sum by (group) (max by (group, peer) (changes(folkmoot_work_restarts_total[1h]))) >= 3
+        labels:
+          severity: warning
+        annotations:
+          summary: The work of {{ $labels.group }} has failed at least {{ $value }} times in an hour
+          description: Look at folkmoot status, and read the log of the member whose work failed.
+
       - alert: FolkmootDiskIsUnfit
         expr: folkmoot_disk_fit == 0
         labels:

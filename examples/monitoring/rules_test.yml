@@ -178,3 +178,42 @@ tests:
               description: Run folkmoot doctor, which names them, and restart them with --locks, one at a time.
       - eval_time: 19m
         alertname: FolkmootMembersLackLocks
+
+  - interval: 1m
+    input_series:
+      - series: folkmoot_bottleneck_seconds{group="crew", instance="alice", peer="bob", kind="disk"}
+        values: 0 3 3 3 3 3 3 3 0 0 0
+      - series: process_start_time_seconds{job="folkmoot", instance="carol"}
+        values: 1 1 100 100 200 200 300 300
+      - series: folkmoot_work_restarts_total{group="crew", instance="alice", peer="alice"}
+        values: 0 0 1 1 2 2 3 3
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: FolkmootMemberIsSlow
+      - eval_time: 7m
+        alertname: FolkmootMemberIsSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, group: crew, peer: bob, kind: disk }
+            exp_annotations:
+              summary: bob of crew is delayed 3s by its disk
+              description: Run folkmoot doctor at any member. It names the disk or the link.
+      - eval_time: 10m
+        alertname: FolkmootMemberIsSlow
+      - eval_time: 5m
+        alertname: FolkmootMemberRestartsOften
+      - eval_time: 7m
+        alertname: FolkmootMemberRestartsOften
+        exp_alerts:
+          - exp_labels: { severity: warning, job: folkmoot, instance: carol }
+            exp_annotations:
+              summary: carol has restarted 3 times in 30 minutes
+              description: Read its log, and check whether the machine ran out of memory.
+      - eval_time: 5m
+        alertname: FolkmootWorkFailsOften
+      - eval_time: 7m
+        alertname: FolkmootWorkFailsOften
+        exp_alerts:
+          - exp_labels: { severity: warning, group: crew }
+            exp_annotations:
+              summary: The work of crew has failed at least 3 times in an hour
+              description: Look at folkmoot status, and read the log of the member whose work failed.
