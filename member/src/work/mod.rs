@@ -305,6 +305,9 @@ impl Work {
 
     fn hand_over(&mut self, heir: PeerId, group: &mut Group, now: Now) {
         self.retry_at = Some(now.instant + group.patience().min(own::GRACE));
+        if group.should_yield_to(heir, now.instant) {
+            warn!("this member's disk or link stays slow, so it hands the lead to {}", group.name_of(heir));
+        }
         group.hand_over(heir, now);
     }
 

@@ -66,7 +66,8 @@ fn a_slow_leader_of_a_quiet_group_makes_way_is_named_everywhere_and_returns_once
     let metrics = hosts.get(2, "/metrics");
     let delays = metrics.lines().filter(|line| line.starts_with("folkmoot_bottleneck_seconds"));
     let named: Vec<_> = delays.filter(|line| !line.ends_with(" 0.0")).collect();
-    assert!(matches!(named[..], [line] if line.contains(r#"peer="alice",kind="disk""#)), "{metrics}");
+    let labels = format!(r#"peer={},kind="disk""#, hosts.trio.status(0)["id"]);
+    assert!(matches!(named[..], [line] if line.contains(&labels)), "{metrics}");
     hosts.set_sync_time(0, 0);
     eventually_within(LIMIT * 2, "the job is back", || hosts.starts().ends_with("bob\nalice\n"));
 }

@@ -61,6 +61,13 @@ impl Lag {
         }
     }
 
+    /// Takes a length that comes without a ballot. It is the only urgent news for a member that does not vote.
+    pub(super) fn handle_progress(&mut self, from: PeerId, length: u64, now: Instant) {
+        if let Some((ballot, _)) = self.heard.filter(|(ballot, _)| ballot.peer == from) {
+            self.handle_length(ballot, length, now);
+        }
+    }
+
     /// Notes that the group may have gone on without this member.
     pub(super) fn lose_touch(&mut self) {
         self.is_in_touch = false;

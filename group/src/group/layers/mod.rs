@@ -14,7 +14,7 @@ mod versions;
 use std::time::{Duration, Instant};
 
 use election::Willingness;
-use history::{Ballot, LogMessage};
+use history::{Ballot, FlowMessage, LogMessage};
 use overlay::{PeerId, PeerInfo, Unreachable};
 
 use self::barriers::Barriers;
@@ -140,7 +140,12 @@ impl Layers {
                 }
             }
             Envelope::Disk(report) => self.recovery.handle_report(from, report, cx),
-            Envelope::Flow(message) => cx.timeline.history_mut().handle_flow_message(from, message, cx.now.instant),
+            Envelope::Flow(message) => {
+                if let FlowMessage::Progress { decided, .. } = message {
+                    self.lag.handle_progress(from, decided, cx.now.instant);
+                }
+                cx.timeline.history_mut().handle_flow_message(from, message, cx.now.instant);
+            }
             Envelope::Voters(names) => members.remember_names(names),
             Envelope::Offers(offers) => cx.timeline.history_mut().handle_offers(offers, cx.now.instant),
             Envelope::Renewal(renewal) => {

@@ -140,6 +140,11 @@ impl<P: Peer> Leading<P> {
         self.acked(follower) >= self.decided_before.0
     }
 
+    /// Returns true if a peer has said that it is behind.
+    pub(crate) fn is_behind(&self, peer: P) -> bool {
+        self.streaming.is_paused(peer)
+    }
+
     /// Counts an acknowledgement, and decides the entries that have a quorum now.
     pub(crate) fn on_accepted(
         &mut self,

@@ -31,7 +31,9 @@ pub(crate) fn replacement<P: Peer>(
     };
     let lost = config.voters.iter().copied().find(is_lost);
     let is_steady = |peer: &P| if *peer == me { !leaves } else { members.add_at(*peer, 0).is_some_and(|at| at <= now) };
-    let spare = spares(config, peers).find(is_steady).filter(|_| lost.is_some());
+    // Otherwise a spare on a thin link would keep the seat from one that is current.
+    let spare =
+        lost.and_then(|_| spares(config, peers).filter(is_steady).min_by_key(|spare| leading.is_behind(*spare)));
     leading.nominate(spare);
     let (lost, spare) = lost.zip(spare.filter(|spare| leading.keeps_up(*spare)))?;
     let voters: Vec<P> = config.voters.iter().map(|voter| if *voter == lost { spare } else { *voter }).collect();
