@@ -98,9 +98,6 @@ impl Disk {
         let took = scheduler.now() - self.busy_since.take()?;
         let mut inputs = vec![Input::DiskProgress(self.is_syncing().then_some(took))];
         inputs.extend(self.jobs.drain(..self.committing).filter_map(|(_, job)| self.contents.perform(job)));
-        self.jobs.front()?;
-        let result: Vec<_> =
-            self.jobs.drain(..self.committing).filter_map(|(_, job)| self.contents.perform(job)).collect();
         if !self.is_idle() {
             self.start_job(scheduler, owner);
         }
