@@ -11,27 +11,45 @@ const GROWTH: u32 = 4;
 /// The longest probation. After twice as long without a relapse, earlier ones are forgotten.
 const MAX_PROBATION: Duration = Duration::from_secs(3_600);
 
+/// How long after the end of its lead a member's trouble still counts as the cause. Heartbeats on a congested link can be
+/// so late that the others replace a leader before it has reached a verdict on itself.
+const AFTERMATH: Duration = Duration::from_secs(10);
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Probation {
     /// When this member was last unfit.
     unfit_at: Option<Instant>,
-    /// How often it has lost the lead for that.
+    led_at: Option<Instant>,
+    /// How often it has lost the lead for being unfit.
     falls: u32,
+    /// True from a fall until it is fit again, since one handover may take several attempts.
+    has_fallen: bool,
     /// True if its link was the reason. A follower's link has less to carry, so its calm proves nothing.
     owes_trial: bool,
 }
 
 impl Probation {
-    pub(crate) fn handle_unfit(&mut self, now: Instant) {
-        if !self.was_unfit_within(MAX_PROBATION * 2, now) {
-            *self = Self::default();
-        }
-        self.unfit_at = Some(now);
+    /// Notes that this member leads. Call it first in each review.
+    pub(crate) fn handle_leading(&mut self, now: Instant) {
+        self.led_at = Some(now);
     }
 
-    pub(crate) fn handle_fall(&mut self, was_congested: bool) {
-        self.falls = self.falls.saturating_add(1);
-        self.owes_trial |= was_congested;
+    pub(crate) fn handle_unfit(&mut self, is_congested: bool, now: Instant) {
+        if !self.was_unfit_within(MAX_PROBATION * 2, now) {
+            self.falls = 0;
+        }
+        // A debt that has lapsed must not come back with this new date.
+        self.owes_trial = self.owes_trial(now);
+        self.unfit_at = Some(now);
+        if self.led_at.is_some_and(|at| at < now && now < at + AFTERMATH) {
+            self.falls = self.falls.saturating_add(u32::from(!self.has_fallen));
+            self.has_fallen = true;
+            self.owes_trial |= is_congested;
+        }
+    }
+
+    pub(crate) fn handle_fit(&mut self) {
+        self.has_fallen = false;
     }
 
     pub(crate) fn handle_trial_passed(&mut self) {

@@ -44,7 +44,6 @@ pub(crate) struct Checkup {
     /// The reason why the state machine has stopped.
     pub(crate) fault: Option<String>,
     probation: Probation,
-    was_leader: bool,
 }
 
 /// Whether the messages that were unconfirmed at one look have been confirmed by the next.
@@ -71,7 +70,6 @@ impl Checkup {
             backlog: Backlog { target: 0, due: now, is_late: false },
             fault: None,
             probation: Probation::default(),
-            was_leader: false,
         }
     }
 
@@ -107,9 +105,13 @@ impl Checkup {
         }
         self.next_review = now + INTERVAL;
         let is_leader = members.election().is_leader();
-        if std::mem::replace(&mut self.was_leader, is_leader) && !is_leader && self.own.fitness <= Fitness::Slow {
-            self.probation.handle_fall(self.own.is_congested);
-            self.links.forget_trial();
+        if is_leader {
+            self.probation.handle_leading(now);
+        }
+        // The last verdict has held until now, and may have cost the lead. Lag earns no probation, since every member
+        // that was away has some.
+        if self.has_stalling_disk() || self.own.is_congested || self.disk_trouble.is_some() {
+            self.probation.handle_unfit(self.own.is_congested, now);
         }
         let is_disk_proven = self.review_disk(members, cx);
         self.ping_suspects(versions, members, cx);
@@ -155,10 +157,6 @@ impl Checkup {
 
     fn judge(&mut self, is_proven: bool, now: Instant) -> Fitness {
         let is_slow = self.has_stalling_disk() || self.own.is_congested;
-        // Lag earns no probation, since every member that was away has some.
-        if is_slow || self.disk_trouble.is_some() {
-            self.probation.handle_unfit(now);
-        }
         if self.disk_trouble.is_some() || self.fault.is_some() {
             Fitness::Broken
         } else if is_slow || self.own.lag.is_some() {
@@ -166,6 +164,7 @@ impl Checkup {
         } else if !is_proven || self.is_on_probation(now) {
             Fitness::Unproven
         } else {
+            self.probation.handle_fit();
             Fitness::Fit
         }
     }
@@ -241,6 +240,9 @@ impl Checkup {
     fn review_trial(&mut self, versions: &Versions, members: &Members, cx: &mut Context) {
         let now = cx.now.instant;
         let log = cx.timeline.history().log();
+        if self.own.is_congested && self.own.has_bandwidth {
+            self.links.forget_trial();
+        }
         self.own.has_bandwidth = log.has_quorum_of(|voter| self.links.has_passed_trial(voter, now));
         if self.own.has_bandwidth {
             self.probation.handle_trial_passed();
