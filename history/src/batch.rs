@@ -153,6 +153,11 @@ impl Batch {
         self.len.into()
     }
 
+    /// Returns the size of all bodies, with a few bytes for each.
+    pub fn bytes(&self) -> usize {
+        self.bodies.len()
+    }
+
     /// Returns the id of the last line.
     pub(crate) fn last_id(&self) -> MessageId {
         self.stamp.nth(self.count() - 1).id

@@ -10,8 +10,8 @@ const EFFICIENCY: f64 = 0.88;
 /// The time for finding the group and a good source, during which the backlog grows.
 const START: Duration = Duration::from_secs(4);
 
-/// What a member may receive before it starts to fetch: a welcome of 256 KiB, and as much again in live traffic.
-const JOINING_BYTES: f64 = 512.0 * 1024.0;
+/// What a member may receive before it starts to fetch: its welcome, and live messages.
+const JOINING_BYTES: f64 = 128.0 * 1024.0;
 
 /// What a member faces when it returns. Sizes are those of log entries on the wire.
 #[derive(Clone, Copy, Debug)]

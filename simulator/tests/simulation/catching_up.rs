@@ -21,7 +21,7 @@ fn a_voter_catches_up_while_the_leader_writes_long_messages() {
 
 #[test]
 fn a_voter_catches_up_while_the_leader_writes_short_messages() {
-    Absence { bytes: 100, bandwidth: MBIT / 4, ..Absence::default() }.must_be_made_up(2);
+    Absence { bytes: 150, bandwidth: MBIT / 4, ..Absence::default() }.must_be_made_up(2);
 }
 
 #[test]
@@ -31,7 +31,7 @@ fn a_voter_catches_up_while_a_follower_writes_long_messages() {
 
 #[test]
 fn a_voter_catches_up_while_a_follower_writes_short_messages() {
-    Absence { authors: &[1], bytes: 100, bandwidth: MBIT / 4, ..Absence::default() }.must_be_made_up(4);
+    Absence { authors: &[1], bytes: 150, bandwidth: MBIT / 4, ..Absence::default() }.must_be_made_up(4);
 }
 
 #[test]
@@ -40,15 +40,22 @@ fn a_member_without_a_vote_catches_up_under_load() {
 }
 
 #[test]
+fn a_welcome_arrives_in_time_beside_live_messages() {
+    Absence { authors: &[1], bytes: 20_000, bandwidth: MBIT / 3, ..Absence::default() }.must_be_made_up(6);
+}
+
+#[test]
 fn members_catch_up_under_any_load_that_their_links_can_carry() {
     for seed in testkit::seeds("SIM", 30, 10) {
         let pick = |choices: u64| (seed % choices) as usize;
         // The numbers of choices have no common factor, so the seeds go through all combinations.
+        let bandwidth = [MBIT / 4, MBIT / 2, MBIT, 2 * MBIT, MBIT / 3][pick(5)];
         let absence = Absence {
             is_spare: pick(2) == 1,
             authors: [&[0][..], &[1], &[0, 1]][pick(3)],
-            bandwidth: [MBIT / 4, MBIT / 2, MBIT, 2 * MBIT, MBIT / 3][pick(5)],
-            bytes: [3_000, 1_000, 300, 30_000, 6_000, 2_000, 20_000][pick(7)],
+            bandwidth,
+            // A simulated disk stores only about a hundred single messages a second.
+            bytes: [3_000, 1_000, 300, 30_000, 6_000, 2_000, 20_000][pick(7)].max(bandwidth / 100),
             percent: 80 - 3 * pick(11) as u64,
         };
         absence.must_be_made_up(seed);

@@ -167,7 +167,7 @@ impl Exchange {
             cx.outbox.multicast(receivers, Message::Roster(roster.clone()));
         }
         if let Some(roster) = members.roster().filter(|_| !welcomes.is_empty()) {
-            let (baseline, decided, recent) = cx.timeline.welcome();
+            let (baseline, decided, recent) = cx.timeline.welcome(cx.now.instant);
             let bytes: usize = recent.iter().map(|(_, say)| say.body.len()).sum();
             let until = cx.now.instant + Duration::from_secs_f64(bytes as f64 / WELCOME_RATE);
             self.welcomed.extend(welcomes.iter().map(|peer| (*peer, until)));

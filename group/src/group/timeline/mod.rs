@@ -3,6 +3,7 @@
 //! The timeline handles the events of the history, and returns those that concern other parts. A decided entry goes to
 //! the proposals first, and then back to [`Timeline::confirm`].
 
+mod activity;
 mod coalescing;
 mod delivery;
 mod query;
@@ -23,6 +24,7 @@ use history::{
 use overlay::PeerId;
 use tracing::error;
 
+use self::activity::Activity;
 use self::coalescing::Coalescing;
 pub(super) use self::delivery::Decided;
 use self::delivery::Delivery;
@@ -80,6 +82,7 @@ pub(super) struct Timeline {
     delivery: Delivery,
     quorum: Quorum,
     coalescing: Coalescing,
+    activity: Activity,
     /// The reachable peers whose versions have flow control.
     flow_peers: BTreeSet<PeerId>,
     /// The entries after the welcome's that were decided along with some of those.
@@ -115,6 +118,7 @@ impl Timeline {
                 delivery,
                 quorum: Quorum::default(),
                 flow_peers: BTreeSet::new(),
+                activity: Activity::new(now),
                 later: None,
                 excused: Vec::new(),
                 missed_through: None,
@@ -221,8 +225,10 @@ impl Timeline {
     }
 
     /// Returns the part of a newcomer's welcome that concerns the history.
-    pub(super) fn welcome(&self) -> WelcomedHistory {
-        (self.history.pool().baseline(), self.lookup().known_decided(), self.delivery.recent().lines())
+    pub(super) fn welcome(&self, now: Instant) -> WelcomedHistory {
+        let mut recent = self.delivery.recent().lines();
+        self.activity.shorten(&mut recent, now);
+        (self.history.pool().baseline(), self.lookup().known_decided(), recent)
     }
 
     /// Takes over the history of the leader's welcome.
@@ -349,6 +355,7 @@ impl Timeline {
             match self.history.poll_event()? {
                 HistoryEvent::Said(event) => self.delivery.handle_said(event, outbox),
                 HistoryEvent::Decided { index, piece, applies, unseen } => {
+                    self.activity.note(piece.lines().map_or(0, Batch::bytes), now);
                     let decided = Decided { index, piece, applies, unseen };
                     self.delivery.review(index.number() - 1, &mut self.history, outbox, now);
                     self.delivery.recent_mut().learn(index, decided.last());
