@@ -10,6 +10,9 @@ use tracing::debug;
 
 use crate::{Log, Peer, Regime};
 
+/// The lag at which a member is behind, in heartbeats.
+const LAG_HEARTBEATS: u32 = 4;
+
 /// The most reports on record. Only the latest few matter, once the log has almost caught up.
 const MAX_MARKS: usize = 32;
 
@@ -87,12 +90,14 @@ impl<P: Peer> Lag<P> {
             *self = Self { leader: log.leader(), ..Self::new() };
         }
         let lag = self.measure(log, now);
+        // The patience of slow links would not do as a limit, because it grows with the very queue that must be avoided.
+        let limit = log.heartbeat() * LAG_HEARTBEATS;
         let position = match self.position {
             _ if log.is_switching() => Position::Merging,
-            Position::InStep if lag >= log.patience() => Position::Behind,
-            Position::Behind if self.has_respite(log, now) => Position::Behind,
+            Position::InStep if lag >= limit => Position::Behind,
+            Position::Behind if self.has_respite(limit, now) => Position::Behind,
             // The gap between the two thresholds leaves time for the leader's sync to arrive.
-            _ if lag < log.patience() / 2 => Position::InStep,
+            _ if lag < limit / 2 => Position::InStep,
             unchanged => unchanged,
         };
         if std::mem::replace(&mut self.position, position) != position {
@@ -109,8 +114,8 @@ impl<P: Peer> Lag<P> {
 
     /// Returns true if this member should go on fetching. Once the leader decides nothing more, either the load has
     /// ended or the group needs this member's vote.
-    fn has_respite(&self, log: &Log<P>, now: Instant) -> bool {
-        let is_growing = self.latest.is_some_and(|latest| now < latest.at + log.patience());
+    fn has_respite(&self, limit: Duration, now: Instant) -> bool {
+        let is_growing = self.latest.is_some_and(|latest| now < latest.at + limit);
         is_growing && self.respite_until.is_some_and(|until| now < until)
     }
 

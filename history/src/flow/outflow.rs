@@ -39,7 +39,8 @@ impl<P: Peer> Outflow<P> {
 
     pub(super) fn expire(&mut self, log: &mut Log<P>, now: Instant) {
         while let Some((&peer, _)) = self.reduced.iter().find(|(_, reduced)| reduced.until <= now) {
-            self.set(peer, Feed::Everything, log, now);
+            self.forget(peer);
+            log.forget_pause(peer);
         }
     }
 

@@ -160,9 +160,7 @@ impl<P: Peer> Log<P> {
         self.step(now, |log| {
             log.peers.lose(peer, loss, now);
             log.catch_up.handle_unreachable(peer);
-            if let Some(leading) = log.lead.leading_mut() {
-                leading.handle_unreachable(peer);
-            }
+            log.forget_pause(peer);
             log.effects.review(Review::Voters);
             log.effects.review(Review::Preference);
         });
@@ -232,7 +230,14 @@ impl<P: Peer> Log<P> {
         }
     }
 
-    /// Undoes [`pause_entries`](Self::pause_entries).
+    /// Undoes [`pause_entries`](Self::pause_entries) for a peer that may still be far behind.
+    pub(crate) fn forget_pause(&mut self, peer: P) {
+        if let Some(leading) = self.lead.leading_mut() {
+            leading.forget_pause(peer);
+        }
+    }
+
+    /// Does the same for a peer that has caught up.
     pub(crate) fn resume_entries(&mut self, peer: P) {
         if let Some(leading) = self.lead.leading_mut() {
             leading.resume(peer);

@@ -120,7 +120,8 @@ impl<P: Peer> Leading<P> {
         self.beat_due = true;
     }
 
-    pub(crate) fn handle_unreachable(&mut self, peer: P) {
+    /// Treats a peer like any other again, without assuming that it has caught up.
+    pub(crate) fn forget_pause(&mut self, peer: P) {
         self.streaming.forget(peer);
     }
 
