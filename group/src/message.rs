@@ -225,6 +225,8 @@ impl Message {
     pub(crate) fn class(&self) -> Class {
         match self {
             Self::Election(_) => Class::Urgent,
+            // A leader must outbid the ballot in it, which is harmless only until its work has begun.
+            Self::Log(message) if matches!(**message, history::LogMessage::Nack { .. }) => Class::Urgent,
             Self::Envelope(envelope) if envelope.is_urgent() => Class::Urgent,
             _ => Class::Bulk,
         }

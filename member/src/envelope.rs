@@ -18,9 +18,10 @@ pub const TAG_CLOCK: u16 = TAG_STATE_REQUEST + 2;
 /// The tag of the renewals of sessions, and their answers.
 pub const TAG_RENEWAL: u16 = group::extension::FIRST_TAG + 9;
 
-/// Returns the class in which a driver sends the envelopes of a tag. Behind a backlog, a renewal would come too late.
+/// Returns the class in which a driver sends the envelopes of a tag. Behind a backlog, a renewal would come too late,
+/// and an old candidacy would misreport where the work runs.
 pub fn envelope_class(tag: u16) -> Class {
-    if tag == TAG_RENEWAL { Class::Urgent } else { Class::Bulk }
+    if matches!(tag, TAG_RENEWAL | TAG_WORK) { Class::Urgent } else { Class::Bulk }
 }
 
 pub(crate) fn send(to: Vec<PeerId>, tag: u16, message: &impl Serialize, outbox: &mut Outbox) {

@@ -17,7 +17,7 @@ const PING_INTERVAL: Duration = Duration::from_secs(1);
 const SLOW_DELAY: Duration = Duration::from_secs(1);
 
 /// How long that must last, so that a single burst of messages counts for nothing.
-const LASTING: Duration = Duration::from_secs(5);
+const LASTING: Duration = Duration::from_secs(3);
 
 /// The size of a trial's burst, and the time for its round trip: together about 2 Mbit/s.
 const TRIAL_BYTES: usize = 32 * 1024;

@@ -85,12 +85,20 @@ impl Group {
     pub fn bottlenecks(&self) -> Vec<Bottleneck> {
         let checkup = &self.engine.layers.checkup;
         let voters = self.history().log().voters();
+        let reports = || checkup.reports.iter().chain([(self.me().id, &checkup.own)]);
+        // Nobody is to blame for trailing a leader that cannot feed it.
+        let leader = self.engine.members.election().leader();
+        let is_lag_excused = reports().any(|(member, vitals)| Some(member) == leader && vitals.is_congested);
         let mut all = Vec::new();
-        for (member, vitals) in checkup.reports.iter().chain([(self.me().id, &checkup.own)]) {
+        for (member, vitals) in reports() {
             if vitals.has_slow_disk {
                 all.push(Bottleneck { member, kind: BottleneckKind::Disk, delay: vitals.sync_time });
             }
-            all.extend(vitals.lag.map(|delay| Bottleneck { member, kind: BottleneckKind::Lag, delay }));
+            all.extend(vitals.lag.filter(|_| !is_lag_excused).map(|delay| Bottleneck {
+                member,
+                kind: BottleneckKind::Lag,
+                delay,
+            }));
             // A voter that reaches others promptly has shown that the fault is at the far end.
             let is_cleared = !vitals.is_congested && voters.contains(&member);
             for &(peer, delay) in vitals.slow_links.iter().filter(|(peer, _)| self.engine.members.is_reached(*peer)) {

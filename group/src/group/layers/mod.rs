@@ -226,7 +226,13 @@ impl Layers {
 
     /// Gives up the lead, if this peer has it, once its lease is released.
     pub(super) fn begin_handover(&mut self, cause: Cause, now: Instant) {
-        self.handover.begin(cause, now + self.patience);
+        self.handover.begin(cause, now + self.release_timeout());
+    }
+
+    /// Returns how long a handover waits for the confirmation of the release. Behind a congested leader's backlog that
+    /// takes longer than the successor would wait for the lease to expire.
+    fn release_timeout(&self) -> Duration {
+        if self.checkup.own.is_congested { Duration::ZERO } else { self.patience }
     }
 
     pub(super) fn review(&mut self, members: &mut Members, cx: &mut Context) {
@@ -263,7 +269,7 @@ impl Layers {
         let log = cx.timeline.history().log();
         let is_guarded = log.established().is_some() && self.leasing.is_guarded();
         let is_noting = cx.timeline.has_quorum() && (self.delays_handover || self.leasing.is_noting(log));
-        self.handover.poll((is_guarded, is_noting), self.patience, members, cx.now.instant)
+        self.handover.poll((is_guarded, is_noting), self.release_timeout(), members, cx.now.instant)
     }
 
     /// Does the work that is due. `is_heartbeat` is true if the election's timer has fired.

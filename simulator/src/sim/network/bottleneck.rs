@@ -91,6 +91,13 @@ impl Bottleneck {
         turn.and_then(|turn| self.flows.remove(turn)).map(|flow| flow.queue).unwrap_or_default()
     }
 
+    /// Returns about how long an urgent frame towards an end would wait.
+    pub(super) fn urgent_delay(&self, to: LinkEnd) -> Duration {
+        let ahead = self.flows.iter().find(|flow| flow.to == to).map_or(0, |flow| flow.bytes.min(KERNEL));
+        let shared: u64 = self.flows.iter().map(|flow| flow.bytes.min(ahead)).sum();
+        Duration::from_micros(shared * 1_000_000 / self.rate)
+    }
+
     pub(super) fn carries(&self, to: LinkEnd) -> bool {
         self.flows.iter().any(|flow| flow.to == to)
     }

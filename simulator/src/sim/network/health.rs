@@ -17,7 +17,9 @@ use crate::sim::timing::{HEARTBEAT, TIMEOUT};
 impl Network {
     /// Starts a round of [`measure_links`](Self::measure_links). Returns false if no timeout can have changed.
     pub(crate) fn begin_measuring(&mut self) -> bool {
-        std::mem::take(&mut self.is_patient) || self.routes.verdicts().any(|verdict| matches!(verdict, Verdict::Far(_)))
+        std::mem::take(&mut self.is_patient)
+            || !self.bottlenecks.is_empty()
+            || self.routes.verdicts().any(|verdict| matches!(verdict, Verdict::Far(_)))
     }
 
     /// Measures the round trips of the links that a process dialled, and returns the timeouts of all its links.
@@ -35,7 +37,8 @@ impl Network {
         let (a, b) = self.route_to(end);
         let far =
             |from, to| if let Verdict::Far(time) = self.routes.verdict(from, to) { *time } else { Duration::ZERO };
-        let round_trip = far(a, b) + far(b, a);
+        let queues = self.bottlenecks.values().flat_map(|it| end.both().map(|to| it.urgent_delay(to)));
+        let round_trip = far(a, b) + far(b, a) + queues.sum::<Duration>();
         self.links[end.link].patience.measure(round_trip, now);
     }
 

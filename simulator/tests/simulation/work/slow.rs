@@ -158,8 +158,10 @@ fn a_leader_whose_link_cannot_carry_the_load_makes_way_until_it_can() {
         let mut site = Site::roomy(8);
         site.world.limit(access(site.hosts[0]), THIN);
         site.write_steadily(author, 16_000);
-        site.must_work_on(1, SECOND * 30);
+        site.must_work_on(1, SECOND * 16);
         site.world.must_confirm_within(site.hosts[2], SECOND);
+        site.world.must_work_undisturbed(SECOND * 5);
+        site.world.must_report(Some(site.hosts[1]));
         site.world.stop_loads();
         site.world.must_work_undisturbed(SECOND * 120);
         site.world.heal();
