@@ -39,7 +39,7 @@ pub enum Fitness {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Bottleneck {
-    /// The member that is most likely at fault.
+    /// The member that is most likely at fault. A link is listed for both its ends if that is open.
     pub member: PeerId,
     /// What is slow.
     pub kind: BottleneckKind,

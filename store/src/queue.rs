@@ -55,6 +55,8 @@ struct State {
     syncs: Syncs,
     /// When the writer last began or ended a commit.
     began: Option<Instant>,
+    /// True from the start of a checkpoint to the end of the next commit, which also syncs more than once.
+    is_checkpoint: bool,
     /// The longest sync since the last sample.
     synced_in: Option<Duration>,
     /// The names that go with the next batch.
@@ -152,6 +154,7 @@ impl Queue {
         let mut state = self.lock();
         state.syncs.note(took);
         state.began = Some(Instant::now());
+        state.is_checkpoint = false;
         let weight = state.outstanding.drain(..count).map(|written| written.weight).sum::<usize>();
         state.bytes -= weight;
     }
@@ -159,6 +162,10 @@ impl Queue {
     /// Notes that the writer begins a commit. The wait for earlier ones, or for a checkpoint, is no hang.
     pub(super) fn note_begun(&self, now: Instant) {
         self.lock().began = Some(now);
+    }
+
+    pub(super) fn note_checkpoint(&self) {
+        self.lock().is_checkpoint = true;
     }
 
     pub(super) fn note_synced(&self, took: Duration) {
@@ -169,6 +176,7 @@ impl Queue {
     pub(super) fn sample(&self, now: Instant) -> DiskSample {
         let mut state = self.lock();
         let mut sample = DiskSample::default();
+        sample.is_checkpoint = state.is_checkpoint;
         sample.synced_in = state.synced_in.take();
         if let Some(oldest) = state.outstanding.front() {
             sample.backlog = now - oldest.since;

@@ -101,6 +101,7 @@ impl Writer {
             self.tell(Event::Written { ticket: last });
             ahead += COMMIT_OVERHEAD + batches.iter().map(Batch::weight).sum::<usize>();
             if ahead >= CHECKPOINT_BYTES {
+                self.queue.note_checkpoint();
                 // The checkpoint comes after the answer, so nobody waits for it. If it fails, the next one makes up for
                 // it.
                 match self.database.checkpoint() {

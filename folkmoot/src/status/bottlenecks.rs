@@ -8,7 +8,8 @@ use super::diagnosis::{Finding, FindingKind};
 /// Adds a finding for each bottleneck, in place of any that says the same without a measurement.
 pub(crate) fn diagnose(group: &Group, findings: &mut Vec<Finding>) {
     for found in group.bottlenecks().into_iter().filter_map(|bottleneck| describe(bottleneck, group)) {
-        findings.retain(|other| other.kind != found.kind || other.members != found.members);
+        // Either end of a link may come first.
+        findings.retain(|other| other.kind != found.kind || other.members.iter().any(|it| !found.members.contains(it)));
         findings.push(found);
     }
 }
@@ -26,7 +27,7 @@ fn describe(Bottleneck { member, kind, delay, .. }: Bottleneck, group: &Group) -
         BottleneckKind::Link(other) => {
             let other = group.name_of(other);
             let problem =
-                format!("the link of {name} with {other} is too slow, and messages wait {seconds:.0} s for it");
+                format!("the link between {name} and {other} is too slow, and messages wait {seconds:.0} s for it");
             Some(Finding::new(FindingKind::SlowLink, vec![name, other], problem))
         }
         BottleneckKind::Lag => {

@@ -138,7 +138,7 @@ impl FindingKind {
             Self::LacksLocks => "start or restart them with --locks, one at a time",
             Self::CatchingUp => "if this lasts, read its warnings, give it a faster link, or write less for a while",
             Self::DamagedSnapshot => "check its disk, and do not restart it until `doctor` no longer reports this",
-            Self::SlowLink => "check the bandwidth and load of both hosts, the first above all, or write less",
+            Self::SlowLink => "check the bandwidth and load of both hosts, or write less",
             Self::NearLimit => "make room before it is full",
             Self::Certificate => "put a valid certificate and key at --web-cert and --web-key, which needs no restart",
             Self::NotifyFailed => "check the command, and read the chat for the calls that it missed",

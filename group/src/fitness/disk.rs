@@ -27,8 +27,8 @@ const STALL_TIMEOUTS: u32 = 2;
 /// The time after which a write that has not returned counts as hung, in timeouts.
 const HANG_TIMEOUTS: u32 = 5;
 
-/// The most syncs that one write needs, as when the database begins its write-ahead log anew.
-const SYNCS_PER_WRITE: u32 = 3;
+/// The most syncs that one write needs, which is three for a checkpoint, and one to spare.
+const SYNCS_PER_WRITE: u32 = 4;
 
 /// What a driver sees of its disk.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -36,6 +36,8 @@ const SYNCS_PER_WRITE: u32 = 3;
 pub struct DiskSample {
     /// How long the current write has taken so far. `None` if the disk is idle.
     pub busy_for: Option<Duration>,
+    /// True if that write is known to need several syncs.
+    pub is_checkpoint: bool,
     /// How long the oldest unwritten change has waited, including its time in the queue.
     pub backlog: Duration,
     /// The longest sync that has ended since the last sample.
@@ -48,6 +50,7 @@ pub struct DiskSample {
 pub(crate) struct Disk {
     timeout: Duration,
     busy_since: Option<Instant>,
+    is_checkpoint: bool,
     backlog: Duration,
     error: Option<String>,
     last: Option<Measurement>,
@@ -73,6 +76,7 @@ impl Disk {
         Self {
             timeout,
             busy_since: None,
+            is_checkpoint: false,
             backlog: Duration::ZERO,
             error: None,
             last: None,
@@ -90,6 +94,7 @@ impl Disk {
         let was_doubted = self.last.is_none() || self.is_stalling(now);
         let is_news = self.error != sample.error || was_doubted && sample.synced_in.is_some();
         self.busy_since = sample.busy_for.and_then(|time| now.checked_sub(time));
+        self.is_checkpoint = sample.is_checkpoint;
         self.backlog = sample.backlog;
         self.error = sample.error;
         if let Some(took) = sample.synced_in {
@@ -127,8 +132,7 @@ impl Disk {
     /// Returns the reason why nothing is written.
     pub(crate) fn trouble(&self, now: Instant) -> Option<String> {
         let least = self.timeout * HANG_TIMEOUTS;
-        let last = self.last.map(|last| last.took).unwrap_or_default();
-        let has_hung = self.waited(now) > least.max(last.min(least) * SYNCS_PER_WRITE);
+        let has_hung = self.waited(now) > self.write_limit();
         let hang = || has_hung.then(|| format!("a write has hung for {least:?}: check the disk or its mount"));
         self.error.clone().or_else(hang)
     }
@@ -155,7 +159,7 @@ impl Disk {
 
     /// Returns true if more is written than the disk can take. Otherwise a change waits for two writes at most.
     pub(crate) fn is_overwhelmed(&self) -> bool {
-        self.backlog > self.timeout * HANG_TIMEOUTS * 2
+        self.backlog > self.write_limit() * 2
     }
 
     /// Returns the longest recent sync, or zero if none was slow.
@@ -173,6 +177,14 @@ impl Disk {
             self.recent.truncate(MAX_RECORDED - 1);
             self.recent.push_front(sync);
         }
+    }
+
+    /// Returns how long the current write may take, if none of its syncs hangs.
+    fn write_limit(&self) -> Duration {
+        let hang = self.timeout * HANG_TIMEOUTS;
+        let last = self.last.map(|last| last.took).unwrap_or_default();
+        let sync = if self.is_checkpoint { hang } else { last.min(hang) };
+        hang.max(sync * SYNCS_PER_WRITE)
     }
 
     fn has_stalled_long(&self, now: Instant) -> bool {
@@ -236,11 +248,20 @@ mod tests {
 
     #[test]
     fn a_disk_that_is_known_to_be_slow_may_need_several_syncs_for_one_write() {
-        for (last, limit) in [(1, 5), (3_000, 9), (60_000, 15)] {
+        for (last, limit) in [(1, 5), (3_000, 12), (60_000, 20)] {
             let (mut disk, now) = after(&[last]);
             begin_write(&mut disk, now);
             assert!(disk.trouble(now + SECOND * limit).is_none() && disk.trouble(now + SECOND * (limit + 1)).is_some());
         }
+    }
+
+    #[test]
+    fn a_checkpoint_may_be_the_first_write_to_meet_a_slow_disk() {
+        let (mut disk, now) = after(&[1]);
+        let busy = SECOND * 14;
+        let sample = DiskSample { busy_for: Some(busy), backlog: busy, is_checkpoint: true, ..DiskSample::default() };
+        disk.handle_sample(sample, now + busy);
+        assert!(disk.trouble(now + busy).is_none() && !disk.is_overwhelmed());
     }
 
     #[test]

@@ -75,7 +75,10 @@ impl Group {
             return false;
         }
         if layers.versions.supports(peer, FITNESS) {
-            return layers.checkup.reports.get(peer).is_some_and(|theirs| layers.checkup.is_outdone_by(theirs));
+            // A successor that depends on a slow voter confirms no sooner, and takes so long to begin that locks expire.
+            let is_fast = |voter| self.engine.members.is_reached(voter) && self.fitness_of(voter) > Fitness::Slow;
+            let is_better = layers.checkup.reports.get(peer).is_some_and(|theirs| layers.checkup.is_outdone_by(theirs));
+            return is_better && self.history().log().has_majorities(is_fast);
         }
         // An older member cannot prove itself, and gets the benefit of the doubt as it would from its own version.
         layers.checkup.has_stalling_disk() && self.fitness_of(peer) == Fitness::Fit
@@ -85,27 +88,24 @@ impl Group {
     pub fn bottlenecks(&self) -> Vec<Bottleneck> {
         let checkup = &self.engine.layers.checkup;
         let voters = self.history().log().voters();
-        let reports = || checkup.reports.iter().chain([(self.me().id, &checkup.own)]);
-        // Nobody is to blame for trailing a leader that cannot feed it.
         let leader = self.engine.members.election().leader();
-        let is_lag_excused = reports().any(|(member, vitals)| Some(member) == leader && vitals.is_congested);
         let mut all = Vec::new();
-        for (member, vitals) in reports() {
+        for (member, vitals) in checkup.reports.iter().chain([(self.me().id, &checkup.own)]) {
             if vitals.has_slow_disk {
                 all.push(Bottleneck { member, kind: BottleneckKind::Disk, delay: vitals.sync_time });
             }
-            all.extend(vitals.lag.filter(|_| !is_lag_excused).map(|delay| Bottleneck {
-                member,
-                kind: BottleneckKind::Lag,
-                delay,
-            }));
+            all.extend(vitals.lag.map(|delay| Bottleneck { member, kind: BottleneckKind::Lag, delay }));
             // A voter that reaches others promptly has shown that the fault is at the far end.
             let is_cleared = !vitals.is_congested && voters.contains(&member);
+            // If nobody can relieve a congested leader, it may well be the others whose links are thin.
+            let may_be_theirs = is_cleared || Some(member) == leader;
             for &(peer, delay) in vitals.slow_links.iter().filter(|(peer, _)| self.engine.members.is_reached(*peer)) {
-                all.push(match is_cleared {
-                    true => Bottleneck { member: peer, kind: BottleneckKind::Link(member), delay },
-                    false => Bottleneck { member, kind: BottleneckKind::Link(peer), delay },
-                });
+                if !is_cleared {
+                    all.push(Bottleneck { member, kind: BottleneckKind::Link(peer), delay });
+                }
+                if may_be_theirs {
+                    all.push(Bottleneck { member: peer, kind: BottleneckKind::Link(member), delay });
+                }
             }
         }
         // An observer's troubles are its own.

@@ -119,8 +119,11 @@ impl Checkup {
         self.review_trial(versions, members, cx);
 
         let log = cx.timeline.history().log();
-        self.own.lag = lag.far(log, now).filter(|_| !is_leader);
-        let fitness = self.judge(is_disk_proven && are_links_proven && !lag.is_trailing(log, now), now);
+        // Nobody is to blame for trailing a leader that cannot feed it.
+        let is_excused = is_leader || self.reports.of_slow_leader(members).is_some_and(|leader| leader.is_congested);
+        let keeps_up = is_excused || !lag.is_trailing(log, now);
+        self.own.lag = lag.far(log, now).filter(|_| !is_excused);
+        let fitness = self.judge(is_disk_proven && are_links_proven && keeps_up, now);
         let before = std::mem::replace(&mut self.own.fitness, fitness);
         if before != fitness {
             self.since = now;

@@ -65,7 +65,7 @@ fn equally_slow_disks_do_not_interrupt_the_job() {
 }
 
 #[test]
-fn a_chat_with_slow_disks_keeps_its_leader_until_another_is_better() {
+fn a_chat_with_slow_disks_keeps_its_leader_until_a_quorum_is_better() {
     let mut world = World::new(1);
     world.give_disks(1.0);
     let hosts = world.group_of(3);
@@ -76,7 +76,10 @@ fn a_chat_with_slow_disks_keeps_its_leader_until_another_is_better() {
     assert_eq!(world.epoch(hosts[0]), epoch);
     world.slow_disk(hosts[2], SECOND * 0);
     world.run(SECOND * 20);
-    assert_eq!((world.leader(), world.epoch(hosts[0])), (Some(hosts[2]), epoch + 1));
+    assert_eq!(world.epoch(hosts[0]), epoch, "every quorum still has a slow disk");
+    world.slow_disk(hosts[1], SECOND * 0);
+    world.run(SECOND * 25);
+    assert_eq!(world.leader(), Some(hosts[1]));
 }
 
 #[test]
