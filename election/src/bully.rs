@@ -164,7 +164,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     }
 
     /// Yields the lead to a peer that the application has chosen. If that one does not take over, this peer claims
-    /// again.
+    /// again, or if it [passes](Willingness::Passes), asks who leads.
     pub fn hand_over(&mut self, to: P, now: Instant) {
         self.step(now, |this| {
             if this.is_leader() && this.view.reaches(to) {

@@ -75,6 +75,10 @@ impl<P: Copy + Ord + Debug> Round<P> {
     /// Claims again, because the peer to which this one yielded did not take over. If this peer may not lead, yields to
     /// the next.
     fn reclaim(self, declined: Option<P>, view: &View<P>) -> Turn<P> {
+        // On a congested link the heir's claim may merely be late, and a peer that does not want the lead can ask first.
+        if view.may_lead() && view.passes() {
+            return Turn::Ask(Self { excluded: BTreeSet::new(), ..self });
+        }
         if view.may_lead() {
             return Turn::Claim(declined.map_or(Reason::Leaderless, Reason::Declined));
         }

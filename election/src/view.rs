@@ -85,7 +85,12 @@ impl<P: Copy + Ord + Debug> View<P> {
 
     /// Returns true if this peer may lead, has caught up with the history, and takes its turn.
     pub(crate) fn is_ready(&self) -> bool {
-        self.may_lead() && self.caught_up && self.willingness != Willingness::Passes
+        self.may_lead() && self.caught_up && !self.passes()
+    }
+
+    /// Returns true if this peer would rather have another lead.
+    pub(crate) fn passes(&self) -> bool {
+        self.willingness == Willingness::Passes
     }
 
     /// Returns true if this peer may ask a leader of lower rank to yield.

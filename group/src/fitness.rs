@@ -94,7 +94,8 @@ impl Vitals {
         self.fitness <= Fitness::Slow || self.has_slow_disk || !self.slow_links.is_empty()
     }
 
-    pub(crate) fn has_slow_link_to(&self, peer: PeerId) -> bool {
-        self.slow_links.iter().any(|(to, _)| *to == peer)
+    /// Returns the delay of its link to a peer, if that is slow.
+    pub(crate) fn delay_to(&self, peer: PeerId) -> Option<Duration> {
+        self.slow_links.iter().find(|(to, _)| *to == peer).map(|(_, delay)| *delay)
     }
 }

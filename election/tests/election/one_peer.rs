@@ -37,6 +37,22 @@ fn a_higher_ranked_peer_that_only_fills_vacancies_never_asks_and_takes_a_yielded
 }
 
 #[test]
+fn a_leader_that_passes_asks_a_silent_heir_instead_of_claiming_again() {
+    for (willingness, leads) in [(election::Willingness::Preempts, true), (election::Willingness::Passes, false)] {
+        let now = start();
+        let mut peer = Bully::new(1, Config::default(), now);
+        peer.handle_founded(rank(1), now);
+        peer.handle_members(&[rank(1), rank(2)], now);
+        peer.handle_reachable(2, now);
+        peer.handle_willingness(willingness, now);
+        peer.hand_over(2, now);
+        peer.handle_timeout(peer.poll_timeout().expect("it waits for the heir"));
+        let asks = std::iter::from_fn(|| peer.poll_transmit()).any(|it| matches!(it.message, Message::Election { .. }));
+        assert_eq!((peer.is_leader(), asks), (leads, !leads));
+    }
+}
+
+#[test]
 fn a_rank_above_that_of_the_roster_is_ignored_in_every_message() {
     let begin = start();
     let invented = Rank { priority: 9, ..rank(3) };

@@ -47,6 +47,7 @@ pub(crate) struct Links {
 struct Link {
     pinged_at: Option<Instant>,
     unanswered_since: Option<Instant>,
+    has_answered: bool,
     delay: Duration,
     slow_since: Option<Instant>,
 }
@@ -70,6 +71,7 @@ impl Links {
             Probe::Pong(stamp) => {
                 let link = self.watched.get_mut(&from)?;
                 let sent = self.started.checked_add(stamp).filter(|sent| Some(*sent) <= link.pinged_at)?;
+                link.has_answered = true;
                 link.delay = now - sent;
                 link.unanswered_since = (Some(sent) < link.pinged_at).then(|| sent + PING_INTERVAL);
             }
@@ -107,6 +109,11 @@ impl Links {
         (due, Probe::Ping(now - self.started))
     }
 
+    /// Lets no link count as slow until that has lasted anew.
+    pub(crate) fn start_over(&mut self) {
+        self.watched.values_mut().for_each(|link| link.slow_since = None);
+    }
+
     /// Returns the burst for a new trial, unless the last one still stands.
     pub(crate) fn begin_trial(&mut self, now: Instant) -> Option<Probe> {
         if self.current_trial(now).is_some() {
@@ -122,6 +129,11 @@ impl Links {
 
     pub(crate) fn has_passed_trial(&self, peer: PeerId, now: Instant) -> bool {
         self.current_trial(now).is_some_and(|trial| trial.passed.contains(&peer))
+    }
+
+    /// Returns the delay of a link, once that is measured.
+    pub(crate) fn delay(&self, peer: PeerId) -> Option<Duration> {
+        self.watched.get(&peer).filter(|link| link.has_answered).map(|link| link.delay)
     }
 
     /// Returns false if a link is slow at the moment, even if that has not lasted yet.

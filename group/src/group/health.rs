@@ -9,6 +9,12 @@ use super::{Group, Now};
 use crate::envelope::FITNESS;
 use crate::fitness::{Bottleneck, BottleneckKind, DiskSample, Fitness};
 
+/// How long a leader stays slow before it yields, in timeouts.
+const YIELD_TIMEOUTS: u32 = 1;
+
+/// How long it waits for members of higher rank to prove themselves, in timeouts.
+const PROOF_TIMEOUTS: u32 = 5;
+
 impl Group {
     /// Takes the state of the disk: at the start, and whenever a write may have begun or ended. Returns true if there may
     /// be new outputs.
@@ -69,19 +75,20 @@ impl Group {
 
     /// Returns true if this member stays slow, and a peer would clearly lead better.
     pub fn should_yield_to(&self, peer: PeerId, now: Instant) -> bool {
-        let layers = &self.engine.layers;
+        let checkup = &self.engine.layers.checkup;
         // While histories meet, the one that stays decides who leads.
-        if !layers.checkup.seeks_heir(now) || self.history().log().meets_others() {
+        if !checkup.has_been_slow_for(YIELD_TIMEOUTS, now)
+            || self.history().log().meets_others()
+            || !self.is_better(peer)
+        {
             return false;
         }
-        if layers.versions.supports(peer, FITNESS) {
-            // A successor that depends on a slow voter confirms no sooner, and takes so long to begin that locks expire.
-            let is_fast = |voter| self.engine.members.is_reached(voter) && self.fitness_of(voter) > Fitness::Slow;
-            let is_better = layers.checkup.reports.get(peer).is_some_and(|theirs| layers.checkup.is_outdone_by(theirs));
-            return is_better && self.history().log().has_majorities(is_fast);
-        }
-        // An older member cannot prove itself, and gets the benefit of the doubt as it would from its own version.
-        layers.checkup.has_stalling_disk() && self.fitness_of(peer) == Fitness::Fit
+        // A member of higher rank whose proof is still on its way would take the lead from that peer a moment later.
+        let ranks = || self.roster().map(|member| member.rank);
+        let heir = ranks().find(|rank| rank.peer == peer);
+        let is_awaited = |other| self.is_fast(other) && !self.is_better(other);
+        checkup.has_been_slow_for(PROOF_TIMEOUTS, now)
+            || !ranks().any(|rank| Some(rank) > heir && is_awaited(rank.peer))
     }
 
     /// Returns what keeps slowing down this member and the reachable ones. Members before version 0.1.3 report none.
@@ -113,5 +120,20 @@ impl Group {
         all.sort_by_key(|found| (found.member, found.kind, Reverse(found.delay)));
         all.dedup_by_key(|found| (found.member, found.kind));
         all
+    }
+
+    fn is_better(&self, peer: PeerId) -> bool {
+        let layers = &self.engine.layers;
+        if !layers.versions.supports(peer, FITNESS) {
+            // An older member cannot prove itself, and gets the benefit of the doubt as it would from its own version.
+            return layers.checkup.has_stalling_disk() && self.is_fast(peer);
+        }
+        // A successor that depends on a slow voter confirms no sooner, and takes so long to begin that locks expire.
+        layers.checkup.reports.get(peer).is_some_and(|theirs| layers.checkup.is_outdone_by(theirs))
+            && self.history().log().has_majorities(|voter| self.is_fast(voter))
+    }
+
+    fn is_fast(&self, peer: PeerId) -> bool {
+        self.engine.members.is_reached(peer) && self.fitness_of(peer) > Fitness::Slow
     }
 }

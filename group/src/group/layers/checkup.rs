@@ -40,6 +40,8 @@ pub(crate) struct Checkup {
     pub(crate) disk_trouble: Option<String>,
     pub(crate) wants_disk_probe: bool,
     pub(super) links: Links,
+    /// True if slow links kept this member from a quorum at the last review.
+    was_held_up: bool,
     backlog: Backlog,
     /// The reason why the state machine has stopped.
     pub(crate) fault: Option<String>,
@@ -68,6 +70,7 @@ impl Checkup {
             wants_disk_probe: false,
             links: Links::new(now),
             backlog: Backlog { target: 0, due: now, is_late: false },
+            was_held_up: false,
             fault: None,
             probation: Probation::default(),
         }
@@ -134,9 +137,8 @@ impl Checkup {
         self.reports.publish(&self.own, versions, members, cx);
     }
 
-    /// Returns true if this member has been slow for so long that the others have had time to prove themselves.
-    pub(crate) fn seeks_heir(&self, now: Instant) -> bool {
-        self.own.fitness == Fitness::Slow && self.since + self.timeout <= now
+    pub(crate) fn has_been_slow_for(&self, timeouts: u32, now: Instant) -> bool {
+        self.own.fitness == Fitness::Slow && self.since + self.timeout * timeouts <= now
     }
 
     /// Returns true if a member has shown that it lacks what makes this one slow.
@@ -195,7 +197,7 @@ impl Checkup {
         is_measured && !disk.is_stalling(now)
     }
 
-    /// Measures the links that could explain slow confirmations here, or another member's lag.
+    /// Measures the links that could explain slow confirmations here, or another member's lag or complaint.
     fn ping_suspects(&mut self, versions: &Versions, members: &Members, cx: &mut Context) {
         let now = cx.now.instant;
         let history = cx.timeline.history();
@@ -207,15 +209,17 @@ impl Checkup {
         }
         let mut suspects = BTreeSet::new();
         // One slow link does not show which end is at fault, so the others are measured too.
-        if self.backlog.is_late || !self.own.slow_links.is_empty() {
+        if self.backlog.is_late || self.was_held_up || !self.own.slow_links.is_empty() {
             let voters = history.log().voters();
             suspects.extend(members.election().leader());
             if voters.contains(&members.me().id) || members.election().is_leader() {
                 suspects.extend(voters);
             }
         }
-        if members.election().is_leader() {
-            suspects.extend(self.reports.iter().filter(|(_, theirs)| theirs.lag.is_some()).map(|(peer, _)| peer));
+        for (peer, theirs) in self.reports.iter() {
+            if theirs.delay_to(members.me().id).is_some() || theirs.lag.is_some() && members.election().is_leader() {
+                suspects.insert(peer);
+            }
         }
         suspects.retain(|peer| versions.supports(*peer, FITNESS) && members.partners().contains(peer));
         let (due, ping) = self.links.review(&suspects, now);
@@ -228,14 +232,22 @@ impl Checkup {
         let is_here = |voter| members.partners().contains(&voter);
         let is_prompt = log.has_quorum_of(|voter| is_here(voter) && self.links.is_prompt(voter));
         let is_held_up = !is_prompt && log.has_quorum_of(is_here);
+        if std::mem::replace(&mut self.was_held_up, is_held_up) && !is_held_up {
+            // The other queues are about to drain too, and must not be blamed on their far ends.
+            self.links.start_over();
+        }
         self.own.slow_links = self.links.slow(cx.now.instant).take(MAX_SLOW_LINKS).collect();
-        let stays_held_up =
-            is_held_up && !log.has_quorum_of(|voter| is_here(voter) && !self.own.has_slow_link_to(voter));
-        // A thin downlink shows only at the senders. A fit voter reaches a quorum promptly, so the fault is not its own.
+        let is_lasting = !log.has_quorum_of(|voter| is_here(voter) && self.own.delay_to(voter).is_none());
+        if is_held_up && !is_lasting {
+            // It is still open which end is at fault.
+            self.own.slow_links.clear();
+        }
+        // A thin downlink shows only at the senders. The answers to this member's own pings wait there too, but less.
         let is_blamed = self.reports.iter().any(|(peer, theirs)| {
-            theirs.fitness == Fitness::Fit && theirs.has_slow_link_to(log.me()) && log.voters().contains(&peer)
+            let is_inbound = self.links.delay(peer).is_some_and(|outbound| theirs.delay_to(log.me()) > Some(outbound));
+            is_inbound && !theirs.is_congested && log.voters().contains(&peer)
         });
-        self.own.is_congested = stays_held_up || is_blamed;
+        self.own.is_congested = is_held_up && is_lasting || is_blamed;
         !is_held_up
     }
 

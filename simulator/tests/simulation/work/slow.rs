@@ -159,6 +159,7 @@ fn a_hung_disk_loses_the_lead_even_to_slow_ones() {
 fn a_leader_whose_link_cannot_carry_the_load_makes_way_until_it_can() {
     for (access, author) in [(Access::Downlink as fn(_) -> _, 1), (Access::Uplink, 0)] {
         let mut site = Site::roomy(8);
+        let epoch = site.world.epoch(site.hosts[2]);
         site.world.limit(access(site.hosts[0]), THIN);
         site.write_steadily(author, 16_000);
         site.must_work_on(1, SECOND * 16);
@@ -166,7 +167,8 @@ fn a_leader_whose_link_cannot_carry_the_load_makes_way_until_it_can() {
         site.world.must_work_undisturbed(SECOND * 5);
         site.world.must_report(Some(site.hosts[1]));
         site.world.stop_loads();
-        site.world.must_work_undisturbed(SECOND * 120);
+        site.world.must_work_undisturbed(SECOND * 80);
+        assert_eq!(site.world.epoch(site.hosts[2]), epoch + 1);
         site.world.heal();
         site.must_work_on(0, SECOND * 45);
     }
@@ -181,4 +183,17 @@ fn a_leader_does_not_yield_to_members_whose_own_links_are_thin() {
         let leader = site.hosts[0];
         assert!(!site.run_until(SECOND * 20, |world| world.leader_of(leader) != Some(leader)), "author {author}");
     }
+}
+
+#[test]
+fn the_job_returns_soon_after_an_overload_of_all_followers_links() {
+    let mut site = Site::roomy(10);
+    (1..3).for_each(|at| site.world.thin(site.hosts[at], THIN));
+    site.write_steadily(0, 15_000);
+    site.run(SECOND * 40);
+    site.world.stop_loads();
+    // The links need 56 s in all, and get half as much again.
+    site.world.must_confirm_within(site.hosts[0], SECOND * 44);
+    site.must_work_on(0, SECOND * 10);
+    site.world.must_work_undisturbed(SECOND * 20);
 }
