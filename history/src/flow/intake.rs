@@ -27,6 +27,8 @@ pub(super) struct Intake<P> {
     /// The weight of the live messages since then, for each peer that is not muted.
     pushed: BTreeMap<P, usize>,
     muted: BTreeSet<P>,
+    /// The peers that were muted when this member last caught up.
+    muted_before: BTreeSet<P>,
     /// The peers that were asked for a reduced feed.
     asked: BTreeSet<P>,
     /// When the requests must be repeated, or `None` if they are due at once.
@@ -35,7 +37,14 @@ pub(super) struct Intake<P> {
 
 impl<P: Peer> Intake<P> {
     pub(super) fn new() -> Self {
-        Self { learnt: 0, pushed: BTreeMap::new(), muted: BTreeSet::new(), asked: BTreeSet::new(), renew_at: None }
+        Self {
+            learnt: 0,
+            pushed: BTreeMap::new(),
+            muted: BTreeSet::new(),
+            muted_before: BTreeSet::new(),
+            asked: BTreeSet::new(),
+            renew_at: None,
+        }
     }
 
     pub(super) fn note_learnt(&mut self, weight: usize) {
@@ -59,6 +68,11 @@ impl<P: Peer> Intake<P> {
         }
     }
 
+    /// Mutes the same authors as last time, without waiting for them to fill the queue again.
+    pub(super) fn mute_again(&mut self) {
+        self.muted.append(&mut self.muted_before);
+    }
+
     /// Makes the requests that are due. `leader` is the one that this member is behind, if any.
     pub(super) fn review(&mut self, leader: Option<P>, now: Instant, mut request: impl FnMut(P, Feed)) {
         match leader {
@@ -71,7 +85,7 @@ impl<P: Peer> Intake<P> {
             }
             None if !self.asked.is_empty() => {
                 self.asked.iter().for_each(|peer| request(*peer, Feed::Everything));
-                *self = Self::new();
+                *self = Self { muted_before: std::mem::take(&mut self.muted), ..Self::new() };
             }
             _ => {}
         }

@@ -41,7 +41,7 @@ pub(super) struct Lag<P> {
     /// The greatest reported length, and when it was first reported.
     latest: Option<Mark>,
     caught_up_at: Option<Instant>,
-    respite_until: Option<Instant>,
+    relapsed_at: Option<Instant>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -59,7 +59,7 @@ impl<P: Peer> Lag<P> {
             marks: VecDeque::new(),
             latest: None,
             caught_up_at: None,
-            respite_until: None,
+            relapsed_at: None,
         }
     }
 
@@ -103,9 +103,14 @@ impl<P: Peer> Lag<P> {
         if std::mem::replace(&mut self.position, position) != position {
             debug!(?position, ?lag, "the position behind the leader changed");
             let is_relapse = self.caught_up_at.is_some_and(|at| now < at + RELAPSE);
-            self.respite_until = is_relapse.then(|| now + RESPITE);
+            self.relapsed_at = is_relapse.then_some(now);
             self.caught_up_at = (position == Position::InStep).then_some(now);
         }
+    }
+
+    /// Returns true if this member has fallen behind again soon after it had caught up.
+    pub(super) fn has_relapsed(&self) -> bool {
+        self.relapsed_at.is_some()
     }
 
     pub(super) fn position(&self) -> Position {
@@ -116,7 +121,8 @@ impl<P: Peer> Lag<P> {
     /// ended or the group needs this member's vote.
     fn has_respite(&self, limit: Duration, now: Instant) -> bool {
         let is_growing = self.latest.is_some_and(|latest| now < latest.at + limit);
-        is_growing && self.respite_until.is_some_and(|until| now < until)
+        // Right after a relapse the link is so full that even the reports are late.
+        self.relapsed_at.is_some_and(|at| now < at + if is_growing { RESPITE } else { 2 * limit })
     }
 
     fn measure(&mut self, log: &Log<P>, now: Instant) -> Duration {

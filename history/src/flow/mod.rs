@@ -112,6 +112,9 @@ impl<P: Peer> Flow<P> {
             self.rejoins_at = Some(now + 2 * log.patience());
         }
         log.set_behind(self.is_behind());
+        if self.lag.has_relapsed() {
+            self.intake.mute_again();
+        }
         let feeder = log.leader().filter(|_| self.is_behind());
         self.intake.review(feeder, now, |peer, feed| {
             self.transmits.push_back((To::One(peer), FlowMessage::Request(feed)));
