@@ -186,7 +186,7 @@ impl<P: Peer> Learner<'_, P> {
         let is_answer = self.catch_up.fetching.as_ref().is_some_and(|it| it.peer == from && it.after == after);
         // The leader's news and repeated answers come beside the batch that is under way. Asking again would double it.
         let continues = (after..after + entries.len()).contains(&self.replica.decided());
-        if continues || entries.is_empty() || is_answer {
+        if is_answer || entries.is_empty() {
             self.catch_up.end_fetch(from, entries.weight(), self.clock);
         }
         if self.switch_to(regime, from).is_some() {
