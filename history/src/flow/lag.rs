@@ -130,7 +130,10 @@ impl<P: Peer> Lag<P> {
         if self.marks.is_empty() || self.history != log.regime() {
             return Duration::ZERO;
         }
-        self.marks.retain(|mark| log.decided() < mark.decided);
+        // A voter that has accepted the entries lacks only the news of their decision, and the quorum may depend on it.
+        let follows = log.accepted().is_some_and(|ballot| Some(ballot.peer) == self.leader && log.follows(ballot));
+        let held = log.decided().max(if follows { log.accepted_len() } else { 0 });
+        self.marks.retain(|mark| held < mark.decided);
         self.marks.front().map_or(Duration::ZERO, |mark| now.saturating_duration_since(mark.at))
     }
 }

@@ -10,3 +10,10 @@ pub(crate) struct Clock {
     /// The time that an answer may take: four heartbeats, or more over slow links.
     pub(crate) patience: Duration,
 }
+
+impl Clock {
+    /// Returns what slow links add to the patience.
+    pub(crate) fn slack(self) -> Duration {
+        self.patience.saturating_sub(4 * self.heartbeat)
+    }
+}

@@ -169,7 +169,7 @@ impl<P: Peer> Leading<P> {
         theirs: Reported<P>,
         window: usize,
         replica: &Replica<P>,
-        now: Instant,
+        clock: Clock,
         effects: &mut Effects<P>,
     ) {
         let Reported { accepted, len, decided, hash } = theirs;
@@ -187,7 +187,7 @@ impl<P: Peer> Leading<P> {
         if start < prefix.base() || !is_agreed {
             return;
         }
-        if self.is_syncing(to, start, now) {
+        if self.is_syncing(to, start, clock.now) {
             return;
         }
         let window = self.streaming.sync_limit(to, window);
@@ -211,7 +211,7 @@ impl<P: Peer> Leading<P> {
             from = next;
         }
         self.progress.entry(to).or_default().sent = (!self.streaming.is_paused(to)).then_some(total);
-        self.streaming.note_sync(to, start..total, weight, now);
+        self.streaming.note_sync(to, start..total, weight, clock);
     }
 
     /// Sends followers and learners the entries that they were not sent yet, and heartbeats. `is_unrivalled` matters

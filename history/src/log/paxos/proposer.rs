@@ -302,7 +302,7 @@ impl<P: Peer> Proposer<'_, P> {
         for (peer, Promise { accepted, len, decided, .. }) in promises.into_iter().filter(|(peer, _)| *peer != me) {
             let hash = self.replica.prefix().hash_at(decided);
             let theirs = Reported { accepted, len, decided, hash };
-            leading.sync(peer, theirs, MAX_SYNC_BYTES, self.replica, self.clock.now, self.effects);
+            leading.sync(peer, theirs, MAX_SYNC_BYTES, self.replica, self.clock, self.effects);
         }
         self.lead.role = Role::Leading(leading);
         self.lead.proposed = Some(self.replica.applied_to_all());
@@ -349,7 +349,7 @@ impl<P: Peer> Proposer<'_, P> {
             && leading.ballot() == ballot
             && leading.targets(self.replica, self.peers).contains(&from)
         {
-            leading.sync(from, theirs, self.peers.pacing.window(from), self.replica, self.clock.now, self.effects);
+            leading.sync(from, theirs, self.peers.pacing.window(from), self.replica, self.clock, self.effects);
         } else {
             dropped("Ask", from, "this peer does not sync the sender under that ballot");
         }

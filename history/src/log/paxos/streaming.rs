@@ -2,16 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
+use crate::log::clock::Clock;
 use crate::log::entry::Peer;
 use crate::log::limits::{MAX_MESSAGE_BYTES, MAX_SYNC_BYTES, longest_transit};
 
 /// The weight below which a repeated sync does no harm.
 const SMALL_SYNC_BYTES: usize = 2 * 1024;
 
-/// The longest time for which a sync counts as under way. It may have been lost.
-const MAX_TRANSIT: Duration = Duration::from_secs(3);
+/// The longest time for which a sync counts as under way, in times that an answer may take. It may have been lost.
+const MAX_TRANSIT: u32 = 3;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Streaming<P> {
@@ -49,12 +50,14 @@ impl<P: Peer> Streaming<P> {
     }
 
     /// Notes that a peer was sent a sync of these entries, which have this weight.
-    pub(super) fn note_sync(&mut self, peer: P, entries: Range<u64>, weight: usize, now: Instant) {
+    pub(super) fn note_sync(&mut self, peer: P, entries: Range<u64>, weight: usize, clock: Clock) {
         if !self.is_paused(peer) {
             self.stages.remove(&peer);
         }
         if weight >= SMALL_SYNC_BYTES {
-            self.syncs.insert(peer, Transit { entries, until: now + longest_transit(weight).min(MAX_TRANSIT) });
+            // On a slow link the sync first waits in the queue, and each repetition would make that longer.
+            let transit = (clock.slack() + longest_transit(weight)).min(clock.patience * MAX_TRANSIT);
+            self.syncs.insert(peer, Transit { entries, until: clock.now + transit });
         }
     }
 

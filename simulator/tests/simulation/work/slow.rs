@@ -48,7 +48,7 @@ fn play(seed: u64) {
 
 #[test]
 fn however_slow_the_disks_are_the_lead_comes_to_rest_and_the_job_runs() {
-    play_all(&seeds(16), play);
+    play_all(&seeds(32), play);
 }
 
 #[test]
