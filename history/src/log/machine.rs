@@ -220,7 +220,7 @@ impl<P: Peer> Log<P> {
 
     /// Notes whether this log is far behind its leader's. It then fetches without a break, from the fastest peer.
     pub(crate) fn set_behind(&mut self, is_behind: bool) {
-        self.catch_up.set_behind(is_behind);
+        self.catch_up.set_behind(is_behind, self.clock);
     }
 
     /// Stops sending new entries to a peer, if this one leads.

@@ -162,9 +162,10 @@ impl<P: Peer> Learner<'_, P> {
         self.effects.send(peer, LogMessage::Fetch { regime, from, hash });
     }
 
-    /// Returns true if a leader other than `peer` sends this log each new entry.
+    /// Returns true if a leader other than `peer` sends this log each new entry, or is about to.
     fn is_fed_by_other(&self, peer: P) -> bool {
-        self.catch_up.feeder(self.peers).is_some_and(|leader| leader != peer)
+        let awaited = self.peers.leader_ballot().filter(|_| Some(self.clock.now) < self.catch_up.awaits_sync_until);
+        self.catch_up.feeder(self.peers).or(awaited.map(|ballot| ballot.peer)).is_some_and(|leader| leader != peer)
     }
 
     /// Returns true if this log learns from `peer`: it leads, or this log has asked it.

@@ -32,6 +32,8 @@ pub(crate) struct CatchUp<P> {
     pub(super) goal: u64,
     /// The leader whose last beat showed that it has a quorum, and that this log has all that it had sent.
     pub(super) in_step_with: Option<P>,
+    /// Until then, the leader's sync is expected to end a catch-up.
+    pub(super) awaits_sync_until: Option<Instant>,
 }
 
 /// The fetch under way; there is one at a time. If no answer comes in time, the log may ask another peer.
@@ -65,13 +67,15 @@ impl<P: Peer> CatchUp<P> {
             speeds: None,
             goal: 0,
             in_step_with: None,
+            awaits_sync_until: None,
         }
     }
 
-    pub(crate) fn set_behind(&mut self, is_behind: bool) {
+    pub(crate) fn set_behind(&mut self, is_behind: bool, clock: Clock) {
         if self.is_behind() != is_behind {
             self.speeds = is_behind.then(Speeds::new);
             self.goal = 0;
+            self.awaits_sync_until = (!is_behind).then(|| clock.now + clock.patience);
         }
     }
 

@@ -1,5 +1,7 @@
 //! Slow is not stopped, and healthy work is left alone.
 
+use std::time::Duration;
+
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 use simulator::sim::{Access, Probe, Workload, World};
@@ -74,10 +76,10 @@ fn a_chat_with_slow_disks_keeps_its_leader_until_a_quorum_is_better() {
     hosts.iter().for_each(|host| world.slow_disk(*host, SECOND * 2));
     (0..5).for_each(|_| world.must_confirm_within(hosts[1], SECOND * 5));
     assert_eq!(world.epoch(hosts[0]), epoch);
-    world.slow_disk(hosts[2], SECOND * 0);
+    world.slow_disk(hosts[2], Duration::ZERO);
     world.run(SECOND * 20);
     assert_eq!(world.epoch(hosts[0]), epoch, "every quorum still has a slow disk");
-    world.slow_disk(hosts[1], SECOND * 0);
+    world.slow_disk(hosts[1], Duration::ZERO);
     world.run(SECOND * 25);
     assert_eq!(world.leader(), Some(hosts[1]));
 }
