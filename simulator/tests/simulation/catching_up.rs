@@ -35,6 +35,18 @@ fn a_voter_catches_up_while_a_follower_writes_short_messages() {
 }
 
 #[test]
+fn a_distant_voter_catches_up_under_load() {
+    Absence { round_trip: Duration::from_millis(200), ..Absence::default() }.must_be_made_up(7);
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn a_distant_voter_fills_a_faster_link_too() {
+    let round_trip = Duration::from_millis(100);
+    Absence { round_trip, bandwidth: 8 * MBIT, bytes: 30_000, ..Absence::default() }.must_be_made_up(8);
+}
+
+#[test]
 fn a_member_without_a_vote_catches_up_under_load() {
     Absence { is_spare: true, authors: &[0, 1], bytes: 3_000, ..Absence::default() }.must_be_made_up(5);
 }
@@ -57,6 +69,7 @@ fn members_catch_up_under_any_load_that_their_links_can_carry() {
             // A simulated disk stores only about a hundred single messages a second.
             bytes: [3_000, 1_000, 300, 30_000, 6_000, 2_000, 20_000][pick(7)].max(bandwidth / 100),
             percent: 80 - 3 * pick(11) as u64,
+            ..Absence::default()
         };
         absence.must_be_made_up(seed);
     }
@@ -186,11 +199,12 @@ struct Absence {
     bandwidth: u64,
     /// The share of the bandwidth that the writes fill.
     percent: u64,
+    round_trip: Duration,
 }
 
 impl Default for Absence {
     fn default() -> Self {
-        Self { is_spare: false, authors: &[0], bytes: 13_750, bandwidth: MBIT, percent: 80 }
+        Self { is_spare: false, authors: &[0], bytes: 13_750, bandwidth: MBIT, percent: 80, round_trip: Duration::ZERO }
     }
 }
 
@@ -202,6 +216,9 @@ impl Absence {
         world.serve(member, Identity::Lost, 0);
         world.must_settle();
         world.thin(member, self.bandwidth);
+        if !self.round_trip.is_zero() {
+            world.rules(Rule::around(member, secs(0)..secs(600), &Verdict::Far(self.round_trip / 2)));
+        }
         world.crash(member);
         let growth = self.bandwidth * self.percent / 100;
         for author in self.authors {
@@ -209,7 +226,9 @@ impl Absence {
         }
         world.run(secs(6));
         world.serve(member, Identity::Kept, 0);
-        must_catch_up(&mut world, member, Backlog { bytes: 6 * growth, growth, bandwidth: self.bandwidth });
+        // With a fifth of the link to spare, what is written during one round trip takes five to make up.
+        let lag = secs(1) + self.round_trip * 5;
+        must_come_within(&mut world, member, lag, Backlog { bytes: 6 * growth, growth, bandwidth: self.bandwidth });
         must_keep_up(&mut world, member, secs(5));
         must_end_well(&mut world);
     }
@@ -217,11 +236,15 @@ impl Absence {
 
 /// Runs until a member has all that was confirmed a second earlier.
 fn must_catch_up(world: &mut World, member: HostId, backlog: Backlog) {
+    must_come_within(world, member, secs(1), backlog);
+}
+
+fn must_come_within(world: &mut World, member: HostId, lag: Duration, backlog: Backlog) {
     world.forget_counts();
     let began = world.elapsed();
     let mut took = None;
     while took.is_none() && world.elapsed() - began < backlog.deadline() {
-        took = reaches_the_others(world, member, secs(1)).then(|| world.elapsed() - began);
+        took = reaches_the_others(world, member, lag).then(|| world.elapsed() - began);
     }
     println!("caught up after {took:?} with {} bytes: {backlog:?}", world.received_by(member));
     backlog.check(took, world.received_by(member)).unwrap_or_else(|what| world.fail(&what));

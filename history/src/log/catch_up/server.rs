@@ -26,23 +26,19 @@ impl<P: Peer> Server<'_, P> {
             return dropped("Fetch", from, "it asks for another history");
         }
         match prefix.hash_at(after.min(decided)) {
-            Some(mine) if mine == hash && after <= decided => {
-                if let Some(batch) = prefix.batch(after) {
-                    self.send_batch(from, batch);
-                }
-            }
             // The peer has another log, or a longer one. It gets a hash of this log, and searches for the common part.
-            Some(mine) => {
+            Some(mine) if mine != hash || after > decided => {
                 let at = after.min(decided);
                 let entries = Entries::default();
                 self.effects
                     .send(from, LogMessage::Learn(Lesson { regime, from: at, hash: Some(mine), entries, decided }));
             }
-            None if self.has_store => {
-                let most = self.peers.members().reachable().count().max(16);
-                self.effects.read(Read { to: from, from: after, regime, decided }, most);
+            None if !self.has_store => self.replica.snapshots().send(from, regime, self.effects),
+            _ => {
+                if let Some(after) = self.peers.pacing.handle_fetch(from, after, decided) {
+                    self.serve(from, regime, after);
+                }
             }
-            None => self.replica.snapshots().send(from, regime, self.effects),
         }
     }
 
@@ -62,8 +58,23 @@ impl<P: Peer> Server<'_, P> {
         self.send_batch(to, Lesson { regime, from, hash: None, entries, decided });
     }
 
+    fn serve(&mut self, to: P, regime: Regime<P>, after: u64) {
+        let prefix = self.replica.prefix();
+        if prefix.hash_at(after).is_none() {
+            let most = self.peers.members().reachable().count().max(16);
+            self.effects.read(Read { to, from: after, regime, decided: prefix.decided() }, most);
+        } else if let Some(batch) = prefix.batch(after) {
+            self.send_batch(to, batch);
+        }
+    }
+
     fn send_batch(&mut self, to: P, mut batch: Lesson<P>) {
         self.peers.pacing.fit(to, &mut batch, self.clock.now);
+        let Lesson { regime, decided, .. } = batch;
+        let end = batch.from + batch.entries.len();
         self.effects.send(to, LogMessage::Learn(batch));
+        if end < decided && self.peers.pacing.begin_reading_ahead(to, end) {
+            self.serve(to, regime, end);
+        }
     }
 }

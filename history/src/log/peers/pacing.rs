@@ -1,9 +1,11 @@
 //! The size of what a member that catches up is sent at once.
 //!
 //! Chat waits behind a batch, so a batch must not take long. The time until the next fetch shows how fast the way to the
-//! learner is, relays and its disk included.
+//! learner is, relays and its disk included. The link is idle while that fetch travels, so in a long catch-up the source
+//! *reads ahead*: it stays one batch in front of the fetches.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use crate::log::entry::Peer;
@@ -17,15 +19,22 @@ const MIN_BATCH_BYTES: usize = 16 * 1024;
 /// The time that a batch should take. A learner of version 0.1.0 asks again after a second.
 const BATCH_TIME: Duration = Duration::from_millis(800);
 
+/// The number of batches in a row after which a source reads ahead. Until then the learner may only be trying it.
+const READ_AHEAD_AFTER: u8 = 8;
+
 /// The windows of the reachable peers that have needed more than one batch.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Pacing<P>(BTreeMap<P, Pace>);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Pace {
     window: usize,
-    /// The end of the last batch, and the time when it was sent.
-    last: (u64, Instant),
+    /// The end of the last batch, and the time when it was sent, if the next one can be timed by it.
+    last: Option<(u64, Instant)>,
+    /// The number of batches that have each continued the one before.
+    streak: u8,
+    /// The entries that were sent before their fetch. It is empty while they are being read, or if they are the last.
+    ahead: Option<Range<u64>>,
 }
 
 impl<P: Peer> Pacing<P> {
@@ -38,23 +47,57 @@ impl<P: Peer> Pacing<P> {
         self.0.get(&peer).map_or(MIN_BATCH_BYTES, |pace| pace.window)
     }
 
+    /// Returns the index after which to send entries in answer to a fetch, unless all are under way.
+    pub(crate) fn handle_fetch(&mut self, peer: P, after: u64, decided: u64) -> Option<u64> {
+        let Some(pace) = self.0.get_mut(&peer) else { return Some(after) };
+        // Any other fetch, such as a repetition after a loss, gets just what it asks for.
+        let Some(sent) = pace.ahead.take().filter(|sent| sent.start == after) else { return Some(after) };
+        let next = Some(sent.end).filter(|end| after < *end && *end < decided)?;
+        pace.ahead = Some(next..next);
+        Some(next)
+    }
+
     /// Shortens the answer to a fetch to the peer's window.
     pub(crate) fn fit(&mut self, peer: P, batch: &mut Lesson<P>, now: Instant) {
-        let mut window = self.window(peer);
-        if let Some((_, sent_at)) = self.0.get(&peer).map(|pace| pace.last).filter(|(end, _)| *end == batch.from) {
-            let took = now.saturating_duration_since(sent_at).as_millis().max(1);
-            let fitting = window.min(MAX_MESSAGE_BYTES) as u128 * BATCH_TIME.as_millis() / took;
-            window =
-                usize::try_from(fitting).unwrap_or(usize::MAX).clamp(MIN_BATCH_BYTES, MAX_SYNC_BYTES.min(2 * window));
+        let fresh = Pace { window: MIN_BATCH_BYTES, last: None, streak: 0, ahead: None };
+        let mut pace = self.0.get(&peer).cloned().unwrap_or(fresh);
+        match pace.last {
+            Some((end, sent_at)) if end == batch.from => pace.adapt(now.saturating_duration_since(sent_at)),
+            Some(_) => pace.streak = 0,
+            None => {}
         }
-        batch.entries = within(window, batch.entries.range(0..u64::MAX));
+        batch.entries = within(pace.window, batch.entries.range(0..u64::MAX));
         let end = batch.from + batch.entries.len();
+        // The last batch is not full, and would overstate the speed.
         if end < batch.decided {
-            self.0.insert(peer, Pace { window, last: (end, now) });
+            pace.last = Some((end, now));
+            pace.ahead = pace.ahead.map(|_| batch.from..end);
+            self.0.insert(peer, pace);
         }
+    }
+
+    /// Returns true if the entries after the batch that has just been sent, which ends here, should follow at once.
+    pub(crate) fn begin_reading_ahead(&mut self, peer: P, end: u64) -> bool {
+        let is_due = |pace: &&mut Pace| pace.ahead.is_none() && pace.streak >= READ_AHEAD_AFTER;
+        let Some(pace) = self.0.get_mut(&peer).filter(is_due) else { return false };
+        pace.ahead = Some(end..end);
+        pace.last = None;
+        true
     }
 
     pub(crate) fn forget(&mut self, peer: P) {
         self.0.remove(&peer);
+    }
+}
+
+impl Pace {
+    /// Takes the time between two batches.
+    fn adapt(&mut self, took: Duration) {
+        // Chat waits behind both of the batches that are under way.
+        let target = if self.ahead.is_some() { BATCH_TIME / 2 } else { BATCH_TIME };
+        let fitting = self.window.min(MAX_MESSAGE_BYTES) as u128 * target.as_millis() / took.as_millis().max(1);
+        let most = MAX_SYNC_BYTES.min(2 * self.window);
+        self.window = usize::try_from(fitting).unwrap_or(usize::MAX).clamp(MIN_BATCH_BYTES, most);
+        self.streak = self.streak.saturating_add(1);
     }
 }
