@@ -141,8 +141,9 @@ impl Driver<'_> {
     }
 
     pub(super) fn wake(&mut self) {
-        self.process.wake_at = None;
-        if !self.process.is_paused() {
+        // A wake-up that an earlier one has replaced must not schedule another, or their number would grow without end.
+        let is_due = self.process.wake_at.take_if(|at| *at <= self.scheduler.now()).is_some();
+        if is_due && !self.process.is_paused() {
             self.fire_timers();
         }
     }
