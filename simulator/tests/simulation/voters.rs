@@ -18,6 +18,8 @@ fn the_voters_change_whatever_happens() {
 #[test]
 fn of_two_changes_at_once_only_one_happens() {
     let (mut world, hosts) = with_spares(loud_world(1, 3), 5);
+    // Otherwise the first change could be over before the last request is judged.
+    hosts.iter().for_each(|host| world.slow_disk(*host, STEP * 2));
     let growing = world.ask_for_voters(hosts[1], 5).unwrap();
     let shrinking = world.ask_for_voters(hosts[2], 1).unwrap();
     world.run_until(SECOND, Duration::from_micros(100), |world| goal(world, hosts[0]) != Some((3, true))).unwrap();
