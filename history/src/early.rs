@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use crate::{Batch, Message, Peer, Pool, Session};
+use crate::{Batch, Message, MessageId, Peer, Pool, Session};
 
 /// The greatest weight of all waiting messages. A session makes room by dropping its oldest, which the log brings first.
 const MAX_BYTES: usize = 1 << 20;
@@ -17,6 +17,9 @@ const MAX_SESSIONS: usize = 64;
 
 /// How long a session waits for its gap to be filled.
 const MAX_WAIT: Duration = Duration::from_secs(10);
+
+/// How long a session waits before it asks for the end of its gap, which it would otherwise skip with the rest.
+const RECAP_DELAY: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Early {
@@ -28,6 +31,8 @@ pub(crate) struct Early {
 struct Waiting {
     /// In the order of their numbers.
     batches: VecDeque<Batch>,
+    /// `None` once the recap has been asked for.
+    recap_at: Option<Instant>,
     until: Instant,
 }
 
@@ -39,17 +44,28 @@ impl Early {
         if lines.numbers().start <= pool.next(session) || !has_room || !pool.is_plausible(lines) {
             return;
         }
-        let waiting = Waiting { batches: VecDeque::new(), until: now + MAX_WAIT };
+        let waiting = Waiting { batches: VecDeque::new(), recap_at: Some(now + RECAP_DELAY), until: now + MAX_WAIT };
         let batches = &mut self.sessions.entry(session).or_insert(waiting).batches;
         if batches.back().is_none_or(|last| last.numbers().end <= lines.numbers().start) {
             self.weight += lines.weight();
             batches.push_back(lines.clone());
+        } else if batches.front().is_some_and(|first| lines.numbers().end == first.numbers().start) {
+            self.weight += lines.weight();
+            batches.push_front(lines.clone());
         }
         while self.weight > MAX_BYTES
             && let Some(oldest) = batches.pop_front()
         {
             self.weight -= oldest.weight();
         }
+    }
+
+    /// Returns the first waiting message of each session whose recap is due, once.
+    pub(crate) fn due_recaps(&mut self, now: Instant) -> impl Iterator<Item = MessageId> {
+        self.sessions.values_mut().filter_map(move |waiting| {
+            waiting.recap_at.take_if(|at| *at <= now)?;
+            waiting.batches.front()?.ids().next()
+        })
     }
 
     /// Makes the pool skip the gaps that have held up live messages for too long.

@@ -346,8 +346,10 @@ impl<P: Peer> History<P> {
         if !self.log.reachable().any(|peer| peer == from) {
             return;
         }
-        if let FlowMessage::Request(_) = message {
-            self.naming.excuse(from, now);
+        match message {
+            FlowMessage::Request(_) => self.naming.excuse(from, now),
+            FlowMessage::Recap(before) => pulls::send_recap(from, before, &mut self.pool, &self.log),
+            FlowMessage::Progress { .. } => {}
         }
         self.flow.handle_message(from, message, &mut self.log, now);
         self.pump(now);
@@ -500,6 +502,9 @@ impl<P: Peer> History<P> {
         }
         if self.flow.is_merging() {
             // Like a newcomer, this member would rather hear the group than wait for all that was said before it came.
+            if let Some(leader) = self.log.leader() {
+                self.early.due_recaps(now).for_each(|before| self.flow.ask_for_recap(leader, before));
+            }
             self.early.skip_overdue(&mut self.pool, now);
         }
         self.early.release(self.log.me(), &mut self.pool, now);

@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use self::intake::Intake;
 use self::lag::{Lag, Position};
 use self::outflow::Outflow;
-use crate::{Batch, Log, Peer, Regime, To};
+use crate::{Batch, Log, MessageId, Peer, Regime, To};
 
 /// How long a request for a reduced feed lasts, in case the request that ends it is lost.
 const REQUEST_LIFETIME: Duration = Duration::from_secs(3);
@@ -45,6 +45,8 @@ pub enum FlowMessage<P> {
     },
     /// What the sender wants the receiver to push to it for the next three seconds.
     Request(Feed),
+    /// Asks for the last few confirmed messages of a session before this one.
+    Recap(MessageId),
 }
 
 /// What a member sends to a peer without being asked.
@@ -85,7 +87,13 @@ impl<P: Peer> Flow<P> {
         match message {
             FlowMessage::Progress { history, decided } => self.lag.note(from, history, decided, log, now),
             FlowMessage::Request(feed) => self.outflow.set(from, feed, log, now),
+            // The pool sends the answer, and no feed changes.
+            FlowMessage::Recap(_) => {}
         }
+    }
+
+    pub(crate) fn ask_for_recap(&mut self, peer: P, before: MessageId) {
+        self.transmits.push_back((To::One(peer), FlowMessage::Recap(before)));
     }
 
     pub(crate) fn handle_unreachable(&mut self, peer: P) {

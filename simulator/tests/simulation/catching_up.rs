@@ -154,7 +154,9 @@ fn a_merge_sends_each_history_once_while_the_winner_is_heard() {
         world.run(secs(3));
         let missing = write(&mut world, winner, 1_100, 2_000);
         write(&mut world, loser, 1_000, 2_000);
-        let goal = confirmed(&world, winner) + 1_000;
+        let last_before = world.say(winner, 10).expect("the author has room");
+        let hearer = world.group(loser).expect("the loser runs").me().id;
+        let goal = confirmed(&world, winner) + 1_001;
         world.thin(loser, bandwidth);
         world.forget_counts();
         join(&mut world, &[winner, loser]);
@@ -163,6 +165,7 @@ fn a_merge_sends_each_history_once_while_the_winner_is_heard() {
         while confirmed(&world, loser) < goal + said {
             world.run(secs(1));
             must_be_heard(&mut world, winner, loser, secs(13));
+            assert!(world.invariants().spread.was_shown(last_before, hearer), "{bandwidth} B/s: no recap");
             said += 1;
             assert!(world.elapsed() < deadline, "{bandwidth} B/s: {:?}", world.counters());
         }
