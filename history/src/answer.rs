@@ -23,7 +23,9 @@ pub(crate) struct Answer {
 impl Answer {
     /// Looks for the wanted numbers of each session among the lines of a log.
     pub(crate) fn new<'a>(log: impl Iterator<Item = &'a Batch>, mut wanted: BTreeMap<Session, Range<u64>>) -> Self {
-        let (mut lines, mut rest, mut room) = (Vec::new(), Vec::new(), MAX_ANSWER_BYTES);
+        let mut lines = Vec::new();
+        let mut rest = Vec::new();
+        let mut room = MAX_ANSWER_BYTES;
         for batch in log {
             let Some(numbers) = wanted.get_mut(&batch.session()) else { continue };
             let Some(found) = batch.numbered(numbers.clone()).filter(|_| batch.numbers().contains(&numbers.start))

@@ -199,7 +199,8 @@ mod tests {
 
     #[test]
     fn short_lines_and_those_of_others_travel_whole() {
-        let (short, long) = (accept([entry(&line(0, 500, 1))]), accept([entry(&line(0, 5000, 1))]));
+        let short = accept([entry(&line(0, 500, 1))]);
+        let long = accept([entry(&line(0, 5000, 1))]);
         assert_eq!(CompactAccept::new(&short, session()), None);
         assert_eq!(CompactAccept::new(&long, Session::new(Uuid::nil())), None);
     }

@@ -83,9 +83,11 @@ impl Site {
 
     /// Returns the number of times that the work starts on a healthy host.
     pub(super) fn healthy_starts(&mut self, time: Duration) -> usize {
-        let (end, mut starts) = (self.world.elapsed() + time, 0);
+        let end = self.world.elapsed() + time;
+        let mut starts = 0;
         loop {
-            let (worker, left) = (self.world.worker(), end.saturating_sub(self.world.elapsed()));
+            let worker = self.world.worker();
+            let left = end.saturating_sub(self.world.elapsed());
             if !self.run_until(left, |world| world.worker() != worker) {
                 return starts;
             }
