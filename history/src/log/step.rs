@@ -31,6 +31,7 @@ impl<P: Peer> Log<P> {
     }
 
     pub(super) fn receive(&mut self, peer: P, message: LogMessage<P>) {
+        self.catch_up.watch_link(peer, &message, self.clock);
         match message {
             // Invariant 8: that leader would count the promise like any other.
             LogMessage::Prepare(theirs) if !self.peers.doubts.allow(theirs.ballot) => {

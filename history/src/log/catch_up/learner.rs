@@ -163,7 +163,7 @@ impl<P: Peer> Learner<'_, P> {
             Some(switch) => switch.request(self.replica.prefix()),
             None => Request { from: self.replica.decided(), hash: self.replica.prefix().hash() },
         };
-        self.catch_up.fetching = Some(Fetching { peer, after: from, since: self.clock.now });
+        self.catch_up.fetching = Some(Fetching { peer, after: from, since: self.clock.now, idle_since: None });
         self.effects.send(peer, LogMessage::Fetch { regime, from, hash });
     }
 

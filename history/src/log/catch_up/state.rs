@@ -11,6 +11,7 @@ use crate::log::clock::Clock;
 use crate::log::dedup::SessionRow;
 use crate::log::entry::Peer;
 use crate::log::merge::switch::HistorySwitch;
+use crate::log::message::LogMessage;
 use crate::log::peers::Peers;
 
 /// How many times longer than usual a log that is far behind waits for a batch. Its link is probably full, and asking
@@ -43,6 +44,8 @@ pub(super) struct Fetching<P> {
     /// The index after which the wanted entries begin.
     pub(super) after: u64,
     pub(super) since: Instant,
+    /// While this log is far behind: the time since which the peer has sent heartbeats, but no entries.
+    pub(super) idle_since: Option<Instant>,
 }
 
 /// A snapshot that still lacks rows.
@@ -92,6 +95,22 @@ impl<P: Peer> CatchUp<P> {
             && let Some(speeds) = &mut self.speeds
         {
             speeds.note(peer, weight, fetching.since, clock);
+        }
+    }
+
+    /// Recognises a lost answer. Heartbeats queue behind entries, so a run of them alone shows that none is under way.
+    pub(crate) fn watch_link(&mut self, from: P, message: &LogMessage<P>, clock: Clock) {
+        let is_behind = self.is_behind();
+        let Some(fetching) = self.fetching.as_mut().filter(|it| is_behind && it.peer == from) else { return };
+        match message {
+            LogMessage::Beat(_) if fetching.idle_since.is_some_and(|since| since + clock.patience <= clock.now) => {
+                self.end_fetch(from, 0, clock);
+            }
+            LogMessage::Beat(_) => _ = fetching.idle_since.get_or_insert(clock.now),
+            LogMessage::Accept { .. } | LogMessage::Sync(_) | LogMessage::Learn(_) | LogMessage::Snapshot(_) => {
+                fetching.idle_since = None;
+            }
+            _ => {}
         }
     }
 
