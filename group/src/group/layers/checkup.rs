@@ -277,7 +277,10 @@ impl Checkup {
             self.links.forget_trial();
         }
         self.own.has_bandwidth = log.has_quorum_of(|voter| self.links.has_passed_trial(voter, now));
-        if self.own.has_bandwidth {
+        // No trial can reach a quorum that is absent, so the link to the leader has to do.
+        let has_quorum = log.has_quorum_of(|voter| members.partners().contains(&voter));
+        let stand_in = members.election().leader().filter(|_| !has_quorum);
+        if self.own.has_bandwidth || stand_in.is_some_and(|leader| self.links.has_passed_trial(leader, now)) {
             self.probation.handle_trial_passed();
         }
         let is_congested = |peer| self.reports.get(peer).is_some_and(|theirs| theirs.is_congested);
@@ -287,6 +290,7 @@ impl Checkup {
             && let Some(burst) = self.links.begin_trial(now)
         {
             let mut voters = log.voters();
+            voters.extend(stand_in.filter(|leader| !voters.contains(leader)));
             voters.retain(|voter| versions.supports(*voter, FITNESS) && !is_congested(*voter));
             cx.outbox.multicast(voters, Message::Envelope(Envelope::Probe(burst)));
         }
