@@ -13,6 +13,9 @@ pub const PROTOCOL_VERSION: u16 = 9;
 /// protocol, which is the only refusal that they report as a matter of versions.
 pub const LEVEL_2_VERSION: u16 = 902;
 
+/// The same for a group at level 3.
+pub const LEVEL_3_VERSION: u16 = 903;
+
 /// The reasons why a peer refuses a link to another, after both have proved who they are.
 ///
 /// The order of the variants is part of the protocol: new ones go to the end.
@@ -120,8 +123,8 @@ impl fmt::Display for DialError {
             Self::NobodyThere => f.write_str("nobody listens there"),
             Self::TimedOut => f.write_str("no answer in time"),
             Self::NoPeer(error) => write!(f, "the program at this address is not a member ({error})"),
-            Self::Version(PROTOCOL_VERSION) => {
-                f.write_str("it runs an earlier release, which a group at level 2 refuses: upgrade it")
+            Self::Version(PROTOCOL_VERSION | LEVEL_2_VERSION) => {
+                f.write_str("it runs an earlier release, which this group's level rules out: upgrade it")
             }
             Self::Version(theirs) => {
                 write!(f, "it speaks version {theirs} of the protocol, this program version {PROTOCOL_VERSION}")

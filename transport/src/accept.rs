@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use futures::channel::oneshot;
 use futures::future::{Either, select};
-use overlay::{DialError, PROTOCOL_VERSION, Patience, Refusal};
+use overlay::{DialError, LEVEL_2_VERSION, PROTOCOL_VERSION, Patience, Refusal};
 use tracing::debug;
 
 use crate::clock;
@@ -147,7 +147,9 @@ fn clause(error: &DialError) -> String {
     match error {
         DialError::TimedOut => "it said nothing in time".into(),
         DialError::NoPeer(what) => what.clone(),
-        DialError::Version(PROTOCOL_VERSION) => "it has not shown that it understands level 2".into(),
+        DialError::Version(PROTOCOL_VERSION | LEVEL_2_VERSION) => {
+            "it has not shown that it understands the group's level".into()
+        }
         DialError::Version(_) => "it speaks another version of the protocol".into(),
         DialError::NotLetIn => "not let in: it has another secret or another group".into(),
         DialError::Refused(Refusal::Malformed) => "its hello makes no sense".into(),

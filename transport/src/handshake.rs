@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::time::Instant;
 
 use futures::{AsyncReadExt, AsyncWriteExt};
-use overlay::{DialError, DialFailure, LEVEL_2_VERSION, PROTOCOL_VERSION, PeerId, Refusal};
+use overlay::{DialError, DialFailure, LEVEL_2_VERSION, LEVEL_3_VERSION, PROTOCOL_VERSION, PeerId, Refusal};
 use secure::{
     ANSWER_BYTES, Certificate, Cipher, Dialler, FirstFlight, HandshakeError, PREAMBLE_BYTES, PlainRefusal, Preamble,
     PreambleError, Secret, Secrets, last_flight_length,
@@ -42,7 +42,9 @@ pub(crate) async fn first_flight(
     let preamble = match local.versions.read(&read(stream).await?, from) {
         Ok(preamble) => preamble,
         Err(PreambleError::Version(theirs)) => {
-            if theirs == PROTOCOL_VERSION && from.is_some_and(|from| local.versions.suspect(from)) {
+            if matches!(theirs, PROTOCOL_VERSION | LEVEL_2_VERSION)
+                && from.is_some_and(|from| local.versions.suspect(from))
+            {
                 let versions = local.versions.clone();
                 runtime::spawn_on_event_loop(async move { versions.warn_of_suspect().await });
             }
@@ -189,7 +191,7 @@ pub(crate) async fn hand_out(mut wire: Wire, local: &LocalPeer, secret: &Secret)
     }
 }
 
-/// Makes the three flights of the dialler, on a second connection if the acceptor's group is at level 2.
+/// Makes the three flights of the dialler, on a second connection if the acceptor's group is at a higher level.
 async fn dial(
     stream: TcpStream,
     local: &LocalPeer,
@@ -197,11 +199,12 @@ async fn dial(
     expected: Option<PeerId>,
 ) -> Result<Wire, DialError> {
     let to = stream.peer_addr();
-    match dial_with(local.versions.own(), stream, local, secrets, expected).await {
-        Err(DialError::Version(LEVEL_2_VERSION)) => {
+    let own = local.versions.own();
+    match dial_with(own, stream, local, secrets, expected).await {
+        Err(DialError::Version(theirs @ (LEVEL_2_VERSION | LEVEL_3_VERSION))) if own < theirs => {
             let stream = runtime::connect(to.map_err(broken)?).await.map_err(broken)?;
             runtime::prepare(&stream);
-            dial_with(LEVEL_2_VERSION, stream, local, secrets, expected).await
+            dial_with(theirs, stream, local, secrets, expected).await
         }
         outcome => outcome,
     }

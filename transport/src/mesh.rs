@@ -244,7 +244,12 @@ impl Mesh {
 
     /// From now on makes no new links with releases that do not understand level 2: see [`overlay::LEVEL_2_VERSION`].
     pub fn refuse_older(&self) {
-        self.shared.local.versions.refuse_older();
+        self.shared.local.versions.require(overlay::LEVEL_2_VERSION);
+    }
+
+    /// Does the same for level 3.
+    pub fn require_level_3(&self) {
+        self.shared.local.versions.require(overlay::LEVEL_3_VERSION);
     }
 
     /// Returns the peer to which a seed last led.

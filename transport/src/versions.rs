@@ -1,13 +1,13 @@
-//! The version that this peer names in a handshake, by which a group at level 2 turns earlier releases away.
+//! The version that this peer names in a handshake, by which a group at level 2 or 3 turns earlier releases away.
 //!
 //! A peer that does not know the group's level yet is turned away as well. It dials again at once, naming the other version.
 
 use std::net::IpAddr;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
-use overlay::{LEVEL_2_VERSION, PROTOCOL_VERSION};
+use overlay::{LEVEL_2_VERSION, LEVEL_3_VERSION, PROTOCOL_VERSION};
 use secure::{PREAMBLE_BYTES, Preamble, PreambleError};
 use tracing::warn;
 
@@ -22,7 +22,8 @@ const WARN_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
 pub(crate) struct Versions {
-    refuses_older: AtomicBool,
+    /// The version of the group's level, or 0 at level 1.
+    required: AtomicU16,
     /// The dialler that was turned away and has not come back.
     suspect: Mutex<Option<IpAddr>>,
     /// The time before which no other is suspected.
@@ -30,17 +31,18 @@ pub(crate) struct Versions {
 }
 
 impl Versions {
-    pub(crate) fn refuse_older(&self) {
-        self.refuses_older.store(true, Ordering::Relaxed);
+    pub(crate) fn require(&self, version: u16) {
+        self.required.fetch_max(version, Ordering::Relaxed);
     }
 
     pub(crate) fn own(&self) -> u16 {
-        if self.refuses_older.load(Ordering::Relaxed) { LEVEL_2_VERSION } else { PROTOCOL_VERSION }
+        self.required.load(Ordering::Relaxed).max(PROTOCOL_VERSION)
     }
 
     /// Reads the preamble of a dialler.
     pub(crate) fn read(&self, bytes: &[u8; PREAMBLE_BYTES], from: Option<IpAddr>) -> Result<Preamble, PreambleError> {
-        let current = Preamble::read(bytes, LEVEL_2_VERSION);
+        let current =
+            Preamble::read(bytes, LEVEL_3_VERSION).or_else(|_| Preamble::read(bytes, self.own().max(LEVEL_2_VERSION)));
         lock(&self.suspect).take_if(|suspect| current.is_ok() && from == Some(*suspect));
         current.or_else(|_| Preamble::read(bytes, self.own()))
     }
@@ -61,8 +63,9 @@ impl Versions {
         let suspect = lock(&self.suspect).take();
         if let Some(from) = suspect {
             *lock(&self.quiet_until) = Some(Instant::now() + WARN_INTERVAL);
+            let (release, level) = if self.own() == LEVEL_3_VERSION { ("0.1.2", 3) } else { ("0.1.1", 2) };
             warn!(
-                "refused a member at {from} that runs version 0.1.1 or older, since this group is at level 2: upgrade it"
+                "refused a member at {from} that runs version {release} or older, since this group is at level {level}: upgrade it"
             );
         }
     }

@@ -19,11 +19,11 @@ pub(crate) const MAX_UNDECIDED_BYTES: usize = 4 << 20;
 /// that lacks more fetches them first.
 pub(crate) const MAX_SYNC_BYTES: usize = 4 << 20;
 
-/// The most sessions in one piece of a snapshot: 40 bytes each.
-pub(crate) const SNAPSHOT_SESSIONS: usize = 8_192;
+/// The most sessions in one piece of a snapshot: 48 bytes each.
+pub(crate) const SNAPSHOT_SESSIONS: usize = 7_168;
 
 /// The most bytes of the application's state in a snapshot. With a piece of the sessions it fits one message.
-pub const MAX_STATE_BYTES: usize = 512 * 1024;
+pub const MAX_STATE_BYTES: usize = 640 * 1024;
 
 /// The weight of an entry besides its content.
 pub(crate) const ENTRY_OVERHEAD: usize = 64;
