@@ -11,6 +11,7 @@ use crate::id::FileId;
 use crate::mailbox::Kept;
 use crate::message::TAG_CHAT;
 use crate::record::{Record, encode};
+use crate::rooms::Room;
 use crate::topic::Topic;
 
 /// Something for the driver to do.
@@ -45,6 +46,10 @@ pub enum Notice {
     TakenDown(MessageId, Name),
     /// The chat has another topic.
     Topic(Topic),
+    /// A room is new or has changed.
+    Room(Room),
+    /// A message, which may not have arrived yet, replaces these earlier versions.
+    Edited(MessageId, Vec<MessageId>),
 }
 
 /// The actions that the driver has not taken yet.

@@ -168,6 +168,11 @@ impl Posted {
     }
 }
 
+/// Returns the hash of the series that an alert's sender has named, if any.
+pub(crate) fn series_of(key: &MessageKey) -> Option<&[u8]> {
+    has_series(*key).then(|| &key.0[..HASHES.0])
+}
+
 fn has_series(key: MessageKey) -> bool {
     key.0[..HASHES.0] != [0; HASHES.0]
 }

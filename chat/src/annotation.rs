@@ -9,6 +9,9 @@ use crate::id::{MessageKey, Person};
 /// The key of a message together with its author, so that nobody can make another's message look like a repeat.
 pub(crate) type Key = (Person, MessageKey);
 
+/// A message, with the key that its repeats share.
+pub(crate) type Keyed = (MessageId, Option<Key>);
+
 /// What the history knows about a message beside its text. Most messages have nothing of it.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -19,6 +22,9 @@ pub struct Annotation {
     pub file: Option<Attachment>,
     /// Its author, and the key that the author's client chose. Of all messages with both, readers get one.
     pub key: Option<(Person, MessageKey)>,
+    /// The earlier versions of a message that was edited, the original first. Each member adds them from its facts.
+    #[serde(skip)]
+    pub replaces: Vec<MessageId>,
 }
 
 impl Annotation {

@@ -1,6 +1,8 @@
 //! The chat of one member: its parts, and the ways between them.
 
+mod accounts;
 mod commands;
+mod edits;
 mod hooks;
 mod inspect;
 
@@ -139,7 +141,10 @@ impl Chat {
     pub fn handle_event(&mut self, event: &Event, now: Now) -> Verdict {
         let records = match event {
             Event::Message(message) => {
-                let verdict = self.feed.handle_message(message.id, self.facts.hidden());
+                let mut verdict = self.feed.handle_message(message.id, self.facts.hidden());
+                if let Verdict::Annotate(annotation) = &mut verdict {
+                    annotation.replaces = self.replaced_by(message.id);
+                }
                 if let Verdict::Annotate(Annotation { key: Some((Person::HOOK, key)), .. }) = verdict {
                     self.alerts.handle_message(message, key, now);
                 }
@@ -247,6 +252,8 @@ impl Chat {
                 Change::Topic => {
                     self.facts.topic().into_iter().for_each(|topic| self.actions.notify(Notice::Topic(topic.clone())));
                 }
+                Change::Room(room) => self.actions.notify(Notice::Room(room)),
+                Change::Edited(id) => self.actions.notify(Notice::Edited(id, self.replaced_by(id))),
                 Change::Guests => {}
             }
         }

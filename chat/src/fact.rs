@@ -5,10 +5,13 @@ use history::MessageId;
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 
+use crate::accounts::Account;
 use crate::annotation::Key;
-use crate::hooks::Hook;
+use crate::edits::Version;
+use crate::hooks::{Binding, Hook};
 use crate::id::{FileId, HookId, Person, Token};
 use crate::record::{Record, encode};
+use crate::rooms::Room;
 use crate::topic::Topic;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -75,6 +78,20 @@ pub(crate) enum Later {
     HookRestored(HookId, u64),
     /// An operator still wants a hook after the restore with this number.
     HookConfirmed(HookId, u64),
+    /// It counts only while the seat with its digest is valid.
+    Account(Account),
+    AccountRemoved(Person),
+    /// No guest URL admits anybody new. The number is random.
+    Closed(u64),
+    /// The closing with this number is undone.
+    Reopened(u64),
+    /// The greatest of a name counts. The lesser ones stay, because members that do not know this kind never drop one,
+    /// and would compare digests for ever.
+    Room(Room),
+    /// A hook posts to this room, or to the main one. The greatest counts, and the lesser ones stay for the same reason.
+    HookRoom(HookId, Binding),
+    /// This message is a correction.
+    Edited(Version, MessageId),
 }
 
 /// A file with the message that brings it.

@@ -7,19 +7,24 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use group::Name;
+use history::MessageId;
 use overlay::{PeerId, decode};
 use tracing::debug;
 
+use crate::accounts::Accounts;
 use crate::action::Actions;
+use crate::annotation::Keyed;
+use crate::edits::Edits;
 use crate::fact::{Access, Fact, Later, LaterFact, Receipt};
 use crate::gossip::Gossip;
 use crate::guests::{Guests, SecretTag};
-use crate::hidden::{Hidden, Keyed};
+use crate::hidden::Hidden;
 use crate::hooks::Hooks;
 use crate::id::{FileId, MessageKey, Person, Token};
 use crate::limits::{Full, MAX_GUESTS, ratio};
 use crate::message::{Message, TAG_CHAT, TAG_LATER_FACTS};
 use crate::revocations::Revocations;
+use crate::rooms::{Room, RoomList};
 use crate::topic::Topic;
 
 /// The number of buckets of each set. The later one has more, because it has no limit.
@@ -42,6 +47,9 @@ pub(crate) enum Change {
     Guests,
     GuestRemoved(Person),
     Topic,
+    Room(Room),
+    /// A message is a correction.
+    Edited(MessageId),
 }
 
 #[derive(Clone, Debug)]
@@ -58,15 +66,29 @@ pub(crate) struct Facts {
     /// The removed guests who may have files that are not retracted yet.
     to_clear: BTreeSet<Person>,
     hooks: Hooks,
+    rooms: Arc<RoomList>,
+    edits: Edits,
     topic: Option<Topic>,
     changes: Vec<Change>,
 }
 
 impl Facts {
     pub(crate) fn new() -> Self {
-        let (released, later) = (Gossip::new(TAG_CHAT, BUCKETS.0), Gossip::new(TAG_LATER_FACTS, BUCKETS.1));
-        let (message_facts, hidden, guests, revocations, removed, to_clear, hooks, topic, changes) = Default::default();
-        Self { released, later, message_facts, hidden, guests, revocations, removed, to_clear, hooks, topic, changes }
+        Self {
+            released: Gossip::new(TAG_CHAT, BUCKETS.0),
+            later: Gossip::new(TAG_LATER_FACTS, BUCKETS.1),
+            message_facts: 0,
+            hidden: Hidden::default(),
+            guests: Arc::default(),
+            revocations: Revocations::default(),
+            removed: BTreeMap::new(),
+            to_clear: BTreeSet::new(),
+            hooks: Hooks::default(),
+            rooms: Arc::default(),
+            edits: Edits::default(),
+            topic: None,
+            changes: Vec::new(),
+        }
     }
 
     // Peers.
@@ -252,6 +274,14 @@ impl Facts {
         &self.hooks
     }
 
+    pub(crate) fn rooms(&self) -> &Arc<RoomList> {
+        &self.rooms
+    }
+
+    pub(crate) fn edits(&self) -> &Edits {
+        &self.edits
+    }
+
     pub(crate) fn topic(&self) -> Option<&Topic> {
         self.topic.as_ref()
     }
@@ -308,9 +338,25 @@ impl Facts {
                 return self.topic.replace(topic).map(Later::Topic);
             }
             Later::Hook(id, hook) => self.hooks.add(id, hook),
+            Later::Room(room) => {
+                if Arc::make_mut(&mut self.rooms).apply(&room) {
+                    self.changes.push(Change::Room(room));
+                }
+            }
+            Later::Edited(version, id) => {
+                self.edits.add(version, id);
+                // A later version that was known first replaces this one too.
+                let affected = self.edits.all(id).into_iter().map(|(id, _)| id).skip_while(|other| *other != id);
+                self.changes.extend(affected.map(Change::Edited));
+            }
+            Later::HookRoom(id, binding) => self.hooks.bind(id, binding),
             Later::HookRevoked(id) => self.hooks.revoke(id),
             Later::HookRestored(id, number) => self.hooks.note_restored(id, number),
             Later::HookConfirmed(id, number) => self.hooks.note_confirmed(id, number),
+            Later::Account(account) => self.change_accounts().add(account),
+            Later::AccountRemoved(person) => self.change_accounts().remove(person),
+            Later::Closed(number) => _ = self.change_accounts().closings.insert(number),
+            Later::Reopened(number) => _ = self.change_accounts().undone_closings.insert(number),
             Later::Overflow(Fact::Access(..)) => {}
             Later::Overflow(fact) => _ = self.index(fact),
             Later::TakenDown(id, key, by) => self.index_retraction((id, key), Some(by)),
@@ -329,6 +375,11 @@ impl Facts {
             }
         }
         None
+    }
+
+    fn change_accounts(&mut self) -> &mut Accounts {
+        self.changes.push(Change::Guests);
+        Arc::make_mut(&mut Arc::make_mut(&mut self.guests).accounts)
     }
 
     fn index_retraction(&mut self, message: Keyed, by: Option<Name>) {

@@ -2,9 +2,11 @@
 
 use std::time::Instant;
 
+use history::{MessageId, Session};
 use overlay::PeerId;
 
 use crate::file::{Manifest, Request};
+use crate::syntax::{Headline, Reaction, RoomName, label};
 use crate::{AlertRequest, Annotation, Chat, FileId, Token};
 
 /// Reads the input as everything that a peer or a client can send.
@@ -26,6 +28,22 @@ pub fn chat(input: &[u8], now: Instant) {
     let text = String::from_utf8_lossy(input);
     let _ = (crate::mention::calling_words(&text), group::Pattern::parse(&text));
     let _ = text.parse::<Token>();
+    syntax(&text);
+}
+
+/// Checks that readers understand the labels and reactions that a member writes.
+fn syntax(text: &str) {
+    assert_eq!(label::split(&label::neutralise(text)), None);
+    assert!(!Headline::of(text, &"prom".parse().expect("it is a name"), None).text.contains('\n'));
+    if let Ok(room) = text.parse::<RoomName>() {
+        assert_eq!(label::split(&room.label("x")), Some((room.as_str(), "x")));
+        assert_eq!(room.as_str().parse(), Ok(room));
+    }
+    let reply_to = Some(MessageId { session: Session::new(Default::default()), number: 1 });
+    let reply = Annotation { reply_to, ..Annotation::default() };
+    if let Some(reaction) = Reaction::of(text, &reply).or_else(|| Reaction::new(text, true).ok()) {
+        assert_eq!(Reaction::of(&reaction.text(), &reply), Some(reaction));
+    }
 }
 
 #[cfg(test)]

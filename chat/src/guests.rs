@@ -6,6 +6,7 @@ use std::sync::Arc;
 use group::Name;
 use overlay::PeerId;
 
+use crate::accounts::{Account, Accounts};
 use crate::fact::{Access, Fact, Seat};
 use crate::id::{Person, Token};
 
@@ -23,6 +24,7 @@ pub struct Guests {
     seat_count: usize,
     /// The secrets that this member accepts, the one in use first. It honours no URL that was issued under another.
     secrets: Vec<SecretTag>,
+    pub(crate) accounts: Arc<Accounts>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -50,13 +52,15 @@ pub struct Guest {
     pub name: Name,
     /// The member that last served them.
     pub home: PeerId,
+    /// The number of times that they have moved or changed name.
+    pub version: u64,
 }
 
 impl Guests {
-    /// Returns who has a token, unless it is unknown or revoked.
+    /// Returns who has a token, unless it is unknown, revoked or that of a closed URL.
     pub fn admit(&self, token: Token) -> Option<Bearer> {
-        if self.valid_links().any(|link| link.matches(token)) {
-            return Some(Bearer::Newcomer);
+        if self.is_link(token) {
+            return (!self.is_closed()).then_some(Bearer::Newcomer);
         }
         let seat = self.seat(token.person()).filter(|seat| seat.digest == token.digest())?;
         self.get(seat.person()).map(Bearer::Guest)
@@ -64,14 +68,81 @@ impl Guests {
 
     /// Returns a guest, unless their access is revoked.
     pub fn get(&self, person: Person) -> Option<Guest> {
-        let part = self.parts.get(&person.0[0]).filter(|part| !part.revoked.contains(&person))?;
-        let Seat { link, name, home, .. } = part.seats.get(&person)?;
-        self.valid_links().any(|valid| valid == *link).then(|| Guest { person, name: name.clone(), home: *home })
+        let Seat { link, name, home, version, .. } = self.seat(person).filter(|_| !self.is_revoked(person))?;
+        let is_honoured = self.valid_links().any(|valid| valid == *link);
+        is_honoured.then(|| Guest { person, name: name.clone(), home: *home, version: *version })
+    }
+
+    /// Returns all guests whose tokens are valid.
+    pub fn iter(&self) -> impl Iterator<Item = Guest> {
+        self.parts.values().flat_map(|part| part.seats.keys()).filter_map(|person| self.get(*person))
+    }
+
+    /// Returns true if a former guest's access has ended for good, and not only while this member lacks a secret.
+    pub fn has_ended(&self, person: Person) -> bool {
+        self.is_revoked(person) || self.seat(person).is_none_or(|seat| self.revoked_links.contains(&seat.link))
+    }
+
+    /// Returns a guest's account, unless their access is revoked.
+    pub fn account(&self, person: Person) -> Option<&Account> {
+        self.accounts.get(person).filter(|account| self.is_valid(account))
+    }
+
+    /// Returns true for anybody with an account, even one that has lapsed or was removed.
+    pub fn has_had_account(&self, person: Person) -> bool {
+        self.accounts.get(person).is_some() || self.accounts.is_removed(person)
+    }
+
+    /// Returns the accounts that can sign in.
+    pub fn accounts(&self) -> impl Iterator<Item = &Account> {
+        self.accounts.iter().filter(|account| self.is_valid(account))
+    }
+
+    /// Returns the account for which a name is reserved.
+    pub fn reserved(&self, name: &str) -> Option<&Account> {
+        self.accounts.named(name).filter(|account| self.is_valid(account)).min()
+    }
+
+    /// Returns the name that is reserved for a guest.
+    pub fn reserved_for(&self, person: Person) -> Option<&Name> {
+        let owner = self.reserved(self.account(person)?.name.as_str())?;
+        (owner.person() == person).then_some(&owner.name)
+    }
+
+    /// Returns the accounts whose tokens have ended with their URL, and that nobody has removed or added again.
+    pub fn lapsed_accounts(&self) -> impl Iterator<Item = &Account> {
+        let wanted = self.accounts.iter().filter(|account| !self.is_revoked(account.person()));
+        wanted.filter(|account| self.reserved(account.name.as_str()).is_none())
+    }
+
+    /// Returns the name under which a guest moderates, if they may.
+    pub fn moderator(&self, person: Person) -> Option<&Name> {
+        self.account(person).filter(|account| account.is_moderator).map(|account| &account.name)
+    }
+
+    /// Returns true while no guest URL admits anybody new.
+    pub fn is_closed(&self) -> bool {
+        self.accounts.closings_in_force().next().is_some()
+    }
+
+    /// Returns true for the token of a guest URL, even a closed one.
+    pub fn is_link(&self, token: Token) -> bool {
+        self.valid_links().any(|link| link.matches(token))
     }
 
     /// Returns the token of the guest URL. If several are valid, all members name the same.
     pub fn link(&self) -> Option<Token> {
         self.valid_links().next()
+    }
+
+    fn is_valid(&self, account: &Account) -> bool {
+        let person = account.person();
+        self.seat(person).is_some_and(|seat| seat.digest == account.digest) && self.get(person).is_some()
+    }
+
+    fn is_revoked(&self, person: Person) -> bool {
+        self.accounts.is_removed(person)
+            || self.parts.get(&person.0[0]).is_some_and(|part| part.revoked.contains(&person))
     }
 
     fn valid_links(&self) -> impl Iterator<Item = Token> {
@@ -123,7 +194,8 @@ impl Guests {
     pub(crate) fn apply(&mut self, generation: u64, access: Access) -> Vec<Fact> {
         let mut obsolete = Vec::new();
         if generation > self.generation {
-            let next = Self { generation, secrets: self.secrets.clone(), ..Self::default() };
+            let next =
+                Self { generation, secrets: self.secrets.clone(), accounts: self.accounts.clone(), ..Self::default() };
             let former = std::mem::replace(self, next);
             obsolete.extend(former.link_facts());
             for Part { seats, revoked } in former.parts.into_values().map(Arc::unwrap_or_clone) {

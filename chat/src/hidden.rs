@@ -5,12 +5,9 @@ use std::ops::Range;
 
 use history::MessageId;
 
-use crate::annotation::Key;
+use crate::annotation::{Key, Keyed};
 use crate::fact::Sent;
 use crate::id::{FileId, MessageKey, Person};
-
-/// A message, with the key that its repeats share.
-pub(crate) type Keyed = (MessageId, Option<Key>);
 
 /// An index of the facts about messages. No lookup scans it.
 #[derive(Clone, Debug, Default)]
@@ -73,6 +70,10 @@ impl Hidden {
 
     pub(crate) fn retracts_any(&self, ids: Range<MessageId>) -> bool {
         self.retracted.range(ids).next().is_some()
+    }
+
+    pub(crate) fn files(&self) -> impl Iterator<Item = FileId> {
+        self.attached.keys().copied()
     }
 
     /// Returns true if a file is known, and no message brings it.

@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::id::HookId;
+use crate::rooms::RoomError;
+use crate::syntax::RoomName;
 
 /// The most hooks that a member lets the group have.
 const MAX_HOOKS: usize = 256;
@@ -24,6 +26,16 @@ pub struct Hook {
     pub by: Name,
     /// When that was.
     pub created: Timestamp,
+    /// The room that it posts to, unless that is the main one. This has a fact of its own.
+    #[serde(skip)]
+    pub room: Option<RoomName>,
+}
+
+/// The choice of a hook's room. The order of the fields decides which of two wins.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Binding {
+    at: Timestamp,
+    room: Option<RoomName>,
 }
 
 /// The reasons why a hook was not created or revoked.
@@ -45,6 +57,9 @@ pub enum HookError {
     /// The member has left.
     #[error(transparent)]
     Ended(#[from] group::Ended),
+    /// Its room is unknown or archived.
+    #[error(transparent)]
+    Room(#[from] RoomError),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -53,6 +68,7 @@ pub(crate) struct Hooks {
     /// A revocation may arrive before its hook.
     revoked: BTreeSet<HookId>,
     restores: BTreeMap<HookId, Restores>,
+    bindings: BTreeMap<HookId, Binding>,
 }
 
 /// The numbers of a hook's latest restore, and of the latest one that an operator has confirmed.
@@ -84,6 +100,22 @@ impl Hooks {
     pub(crate) fn revoke(&mut self, id: HookId) {
         self.live.remove(&id);
         self.revoked.insert(id);
+    }
+
+    pub(crate) fn bind(&mut self, id: HookId, binding: Binding) {
+        if self.bindings.get(&id) < Some(&binding) {
+            self.bindings.insert(id, binding);
+        }
+    }
+
+    /// Returns a binding that wins over the present one, even if the clocks differ.
+    pub(crate) fn next_binding(&self, id: HookId, room: Option<RoomName>, now: Timestamp) -> Binding {
+        let earliest = self.bindings.get(&id).map_or(0, |binding| binding.at.as_millis().saturating_add(1));
+        Binding { at: now.max(Timestamp::from_millis(earliest)), room }
+    }
+
+    pub(crate) fn room(&self, id: HookId) -> Option<&RoomName> {
+        self.bindings.get(&id)?.room.as_ref()
     }
 
     pub(crate) fn note_restored(&mut self, id: HookId, number: u64) {
@@ -134,7 +166,8 @@ impl Hooks {
     }
 
     pub(crate) fn all(&self) -> Vec<Hook> {
-        let mut all: Vec<_> = self.live.values().cloned().collect();
+        let mut all: Vec<_> =
+            self.live.iter().map(|(id, hook)| Hook { room: self.room(*id).cloned(), ..hook.clone() }).collect();
         all.sort_by_key(|hook| (hook.name.key(), hook.created));
         all
     }

@@ -1,4 +1,4 @@
-//! The chat's features above a [`group::Group`]: replies, retractions, guests, waiting messages, files and hooks.
+//! The chat's features above a [`group::Group`]: rooms, replies, edits, retractions, guests, waiting messages, files and hooks.
 //!
 //! This crate reads no clock, opens no socket or file, starts no task and draws no random number. The crate `node`
 //! drives it, and is the right choice for most programs.
@@ -8,16 +8,18 @@
 //!
 //! - An [`Annotation`] is the entry just before its message in the history. It names the message replied to, an
 //!   attached file, or the key by which readers recognise a repeat.
-//! - *Facts* are what must hold whatever becomes of the history: retractions, guests, hooks and the topic. They form a
+//! - *Facts* are what must hold whatever becomes of the history: retractions, edits, guests, hooks, rooms and the topic. They form a
 //!   set that only grows, which members compare at each contact. So they need no leader or quorum, and neither a merge
 //!   nor a snapshot can undo one. Those that version 0.1.1 does not know form a second set, the *later* facts.
 //!
 //! [`Chat`] joins these parts. The module [`mod@file`] describes files, whose bytes never pass through it.
 
+mod accounts;
 mod action;
 mod alerts;
 mod annotation;
 mod chat;
+mod edits;
 mod fact;
 mod facts;
 mod feed;
@@ -38,13 +40,17 @@ mod message;
 mod people;
 mod record;
 mod revocations;
+mod rooms;
+mod syntax;
 mod topic;
 mod uploads;
 
+pub use crate::accounts::{Account, AccountError};
 pub use crate::action::{Action, Notice};
 pub use crate::alerts::{Alert, AlertError};
 pub use crate::annotation::Annotation;
 pub use crate::chat::Chat;
+pub use crate::edits::EditError;
 pub use crate::fact::Receipt;
 pub use crate::feed::Verdict;
 pub use crate::guests::{Bearer, Guest, Guests, SecretTag};
@@ -58,5 +64,7 @@ pub use crate::message::{
 };
 pub use crate::people::Role;
 pub use crate::record::Record;
+pub use crate::rooms::{Room, RoomChange, RoomError, RoomList};
+pub use crate::syntax::{AlertState, Headline, Parts, Reaction, ReactionError, RoomName, RoomNameError};
 pub use crate::topic::{Topic, TopicError};
 pub use crate::uploads::FileLimits;

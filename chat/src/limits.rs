@@ -22,7 +22,7 @@ pub enum Full {
     #[error("{MAX_GUESTS} guests have used this URL: a member can replace it with @web new")]
     Guests,
     /// A guest has sent files and retracted messages too often.
-    #[error("you have sent files and retracted messages too often: try again in a minute, or ask a member")]
+    #[error("you have sent files, and edited or retracted messages too often: try again in a minute, or ask a member")]
     Share,
     /// A file does not fit into what is left of a guest's quota.
     #[error("your file does not fit: {} of your {} are free: retract earlier files", size(*free), size(*quota))]
@@ -56,6 +56,8 @@ pub enum Capacity {
     Sessions,
     /// The keys that `run --once` has claimed within the last hour.
     OnceKeys,
+    /// The unread private messages that this member keeps for one guest, or for all.
+    Unread,
 }
 
 /// Returns the part of a limit that is used.

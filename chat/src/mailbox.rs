@@ -84,6 +84,9 @@ pub enum KeepError {
     /// The recipient is a guest whose token is revoked.
     #[error("that guest has left for good, and whoever joins as {0} is a new one: nothing was sent")]
     Revoked(Name),
+    /// The name is that of both an account and a member.
+    #[error("`{}` is both an account and a member, so nothing was sent: rename the member, or use an id", group::text::quote(.0))]
+    Ambiguous(String),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

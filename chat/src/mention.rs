@@ -16,6 +16,7 @@ pub use self::audience::Audience;
 use self::prose::prose;
 pub use self::search::Mention;
 use self::search::Search;
+use crate::syntax::label;
 
 /// The words that call everyone after an `@`, unless somebody here has that name.
 pub const EVERYONE: [&str; 2] = ["all", "here"];
@@ -76,7 +77,8 @@ impl Callee {
 
     /// Like [`is_mentioned`](Self::is_mentioned), but the reader's name needs no `@`.
     pub fn is_addressed(&self, message: &Message) -> bool {
-        self.is_mentioned(message) || message.from_id != self.id && calls(&prose(&message.text), &self.name)
+        self.is_mentioned(message)
+            || message.from_id != self.id && calls(&prose(label::strip(&message.text)), &self.name)
     }
 }
 
@@ -98,7 +100,7 @@ pub fn before_unspaced(word: &str) -> Option<&str> {
 }
 
 /// Returns false for most texts that mention nobody, at little cost.
-fn may_mention(text: &str) -> bool {
+pub fn may_mention(text: &str) -> bool {
     text.contains(['@', '<'])
 }
 

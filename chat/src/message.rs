@@ -76,7 +76,10 @@ pub(crate) mod tests {
             [Request::Holdings(vec![file]), Request::Manifest(file), Request::Chunk(file, 1), Request::Keep(file, 2)];
         let (name, sent_at) = ("al".parse::<group::Name>().unwrap(), group::Timestamp::from_millis(10));
         let settings = [
-            Later::Hook(token.hook(), crate::Hook { name: name.clone(), by: name.clone(), created: sent_at }),
+            Later::Hook(
+                token.hook(),
+                crate::Hook { name: name.clone(), by: name.clone(), created: sent_at, room: None },
+            ),
             Later::HookRevoked(token.hook()),
             Later::Topic(crate::Topic { at: sent_at, by: name.clone(), text: "db".into() }),
         ];
@@ -91,7 +94,7 @@ pub(crate) mod tests {
             encode(&Message::Facts(about.into_iter().chain(access.map(|access| Fact::Access(1, access))).collect())),
             encode(&Message::<Fact>::Digest { digest: vec![1; 64], asks: true }),
             encode(&Message::<Fact>::Page("https://ops.example/".into())),
-            Annotation { reply_to: Some(id), file: Some(attachment), key: Some(key) }.encode(),
+            Annotation { reply_to: Some(id), file: Some(attachment), key: Some(key), replaces: vec![id] }.encode(),
             encode(&requests),
             encode(&(
                 Holdings { has_disk: true, files: vec![file] },
@@ -109,6 +112,34 @@ pub(crate) mod tests {
                 [Ok(()), Err(crate::AlertError::Unknown), Err(crate::AlertError::Ended)],
             )),
         ]
+    }
+
+    #[test]
+    fn the_facts_about_accounts_keep_their_layout() {
+        let created = group::Timestamp::from_millis(1);
+        let account = crate::Account { created, digest: [2; 32], name: "ana".parse().unwrap(), is_moderator: true };
+        let facts =
+            [Later::Account(account), Later::AccountRemoved(Person([3; 6])), Later::Closed(4), Later::Reopened(4)];
+        let layout = ((10_u32, 1_u64, [2_u8; 32], "ana", true), (11_u32, [3_u8; 6]), (12_u32, 4_u64), (13_u32, 4_u64));
+        assert_eq!(encode(&facts), encode(&layout));
+    }
+
+    #[test]
+    fn the_facts_about_rooms_and_edits_keep_their_layout() {
+        let at = group::Timestamp::from_millis(1);
+        let name: crate::RoomName = "db".parse().unwrap();
+        let hook = crate::HookId([2; 32]);
+        let [old, new] = [3, 4].map(|number| MessageId { session: Session::new(Uuid::nil()), number });
+        let binding = crate::hooks::Hooks::default().next_binding(hook, Some(name.clone()), at);
+        let version = crate::edits::Edits::default().next((old, None), Person([5; 6]), "hi").unwrap();
+        let room = crate::Room { at, name, by: "ana".parse().unwrap(), is_archived: true, topic: "full".into() };
+        let facts = [Later::Room(room), Later::HookRoom(hook, binding), Later::Edited(version, new)];
+        let layout = (
+            (14_u32, 1_u64, "db", "ana", true, "full"),
+            (15_u32, hook, 1_u64, Some("db")),
+            (16_u32, old, None::<()>, 1_u32, version.key, new),
+        );
+        assert_eq!(encode(&facts), encode(&layout));
     }
 
     #[test]

@@ -18,6 +18,10 @@ impl Record {
     pub const MESSAGE: &str = "message";
     /// Facts that version 0.1.1 does not know. They hold no token, and a backup has them too.
     pub const LATER: &str = "later";
+    /// The private messages of guests.
+    pub const PRIVATE: &str = "private";
+    /// How far each guest has read, and what they have muted.
+    pub const MARKS: &str = "marks";
     /// Facts about guests and their URL.
     pub(crate) const ACCESS: &str = "access";
     pub(crate) const KEPT: &str = "kept";
@@ -27,7 +31,7 @@ impl Record {
 
     /// Returns false for a row that is only a hint, and not worth a wait for the disk.
     pub fn is_durable(&self) -> bool {
-        self.kind != Self::PERSON
+        ![Self::PERSON, Self::MARKS].contains(&&*self.kind)
     }
 
     /// Returns true for the kinds of rows that admit guests and hooks, or revoke them.
@@ -35,16 +39,18 @@ impl Record {
         [Self::ACCESS, Self::LATER].contains(&&*self.kind)
     }
 
-    /// Returns true for the deletion of a private message, whose text should not stay behind in free space.
+    /// Returns true for the deletion or replacement of a private message, whose text should not stay behind in free space.
     pub fn erases_private_text(&self) -> bool {
-        self.value.is_none() && [Self::KEPT, Self::UNSEEN].contains(&&*self.kind)
+        self.kind == Self::PRIVATE || self.value.is_none() && [Self::KEPT, Self::UNSEEN].contains(&&*self.kind)
     }
 
-    pub(crate) fn put(kind: &str, key: &impl Serialize, value: &impl Serialize) -> Self {
+    /// Returns a row with a key and a value, each of which must fit a message.
+    pub fn put(kind: &str, key: &impl Serialize, value: &impl Serialize) -> Self {
         Self { value: Some(encode(value)), ..Self::delete(kind, key) }
     }
 
-    pub(crate) fn delete(kind: &str, key: &impl Serialize) -> Self {
+    /// Returns the deletion of a row.
+    pub fn delete(kind: &str, key: &impl Serialize) -> Self {
         Self { kind: kind.into(), key: encode(key), value: None }
     }
 }

@@ -6,12 +6,13 @@
 pub use crate::admission::{input, private_file};
 pub use crate::clients::budget::Budget;
 pub use crate::clients::descriptors;
+pub use crate::node::devices::Connected;
 pub use crate::node::upload::{Offer, Stored};
 pub use crate::platform::{free_space, other_owner, set_mode};
 pub use crate::services::checks::{Check, Checks};
 pub use crate::services::term::Term;
 pub use crate::settings::error::outcomes;
-pub use crate::settings::extras::{EarlyEvents, Extras, Listener};
+pub use crate::settings::extras::{EarlyEvents, Extras, Listener, PagerTask};
 pub use crate::status::capacity;
 pub use crate::storage::Seen;
 pub use crate::time::clock::now;

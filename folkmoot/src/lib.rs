@@ -67,14 +67,15 @@ pub use crate::admission::tickets::InviteOnceError;
 pub use crate::events::update::{Stage, Transfer, Update};
 pub use crate::events::{Events, Updates};
 pub use crate::messaging::inbox::{PrivateLine, PrivateLines};
-pub use crate::messaging::query::{Post, Posts, Query};
+pub use crate::messaging::query::{Original, Post, Posts, Query};
 pub use crate::messaging::user::User;
+pub use crate::node::people::{People, Spread};
 pub use crate::node::{
-    Archive, Builder, Claim, FileSpace, HeldFile, Hooks, Lobby, Node, PostError, SentFile, Speaker, Turn,
+    Archive, Builder, Claim, FileSpace, HeldFile, Hooks, Lobby, Node, PostError, Rooms, SentFile, Speaker, Turn,
 };
 pub use crate::services::handlers::{Fence, Job, Request, Requests};
 pub use crate::services::leading::Leading;
-pub use crate::services::lock::{HeldLock, Lock};
+pub use crate::services::lock::{HeldLock, Lock, RevokedLock};
 pub use crate::services::machine::{Replicated, StateMachine, SubmitError, Unavailable};
 pub use crate::settings::config::{Config, ConfigError};
 pub use crate::settings::error::{BuildError, StartError};
@@ -85,8 +86,8 @@ pub use crate::transfer::files::{Download, FileError};
 pub use ::group::Defects;
 pub use ::group::fitness::{Bottleneck, BottleneckKind};
 pub use ::group::service::{
-    Level, Obstacle, Run, RunKey, RunKeyError, RunState, StepDownError, Tag, TagError, Tags, Unready, UpgradeError,
-    VoterCountError, VotersError,
+    Level, Obstacle, RecordedRun, Run, RunKey, RunKeyError, RunName, RunState, StepDownError, Tag, TagError, Tags,
+    Unready, UpgradeError, VoterCountError, VotersError,
 };
 pub use ::group::{
     AllowError, AppendError, BacklogFull, ByeReason, CalcError, CastError, Delivery, Ended, Entry, Event,
@@ -97,14 +98,15 @@ pub use ::group::{
 pub use bytes::Bytes;
 pub use chat::file::Attachment;
 pub use chat::{
-    Alert, AlertError, Annotation, Bearer, Capacity, FileId, Full, Guest, Guests, Hook, HookError, HookId, KeepError,
-    Kept, KeptState, MessageKey, Person, Token, Topic, TopicError, mention,
+    Account, AccountError, Alert, AlertError, AlertState, Annotation, Bearer, Capacity, EditError, FileId, Full, Guest,
+    Guests, Headline, Hook, HookError, HookId, KeepError, Kept, KeptState, MessageKey, Parts, Person, Reaction,
+    ReactionError, Room, RoomChange, RoomError, RoomList, RoomName, RoomNameError, Token, Topic, TopicError, mention,
 };
 pub use history::{Index, MessageId};
 pub use keyspace::{Refusal as LockRefusal, Usage as LockUsage};
-pub use member::ClaimError;
 pub use member::locks::{LockError, LockOptions, LockStatus};
 pub use member::work::{MemberWork, WorkState, WorkStatus};
+pub use member::{ClaimError, RunCounts, RunList};
 pub use overlay::{Address, PeerId};
 pub use secure::{Secret, SecretId, Secrets};
 pub use store::{Aside, AuditReport, Displaced, Keep, OpenError, Shortage, Syncs, Unusable, backup, file_id, lock};

@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use async_channel::Sender;
-use chat::FileId;
+use chat::{FileId, Person};
 use futures::channel::oneshot;
 use futures::task::AtomicWaker;
 use group::service::RunState;
 use history::{Ballot, MessageId};
+use member::CallId;
+use member::personal::{Device, Report};
 use member::work::Failure;
 use overlay::{PeerId, Unreachable};
 
@@ -21,6 +23,12 @@ pub(crate) enum Notice {
     Handed { sender: PeerId, id: MessageId, taken: bool },
     /// The member's reader has seen a private message.
     Seen(MessageId),
+    /// A guest's device has reported something. The page limits the rate.
+    Report(Person, Report),
+    /// Such a device has gone.
+    Disconnected(Person, Device),
+    /// The page for a call has succeeded (true) or failed.
+    Paged(CallId, bool),
     /// The upload with this number is stored as this file.
     Uploaded(u64, FileId),
     /// It has ended, with true if a message has announced it.

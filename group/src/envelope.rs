@@ -8,6 +8,7 @@ use overlay::{DecodeError, PeerId, decode, encode};
 use serde::{Deserialize, Serialize};
 
 use crate::condition::Condition;
+use crate::extension::ENVELOPE;
 use crate::fitness::{Probe, Vitals};
 use crate::lease::Renewal;
 use crate::name::Name;
@@ -17,9 +18,6 @@ use crate::service::bootstrap::Stance;
 use crate::service::level::Levels;
 use crate::service::resize::Counts;
 use crate::service::witness::Testimony;
-
-/// The first byte of a frame that holds an [`Envelope`].
-pub(crate) const ENVELOPE: u8 = 2;
 
 /// The bit of [`Hello::features`] for a peer that sends and understands tags 1 to 3.
 pub(crate) const RECOVERY: u64 = 1;
@@ -51,6 +49,9 @@ pub(crate) const FLOW: u64 = 512;
 
 /// The bit of a member that understands tags 18 and 19.
 pub(crate) const DOUBTS: u64 = 1024;
+
+/// The bit of a member whose layers honour accounts, and understand the envelopes about devices and pages.
+pub(crate) const PEOPLE: u64 = 2048;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Envelope {

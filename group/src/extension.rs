@@ -9,13 +9,17 @@ use bytes::Bytes;
 use history::MessageId;
 use overlay::PeerId;
 
-use crate::envelope::ENVELOPE;
+/// The first byte of a frame that holds an [`Envelope`].
+pub(crate) const ENVELOPE: u8 = 2;
 
 /// The first tag of the envelopes between members that belong to layers.
 pub const FIRST_TAG: u16 = 256;
 
 /// The beginning of an envelope in the history: variant 4 of [`Body`](crate::body::Body), which no release can read.
 const IN_HISTORY: [u8; 4] = [0, 0, 0, 4];
+
+/// The tag of the envelope in the history that carries the text of a once-key. It annotates no message.
+pub(crate) const TAG_LABEL: u16 = 1;
 
 /// An input for the layers. It is there no later than any output that follows from it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -46,7 +50,7 @@ pub fn annotation(body: &[u8]) -> Option<(u16, &[u8])> {
 
 /// Returns true if a body is a chat message or its annotation, which stay together when histories merge.
 pub fn is_chat(body: &[u8]) -> bool {
-    crate::body::Body::is_line(body) || annotation(body).is_some()
+    crate::body::Body::is_line(body) || annotation(body).is_some_and(|(tag, _)| tag != TAG_LABEL)
 }
 
 pub(crate) fn annotation_body(tag: u16, content: &[u8]) -> Bytes {

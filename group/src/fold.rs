@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use history::{Entry, Index, MessageId, Piece, Snapshot};
+use history::{Entry, Index, MAX_STATE_BYTES, MessageId, Piece, Snapshot};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
 use tracing::error;
@@ -14,9 +14,9 @@ use crate::body::Body;
 use crate::leaders::{self, Leaders};
 use crate::lease::Record;
 use crate::proposals::{self, Proposals};
-use crate::service::level::{self, Level, SNAPSHOT_MARK};
+use crate::service::level::{LEVEL_3_MARK, Level, SNAPSHOT_MARK};
 use crate::service::machine::{self, Machine};
-use crate::service::once::{self, Keys, Run, RunKey, Runs};
+use crate::service::once::{self, Keys, Label, Labels, Run, RunKey, Runs};
 use crate::service::resize::{self, Resizes};
 use crate::text;
 use crate::timestamp::Timestamp;
@@ -53,6 +53,11 @@ struct State {
     /// The group's state machine, and the index of the note that named it.
     #[serde(skip)]
     machine: Option<(Machine, u64)>,
+    /// The index of the entry with which level 3 began.
+    #[serde(skip)]
+    level_3_origin: Option<u64>,
+    #[serde(skip)]
+    labels: Labels,
 }
 
 /// The part of a log entry that concerns the state.
@@ -60,7 +65,8 @@ enum Step {
     Proposals(proposals::Step),
     Leaders(leaders::Note),
     Runs(MessageId, once::Step),
-    Level,
+    Label(MessageId, Label),
+    Level(Level),
     Resize(MessageId, resize::Request),
     Resized(MessageId),
     Machine(Machine),
@@ -76,8 +82,8 @@ impl State {
                 None
             }
             // A takeover may have lost the note that raised the level, and kept such a step.
-            Step::Runs(id, step) if self.keys.is_some() || step.needs_level_2() => {
-                self.raise_level().apply(index, id, step);
+            Step::Runs(id, step) if self.keys.is_some() || Level::ONE < step.level() => {
+                self.raise_level(step.level(), index).apply(index, id, step);
                 None
             }
             Step::Runs(id, step) => {
@@ -85,7 +91,7 @@ impl State {
                 None
             }
             Step::Resize(id, request) => {
-                self.raise_level();
+                self.raise_level(Level::TWO, index);
                 self.resizes.request(id, request);
                 None
             }
@@ -94,18 +100,32 @@ impl State {
                 None
             }
             Step::Machine(machine) => {
-                self.raise_level();
+                self.raise_level(Level::TWO, index);
                 self.machine.get_or_insert((machine, index));
                 None
             }
-            Step::Level => {
-                self.raise_level();
+            Step::Label(id, label) => {
+                let mut labels = std::mem::take(&mut self.labels);
+                labels.apply(id.session, label, |key| self.run(key));
+                self.labels = labels;
+                None
+            }
+            Step::Level(level) => {
+                self.raise_level(level, index);
                 None
             }
         }
     }
 
-    fn raise_level(&mut self) -> &mut Keys {
+    fn run(&self, key: RunKey) -> Option<&Run> {
+        self.keys.as_ref().map_or_else(|| self.runs.get(key), |keys| keys.get(key))
+    }
+
+    /// Moves to level 2 at least, by the entry at an index.
+    fn raise_level(&mut self, level: Level, index: u64) -> &mut Keys {
+        if Level::THREE <= level {
+            self.level_3_origin.get_or_insert(index);
+        }
         self.keys.get_or_insert_with(|| Keys::inherit(std::mem::take(&mut self.runs)))
     }
 
@@ -130,7 +150,15 @@ impl Fold {
     }
 
     pub(crate) fn level(&self) -> Level {
-        if self.state.keys.is_some() { Level::TWO } else { Level::ONE }
+        match self.state {
+            State { level_3_origin: Some(_), .. } => Level::THREE,
+            State { keys: Some(_), .. } => Level::TWO,
+            _ => Level::ONE,
+        }
+    }
+
+    pub(crate) fn level_3_origin(&self) -> Option<u64> {
+        self.state.level_3_origin
     }
 
     pub(crate) fn resizes(&self) -> Resizes {
@@ -146,7 +174,15 @@ impl Fold {
     }
 
     pub(crate) fn run(&self, key: RunKey) -> Option<&Run> {
-        self.state.keys.as_ref().map_or_else(|| self.state.runs.get(key), |keys| keys.get(key))
+        self.state.run(key)
+    }
+
+    pub(crate) fn runs(&self) -> impl Iterator<Item = (RunKey, &Run)> {
+        self.state.runs.iter().chain(self.state.keys.iter().flat_map(Keys::iter))
+    }
+
+    pub(crate) fn labels(&self) -> &Labels {
+        &self.state.labels
     }
 
     pub(crate) fn run_key_usage(&self, now: Timestamp) -> f64 {
@@ -209,7 +245,13 @@ impl Fold {
     pub(crate) fn restore(&mut self, index: u64, kept: &[u8]) -> Vec<MessageId> {
         (self.base, self.lease) = (State::default(), Record::UnknownThrough(index));
         let marked = kept.strip_prefix(&SNAPSHOT_MARK);
-        if let Some(Ok((state, lease, keys, resizes, machine))) = marked.map(overlay::decode) {
+        if let Some(Ok((state, lease, keys, resizes, machine, level_3_origin, kinships, labels))) =
+            kept.strip_prefix(&LEVEL_3_MARK).map(overlay::decode)
+        {
+            let keys = Some(Keys::with_kinships(keys, kinships));
+            self.base = State { keys, resizes, machine, level_3_origin, labels, ..state };
+            self.lease = lease;
+        } else if let Some(Ok((state, lease, keys, resizes, machine))) = marked.map(overlay::decode) {
             (self.base, self.lease) = (State { keys: Some(keys), resizes, machine, ..state }, lease);
         } else if let Some(Ok((state, lease, keys, resizes))) = marked.map(overlay::decode) {
             (self.base, self.lease) = (State { keys: Some(keys), resizes, ..state }, lease);
@@ -241,6 +283,14 @@ impl Fold {
     /// Returns the state for a snapshot.
     pub(crate) fn kept(&self) -> Bytes {
         let encoded = match &self.state.keys {
+            Some(keys) if self.state.level_3_origin.is_some() => {
+                let State { resizes, machine, level_3_origin, labels, .. } = &self.state;
+                let essential =
+                    (LEVEL_3_MARK, &self.state, self.lease, keys, resizes, machine, level_3_origin, keys.kinships());
+                let with = |labels| overlay::encode(&(&essential, labels));
+                with(Labels::default())
+                    .and_then(|bare| with(labels.fitting(MAX_STATE_BYTES.saturating_sub(bare.len()))))
+            }
             Some(keys) if self.state.machine.is_some() => {
                 overlay::encode(&(SNAPSHOT_MARK, &self.state, self.lease, keys, self.state.resizes, self.state.machine))
             }
@@ -269,7 +319,10 @@ impl Machine {
 
 /// Returns true if the body of a message concerns the state, and so is not for the application.
 pub(crate) fn is_step(body: &[u8]) -> bool {
-    Body::is_of_proposals(body) || once::Step::is_step(body) || resize::Request::is_request(body)
+    Body::is_of_proposals(body)
+        || once::Step::is_step(body)
+        || Label::is_label(body)
+        || resize::Request::is_request(body)
 }
 
 /// Returns the part of an entry that concerns the state, if there is one.
@@ -289,14 +342,50 @@ fn step_of(entry: &Entry<PeerId>) -> Option<Step> {
         Entry::Line(say) if resize::Request::is_request(&say.body) => {
             resize::Request::read(&say.body).map(|request| Step::Resize(say.id, request))
         }
+        Entry::Line(say) if Label::is_label(&say.body) => {
+            Label::read(&say.body).map(|label| Step::Label(say.id, label))
+        }
         Entry::Line(say) => once::Step::read(&say.body).map(|step| Step::Runs(say.id, step)),
         Entry::Note { tag: proposals::NOTE, body } => {
             overlay::decode(body).ok().map(|note| Step::Proposals(proposals::Step::Note(note)))
         }
         Entry::Note { tag: leaders::NOTE, body } => overlay::decode(body).ok().map(Step::Leaders),
-        Entry::Note { tag: level::NOTE, .. } => Some(Step::Level),
         Entry::Note { tag: resize::NOTE, body } => overlay::decode(body).ok().map(Step::Resized),
         Entry::Note { tag: machine::NOTE, body } => overlay::decode(body).ok().map(Step::Machine),
-        _ => None,
+        _ => Level::raised_by(entry).map(Step::Level),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::service::{ClaimTime, RunName};
+
+    #[test]
+    fn a_snapshot_at_level_3_keeps_the_reserve_and_as_many_texts_as_fit() {
+        let claim = |fold: &mut Fold, minute: u64, name: &RunName| {
+            let id = MessageId { session: history::Session::new(uuid::Uuid::nil()), number: minute };
+            let at = Timestamp::from_millis(minute * 60_000);
+            let time = ClaimTime::new(vec![at], minute).unwrap();
+            let runner = "😀".repeat(32).parse().unwrap();
+            let step = once::Step::FamilyClaim { key: name.key(), runner, at, time, family: name.family() };
+            fold.state.apply(minute, Step::Runs(id, step));
+            fold.state.apply(minute, Step::Label(id, Label { claim: id, name: name.clone() }));
+        };
+        let long = |minute: u64| format!("{minute:a>256b}").replace('0', "b").replace('1', "c").parse().unwrap();
+        let daily: RunName = "backup-2".parse().unwrap();
+        let mut fold = Fold::default();
+        claim(&mut fold, 1, &"backup-1".parse().unwrap());
+        claim(&mut fold, 2, &daily);
+        (3..1_400).for_each(|minute| claim(&mut fold, minute, &long(minute)));
+        let kept = fold.kept();
+        assert!((MAX_STATE_BYTES - 300..=MAX_STATE_BYTES).contains(&kept.len()), "{}", kept.len());
+
+        let mut restored = Fold::default();
+        restored.restore(1_400, &kept);
+        assert_eq!(restored.level_3_origin(), Some(1));
+        (1_401..1_410).for_each(|minute| claim(&mut restored, minute, &long(minute)));
+        assert_eq!(restored.labels().name(daily.key()), Some(&daily));
+        assert_eq!(restored.runs().count(), 1_400);
     }
 }

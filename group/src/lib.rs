@@ -101,6 +101,7 @@ mod envelope;
 mod error;
 mod event;
 pub mod extension;
+mod filter;
 pub mod fitness;
 mod fold;
 #[cfg(any(test, fuzzing))]
@@ -135,9 +136,10 @@ pub use crate::error::{
     UserRefusal, VoteError,
 };
 pub use crate::event::{ByeReason, Entry, Event, Leader, LeftReason, Member, Message, Private, Via};
+pub use crate::filter::TextFilter;
 pub use crate::group::{
     Defects, Direct, Done, Group, HistoryQuery, Listed, Memory, Now, Outgoing, Output, Recovered, Restored, Searchable,
-    Settings, Sizes, Task,
+    Selection, Settings, Sizes, Task,
 };
 pub use crate::lease::Lease;
 pub use crate::limits::{

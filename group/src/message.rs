@@ -9,7 +9,7 @@ use overlay::{Class, DecodeError, PeerId, Unreachable};
 use serde::{Deserialize, Serialize};
 
 use crate::calc::ExpressionError;
-use crate::envelope::{ENVELOPE, Envelope};
+use crate::envelope::Envelope;
 use crate::error::{NameRefusal, RemoveRefusal};
 use crate::extension;
 use crate::name::Name;
@@ -250,7 +250,7 @@ pub(crate) fn read_frame(mut frame: Bytes) -> Result<Incoming, DecodeError> {
             Ok(Incoming::Cast(frame))
         }
         Some(&MESSAGE) => Ok(Incoming::Message(Box::new(overlay::decode(&frame[1..])?))),
-        Some(&ENVELOPE) => Ok(match extension::split(&frame.slice(1..)) {
+        Some(&extension::ENVELOPE) => Ok(match extension::split(&frame.slice(1..)) {
             Some((tag, content)) => Incoming::Extension(tag, content),
             None => Incoming::Message(Box::new(Message::Envelope(Envelope::read(&frame[1..])?))),
         }),

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::error::HistoryError;
 use crate::event::Message;
+use crate::filter::TextFilter;
 use crate::name::Name;
 use crate::words::Words;
 
@@ -17,6 +18,7 @@ pub struct Pattern {
     phrases: BTreeSet<Phrase>,
     /// The keys of names, one of which must be its author's. Empty for any author.
     authors: BTreeSet<String>,
+    filter: Option<TextFilter>,
 }
 
 /// Words that follow each other.
@@ -61,8 +63,17 @@ impl Pattern {
         Ok(pattern)
     }
 
+    /// Looks only among the messages that a filter picks, if there is one.
+    #[must_use]
+    pub fn within(self, filter: Option<TextFilter>) -> Self {
+        Self { filter, ..self }
+    }
+
     /// Returns true if a message is found.
     pub fn matches(&self, message: &Message) -> bool {
+        if self.filter.as_ref().is_some_and(|filter| !filter.accepts(&message.text)) {
+            return false;
+        }
         if !self.authors.is_empty() && !self.is_author(&message.from) {
             return false;
         }

@@ -26,7 +26,7 @@ pub use self::charter::{Charter, VoterCount, VoterCountError};
 pub use self::level::{Level, UpgradeError};
 pub use self::machine::Machine;
 pub use self::obstacle::Obstacle;
-pub use self::once::{ClaimTime, Run, RunKey, RunKeyError, RunState};
+pub use self::once::{ClaimTime, RecordedRun, Run, RunKey, RunKeyError, RunName, RunState};
 pub use self::position::{Excerpt, Next, Position, Progress};
 pub use self::readiness::Unready;
 pub use self::resize::VotersError;
@@ -79,6 +79,8 @@ pub enum Duty {
     },
     /// Stop, and never use this [damaged](crate::Group::handle_damage) disk again. The others have a quorum without it.
     Quarantine,
+    /// From now on peers that do not understand level 3 get no new links.
+    RequireLevel3,
 }
 
 /// The reasons why the lead did not move.

@@ -48,6 +48,12 @@ pub enum Command {
     },
     /// Ends such a session, whose work has stopped or never began.
     Unlock(SessionId),
+    /// Keeps the session of a lock's holder from being renewed, at level 3. Its timers run on unchanged.
+    Revoke(SessionId),
+    /// Tells when a holder got its lock, in milliseconds since 1970. It decides nothing, so version 0.1.2 may skip it.
+    Date(SessionId, u64),
+    /// Takes a waiter out of its queue, at level 3. It does nothing if that has become the holder meanwhile.
+    Dequeue(SessionId),
 }
 
 /// A change that a client asks for.

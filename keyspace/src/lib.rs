@@ -18,6 +18,8 @@ mod command;
 mod keys;
 mod limits;
 mod query;
+#[doc(hidden)]
+pub mod reserve;
 mod sessions;
 mod snapshot;
 mod state;
@@ -27,7 +29,8 @@ pub use crate::command::{
 };
 pub use crate::keys::Item;
 pub use crate::limits::{
-    MAX_BYTES, MAX_DELAY, MAX_KEY_BYTES, MAX_KEYS, MAX_SESSIONS, MAX_TTL, MAX_VALUE_BYTES, MIN_TTL,
+    MAX_BYTES, MAX_DELAY, MAX_KEY_BYTES, MAX_KEYS, MAX_SESSIONS, MAX_SESSIONS_WITH_ENDED, MAX_TTL, MAX_VALUE_BYTES,
+    MIN_TTL,
 };
 pub use crate::query::{Found, Query};
 pub use crate::sessions::{Lock, Session};

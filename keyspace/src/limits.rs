@@ -14,8 +14,12 @@ pub const MAX_KEYS: usize = 10_000;
 /// The most bytes of all keys and values.
 pub const MAX_BYTES: usize = 16 * 1024 * 1024;
 
-/// The most sessions, including those of named locks and those whose delay is running.
+/// The most sessions, including those of named locks. Level 2 also counts those whose delay is running, and level 3
+/// adds a reserve.
 pub const MAX_SESSIONS: usize = 1_000;
+
+/// The most sessions at level 3, together with those whose delay is running. It has a reserve too.
+pub const MAX_SESSIONS_WITH_ENDED: usize = 5_000;
 
 /// The shortest time to live.
 pub const MIN_TTL: Duration = Duration::from_secs(1);

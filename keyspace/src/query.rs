@@ -44,7 +44,7 @@ impl Query {
             (Self::Tree(prefix), Command::Write { operation: Operation::Put { key, .. }, .. }) => {
                 key.starts_with(prefix)
             }
-            (Self::Key(_) | Self::Tree(_), Command::Lock { .. } | Command::Unlock(_)) => false,
+            (Self::Key(_) | Self::Tree(_), Command::Lock { .. } | Command::Unlock(_) | Command::Date(..)) => false,
             _ => true,
         }
     }

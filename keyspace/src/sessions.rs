@@ -2,7 +2,7 @@
 //!
 //! The sessions with a lock's name form its queue, in the order of their creation. The first has the fencing token.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::command::{Fence, Refusal, SessionId, SessionSpec, Terms, Timer};
-use crate::limits::MAX_SESSIONS;
+use crate::limits::{MAX_SESSIONS, MAX_SESSIONS_WITH_ENDED};
+use crate::reserve::Crowd;
 use crate::snapshot::{put, put_all, take, take_all};
 
 /// A session that can hold keys, or that holds or waits for a named lock.
@@ -47,6 +48,12 @@ pub struct Lock {
     pub has_expired: bool,
     /// The members of those who wait for it, the next first.
     pub waiting: Vec<String>,
+    /// The holder's session. Whoever knows it can resume or release the hold, so do not show it.
+    pub session: SessionId,
+    /// True if that session has been revoked.
+    pub is_revoked: bool,
+    /// When the holder got it, in milliseconds since 1970 by its member's clock, once that has told.
+    pub since: Option<u64>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -54,6 +61,10 @@ pub(crate) struct Sessions {
     all: BTreeMap<SessionId, Arc<Session>>,
     /// The index of the last change.
     index: u64,
+    is_level_3: bool,
+    revoked: BTreeSet<SessionId>,
+    /// When the holders got their locks. A snapshot at level 2 has no room for this.
+    dates: BTreeMap<SessionId, u64>,
 }
 
 impl Session {
@@ -99,6 +110,45 @@ impl Sessions {
         self.insert(id, terms, role, token.round)
     }
 
+    pub(crate) fn enter_level_3(&mut self) {
+        self.is_level_3 = true;
+    }
+
+    pub(crate) fn is_level_3(&self) -> bool {
+        self.is_level_3
+    }
+
+    /// Returns true if the session held a lock, and is revoked now.
+    pub(crate) fn revoke(&mut self, id: SessionId, index: u64) -> bool {
+        let applies = self.is_level_3 && self.is_holder(id);
+        if applies {
+            self.revoked.insert(id);
+            self.index = index;
+        }
+        applies
+    }
+
+    /// Returns true if the session was waiting for a lock, and is gone now.
+    pub(crate) fn dequeue(&mut self, id: SessionId, index: u64) -> bool {
+        let applies = self.is_level_3 && self.get(id).is_some_and(|session| session.role == Role::Waiter);
+        if applies {
+            self.all.remove(&id);
+            self.index = index;
+        }
+        applies
+    }
+
+    pub(crate) fn is_revoked(&self, id: SessionId) -> bool {
+        self.revoked.contains(&id)
+    }
+
+    /// Returns true if the session holds a lock. The index stays, so that it is the same at older members.
+    pub(crate) fn date(&mut self, id: SessionId, millis: u64) -> bool {
+        let applies = self.is_holder(id);
+        self.dates.extend(applies.then_some((id, millis)));
+        applies
+    }
+
     pub(crate) fn begin_delay(&mut self, id: SessionId, index: u64) {
         self.all.entry(id).and_modify(|session| Arc::make_mut(session).has_ended = true);
         self.index = index;
@@ -107,6 +157,8 @@ impl Sessions {
     /// Removes a session. If it held a lock, the next in the queue gets `token`.
     pub(crate) fn remove(&mut self, id: SessionId, token: Fence) {
         self.index = token.round;
+        self.revoked.remove(&id);
+        self.dates.remove(&id);
         let Some(holder) = self.all.remove(&id).filter(|session| session.token().is_some()) else { return };
         let queue = self.all.values_mut().filter(|it| it.role == Role::Waiter && it.terms.name == holder.terms.name);
         if let Some(next) = queue.min_by_key(|waiter| waiter.create_index) {
@@ -141,7 +193,15 @@ impl Sessions {
         let lock = |queue: &[&Session]| {
             let (holder, waiters) = queue.split_first()?;
             let waiting = waiters.iter().map(|waiter| waiter.terms.member.clone()).collect();
-            Some(Lock { terms: holder.terms.clone(), token: holder.token()?, has_expired: holder.has_ended, waiting })
+            Some(Lock {
+                terms: holder.terms.clone(),
+                token: holder.token()?,
+                has_expired: holder.has_ended,
+                waiting,
+                session: holder.id,
+                is_revoked: self.is_revoked(holder.id),
+                since: self.dates.get(&holder.id).copied(),
+            })
         };
         queued.chunk_by(|one, other| one.terms.name == other.terms.name).filter_map(lock).collect()
     }
@@ -152,24 +212,49 @@ impl Sessions {
 
     pub(crate) fn save(&self, to: &mut dyn Write) -> io::Result<()> {
         put(&self.index, to)?;
-        put_all(self.iter(), to)
+        put_all(self.iter(), to)?;
+        if self.is_level_3 { put(&(&self.revoked, &self.dates), to) } else { Ok(()) }
     }
 
-    pub(crate) fn load(from: &mut dyn Read) -> io::Result<Self> {
+    pub(crate) fn load(from: &mut dyn Read, is_level_3: bool) -> io::Result<Self> {
         let index = take(from)?;
         let all: Vec<Session> = take_all(from)?;
         all.iter().try_for_each(|session| session.terms.check()).map_err(io::Error::other)?;
-        Ok(Self { all: all.into_iter().map(|session| (session.id, session.into())).collect(), index })
+        let all = all.into_iter().map(|session| (session.id, session.into())).collect();
+        let (revoked, dates) = if is_level_3 { take(from)? } else { Default::default() };
+        Ok(Self { all, index, is_level_3, revoked, dates })
+    }
+
+    /// Returns the used part of the limit that is nearest.
+    pub(crate) fn fullness(&self) -> f64 {
+        let counted = self.iter().filter(|session| !(self.is_level_3 && session.has_ended)).count();
+        (counted as f64 / MAX_SESSIONS as f64).max(self.all.len() as f64 / MAX_SESSIONS_WITH_ENDED as f64)
+    }
+
+    fn is_holder(&self, id: SessionId) -> bool {
+        self.get(id).is_some_and(|session| session.token().is_some())
+    }
+
+    fn has_room_for(&self, new: &Session) -> bool {
+        let crowd = |counts: fn(&&Session) -> bool| {
+            let users = self.iter().filter(counts).map(|session| (session.is_client(), &session.terms.name));
+            Crowd::count(users, &new.is_client(), &&new.terms.name)
+        };
+        self.all.len() < MAX_SESSIONS
+            || self.is_level_3
+                && crowd(|session| !session.has_ended).has_room(MAX_SESSIONS)
+                && crowd(|_| true).has_room(MAX_SESSIONS_WITH_ENDED)
     }
 
     fn insert(&mut self, id: SessionId, terms: &Terms, role: Role, index: u64) -> Result<(), Refusal> {
         if self.all.contains_key(&id) {
             return Err(Refusal::InvalidSession);
         }
-        if self.all.len() >= MAX_SESSIONS {
+        let session = Session { id, terms: terms.clone(), create_index: index, role, has_ended: false };
+        if !self.has_room_for(&session) {
             return Err(Refusal::SessionsFull);
         }
-        self.all.insert(id, Session { id, terms: terms.clone(), create_index: index, role, has_ended: false }.into());
+        self.all.insert(id, session.into());
         self.index = index;
         Ok(())
     }

@@ -17,6 +17,9 @@ use crate::snapshot::{put, take};
 /// The beginning of a snapshot.
 const FORMAT: &[u8; 20] = b"folkmoot keyspace 1\n";
 
+/// The same at level 3.
+const LEVEL_3_FORMAT: &[u8; 20] = b"folkmoot keyspace 2\n";
+
 /// The keys, sessions and named locks after some entry of the log.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Keyspace {
@@ -53,11 +56,17 @@ impl Keyspace {
     pub fn load(from: &mut dyn Read) -> io::Result<Self> {
         let mut format = Vec::new();
         from.take(FORMAT.len() as u64).read_to_end(&mut format)?;
-        if format != FORMAT {
+        let is_level_3 = format == LEVEL_3_FORMAT;
+        if format != FORMAT && !is_level_3 {
             return Err(io::Error::other("--locks cannot read it: it is a program's own state, or of a later version"));
         }
         let (watcher, remainders) = take(from)?;
-        Ok(Self { keys: Keys::load(from)?, sessions: Sessions::load(from)?, watcher, remainders })
+        Ok(Self { keys: Keys::load(from)?, sessions: Sessions::load(from, is_level_3)?, watcher, remainders })
+    }
+
+    /// Follows the rules of level 3 from the next command on.
+    pub fn enter_level_3(&mut self) {
+        self.sessions.enter_level_3();
     }
 
     /// Applies the entry at `index`, which the run `author` of a member has written.
@@ -82,6 +91,9 @@ impl Keyspace {
                 self.sessions.remove(*id, self.token(index));
                 Ok(Outcome::Done(true))
             }
+            Command::Revoke(id) => Ok(Outcome::Done(self.sessions.revoke(*id, index))),
+            Command::Dequeue(id) => Ok(Outcome::Done(self.sessions.dequeue(*id, index))),
+            Command::Date(id, millis) => Ok(Outcome::Done(self.sessions.date(*id, *millis))),
             _ => Ok(Outcome::Done(false)),
         };
         applied.unwrap_or_else(Outcome::Refused)
@@ -111,9 +123,19 @@ impl Keyspace {
         index.max(1)
     }
 
-    /// Returns a session of either kind, unless it has ended.
+    /// Returns a session of either kind, unless it has ended or is revoked.
     pub fn session(&self, id: SessionId) -> Option<&Session> {
-        self.sessions.live(id).map(AsRef::as_ref)
+        self.sessions.live(id).filter(|_| !self.sessions.is_revoked(id)).map(AsRef::as_ref)
+    }
+
+    /// Returns all sessions that take room, even those whose delay is running.
+    pub fn sessions(&self) -> impl Iterator<Item = &Session> {
+        self.sessions.iter()
+    }
+
+    /// Returns the used part of the room for sessions. Beyond 1, only the reserve is left.
+    pub fn session_fullness(&self) -> f64 {
+        self.sessions.fullness()
     }
 
     /// Returns the timers that the leader must run, with their full lengths. They change only with the
@@ -140,7 +162,7 @@ impl Keyspace {
     ///
     /// The writer fails.
     pub fn save(&self, to: &mut dyn Write) -> io::Result<()> {
-        to.write_all(FORMAT)?;
+        to.write_all(if self.sessions.is_level_3() { LEVEL_3_FORMAT } else { FORMAT })?;
         put(&(self.watcher, &self.remainders), to)?;
         self.keys.save(to)?;
         self.sessions.save(to)
@@ -203,8 +225,12 @@ impl Keyspace {
 
 /// Reads any bytes as a snapshot and as an entry, for a fuzzer.
 pub fn fuzz(bytes: &[u8]) {
-    let mut keyspace = Keyspace::load(&mut FORMAT.chain(bytes)).unwrap_or_default();
+    let load = |format: &[u8]| Keyspace::load(&mut format.chain(bytes));
+    let mut keyspace = load(LEVEL_3_FORMAT).or_else(|_| load(FORMAT)).unwrap_or_default();
     if let Some(command) = Command::decode(bytes) {
+        if matches!(command, Command::Date(..) | Command::Revoke(_) | Command::Dequeue(_)) {
+            keyspace.enter_level_3();
+        }
         keyspace.apply(1, history::Session::new(Uuid::nil()), &command);
     }
     let mut saved = Vec::new();

@@ -1,9 +1,10 @@
 //! The wiring between the group and the [`Chat`], which filters the group's events on their way to the application.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Instant;
 
-use chat::{Action, Annotation, Chat, Notice, Person, Role, SecretTag, TAG_CHAT, TAG_LATER_FACTS, Verdict};
+use chat::{Action, Annotation, Chat, Notice, Person, Role, RoomList, SecretTag, TAG_CHAT, TAG_LATER_FACTS, Verdict};
 use group::extension::Extension;
 use group::{Direct, Event, Group, LeftReason, Name, News, Now, Via};
 use overlay::{Incarnation, PeerId};
@@ -34,13 +35,22 @@ pub(crate) struct ChatLayer {
     holdback: Holdback,
     reading: Reading,
     secrets: Vec<SecretTag>,
+    /// The rooms as the driver knows them.
+    rooms: Arc<RoomList>,
     /// The notices that wait for the first events, which are this member's own arrival and its leader.
     early: Option<VecDeque<Notice>>,
 }
 
 impl ChatLayer {
     pub(crate) fn new(chat: Chat, reading: Reading) -> Self {
-        Self { chat, holdback: Holdback::default(), reading, secrets: Vec::new(), early: Some(VecDeque::new()) }
+        Self {
+            chat,
+            holdback: Holdback::default(),
+            reading,
+            secrets: Vec::new(),
+            rooms: Arc::default(),
+            early: Some(VecDeque::new()),
+        }
     }
 
     pub(crate) fn get(&self) -> &Chat {
@@ -116,6 +126,10 @@ impl ChatLayer {
 
     /// Turns everything that the chat wants done into outputs.
     pub(crate) fn drain_actions(&mut self, outbox: &mut Outbox) {
+        if !Arc::ptr_eq(&self.rooms, self.chat.rooms()) {
+            let known = std::mem::replace(&mut self.rooms, self.chat.rooms().clone());
+            outbox.extend((known != self.rooms).then(|| Output::Rooms(self.rooms.clone())));
+        }
         let (mut records, mut sends, mut has_new_guests) = (Vec::new(), Vec::new(), false);
         while let Some(action) = self.chat.poll_action() {
             match action {
@@ -192,8 +206,9 @@ impl ChatLayer {
         }
     }
 
-    fn filter(&mut self, event: Event, group: &Group, now: Now) -> Output {
-        if let Event::Joined { id, name, via, .. } = &event {
+    fn filter(&mut self, mut event: Event, group: &Group, now: Now) -> Output {
+        if let Event::Joined { id, name, via, known, .. } = &mut event {
+            *known &= *via == Via::Peer || !self.chat.is_namesake(*id, name);
             self.handle_joined(*id, name, *via, group, now);
         }
         if let Event::Renamed { id, to, .. } = &event {
@@ -241,6 +256,10 @@ impl ChatLayer {
 
     fn notify(&mut self, notice: Notice, outbox: &mut Outbox) {
         let Some(early) = &mut self.early else { return outbox.push_back(Output::Notice(notice)) };
+        // No message has been shown yet, and each will come with its room and its earlier versions.
+        if matches!(notice, Notice::Room(_) | Notice::Edited(..)) {
+            return;
+        }
         early.push_back(notice);
         if early.len() > MAX_EARLY_NOTICES {
             early.pop_front();

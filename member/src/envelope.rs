@@ -18,6 +18,12 @@ pub const TAG_CLOCK: u16 = TAG_STATE_REQUEST + 2;
 /// The tag of the renewals of sessions, and their answers.
 pub const TAG_RENEWAL: u16 = group::extension::FIRST_TAG + 9;
 
+/// The tag of the changes of a guest's [record](crate::personal).
+pub const TAG_DEVICES: u16 = group::extension::FIRST_TAG + 10;
+
+/// The tag of the messages about [calls](crate::Call).
+pub const TAG_PAGING: u16 = group::extension::FIRST_TAG + 11;
+
 /// Returns the class in which a driver sends the envelopes of a tag. Behind a backlog, a renewal would come too late,
 /// and an old candidacy would misreport where the work runs.
 pub fn envelope_class(tag: u16) -> Class {

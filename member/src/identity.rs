@@ -27,8 +27,12 @@ pub(crate) fn absent_owner(name: &Name, chat: &Chat, group: &Group) -> Option<Pe
 }
 
 /// Returns true for a guest who asks for the name of a member with a data directory. If that member is here, it may be
-/// gone by the time that the leader decides. Nor may anybody ask for a name like that of a hook.
+/// gone by the time that the leader decides. Nor may anybody ask for a name like that of a hook, or for
+/// the name of somebody else's account.
 pub(crate) fn is_refused(user: PeerId, name: &Name, chat: &Chat, group: &Group) -> bool {
+    if let Some(account) = chat.guests().reserved(name.as_str()) {
+        return account.person() != Person::of(user);
+    }
     let is_held = || chat.is_here(name.as_str()) && matches!(chat.find(name.as_str()), Some((_, Role::Member)));
     Hook::is_author(name) || chat.is_guest(Person::of(user)) && (is_held() || absent_owner(name, chat, group).is_some())
 }

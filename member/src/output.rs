@@ -4,17 +4,18 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
-use chat::{Alert, AlertError, Annotation, FileId, Guests, Notice, Receipt, Record};
+use chat::{Alert, AlertError, Annotation, EditError, FileId, Guests, Notice, Person, Receipt, Record, RoomList};
 use group::extension::Extension;
 use group::service::{Duty, Level, Machine, StepDownError, UpgradeError, VotersError};
 use group::{Event, Leader, Lease, Message};
 use history::{Ballot, DisplacedRead, MessageId};
 use overlay::PeerId;
 
+use crate::call::Call;
 use crate::check::CheckRun;
 use crate::response::{LockError, LockEvent, Response};
 use crate::task::Task;
-use crate::verdict::{ClaimError, Verdict};
+use crate::verdict::{ClaimError, RunList, Verdict};
 
 pub(crate) type Outbox = VecDeque<Output>;
 
@@ -112,4 +113,20 @@ pub enum Output {
     AuditState,
     /// A request to verify this member's copy of a file, and to replace it if it is damaged.
     AuditFile(FileId),
+    /// The [list of runs](crate::Member::list_runs).
+    Runs(u64, Result<RunList, ClaimError>),
+    /// Once the records so far are on the disk, call [`Member::handle_records_synced`](crate::Member::handle_records_synced).
+    SyncRecords,
+    /// The record of a guest with a device here may have [changes](crate::Member::record_changes).
+    RecordChanged(Person),
+    /// A guest is [placed](crate::Member::place_guest): true if the driver must take them, and false if their home stays.
+    Placed(u64, bool),
+    /// A request to page an account, and then to call [`Member::handle_paged`](crate::Member::handle_paged).
+    Page(Box<Call>),
+    /// This pager has given up calls, or has not seen messages that may have had some.
+    CallsMissed,
+    /// The rooms, by which the driver must read messages from now on.
+    Rooms(Arc<RoomList>),
+    /// The outcome of an [edit](crate::Member::edit): the correction, and the receipt for what it has replaced.
+    Edited(u64, Result<(MessageId, Option<Receipt>), EditError>),
 }

@@ -1,6 +1,6 @@
 //! What the users of the keyspace and of named locks are told.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use group::{Ended, Name};
 use keyspace::{Fence, Found, Refusal, Session};
@@ -18,6 +18,13 @@ pub enum Response {
     Unchanged,
     /// The session that was renewed, or `None` if it has ended.
     Renewed(Option<Session>),
+    /// A lock's holder can no longer renew it.
+    Revoked {
+        /// The holder's member.
+        holder: String,
+        /// The longest time until the lock passes on, unless the leader fails meanwhile.
+        wait: Duration,
+    },
 }
 
 /// News of a named lock. The last is `Failed` or `Released`, unless the lock is abandoned.
@@ -70,4 +77,19 @@ pub enum LockError {
     /// This member has confirmed other entries than its leader.
     #[error("this member's history has diverged from the leader's: ask another, and run `folkmoot doctor`")]
     Diverged,
+    /// A hold cannot be resumed.
+    #[error("this handle holds no lock here: it has expired, was released or revoked, or belongs to another member")]
+    StaleHandle,
+    /// The hold of this handle has not been interrupted.
+    #[error("another connection holds the lock with this handle")]
+    InUse,
+    /// There is no holder to revoke.
+    #[error("nobody holds a lock of that name: `folkmoot locks` lists those that are held")]
+    NotHeld,
+    /// The holder that was to be revoked has a successor.
+    #[error("the lock has just changed hands, so nothing was revoked: `folkmoot locks` shows its new holder")]
+    ChangedHands,
+    /// The group's level has no revocations.
+    #[error("`unlock` needs level 3: run `folkmoot upgrade` once every member has version 0.1.3")]
+    NeedsLevel3,
 }

@@ -39,6 +39,12 @@ pub struct Setup {
     pub reading: Reading,
     /// True if no person sits at the member.
     pub is_headless: bool,
+    /// True if the member posts failed runs and stalled work to the chat.
+    pub announces: bool,
+    /// True if guests get their private messages from their [records](crate::personal), and not as the group's outputs.
+    pub serves_devices: bool,
+    /// True if the driver can [page](crate::Output::Page) accounts.
+    pub is_pager: bool,
 }
 
 impl Setup {

@@ -1,6 +1,6 @@
 //! The outcome of a claim.
 
-use group::service::Run;
+use group::service::{RecordedRun, Run};
 use group::{BacklogFull, Ended, Name};
 use history::MessageId;
 use thiserror::Error;
@@ -36,4 +36,17 @@ pub enum ClaimError {
     /// The member has left.
     #[error(transparent)]
     Ended(#[from] Ended),
+    /// This member must not work for this reason, and nobody else has claimed the key in time.
+    #[error("nothing was run: this member is barred because {0}, and no other has claimed the key so far")]
+    Barred(String),
+}
+
+/// The once-keys that a member has on record.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct RunList {
+    /// Their runs, the oldest first.
+    pub runs: Vec<RecordedRun>,
+    /// False if no quorum answered in time, so that the list may be out of date.
+    pub is_current: bool,
 }

@@ -19,6 +19,10 @@ pub struct Workload {
     pub has_state_machine: bool,
     /// True if that machine is the keyspace of `--locks`.
     pub has_keyspace: bool,
+    /// True if the member has `--announce`.
+    pub announces: bool,
+    /// What becomes of its `--notify-person` command, if it has one. This needs no fixed voters.
+    pub pager: Option<Probe>,
     /// True for a laptop, which has a disk but must get no seat.
     pub is_observer: bool,
     /// False if its quota for files is used up.
@@ -70,6 +74,8 @@ impl Default for Workload {
             has_job_check: false,
             has_state_machine: true,
             has_keyspace: false,
+            announces: false,
+            pager: None,
             is_observer: false,
             has_room_for_files: true,
         }

@@ -15,7 +15,7 @@ use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use group::service::{Level, Machine};
+use group::service::Machine;
 use rusqlite::types::Value;
 use rusqlite::{Connection, params_from_iter};
 use thiserror::Error;
@@ -187,9 +187,7 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
     let Log { bounds: LogBounds { base, .. }, regime, accepted, .. } = columns::log(source)?;
     let mut decided = voters::confirmed(source)?;
     charter::read(source)?.iter().try_for_each(|founders| charter::write(target, founders))?;
-    if charter::level(source)? > Level::ONE {
-        charter::raise_level(target)?;
-    }
+    charter::raise_level(target, charter::level(source)?)?;
     for snapshot in columns::snapshots(source, regime)? {
         decided = decided.max(snapshot.index);
         columns::write_snapshot(target, &snapshot)?;

@@ -4,7 +4,7 @@ use group::service::{Charter, Level};
 use rusqlite::{Connection, params};
 
 use super::columns::{self, Sum, Unread};
-use super::schema::{self, CHARTERED, LEVEL_2};
+use super::schema::{self, CHARTERED, LEVEL_2, LEVEL_3};
 
 pub(super) fn write(connection: &Connection, charter: &Charter) -> rusqlite::Result<()> {
     if schema::version(connection)? < CHARTERED.0 {
@@ -30,14 +30,23 @@ pub(super) fn read(connection: &Connection) -> columns::Result<Option<Charter>> 
     overlay::decode(&bytes).map(Some).map_err(|_| Unread::Damaged("its charter is not valid".into()))
 }
 
-/// Makes version 0.1.1 refuse the store, in the transaction that writes what it would misread.
-pub(super) fn raise_level(connection: &Connection) -> rusqlite::Result<()> {
-    if schema::version(connection)? == CHARTERED.0 {
-        connection.pragma_update(None, "user_version", LEVEL_2)?;
+/// Makes earlier releases refuse the store, in the transaction that writes what they would misread.
+pub(super) fn raise_level(connection: &Connection, level: Level) -> rusqlite::Result<()> {
+    let version = match level {
+        Level::ONE => return Ok(()),
+        Level::TWO => LEVEL_2,
+        _ => LEVEL_3,
+    };
+    if (CHARTERED.0..version).contains(&schema::version(connection)?) {
+        connection.pragma_update(None, "user_version", version)?;
     }
     Ok(())
 }
 
 pub(super) fn level(connection: &Connection) -> rusqlite::Result<Level> {
-    Ok(if schema::version(connection)? < LEVEL_2 { Level::ONE } else { Level::TWO })
+    Ok(match schema::version(connection)? {
+        ..LEVEL_2 => Level::ONE,
+        LEVEL_2 => Level::TWO,
+        LEVEL_3.. => Level::THREE,
+    })
 }

@@ -150,9 +150,7 @@ fn apply(
             displaced.save(transaction, kept, before.decided)?;
         }
         apply_op(transaction, op, log, policy)?;
-        if Level::needed_for(op) > Level::ONE {
-            charter::raise_level(transaction)?;
-        }
+        charter::raise_level(transaction, Level::needed_for(op))?;
         if let Op::Append { entries, .. } = op {
             displaced.watch(entries, log.bounds.last);
         }

@@ -1,14 +1,18 @@
-//! Single messages and their annotations, looked up by id or by time.
+//! Messages and their annotations, looked up by id, time or room.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
+use bytes::Bytes;
 use chat::Annotation;
-use group::{HistoryError, Line, Timestamp, extension};
+use group::service::RecordedRun;
+use group::{HistoryError, Line, Page, TextFilter, Timestamp, extension};
 use history::{Entry, Index, MessageId};
 use rusqlite::{Connection, OptionalExtension as _, params};
 
 use super::columns::{self, ENTRY};
 use super::reader::Reader;
+use super::rooms::{self, End};
 use super::stranded;
 use super::unsigned::{self, Unsigned};
 use super::worker::Worker;
@@ -34,6 +38,21 @@ impl Messages<'_> {
         self.0.ask(move |reader| reader.damage.note(find(&reader.connection, id)))
     }
 
+    /// Returns a room's messages at one end of a range of indexes. The [filter](chat::RoomList::filter) sees only labels.
+    ///
+    /// # Errors
+    ///
+    /// The log cannot be read, or too many requests wait.
+    pub fn in_room(
+        self,
+        filter: TextFilter,
+        range: Range<u64>,
+        end: End,
+        limit: usize,
+    ) -> impl Future<Output = Result<Page, HistoryError>> + Send + use<> {
+        self.0.ask(move |reader| reader.damage.note(rooms::page(&mut reader.connection, &filter, range, end, limit)))
+    }
+
     /// Returns an index from `from` on, up to which no message was sent at or after a time.
     ///
     /// # Errors
@@ -45,6 +64,18 @@ impl Messages<'_> {
         from: Index,
     ) -> impl Future<Output = Result<Index, HistoryError>> + Send + use<> {
         self.0.ask(move |reader| reader.damage.note(skip_to(&mut reader.connection, time, from)))
+    }
+
+    /// Adds the texts of their keys to runs that lack them, as far as the stored log has those.
+    ///
+    /// # Errors
+    ///
+    /// The log cannot be read, or too many requests wait.
+    pub fn name_runs(
+        self,
+        runs: Vec<RecordedRun>,
+    ) -> impl Future<Output = Result<Vec<RecordedRun>, HistoryError>> + Send + use<> {
+        self.0.ask(move |reader| reader.damage.note(name_runs(&reader.connection, runs)))
     }
 }
 
@@ -80,16 +111,34 @@ pub(super) fn annotations(
     connection: &Connection,
     messages: Vec<MessageId>,
 ) -> columns::Result<BTreeMap<MessageId, Annotation>> {
-    let mut statement = connection.prepare_cached(&format!("SELECT {ENTRY} FROM entries WHERE {IS_ANNOTATION}"))?;
     let mut found = BTreeMap::new();
     for message in messages.into_iter().filter(|message| message.number > 0) {
-        let key = [&message.session.uuid().as_bytes()[..], &(message.number - 1).to_be_bytes()].concat();
-        if let Some(row) = statement.query([key])?.next()?
-            && let Ok(Entry::Line(say)) = columns::entry(row)?.decode().as_deref()
-            && let Some((tag, content)) = extension::annotation(&say.body)
+        if let Some(body) = envelope(connection, MessageId { number: message.number - 1, ..message })?
+            && let Some((tag, content)) = extension::annotation(&body)
         {
             found.extend(Annotation::decode(tag, content).map(|annotation| (message, annotation)));
         }
     }
     Ok(found)
+}
+
+fn name_runs(connection: &Connection, mut runs: Vec<RecordedRun>) -> columns::Result<Vec<RecordedRun>> {
+    for run in runs.iter_mut().filter(|run| run.name.is_none()) {
+        if let Some(body) = envelope(connection, run.label_id())? {
+            run.read_label(&body);
+        }
+    }
+    Ok(runs)
+}
+
+/// Returns the body of an entry that is not a chat message.
+fn envelope(connection: &Connection, id: MessageId) -> columns::Result<Option<Bytes>> {
+    let mut statement = connection.prepare_cached(&format!("SELECT {ENTRY} FROM entries WHERE {IS_ANNOTATION}"))?;
+    let key = [&id.session.uuid().as_bytes()[..], &id.number.to_be_bytes()].concat();
+    if let Some(row) = statement.query([key])?.next()?
+        && let Ok(Entry::Line(say)) = columns::entry(row)?.decode().as_deref()
+    {
+        return Ok(Some(say.body.clone()));
+    }
+    Ok(None)
 }

@@ -31,6 +31,9 @@ pub(super) const CHARTERED: (i64, &str) = (5, include_str!("schema/5.sql"));
 /// The version of a store whose log has reached level 2. Its tables are those of [`CHARTERED`].
 pub(super) const LEVEL_2: i64 = 6;
 
+/// The same for level 3, and the latest version that this program knows.
+pub(super) const LEVEL_3: i64 = 7;
+
 /// The tables that need no new version.
 pub(super) const ADDITIONS: &str = include_str!("schema/additions.sql");
 

@@ -15,24 +15,28 @@ use crate::limits::Full;
 use crate::mailbox::{Attempt, KeepError, Kept, KeptState, Letter};
 use crate::message::{Message, TAG_CHAT};
 use crate::people::Role;
+use crate::rooms::{Room, RoomChange, RoomError};
 use crate::topic::{Topic, TopicError};
 use crate::uploads::FileLimits;
 
 impl Chat {
     // Retractions.
 
-    /// Retracts a message, whose author the caller has checked.
+    /// Retracts all versions of a message, whose author the caller has checked.
     ///
     /// # Errors
     ///
     /// There is always room, so this never fails.
     pub fn retract(&mut self, id: MessageId, annotation: &Annotation, now: Instant) -> Result<Receipt, Full> {
+        self.retract_versions(id, now);
         Ok(self.publish(Fact::Retracted(id, annotation.key), now))
     }
 
     /// Retracts somebody else's message in the name of this member, which the caller has found entitled to that.
     pub fn take_down(&mut self, id: MessageId, annotation: &Annotation, by: Name, now: Instant) -> Receipt {
-        self.with_facts(now, |facts, actions| facts.take_down((id, annotation.key), by, actions, now))
+        let receipt = self.with_facts(now, |facts, actions| facts.take_down((id, annotation.key), by, actions, now));
+        self.retract_versions(id, now);
+        receipt
     }
 
     /// Takes a retraction or a file out of an author's share. Only guests have one.
@@ -44,7 +48,23 @@ impl Chat {
         if self.is_guest(author) { self.uploads.charge(author, now) } else { Ok(()) }
     }
 
-    // The topic.
+    // Rooms and the topic.
+
+    /// Creates or changes a room in the name of a member or a moderator.
+    ///
+    /// # Errors
+    ///
+    /// See [`RoomError`].
+    pub fn change_room(
+        &mut self,
+        name: &str,
+        change: RoomChange,
+        by: Name,
+        now: Now,
+    ) -> Result<(Room, Receipt), RoomError> {
+        let room = self.rooms().after(name, change, by, now.wall)?;
+        Ok((room.clone(), self.publish_later(&Later::Room(room), now.instant)))
+    }
 
     /// Sets the topic in the name of this member. An empty text clears it.
     ///
@@ -139,7 +159,10 @@ impl Chat {
         group::text::check(&text)?;
         let author = self.people.get(from).filter(|_| !self.facts.is_removed(Person::of(from)));
         let from = (from, author.ok_or(group::Ended)?.name.clone());
-        let to = self.people.find(to).ok_or_else(|| KeepError::Unknown(to.into()))?.clone();
+        if self.is_ambiguous(to) {
+            return Err(KeepError::Ambiguous(to.into()));
+        }
+        let to = self.resolve(to).ok_or_else(|| KeepError::Unknown(to.into()))?;
         if to.role == Role::Guest && self.people.here(&to).is_none() && self.guests().get(Person::of(to.id)).is_none() {
             return Err(KeepError::Revoked(to.name));
         }
@@ -213,6 +236,9 @@ impl Chat {
 
     /// Revokes a guest's token, and deletes nothing.
     pub fn revoke(&mut self, person: Person, now: Instant) -> Receipt {
+        if self.guests().accounts.get(person).is_some() {
+            self.publish_later(&Later::AccountRemoved(person), now);
+        }
         self.publish(self.access(Access::GuestRevoked(person)), now)
     }
 

@@ -13,6 +13,7 @@ use crate::fact::{Later, LaterFact, Receipt};
 use crate::hooks::{Hook, HookError};
 use crate::id::{HookId, Person};
 use crate::record::Record;
+use crate::syntax::{RoomName, label};
 
 impl Chat {
     /// Creates a hook in the name of this member. Its id is the [hash](crate::Token::hook) of a random token.
@@ -21,9 +22,38 @@ impl Chat {
     ///
     /// See [`HookError`].
     pub fn create_hook(&mut self, id: HookId, name: Name, by: Name, now: Now) -> Result<Receipt, HookError> {
-        let hook = Hook { name, by, created: now.wall };
+        self.create_hook_in(id, name, RoomName::MAIN, by, now)
+    }
+
+    /// Does the same for a hook that posts to a room.
+    ///
+    /// # Errors
+    ///
+    /// See [`HookError`].
+    pub fn create_hook_in(
+        &mut self,
+        id: HookId,
+        name: Name,
+        room: &str,
+        by: Name,
+        now: Now,
+    ) -> Result<Receipt, HookError> {
+        let hook = Hook { name, by, created: now.wall, room: None };
         self.facts.hooks().check_new(&hook)?;
+        // The binding goes first, so that a member which takes the hook's alerts knows their room.
+        if self.rooms().find(room)?.is_some() {
+            self.bind_hook(id, room, now)?;
+        }
         Ok(self.publish_later(&Later::Hook(id, hook), now.instant))
+    }
+
+    /// Has every hook with a name post to a room from now on. Returns a receipt for each.
+    ///
+    /// # Errors
+    ///
+    /// No hook has the name, or the room is unknown or archived.
+    pub fn move_hook(&mut self, name: &str, room: &str, now: Now) -> Result<Vec<Receipt>, HookError> {
+        self.hooks_named(name)?.into_iter().map(|id| self.bind_hook(id, room, now)).collect()
     }
 
     /// Revokes every hook with a name. Returns a receipt for each.
@@ -32,10 +62,7 @@ impl Chat {
     ///
     /// There is none.
     pub fn revoke_hook(&mut self, name: &str, now: Instant) -> Result<Vec<Receipt>, HookError> {
-        let ids = self.facts.hooks().named(name);
-        if ids.is_empty() {
-            return Err(HookError::Unknown(name.into()));
-        }
+        let ids = self.hooks_named(name)?;
         Ok(ids.into_iter().map(|id| self.publish_later(&Later::HookRevoked(id), now)).collect())
     }
 
@@ -45,10 +72,7 @@ impl Chat {
     ///
     /// No hook has the name.
     pub fn confirm_hook(&mut self, name: &str, now: Instant) -> Result<Vec<Receipt>, HookError> {
-        let ids = self.facts.hooks().named(name);
-        if ids.is_empty() {
-            return Err(HookError::Unknown(name.into()));
-        }
+        let ids = self.hooks_named(name)?;
         let confirm = |id| self.publish_later(&Later::HookConfirmed(id, self.facts.hooks().latest_restore(id)), now);
         Ok(ids.into_iter().map(confirm).collect())
     }
@@ -76,6 +100,14 @@ impl Chat {
         let id = send((Person::HOOK.user_id(self.me, 0), author.clone()), &annotation)?;
         self.alerts.note(id, (&author, alert.key), now.wall, Some(receiver), now);
         Ok(id)
+    }
+
+    /// Gives an alert the label of its hook's room. A label that it has already counts only if it `is_placed`, which means
+    /// that another member has done this before. Otherwise it comes from the sender, who must not choose the room.
+    pub fn place_alert(&self, alert: &mut Alert, is_placed: bool) {
+        if !is_placed || label::split(&alert.text).is_none() {
+            alert.text = self.rooms().place_alert(&alert.text, self.facts.hooks().room(alert.hook));
+        }
     }
 
     /// Returns the name under which a hook posts.
@@ -106,5 +138,16 @@ impl Chat {
         let hooks = self.facts.hooks();
         let facts = hooks.ids().map(|id| Later::HookRestored(id, hooks.latest_restore(id).saturating_add(1)));
         facts.map(|fact| LaterFact::new(&fact).record(true)).collect()
+    }
+
+    fn bind_hook(&mut self, id: HookId, room: &str, now: Now) -> Result<Receipt, HookError> {
+        let room = self.rooms().find_open(room)?.map(|room| room.name.clone());
+        let binding = self.facts.hooks().next_binding(id, room, now.wall);
+        Ok(self.publish_later(&Later::HookRoom(id, binding), now.instant))
+    }
+
+    fn hooks_named(&self, name: &str) -> Result<Vec<HookId>, HookError> {
+        let ids = self.facts.hooks().named(name);
+        if ids.is_empty() { Err(HookError::Unknown(name.into())) } else { Ok(ids) }
     }
 }

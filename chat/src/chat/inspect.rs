@@ -17,6 +17,7 @@ use crate::id::{FileId, Person};
 use crate::limits::{Capacity, Full, MAX_GUESTS, ratio};
 use crate::mailbox::Kept;
 use crate::people::{Known, Role};
+use crate::rooms::RoomList;
 use crate::topic::Topic;
 
 /// How long an absent member is still named as one that a revocation has not reached.
@@ -67,6 +68,11 @@ impl Chat {
         self.facts.hidden().is_withdrawn(file)
     }
 
+    /// Returns all files that were sent, even the withdrawn ones.
+    pub fn files(&self) -> impl Iterator<Item = FileId> {
+        self.facts.hidden().files()
+    }
+
     /// Returns the messages that bring a file and are not retracted.
     pub fn bringers(&self, file: FileId) -> Vec<MessageId> {
         self.facts.hidden().bringers(file).map(|(id, _)| id).collect()
@@ -86,6 +92,9 @@ impl Chat {
     /// Returns the last id of the guest whom a name or an id means, unless somebody else has that name now. A guest who is
     /// not removed yet goes before one who is.
     pub fn find_guest(&self, name: &str) -> Option<PeerId> {
+        if self.guests().reserved(name).is_some() && !self.is_ambiguous(name) {
+            return self.resolve(name).map(|known| known.id);
+        }
         let found = self.people.find(name)?;
         if Name::id_in(name).is_some() || self.people.get(found.id).is_some() {
             return (found.role == Role::Guest).then_some(found.id);
@@ -101,7 +110,7 @@ impl Chat {
 
     /// Returns the last name and the role of somebody who is or was in the chat.
     pub fn person(&self, id: PeerId) -> Option<(Name, Role)> {
-        self.people.find(&id.to_string()).map(|known| (known.name.clone(), known.role))
+        self.resolve(&id.to_string()).map(|known| (known.name, known.role))
     }
 
     /// Returns the private messages that this member [keeps](Self::receive) for its reader, the oldest first.
@@ -137,6 +146,11 @@ impl Chat {
         self.facts.topic()
     }
 
+    /// Returns the rooms.
+    pub fn rooms(&self) -> &Arc<RoomList> {
+        self.facts.rooms()
+    }
+
     /// Returns the guests.
     pub fn guests(&self) -> &Arc<Guests> {
         self.facts.guests()
@@ -147,23 +161,28 @@ impl Chat {
         &self.pages
     }
 
-    /// Returns the id and role of whoever has a name. If nobody does, that is its [owner](Self::owner), or else whoever had
-    /// it last.
+    /// Returns the id and role of the account with a name, or else of whoever has it. If nobody does, that is its
+    /// [owner](Self::owner), or else whoever had it last.
     pub fn find(&self, name: &str) -> Option<(PeerId, Role)> {
-        self.people.find(name).map(|known| (known.id, known.role))
+        self.resolve(name).map(|known| (known.id, known.role))
     }
 
     /// Returns true if whoever has a name, or had it last, is here.
     pub fn is_here(&self, name: &str) -> bool {
-        self.people.find(name).is_some_and(|known| self.people.here(known).is_some())
+        self.resolve(name).is_some_and(|known| self.people.here(&known).is_some())
     }
 
-    /// Returns the names of the people who are known and away, the latest first.
+    /// Returns the names of the people who are known and away: those of accounts, and then the latest first.
     pub fn away(&self) -> Vec<Name> {
         let mut away: Vec<_> = self.people.away().collect();
         away.sort_by_key(|known| std::cmp::Reverse(known.seen));
         let mut listed: BTreeSet<_> = self.people.present().map(|known| known.name.key()).collect();
-        away.into_iter().filter(|known| listed.insert(known.name.key())).map(|known| known.name.clone()).collect()
+        let reserved = self.guests().accounts().map(|account| &account.name);
+        reserved
+            .chain(away.into_iter().map(|known| &known.name))
+            .filter(|name| listed.insert(name.key()))
+            .cloned()
+            .collect()
     }
 
     /// Returns an author's private messages that wait, after the latest that no longer do.

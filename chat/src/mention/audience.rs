@@ -18,6 +18,8 @@ pub struct Audience {
     present: BTreeMap<PeerId, Name>,
     /// The latest first.
     away: VecDeque<Name>,
+    /// The names of accounts, which count whatever their nicks.
+    reserved: Vec<Name>,
     /// All names by their keys. The first search after a change builds this.
     names: OnceCell<BTreeMap<String, Name>>,
 }
@@ -25,7 +27,13 @@ pub struct Audience {
 impl Audience {
     /// Creates an audience. `away` begins with the person who left last.
     pub fn new(present: impl IntoIterator<Item = (PeerId, Name)>, away: Vec<Name>) -> Self {
-        Self { present: present.into_iter().collect(), away: away.into(), names: OnceCell::new() }
+        Self { present: present.into_iter().collect(), away: away.into(), reserved: Vec::new(), names: OnceCell::new() }
+    }
+
+    /// Adds the names of accounts.
+    #[must_use]
+    pub fn with_reserved(self, reserved: Vec<Name>) -> Self {
+        Self { reserved, names: OnceCell::new(), ..self }
     }
 
     /// Follows who comes, goes and is renamed.
@@ -61,7 +69,7 @@ impl Audience {
         let mut names = BTreeMap::new();
         // Somebody called `all` gives that word back by leaving. Of two spellings, the later one wins.
         names.extend(self.away.iter().rev().map(keyed).filter(|(key, _)| !EVERYONE.contains(&key.as_str())));
-        names.extend(self.present.values().map(keyed));
+        names.extend(self.reserved.iter().chain(self.present.values()).map(keyed));
         names
     }
 }

@@ -3,6 +3,7 @@
 mod hooks;
 mod limits;
 mod roles;
+mod rooms;
 mod spreading;
 mod waiting;
 

@@ -11,6 +11,7 @@ use futures::channel::oneshot;
 use futures::future::{BoxFuture, ready};
 use group::{
     Ended, Entry, Group, HistoryError, HistoryQuery, Lease, Line, Member, Name, Now, Page, Pattern, Searchable,
+    TextFilter,
 };
 use history::{Index, MessageId};
 use overlay::PeerId;
@@ -26,7 +27,7 @@ use crate::services::handlers::{Fence, Handlers};
 use crate::status::diagnosis::Finding;
 use crate::status::reports::Details;
 use crate::status::{AcceptedSecret, BarredPeer, Link, Row, Status};
-use crate::storage::Storage;
+use crate::storage::{Storage, rooms};
 
 /// A call of the application.
 pub(crate) enum Call {
@@ -110,16 +111,25 @@ impl Context<'_> {
             failed_voters: names(log.failed_voters()),
             replaced_voters: names(replaced),
             locks: self.member.lock_status(),
+            runs: self.member.run_counts(),
         }
     }
 
     /// Looks up messages, hidden ones included. The caller waits for the disk or the search, and the driver does not.
-    pub(crate) fn lines(&self, query: Query) -> BoxFuture<'static, Result<Page, HistoryError>> {
+    pub(crate) fn lines(
+        &self,
+        query: Query,
+        room: Option<TextFilter>,
+    ) -> BoxFuture<'static, Result<Page, HistoryError>> {
+        let store = self.outputs.storage.as_ref().map(|storage| storage.archive().0);
+        if let Some(page) = room.as_ref().and_then(|room| rooms::page(&query, room, store, self.member.group())) {
+            return page;
+        }
         // For a while, a newcomer's disk has none of the messages from the leader's welcome.
         let in_memory = matches!(query, Query::Last(_)) && self.member.group().is_catching_up();
         match self.outputs.storage.as_ref().filter(|_| !in_memory) {
-            Some(storage) => storage.archive().lines(query, self.member.group()),
-            None => look_up_in_memory(query, self.member.group()),
+            Some(storage) => storage.archive().lines(query, room, self.member.group()),
+            None => look_up_in_memory(query, room, self.member.group()),
         }
     }
 
@@ -138,7 +148,11 @@ fn answer_later<T: Send + 'static>(answer: impl Future<Output = T> + Send + 'sta
 }
 
 /// Looks up messages in memory. A search looks at every message, so it runs on a thread of its own.
-fn look_up_in_memory(query: Query, group: &Group) -> BoxFuture<'static, Result<Page, HistoryError>> {
+fn look_up_in_memory(
+    query: Query,
+    room: Option<TextFilter>,
+    group: &Group,
+) -> BoxFuture<'static, Result<Page, HistoryError>> {
     let (pattern, last, before) = match query {
         Query::Last(most) => return ready(group.lines(&HistoryQuery::Last(most))).boxed(),
         Query::From(from, most) => return ready(group.lines(&HistoryQuery::From(from, most))).boxed(),
@@ -147,7 +161,7 @@ fn look_up_in_memory(query: Query, group: &Group) -> BoxFuture<'static, Result<P
         Query::Matching(query, last, before) => (Pattern::parse(&query), last, before),
     };
     let searchable = before.into_iter().fold(group.searchable(), Searchable::before);
-    let found = runtime::spawn_blocking(move || Ok(searchable.find(&pattern?, last)));
+    let found = runtime::spawn_blocking(move || Ok(searchable.find(&pattern?.within(room), last)));
     async move { found.await.unwrap_or_else(|_| Err(HistoryError::Short(Shortage::Threads.to_string()))) }.boxed()
 }
 

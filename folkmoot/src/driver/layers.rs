@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use chat::Guests;
+use chat::{Guests, RoomList};
 use group::extension::Extension;
 use member::Output;
 
@@ -10,6 +10,7 @@ use crate::services::checks::Checks;
 use crate::services::leading::Guards;
 use crate::services::lock::Locks;
 use crate::services::machine;
+use crate::settings::extras::PagerTask;
 use crate::transfer::exchange::Exchange;
 use crate::transfer::files::Files;
 
@@ -20,6 +21,8 @@ pub(crate) struct Shared {
     pub(crate) files: Arc<Files>,
     /// The latest guests, so that checking a token costs the driver nothing.
     pub(crate) guests: Arc<Mutex<Arc<Guests>>>,
+    /// The latest rooms, so that neither does reading a message.
+    pub(crate) rooms: Arc<Mutex<Arc<RoomList>>>,
 }
 
 pub(crate) struct Layers {
@@ -27,13 +30,14 @@ pub(crate) struct Layers {
     pub(crate) guards: Guards,
     pub(crate) locks: Locks,
     pub(crate) checks: Checks,
+    pub(crate) pager: Option<async_channel::Sender<PagerTask>>,
     pub(crate) machine: Option<machine::Link>,
 }
 
 impl Layers {
     /// Carries out an output that is for one of these parts, and returns any other.
     pub(super) fn carry_out(&mut self, output: Output) -> Option<Output> {
-        let Shared { exchange, files, guests } = &self.shared;
+        let Shared { exchange, files, guests, rooms } = &self.shared;
         match output {
             Output::Send(to, tag, content) => exchange.send(&to, tag, &[&content]),
             Output::Extension(Extension::Envelope(from, tag, content)) => exchange.handle_envelope(from, tag, content),
@@ -43,6 +47,9 @@ impl Layers {
             Output::DeleteFile(file) => files.remove(file),
             Output::AuditFile(file) => files.request_audit(file),
             Output::Guests(latest) => *guests.lock().unwrap_or_else(PoisonError::into_inner) = latest,
+            Output::Rooms(latest) => *rooms.lock().unwrap_or_else(PoisonError::into_inner) = latest,
+            Output::Page(call) => _ = self.pager.as_ref()?.try_send(PagerTask::Page(call)),
+            Output::CallsMissed => _ = self.pager.as_ref()?.try_send(PagerTask::ReportLoss),
             Output::Guard(lease) => self.guards.issue(lease),
             Output::Lock(request, event) => self.locks.handle_event(request, event),
             Output::State(task) => self.machine.as_ref()?.run(task),

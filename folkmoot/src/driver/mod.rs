@@ -177,6 +177,9 @@ impl Driver {
             }
             Input::Notice(Notice::Handed { sender, id, taken }) => member.group_mut().handle_handed(sender, id, taken),
             Input::Notice(Notice::Seen(id)) => member.chat_mut().mark_seen(id),
+            Input::Notice(Notice::Report(person, report)) => member.handle_report(person, report, now),
+            Input::Notice(Notice::Disconnected(person, device)) => member.disconnect_device(person, device),
+            Input::Notice(Notice::Paged(call, has_succeeded)) => member.handle_paged(call, has_succeeded, now),
             Input::Notice(Notice::Uploaded(number, file)) => member.chat_mut().handle_uploaded(number, file),
             Input::Notice(Notice::UploadEnded(number, is_announced)) => {
                 outputs.replies.forget_upload(number);
@@ -207,8 +210,7 @@ impl Driver {
         let (member, Outputs { replies, users, .. }) = (&mut self.member, &mut self.outputs);
         match command {
             UserCommand::Msg(msg) => {
-                let sent =
-                    member.group_mut().msg(msg.author, &msg.to, msg.text, now).map(|id| replies.await_delivery(id));
+                let sent = member.msg(msg.author, &msg.to, msg.text, now).map(|id| replies.await_delivery(id));
                 self.answer_in_order(msg.reply, sent);
             }
             UserCommand::Rename { user, name, reply } => member.rename(replies.add(reply), user, name, now),
@@ -284,6 +286,7 @@ impl Driver {
             }
             Done::Deleted(is_deleted) => member.handle_deleted(is_deleted, now),
             Done::Kept(sender, id, is_stored) => member.group_mut().handle_handed(sender, id, is_stored),
+            Done::RecordsSynced(is_on_disk) => member.handle_records_synced(is_on_disk, now),
             Done::MessagesSynced(ticket) => member.handle_synced(ticket),
             Done::Nothing => {}
         }

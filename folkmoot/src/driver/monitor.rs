@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use chat::Capacity;
-use group::service::Level;
 use group::{Condition, Group, Listed, Now};
 use member::Member;
 use overlay::{Address, DialError, LinkHealth, PeerId, Refusal};
@@ -14,7 +13,7 @@ use transport::Mesh;
 
 use super::outputs::Outputs;
 use crate::status::diagnosis::{Finding, Host, black_hole_to_group, blame_secrets, diagnose};
-use crate::status::{bottlenecks, capacity, defects, files, hooks, locks, voters, work};
+use crate::status::{accounts, bottlenecks, capacity, defects, files, hooks, locks, voters, work};
 
 const LOG_TARGET: &str = "node::driver::monitor";
 
@@ -177,10 +176,10 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
         Some((rank.peer, host))
     };
     let missing = (!group.has_quorum()).then(|| group.missing_voters());
-    let can_upgrade = group.level() < Level::LATEST && group.check_upgrade(now.instant).is_ok();
+    let can_upgrade = group.level() < group.attainable_level() && group.check_upgrade(now.instant).is_ok();
     let mut findings = diagnose(&group.roster().filter_map(host).collect(), missing);
     blame_secrets(&mut findings, &monitor.other_secrets);
-    findings.extend(work::diagnose(&member.work(now.instant), can_upgrade));
+    findings.extend(work::diagnose(&member.work(now.instant), can_upgrade.then(|| group.level())));
     findings.extend(voters::diagnose(group, now.instant));
     findings.extend(voters::diagnose_lag(group, now.instant));
     if let Some(storage) = &outputs.storage {
@@ -191,7 +190,9 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     // A member that is catching up may not have come to the beginning of the locks.
     let status = member.lock_status().filter(|status| status.begun || group.readiness(now.instant).is_ok());
     findings.extend(status.and_then(|status| locks::diagnose(status, group.level())));
-    findings.extend(capacity::diagnose(group.name(), usage(member, outputs, now)));
+    findings.extend(capacity::diagnose(member, usage(member, outputs, now)));
+    findings.extend(member.keyspace().into_iter().flat_map(|image| locks::diagnose_queues(&image.keyspace)));
+    findings.extend(accounts::diagnose(member.chat().guests()));
     findings.extend(hooks::diagnose(member.chat()));
     findings.extend(files::diagnose(group.name(), &outputs.layers.shared.files.damaged()));
     findings.sort_by_key(|finding| finding.kind.urgency());
@@ -203,8 +204,13 @@ pub(super) fn usage(member: &Member, outputs: &Outputs, now: Now) -> Vec<(Capaci
     let (used, quota) = outputs.layers.shared.files.usage();
     // A member with a quota of nothing is meant to hold no files.
     let files = (Capacity::Files, used as f64 / quota.max(1) as f64);
-    let of_locks = member.keyspace().into_iter().flat_map(|image| locks::usage(image.keyspace.usage())).collect();
+    let of_locks = member.keyspace().into_iter().flat_map(|image| locks::usage(&image.keyspace)).collect();
     let once_keys = (Capacity::OnceKeys, member.group().run_key_usage(now));
-    [vec![files, once_keys, (Capacity::Removals, member.group().register().usage())], member.chat().usage(), of_locks]
-        .concat()
+    let unread = (Capacity::Unread, member.unread_usage());
+    [
+        vec![files, once_keys, unread, (Capacity::Removals, member.group().register().usage())],
+        member.chat().usage(),
+        of_locks,
+    ]
+    .concat()
 }

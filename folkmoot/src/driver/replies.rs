@@ -72,10 +72,15 @@ impl Replies {
 
     /// Notes the caller of a new request. Returns the request's number, which its answer will have.
     pub(crate) fn add<T: Send + 'static>(&mut self, caller: oneshot::Sender<T>) -> u64 {
-        let id = self.next_request;
-        self.next_request += 1;
+        let id = self.next_number();
         self.requests.insert(id, Box::new(caller));
         id
+    }
+
+    /// Returns a number that no other request has.
+    pub(crate) fn next_number(&mut self) -> u64 {
+        self.next_request += 1;
+        self.next_request
     }
 
     /// Returns the channel for the outcome of a private message.

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use chat::{Annotation, Kept, Topic};
+use chat::{Annotation, Kept, Person, Room, Topic};
 use group::{Event, Message, Name};
 use history::MessageId;
 use serde::{Deserialize, Serialize};
@@ -49,6 +49,14 @@ pub enum Update {
     Omitted(u64),
     /// The chat has this topic now. A member also reports the one that it finds when it joins.
     Topic(Topic),
+    /// The page may have news for the devices of this guest.
+    #[doc(hidden)]
+    Record(Person),
+    /// A room is new or has changed.
+    Room(Room),
+    /// A message replaces these earlier versions, the original first. It usually follows at once, with the same ids in its
+    /// [annotation](Annotation::replaces), and then they are [retracted](Self::Retracted).
+    Edited(MessageId, Vec<MessageId>),
 }
 
 /// The progress of a file, which comes a few times a second.

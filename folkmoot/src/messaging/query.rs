@@ -1,7 +1,7 @@
 //! Questions about the history, and their answers.
 
-use chat::Annotation;
-use group::{HistoryQuery, Line, Page};
+use chat::{Annotation, Parts, RoomName};
+use group::{HistoryQuery, Line, Page, Timestamp};
 use history::Index;
 
 /// A query for at most so many messages.
@@ -28,6 +28,20 @@ pub struct Post {
     pub line: Line,
     /// What it replies to, and what it brings.
     pub annotation: Annotation,
+    /// Its room, or `None` for the main room.
+    pub room: Option<RoomName>,
+    /// Where its first version stood, if it was edited and the member has that.
+    pub original: Option<Original>,
+}
+
+/// The position of an edited message's first version.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Original {
+    /// Its index, once it is confirmed.
+    pub index: Option<Index>,
+    /// When it was sent.
+    pub sent_at: Timestamp,
 }
 
 /// A range of the history in its order, without retracted messages and repeats.
@@ -44,7 +58,12 @@ impl Post {
     /// Creates a post that is no reply and brings no file.
     #[doc(hidden)]
     pub fn plain(line: Line) -> Self {
-        Self { line, annotation: Annotation::default() }
+        Self { line, annotation: Annotation::default(), room: None, original: None }
+    }
+
+    /// Takes the message apart for display.
+    pub fn parts(&self) -> Parts<'_> {
+        Parts::new(&self.line.message, &self.annotation, self.room.clone())
     }
 }
 

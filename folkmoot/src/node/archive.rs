@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use chat::file::Attachment;
 use chat::{Annotation, FileId};
 use futures::future::OptionFuture;
-use group::{HistoryError, Line, Timestamp};
+use group::{Ended, HistoryError, Line, TextFilter, Timestamp};
 use history::{Index, MessageId};
 use member::FACTS_TIMEOUT;
 use transport::runtime;
@@ -16,7 +16,7 @@ use transport::runtime;
 use super::Node;
 use super::progress::Progress;
 use crate::events::update::Stage;
-use crate::messaging::query::{Post, Posts, Query};
+use crate::messaging::query::{Original, Post, Posts, Query};
 use crate::transfer::files::{Download, FileError};
 
 /// The history of one member, with replies and files: see [`Node::archive`].
@@ -70,13 +70,18 @@ impl Archive<'_> {
     ///
     /// A search has no word, the disk cannot return the messages, the member has just joined and does not know the
     /// retractions yet, or it has left.
-    pub async fn posts(self, mut query: Query) -> Result<Posts, HistoryError> {
+    pub async fn posts(self, query: Query) -> Result<Posts, HistoryError> {
+        self.posts_in(None, query).await
+    }
+
+    pub(super) async fn posts_in(self, room: Option<TextFilter>, mut query: Query) -> Result<Posts, HistoryError> {
         self.await_facts().await?;
         let (most, goes_forward) = (query.most(), matches!(query, Query::From(..)));
         let mut posts = Vec::new();
         loop {
             let asked = query.clone();
-            let mut page = self.0.call(|cx| cx.lines(asked)).await?.await?;
+            let room = room.clone();
+            let mut page = self.0.call(|cx| cx.lines(asked, room)).await?.await?;
             let beyond = query.beyond(&page, most.max(page.lines.len()));
             let (count, mut keys) = (page.lines.len(), BTreeSet::new());
             let mut shown = self.reveal(std::mem::take(&mut page.lines)).await?;
@@ -95,20 +100,45 @@ impl Archive<'_> {
                 _ => {
                     let surplus = posts.len().saturating_sub(most);
                     posts.drain(if goes_forward { posts.len() - surplus..posts.len() } else { 0..surplus });
+                    for post in &mut posts {
+                        self.add_original(post).await?;
+                    }
                     return Ok(Posts { posts, more: page.more || surplus > 0 });
                 }
             };
         }
     }
 
-    /// Returns one message, unless it is retracted or this member does not have it.
+    /// Returns the latest version of one message, unless it is retracted or this member does not have it.
     ///
     /// # Errors
     ///
     /// Those of [`posts`](Self::posts).
     pub async fn find(self, id: MessageId) -> Result<Option<Post>, HistoryError> {
         self.await_facts().await?;
-        Ok(self.find_any(id).await?.filter(|found| found.hidden != Some(Hidden::Retracted)).map(|found| found.post))
+        let found = self.find_latest(id).await?.filter(|found| found.hidden != Some(Hidden::Retracted));
+        let Some(Found { mut post, .. }) = found else { return Ok(None) };
+        self.add_original(&mut post).await?;
+        Ok(Some(post))
+    }
+
+    /// Does the same for the message at an index, which people go on using after an edit.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`posts`](Self::posts).
+    pub async fn find_at(self, index: Index) -> Result<Option<Post>, HistoryError> {
+        let page = self.0.call(move |cx| cx.lines(Query::From(index, 1), None)).await?.await?;
+        match page.lines.first().filter(|line| line.index == Some(index)) {
+            Some(line) => self.find(line.message.id).await,
+            None => Ok(None),
+        }
+    }
+
+    /// Returns a message as it was sent, even if it has been edited or retracted since.
+    #[doc(hidden)]
+    pub async fn find_as_sent(self, id: MessageId) -> Result<Option<Line>, HistoryError> {
+        Ok(self.0.call(move |cx| cx.find(id)).await?.await?.map(|(line, _)| line))
     }
 
     /// Returns an index from `from` on, up to which no message was sent at or after a time. Reading from there spares a
@@ -129,18 +159,40 @@ impl Archive<'_> {
     ///
     /// Those of [`posts`](Self::posts).
     pub async fn files(self, most: usize) -> Result<FileSpace, HistoryError> {
+        self.files_in(None, most).await
+    }
+
+    pub(super) async fn files_in(self, room: Option<TextFilter>, most: usize) -> Result<FileSpace, HistoryError> {
         self.await_facts().await?;
         let ((used, quota), mut held) = (self.0.shared.files.usage(), self.0.shared.files.list());
         held.sort_by_key(|(_, size)| Reverse(*size));
-        let mut space = FileSpace { used, quota, files: Vec::new(), more: held.len() > most };
-        for (id, size) in held.into_iter().take(most) {
+        let mut space = FileSpace { used, quota, files: Vec::new(), more: false };
+        for (id, size) in held {
             let mut posts = Vec::new();
             for message in self.0.call(move |cx| cx.member.chat().bringers(id)).await? {
                 posts.extend(self.find_any(message).await?.filter(|it| it.hidden.is_none()).map(|found| found.post));
             }
+            if let Some(room) = &room {
+                posts.retain(|post| room.accepts(&post.line.message.text));
+                if posts.is_empty() {
+                    continue;
+                }
+            }
+            space.more = space.files.len() == most;
+            if space.more {
+                break;
+            }
             space.files.push(HeldFile { id, size, posts });
         }
         Ok(space)
+    }
+
+    /// Returns the ids of all files that this member holds or has heard of, so that a person can give the start of one.
+    #[doc(hidden)]
+    pub async fn file_ids(self) -> Result<BTreeSet<FileId>, Ended> {
+        let mut ids: BTreeSet<_> = self.0.call(|cx| cx.member.chat().files().collect()).await?;
+        ids.extend(self.0.shared.files.list().into_iter().map(|(id, _)| id));
+        Ok(ids)
     }
 
     /// Reads a file from this member or from any other that holds it. If a holder dies, another takes over.
@@ -204,7 +256,25 @@ impl Archive<'_> {
         Ok(self.reveal(vec![line]).await?.pop().map(|(post, hidden)| Found { post, hidden, is_by_user }))
     }
 
-    async fn await_facts(self) -> Result<(), HistoryError> {
+    /// Returns the latest version of a message that is not retracted, or else the message itself.
+    pub(super) async fn find_latest(self, id: MessageId) -> Result<Option<Found>, HistoryError> {
+        for version in self.0.call(move |cx| cx.member.chat().versions(id)).await?.into_iter().rev() {
+            if let Some(found) = self.find_any(version).await?.filter(|found| found.hidden.is_none()) {
+                return Ok(Some(found));
+            }
+        }
+        self.find_any(id).await
+    }
+
+    async fn add_original(self, post: &mut Post) -> Result<(), HistoryError> {
+        if let Some(id) = post.annotation.replaces.first() {
+            let line = self.find_as_sent(*id).await?;
+            post.original = line.map(|line| Original { index: line.index, sent_at: line.message.sent_at });
+        }
+        Ok(())
+    }
+
+    pub(super) async fn await_facts(self) -> Result<(), HistoryError> {
         let arrived = self.0.ask(|cx, reply| cx.outputs.replies.await_facts(reply));
         let late =
             || HistoryError::Short("this member is still learning which messages are retracted: try again".into());
@@ -220,11 +290,13 @@ impl Archive<'_> {
             let chat = cx.member.chat();
             let post = |line: Line| {
                 let id = line.message.id;
-                let annotation: Annotation =
+                let mut annotation: Annotation =
                     stored.remove(&id).or_else(|| chat.annotation(id).cloned()).unwrap_or_default();
                 let why = if chat.is_retracted(id, &annotation) { Hidden::Retracted } else { Hidden::Repeat };
                 let hidden = chat.hides(id, &annotation).then_some(why);
-                (Post { line, annotation }, hidden)
+                annotation.replaces = chat.replaced_by(id);
+                let room = chat.rooms().room_of(&line.message.text).map(|room| room.name.clone());
+                (Post { line, annotation, room, original: None }, hidden)
             };
             lines.into_iter().map(post).collect()
         };

@@ -122,6 +122,13 @@ impl Builder {
         self
     }
 
+    /// Posts failed runs and stalled work to the chat, once for the group even if several members do.
+    pub fn announce(mut self, announces: bool) -> Self {
+        self.extras.announces = announces;
+        self.extras.needs_voters = self.extras.needs_voters.or(announces.then_some("--announce"));
+        self
+    }
+
     /// Gives the group [named locks](Node::lock), as soon as all its voters have this. From then on every member with a data
     /// directory needs it. It needs [`voters`](Self::voters), and excludes a [state machine](Self::start_with).
     pub fn locks(mut self, has_locks: bool) -> Self {

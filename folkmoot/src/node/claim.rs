@@ -1,10 +1,10 @@
 //! Work that one member does once for the whole group.
 
 use futures::channel::oneshot;
-use group::Ended;
-use group::service::{Run, RunKey, RunState};
+use group::service::{Run, RunKey, RunName, RunState};
+use group::{Ended, Now};
 use history::MessageId;
-use member::{ClaimError, Verdict, confirm_timeout};
+use member::{ClaimError, Member, RunList, Verdict, confirm_timeout};
 use transport::runtime;
 
 use super::Node;
@@ -41,20 +41,65 @@ impl Node {
     ///
     /// See [`ClaimError`].
     pub async fn claim(&self, key: RunKey) -> Result<Claim, ClaimError> {
-        let mut claim = self.claim_without_beginning(key).await?;
-        if let Claim::Won(turn) = &mut claim {
-            turn.begin();
-        }
-        Ok(claim)
+        self.await_verdict(move |member, request, now| member.claim(request, key, now)).await.map(Claim::begun)
     }
 
-    /// Like [`claim`](Self::claim), but the turn is withdrawn if it is dropped before [`Turn::begin`].
+    /// Like [`claim`](Self::claim), but [`runs`](Self::runs) shows the key's text. At level 3, frequent keys also do not
+    /// push out the newest ones whose texts differ from theirs by more than digits.
+    ///
+    /// # Errors
+    ///
+    /// See [`ClaimError`].
+    pub async fn claim_named(&self, name: RunName) -> Result<Claim, ClaimError> {
+        self.claim_without_beginning(name).await.map(Claim::begun)
+    }
+
+    /// Returns the keys on record with their runs. It waits up to 3 s for a quorum.
+    ///
+    /// # Errors
+    ///
+    /// The group has no fixed voters, or the member has left.
+    pub async fn runs(&self) -> Result<RunList, ClaimError> {
+        let listed: Result<RunList, ClaimError> =
+            self.ask(|cx, reply| cx.member.list_runs(cx.outputs.replies.add(reply), cx.now)).await?;
+        let mut list = listed?;
+        // A snapshot below level 3 has no texts, so after a restart they are only in the stored log.
+        let runs = list.runs.clone();
+        let lookup = self.call(|cx| Some(cx.outputs.storage.as_ref()?.archive().0.messages().name_runs(runs))).await?;
+        if let Some(lookup) = lookup
+            && let Ok(named) = lookup.await
+        {
+            list.runs = named;
+        }
+        Ok(list)
+    }
+
+    /// Like [`claim_named`](Self::claim_named), but the turn is withdrawn if it is dropped before [`Turn::begin`].
     #[doc(hidden)]
-    pub async fn claim_without_beginning(&self, key: RunKey) -> Result<Claim, ClaimError> {
+    pub async fn claim_without_beginning(&self, name: RunName) -> Result<Claim, ClaimError> {
+        self.await_verdict(|member, request, now| member.claim_named(request, name, now)).await
+    }
+
+    /// Returns a new turn for a run that has outlived this member's last process, unless it is unknown or has ended.
+    #[doc(hidden)]
+    pub async fn resume_run(&self, name: RunName, claim: MessageId) -> Result<Option<Turn>, Ended> {
+        let node = self.clone();
+        let resume = move |cx: Context<'_>| {
+            let request = cx.outputs.replies.next_number();
+            let is_resumed = cx.member.resume_run(request, &name, claim, cx.now);
+            is_resumed.then(|| Turn { node, claim: Some(request), id: Some(claim), has_begun: true })
+        };
+        self.call(resume).await
+    }
+
+    async fn await_verdict(
+        &self,
+        begin: impl FnOnce(&mut Member, u64, Now) + Send + 'static,
+    ) -> Result<Claim, ClaimError> {
         let (node, (reply, verdict)) = (self.clone(), oneshot::channel::<Result<Verdict, ClaimError>>());
         let claimed = self.call(move |cx| {
             let claim = cx.outputs.replies.add(reply);
-            cx.member.claim(claim, key, cx.now);
+            begin(cx.member, claim, cx.now);
             // Dropped before it has begun, the turn withdraws the claim.
             Turn { node, claim: Some(claim), id: None, has_begun: false }
         });
@@ -80,7 +125,7 @@ impl Node {
     }
 
     /// Gives the member the end of a run with the number of a request. Returns true if that is confirmed in time.
-    async fn confirm_end(&self, end: impl FnOnce(&mut member::Member, u64) + Send + 'static) -> bool {
+    async fn confirm_end(&self, end: impl FnOnce(&mut Member, u64) + Send + 'static) -> bool {
         let (reply, confirmed) = oneshot::channel::<()>();
         let begin = move |cx: Context<'_>| {
             end(cx.member, cx.outputs.replies.add(reply));
@@ -88,6 +133,15 @@ impl Node {
         };
         let Ok(limit) = self.call(begin).await else { return false };
         runtime::timeout(limit, confirmed).await == Some(Ok(()))
+    }
+}
+
+impl Claim {
+    fn begun(mut self) -> Self {
+        if let Self::Won(turn) = &mut self {
+            turn.begin();
+        }
+        self
     }
 }
 

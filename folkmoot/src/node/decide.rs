@@ -19,14 +19,22 @@ impl Node {
     ///
     /// The text has more than 300 bytes, or this member has left.
     pub async fn set_topic(&self, text: &str) -> Result<(Topic, Vec<Name>), TopicError> {
+        self.set_topic_as(None, text).await
+    }
+
+    /// Does the same, perhaps for a moderator whose role the caller has checked.
+    #[doc(hidden)]
+    pub async fn set_topic_as(&self, moderator: Option<Name>, text: &str) -> Result<(Topic, Vec<Name>), TopicError> {
         let text = text.to_owned();
         let set = self.call(move |cx| {
-            let (me, by) = (cx.member.group().me().id, cx.member.group().name().clone());
+            let me = cx.member.group().me().id;
+            let behalf = moderator.as_ref().map(|name| format!(" for {name}")).unwrap_or_default();
+            let by = moderator.unwrap_or_else(|| cx.member.group().name().clone());
             let (topic, receipt) = cx.member.chat_mut().set_topic(&text, by, cx.now)?;
             let news = if topic.text.is_empty() {
-                "cleared the topic".into()
+                format!("cleared the topic{behalf}")
             } else {
-                format!("set the topic: {}", topic.text)
+                format!("set the topic{behalf}: {}", topic.text)
             };
             // With a full backlog the topic still stands.
             let _ = cx.member.say(me, news, None, cx.now);

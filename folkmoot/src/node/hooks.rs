@@ -1,16 +1,12 @@
 //! The group's incoming webhooks: tokens that can only post, at every member.
 
 use std::collections::BTreeSet;
-use std::time::Instant;
 
-use chat::{Alert, AlertError, Chat, Hook, HookError, Receipt, Token};
+use chat::{Alert, AlertError, Chat, Hook, HookError, Receipt, RoomName, Token};
 use futures::future::try_join_all;
-use group::{Ended, Name};
+use group::{Ended, Name, Now};
 
 use super::Node;
-
-/// A change to the hooks with a name.
-type Change = fn(&mut Chat, &str, Instant) -> Result<Vec<Receipt>, HookError>;
 
 /// The hooks of a group, through one member: see [`Node::hooks`].
 #[derive(Clone, Copy, Debug)]
@@ -23,12 +19,32 @@ impl Hooks<'_> {
     ///
     /// See [`HookError`].
     pub async fn create(self, name: Name) -> Result<(Token, Vec<Name>), HookError> {
+        self.create_in(name, RoomName::MAIN).await
+    }
+
+    /// Does the same for a hook that posts to a room.
+    ///
+    /// # Errors
+    ///
+    /// See [`HookError`].
+    pub async fn create_in(self, name: Name, room: &str) -> Result<(Token, Vec<Name>), HookError> {
+        let room = room.to_owned();
         let token = Token(rand::random());
         let created = self.0.call(move |cx| {
             let by = cx.member.group().name().clone();
-            cx.member.chat_mut().create_hook(token.hook(), name, by, cx.now)
+            cx.member.chat_mut().create_hook_in(token.hook(), name, &room, by, cx.now)
         });
         Ok((token, self.0.settle(created.await??).await?))
+    }
+
+    /// Has a hook post to another room, under the same URL. Returns the members not reached yet.
+    ///
+    /// # Errors
+    ///
+    /// There is no such hook, the room is unknown or archived, or the member has left.
+    pub async fn move_to(self, name: &str, room: &str) -> Result<Vec<Name>, HookError> {
+        let room = room.to_owned();
+        self.change(name, move |chat, name, now| chat.move_hook(name, &room, now)).await
     }
 
     /// Revokes the hook with a name. Its messages stay. Returns the members not reached yet, which still honour it.
@@ -37,7 +53,7 @@ impl Hooks<'_> {
     ///
     /// There is no such hook, or the member has left.
     pub async fn revoke(self, name: &str) -> Result<Vec<Name>, HookError> {
-        self.change(name, Chat::revoke_hook).await
+        self.change(name, |chat, name, now| chat.revoke_hook(name, now.instant)).await
     }
 
     /// Confirms that a hook which a backup has brought back is still wanted, so that `doctor` stops listing it. Returns
@@ -47,12 +63,16 @@ impl Hooks<'_> {
     ///
     /// There is no such hook, or the member has left.
     pub async fn confirm(self, name: &str) -> Result<Vec<Name>, HookError> {
-        self.change(name, Chat::confirm_hook).await
+        self.change(name, |chat, name, now| chat.confirm_hook(name, now.instant)).await
     }
 
-    async fn change(self, name: &str, change: Change) -> Result<Vec<Name>, HookError> {
+    async fn change(
+        self,
+        name: &str,
+        change: impl FnOnce(&mut Chat, &str, Now) -> Result<Vec<Receipt>, HookError> + Send + 'static,
+    ) -> Result<Vec<Name>, HookError> {
         let name = name.to_owned();
-        let receipts = self.0.call(move |cx| change(cx.member.chat_mut(), &name, cx.now.instant)).await??;
+        let receipts = self.0.call(move |cx| change(cx.member.chat_mut(), &name, cx.now)).await??;
         let unreached = try_join_all(receipts.into_iter().map(|receipt| self.0.settle(receipt))).await?;
         Ok(unreached.into_iter().flatten().collect::<BTreeSet<_>>().into_iter().collect())
     }

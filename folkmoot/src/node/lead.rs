@@ -83,8 +83,8 @@ impl Node {
         .await
     }
 
-    /// Raises a group with fixed voters to the latest [`Level`], and returns that. There is no way back: from then on
-    /// version 0.1.1 can neither join the group nor open its data directories.
+    /// Raises a group with fixed voters to the highest [`Level`] that all its members understand, and returns that.
+    /// There is no way back: versions that lack the level can neither join the group nor open its data directories.
     ///
     /// # Errors
     ///

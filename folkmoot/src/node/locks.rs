@@ -1,10 +1,12 @@
 //! Named locks, and requests for the keyspace behind them.
 
-use keyspace::Query;
+use group::{Ended, Now};
+use keyspace::{Query, SessionId, Terms};
+use member::Member;
 use member::locks::{LockError, LockOptions, Request, Response};
 
 use super::Node;
-use crate::services::lock::{HeldLock, Lock, Ticket};
+use crate::services::lock::{HeldLock, Lock, RevokedLock, Ticket};
 
 impl Node {
     /// Waits for the lock of this name, and returns a guard of it. It needs [`Builder::locks`](crate::Builder::locks).
@@ -25,7 +27,16 @@ impl Node {
     ///
     /// The name is not usable, this member or its group has no locks, there are too many sessions, or the member has left.
     pub async fn lock(&self, name: &str) -> Result<Lock, LockError> {
-        self.lock_with(name, LockOptions::default()).await
+        self.lock_with(name, self.lock_options().await?).await
+    }
+
+    /// Returns the terms of [`lock`](Self::lock): the defaults, with a TTL of at least three of this member's timeouts.
+    ///
+    /// # Errors
+    ///
+    /// The member has left.
+    pub async fn lock_options(&self) -> Result<LockOptions, Ended> {
+        self.call(|cx| LockOptions::for_group(cx.member.group())).await
     }
 
     /// Like [`lock`](Self::lock), on other terms.
@@ -36,12 +47,61 @@ impl Node {
     /// [held](crate::LockRefusal::Held), or after 10 s without a quorum.
     pub async fn lock_with(&self, name: &str, options: LockOptions) -> Result<Lock, LockError> {
         let ticket = Ticket::new(self.users.notices.clone());
-        let (request, name) = (ticket.request, name.to_owned());
+        let name = name.to_owned();
+        self.await_grant(ticket, move |member, request, now| member.lock(request, &name, options, now)).await
+    }
+
+    /// Revokes the present holder of a lock, which must stop its work. The lock passes on once that holder releases it,
+    /// or its time is over. It needs [level](crate::Level) 3.
+    ///
+    /// # Errors
+    ///
+    /// Nobody holds it, the level is lower, or those of [`locks`](Self::locks).
+    pub async fn revoke_lock(&self, name: &str) -> Result<RevokedLock, LockError> {
+        LockOptions::default().terms(name, "")?;
+        match self.ask_keyspace(Request::Revoke(name.into())).await? {
+            Response::Revoked { holder, wait } => Ok(RevokedLock { holder, wait }),
+            other => unreachable!("a revocation is answered with {other:?}"),
+        }
+    }
+
+    /// Returns the handle by which another process can outlast this one with a lock, and the lock's terms.
+    #[doc(hidden)]
+    pub async fn lock_handle(&self, lock: &Lock) -> Result<(SessionId, Terms), Ended> {
+        let request = lock.ticket.request;
+        self.call(move |cx| cx.member.lock_handle(request).map(|(id, terms)| (id, terms.clone()))).await?.ok_or(Ended)
+    }
+
+    /// Continues the hold of a handle. Its work is running, so dropping the future or the guard releases nothing.
+    #[doc(hidden)]
+    pub async fn resume_lock(&self, handle: SessionId) -> Result<Lock, LockError> {
+        let mut ticket = Ticket::new(self.users.notices.clone());
+        ticket.has_stopped = false;
+        self.await_grant(ticket, move |member, request, now| member.resume_lock(request, handle, now)).await
+    }
+
+    /// Releases the hold of a handle. Returns true once the group has confirmed that.
+    #[doc(hidden)]
+    pub async fn release_earlier_lock(&self, handle: SessionId) -> bool {
+        let request = Ticket::next_request();
+        let confirmed = self.ask(move |cx, reply| {
+            cx.outputs.layers.locks.handle_dropped(request, Some(reply));
+            cx.member.release_earlier_lock(request, handle, cx.now);
+        });
+        confirmed.await == Ok(true)
+    }
+
+    async fn await_grant(
+        &self,
+        ticket: Ticket,
+        begin: impl FnOnce(&mut Member, u64, Now) + Send + 'static,
+    ) -> Result<Lock, LockError> {
+        let request = ticket.request;
         let granted = self.ask(move |cx, reply| {
             // The notice of a dropped ticket may overtake this call.
             if !reply.is_canceled() {
                 cx.outputs.layers.locks.await_grant(request, reply);
-                cx.member.lock(request, &name, options, cx.now);
+                begin(cx.member, request, cx.now);
             }
         });
         let (fence, term) = granted.await??;

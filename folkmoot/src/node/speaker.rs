@@ -1,12 +1,13 @@
-//! What a member or one of its users does in the chat beyond plain text: replies, retractions, waiting messages and files.
+//! What a member or one of its users does in the chat beyond plain text: replies, reactions, edits, retractions, waiting messages and files.
 
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::time::Duration;
 
 use chat::file::Attachment;
-use chat::{Annotation, Full, KeepError, Kept, MessageKey, Person};
+use chat::{Annotation, EditError, Full, KeepError, Kept, MessageKey, Person, Reaction, ReactionError, RoomError};
 use futures::channel::oneshot;
-use group::{Ended, HistoryError, Name, SayError};
+use group::{Ended, HistoryError, Name, SayError, Timestamp, text};
 use history::MessageId;
 use overlay::PeerId;
 use thiserror::Error;
@@ -17,6 +18,7 @@ use super::archive::{Found, Hidden};
 use super::upload::{Offer, Stored};
 use crate::driver::Context;
 use crate::messaging::commands::Submit;
+use crate::messaging::query::Post;
 use crate::messaging::user::User;
 use crate::transfer::files::FileError;
 
@@ -30,6 +32,7 @@ pub struct Speaker<'a> {
     user: Option<&'a User>,
     reply_to: Option<MessageId>,
     key: Option<MessageKey>,
+    room: Option<&'a str>,
 }
 
 /// A file that is stored and announced.
@@ -65,11 +68,17 @@ pub enum PostError {
     /// The reply cannot be sent, or the member has left.
     #[error(transparent)]
     Say(#[from] SayError),
+    /// Its room is unknown or archived.
+    #[error(transparent)]
+    Room(#[from] RoomError),
+    /// Nobody can react with that.
+    #[error(transparent)]
+    Reaction(#[from] ReactionError),
 }
 
 impl<'a> Speaker<'a> {
     pub(super) fn new(node: &'a Node) -> Self {
-        Self { node, user: None, reply_to: None, key: None }
+        Self { node, user: None, reply_to: None, key: None, room: None }
     }
 
     /// Speaks for a user of this member instead.
@@ -82,6 +91,13 @@ impl<'a> Speaker<'a> {
     #[must_use]
     pub fn replying_to(self, message: impl Into<Option<MessageId>>) -> Self {
         Self { reply_to: message.into(), ..self }
+    }
+
+    /// Sends the message or file to a room. Without this, a reply goes to the room of the message that it answers, and
+    /// anything else to the main room. Private messages have no room.
+    #[must_use]
+    pub fn in_room(self, room: impl Into<Option<&'a str>>) -> Self {
+        Self { room: room.into(), ..self }
     }
 
     /// Gives a public message a random key. Readers then get it once, however often and wherever its author sends it.
@@ -99,12 +115,69 @@ impl<'a> Speaker<'a> {
     ///
     /// # Errors
     ///
-    /// Those of [`Node::say`], or this member does not have the message replied to.
+    /// Those of [`Node::say`], this member does not have the message replied to, or the room is unknown or archived.
     pub async fn say(self, text: &str) -> Result<MessageId, PostError> {
-        if let Some(id) = self.reply_to {
-            self.node.archive().find_any(id).await?.ok_or(PostError::Unknown(id))?;
+        let (text, reply_to) = self.compose(text).await?;
+        Ok(self.submit(&text, self.replying_to(reply_to).annotation()).await?)
+    }
+
+    /// Returns the text that [`say`](Self::say) would send, and the version of the message that it would reply to.
+    #[doc(hidden)]
+    pub async fn compose(self, body: &str) -> Result<(String, Option<MessageId>), PostError> {
+        text::check(body).map_err(SayError::from)?;
+        let target = match self.reply_to {
+            Some(id) => {
+                Some(self.node.archive().find_latest(id).await?.ok_or(PostError::Unknown(id))?.post.line.message)
+            }
+            None => None,
+        };
+        let replied_to = target.as_ref().map(|target| target.text.as_str());
+        let text = match self.node.rooms().known().compose(body, self.room, replied_to) {
+            Ok(text) => text,
+            // Only a refusal is worth the wait for the facts.
+            Err(_) => self.node.rooms().current().await?.compose(body, self.room, replied_to)?,
+        };
+        Ok((text, target.map(|target| target.id)))
+    }
+
+    /// Reacts to a public message with one emoji, or with `ack` to say that the author has taken it. This calls nobody.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`say`](Self::say), the message is retracted, or `with` is something else.
+    pub async fn react(self, id: MessageId, with: &str) -> Result<MessageId, PostError> {
+        self.send_reaction(id, &Reaction::new(with, true)?).await
+    }
+
+    /// Withdraws a reaction.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`react`](Self::react).
+    pub async fn unreact(self, id: MessageId, with: &str) -> Result<MessageId, PostError> {
+        self.send_reaction(id, &Reaction::new(with, false)?).await
+    }
+
+    /// Replaces one of the author's public messages by a correction, and [retracts](Self::retract) the earlier text once
+    /// that is safe. Returns the correction, and the members that have not been reached yet. It is safe to repeat.
+    ///
+    /// # Errors
+    ///
+    /// See [`EditError`].
+    pub async fn edit(self, id: MessageId, text: &str) -> Result<(MessageId, Vec<Name>), EditError> {
+        let Some(post) = self.node.archive().find(id).await? else {
+            let is_private = self.sent_privately().await.is_ok_and(|sent| sent.contains_key(&id));
+            return Err(if is_private { EditError::Private } else { EditError::Unknown(id) });
+        };
+        let author = self.id();
+        let text = text.to_owned();
+        let edited = self.node.ask_member::<Result<_, EditError>>(move |member, request, now| {
+            member.edit(request, author, &post.line.message, &post.annotation, &text, now);
+        });
+        match edited.await.map_err(SayError::from)?? {
+            (correction, Some(receipt)) => Ok((correction, self.node.settle(receipt).await.map_err(SayError::from)?)),
+            (unchanged, None) => Ok((unchanged, Vec::new())),
         }
-        Ok(self.submit(text, self.annotation()).await?)
     }
 
     /// Retracts one of the author's messages, so that current members no longer show it. Its text stays on their disks, in
@@ -116,18 +189,28 @@ impl<'a> Speaker<'a> {
     ///
     /// See [`PostError`].
     pub async fn retract(self, id: MessageId) -> Result<Vec<Name>, PostError> {
+        self.retract_as(Person::of(self.id()), id).await
+    }
+
+    /// Does the same for this member or any guest, who need not be its user. A moderator can take down what members can.
+    #[doc(hidden)]
+    pub async fn retract_as(self, speaker: Person, id: MessageId) -> Result<Vec<Name>, PostError> {
         let Found { post, hidden, is_by_user } =
-            self.node.archive().find_any(id).await?.ok_or(PostError::Unknown(id))?;
-        let (speaker, is_member, message) = (Person::of(self.id()), self.user.is_none(), post.line.message);
+            self.node.archive().find_latest(id).await?.ok_or(PostError::Unknown(id))?;
+        let message = post.line.message;
+        let id = message.id;
+        let is_member = speaker == Person::of(self.node.id());
         let retracted = self.node.call(move |Context { member, now, .. }| {
-            let (is_new, by) = (hidden != Some(Hidden::Retracted), member.group().name().clone());
+            let is_new = hidden != Some(Hidden::Retracted);
+            let by = if is_member { Some(member.group().name()) } else { member.chat().guests().moderator(speaker) }
+                .cloned();
             let is_by_user = is_by_user || Person::of(message.from_id) == Person::HOOK;
             let may_take_down = is_by_user || member.group().register().is_barred(message.from_id);
             let chat = member.chat_mut();
-            match Person::of(message.from_id) == speaker {
-                true if is_new => chat.charge(speaker, now.instant)?,
-                false if !(is_member && may_take_down) => return Err(PostError::NotAuthor(message.from)),
-                false if is_new => return Ok(chat.take_down(id, &post.annotation, by, now.instant)),
+            match (Person::of(message.from_id) == speaker, by.filter(|_| may_take_down)) {
+                (true, _) if is_new => chat.charge(speaker, now.instant)?,
+                (false, None) => return Err(PostError::NotAuthor(message.from)),
+                (false, Some(by)) if is_new => return Ok(chat.take_down(id, &post.annotation, by, now.instant)),
                 _ => {}
             }
             Ok(chat.retract(id, &post.annotation, now.instant)?)
@@ -167,7 +250,7 @@ impl<'a> Speaker<'a> {
     /// The member has left.
     pub async fn private_author(self, id: MessageId) -> Result<Option<PeerId>, Ended> {
         let reader = Person::of(self.id());
-        self.node.call(move |cx| cx.member.chat().private_author(id, reader)).await
+        self.node.call(move |cx| cx.member.private_author(id, reader)).await
     }
 
     /// Returns the author's private messages that wait here, after the latest that have been delivered or have expired.
@@ -192,24 +275,57 @@ impl<'a> Speaker<'a> {
         size: u64,
         source: impl Read + Send + 'static,
     ) -> Result<SentFile, FileError> {
-        let offer = Offer { author: Person::of(self.id()), name, size, reply_to: self.reply_to, key: self.key };
+        let offer = Offer {
+            author: Person::of(self.id()),
+            name,
+            size,
+            reply_to: self.reply_to,
+            key: self.key,
+            room: self.room,
+        };
         let stored = Stored::store(self.node, offer, source, self.user.is_none()).await?;
-        let sent =
-            SentFile { message: self.announce(&stored.file).await?, file: stored.file.clone(), copies: stored.copies };
+        let sent = SentFile {
+            message: self.announce(&stored.file, &stored.text).await?,
+            file: stored.file.clone(),
+            copies: stored.copies,
+        };
         stored.finish();
         Ok(sent)
     }
 
     /// Sends the message for a file that any member has stored.
     #[doc(hidden)]
-    pub async fn announce(self, file: &Attachment) -> Result<MessageId, SayError> {
+    pub async fn announce(self, file: &Attachment, text: &str) -> Result<MessageId, SayError> {
         let (id, mut annotation) = (file.id, self.annotation());
         annotation.file = Some(file.clone());
-        let message = self.submit(&file.text(), annotation.clone()).await?;
+        let message = self.submit(text, annotation.clone()).await?;
         let receipt =
             self.node.call(move |cx| cx.member.chat_mut().attach(id, message, &annotation, cx.now.instant)).await?;
         self.node.settle(receipt).await?;
         Ok(message)
+    }
+
+    /// Returns when the author sent each of their recent private messages.
+    #[doc(hidden)]
+    pub async fn sent_privately(self) -> Result<BTreeMap<MessageId, Timestamp>, Ended> {
+        let author = Person::of(self.id());
+        self.node.call(move |cx| cx.member.sent_privately(author)).await
+    }
+
+    /// Returns the message that somebody means by an id. A reaction is shown as part of its target, so it stands for that.
+    #[doc(hidden)]
+    pub async fn find_subject(self, id: MessageId) -> Result<Post, PostError> {
+        let find = |id| async move { self.node.archive().find(id).await?.ok_or(PostError::Unknown(id)) };
+        let post = find(id).await?;
+        match post.parts().reaction.and(post.annotation.reply_to) {
+            Some(target) => find(target).await,
+            None => Ok(post),
+        }
+    }
+
+    async fn send_reaction(self, id: MessageId, reaction: &Reaction) -> Result<MessageId, PostError> {
+        let target = self.find_subject(id).await?.line.message.id;
+        self.in_room(None).replying_to(target).say(&reaction.text()).await
     }
 
     fn annotation(self) -> Annotation {

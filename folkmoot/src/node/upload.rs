@@ -25,6 +25,8 @@ pub struct Offer<'a> {
     pub reply_to: Option<MessageId>,
     /// The key by which a repeated upload is recognised.
     pub key: Option<MessageKey>,
+    /// The room that it goes to, unless that follows from `reply_to`.
+    pub room: Option<&'a str>,
 }
 
 /// A stored file. If this is dropped before a message [has announced it](Self::finish), all members free its space.
@@ -32,6 +34,8 @@ pub struct Offer<'a> {
 pub struct Stored {
     /// What its message will carry.
     pub file: Attachment,
+    /// The text of its message. Its room was open when the upload began.
+    pub text: String,
     /// The number of members that hold it.
     pub copies: usize,
     reservation: Reservation,
@@ -48,15 +52,19 @@ impl Stored {
     /// Stores a file at this member, and has others copy it. `reports` asks for updates about the progress.
     pub async fn store(
         node: &Node,
-        Offer { author, name, size, reply_to, key }: Offer<'_>,
+        Offer { author, name, size, reply_to, key, room }: Offer<'_>,
         source: impl Read + Send + 'static,
         reports: bool,
     ) -> Result<Self, FileError> {
         let (files, name, notices) = (&node.shared.files, FileName::from(name.to_owned()), node.users.notices.clone());
         files.check(size)?;
+        let mut replied_to = None;
         if let Some(id) = reply_to {
-            node.archive().find_any(id).await.ok().flatten().ok_or(FileError::UnknownReply(id))?;
+            let line = node.archive().find_as_sent(id).await.ok().flatten().ok_or(FileError::UnknownReply(id))?;
+            replied_to = Some(line.message.text);
         }
+        let rooms = if room.is_some() { node.rooms().current().await? } else { node.rooms().known() };
+        let label = rooms.compose("", room, replied_to.as_deref())?;
         let has_expired = || {
             let files = files.clone();
             move |id: FileId| files.has_expired(id)
@@ -75,7 +83,7 @@ impl Stored {
         };
         let stored = move |file: Attachment| {
             reservation.notices.send(Notice::Uploaded(reservation.number, file.id));
-            Self { file, copies: 1, reservation }
+            Self { text: label + &file.text(), file, copies: 1, reservation }
         };
         let mut stored = files.import((name, size), source, report(Stage::Reading), stored).await?;
         let number = stored.reservation.number;

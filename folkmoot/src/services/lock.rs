@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use futures::channel::oneshot;
+use group::Timestamp;
 use member::locks::{LockError, LockEvent};
 use serde::Serialize;
 
@@ -37,6 +38,22 @@ pub struct HeldLock {
     pub expired: bool,
     /// The members through which others wait for it, the next first.
     pub waiting: Vec<String>,
+    /// When the holder got it, by its member's clock. It is unknown for the first 0.1 s, and if that runs version 0.1.2.
+    #[serde(skip)]
+    pub since: Option<Timestamp>,
+    /// True if the holder has been [revoked](crate::Node::revoke_lock).
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub revoked: bool,
+}
+
+/// The outcome of [`Node::revoke_lock`](crate::Node::revoke_lock).
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct RevokedLock {
+    /// The member through which it was held.
+    pub holder: String,
+    /// The longest time until it passes on. If the leader fails meanwhile, that time begins again.
+    pub wait: Duration,
 }
 
 /// A request for a lock. The driver learns of its drop, whether it has been granted or not.
@@ -88,7 +105,7 @@ impl Lock {
         self.term.is_valid()
     }
 
-    /// Resolves when the lock has ended: it was not renewed in time, or this member has left.
+    /// Resolves when the lock has ended: it was not renewed in time, it was revoked, or this member has left.
     pub async fn lost(&self) {
         while self.term.nap().await {}
     }
@@ -104,15 +121,27 @@ impl Lock {
 }
 
 impl From<keyspace::Lock> for HeldLock {
-    fn from(keyspace::Lock { terms, token, has_expired, waiting, .. }: keyspace::Lock) -> Self {
-        Self { name: terms.name, holder: terms.member, fence: Fence(token), expired: has_expired, waiting }
+    fn from(keyspace::Lock { terms, token, has_expired, waiting, since, is_revoked, .. }: keyspace::Lock) -> Self {
+        Self {
+            name: terms.name,
+            holder: terms.member,
+            fence: Fence(token),
+            expired: has_expired,
+            waiting,
+            since: since.map(Timestamp::from_millis),
+            revoked: is_revoked,
+        }
     }
 }
 
 impl Ticket {
     pub(crate) fn new(notices: Notices) -> Self {
+        Self { request: Self::next_request(), has_stopped: true, caller: None, notices }
+    }
+
+    pub(crate) fn next_request() -> u64 {
         static NEXT: AtomicU64 = AtomicU64::new(0);
-        Self { request: NEXT.fetch_add(1, Ordering::Relaxed), has_stopped: true, caller: None, notices }
+        NEXT.fetch_add(1, Ordering::Relaxed)
     }
 }
 

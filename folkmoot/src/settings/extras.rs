@@ -43,6 +43,7 @@ pub struct Extras {
     pub voters: Option<usize>,
     /// True if the member keeps the keyspace of named locks.
     pub has_locks: bool,
+    pub(crate) announces: bool,
     /// The longest time that its work takes to stop.
     pub stopping: Duration,
     pub(crate) keep: Option<Keep>,
@@ -57,8 +58,19 @@ pub struct Extras {
     pub needs_voters: Option<&'static str>,
     /// Gets a second stream of events before the first event. A subscription after the start would miss some.
     pub early_subscriber: Option<Sender<EarlyEvents>>,
+    /// Makes the member page accounts. It asks for a bounded number of runs at once, so the channel needs no bound.
+    pub pager: Option<Sender<PagerTask>>,
     /// Is told why the member cannot join yet.
     pub on_obstacle: Option<Listener>,
+}
+
+/// What a member asks of `--notify-person`.
+#[derive(Debug)]
+pub enum PagerTask {
+    /// Run the command, and report how that has ended.
+    Page(Box<member::Call>),
+    /// Tell the operator that calls may have gone unpaged.
+    ReportLoss,
 }
 
 /// A function that gets each obstacle, and a description with its causes.
@@ -86,6 +98,9 @@ impl Extras {
         (setup.work.has_host_check, setup.work.has_job_check) = (self.checks.host.is_some(), self.checks.job.is_some());
         setup.work.check_interval = self.check_interval.unwrap_or(setup.work.check_interval);
         setup.work.program.clone_from(&self.program);
+        setup.serves_devices = true;
+        setup.is_pager = self.pager.is_some();
+        setup.announces = self.announces;
         setup.is_headless = self.is_headless || self.reading != Reading::AtOnce;
         match self.voters {
             _ if !CHECK_INTERVALS.contains(&setup.work.check_interval) => Err(BuildError::CheckInterval),

@@ -1,19 +1,50 @@
 //! The findings about limits that are nearly used up (pure).
 
 use chat::Capacity;
-use group::Name;
+use group::text::quote;
+use keyspace::reserve::most_common;
+use member::Member;
 
 use super::diagnosis::{Finding, FindingKind};
 
 /// The part of a limit from which `doctor` warns.
 pub const WARN_FROM: f64 = 0.8;
 
-pub(crate) fn diagnose(me: &Name, usage: Vec<(Capacity, f64)>) -> impl Iterator<Item = Finding> {
+pub(crate) fn diagnose(member: &Member, usage: Vec<(Capacity, f64)>) -> impl Iterator<Item = Finding> {
+    let me = member.group().name();
     usage.into_iter().filter(|(_, used)| *used >= WARN_FROM).map(move |(capacity, _)| {
         let (_, what, remedy) = describe(capacity);
-        let problem = format!("{me} has used at least {} % of the room for {what}", 100.0 * WARN_FROM);
+        let user = main_user(member, capacity).map(|user| format!(", above all for {user}")).unwrap_or_default();
+        let problem = format!("{me} has used at least {} % of the room for {what}{user}", 100.0 * WARN_FROM);
         Finding { kind: FindingKind::NearLimit, members: vec![me.clone()], problem, remedy }
     })
+}
+
+/// Names what takes most of a limit that many share.
+fn main_user(member: &Member, capacity: Capacity) -> Option<String> {
+    match capacity {
+        Capacity::Sessions => {
+            let sessions = || member.keyspace().into_iter().flat_map(|image| image.keyspace.sessions());
+            let (is_client, _) = most_common(sessions().map(keyspace::Session::is_client))?;
+            let of_kind = || sessions().filter(|session| session.is_client() == is_client);
+            let (name, _) = most_common(of_kind().map(|session| &session.terms.name))?;
+            let (host, _) = most_common(of_kind().map(|session| &session.terms.member))?;
+            Some(match (is_client, name.is_empty()) {
+                (true, true) => format!("unnamed Consul sessions from {host}"),
+                (true, false) => format!("Consul sessions like `{}` from {host}", quote(name)),
+                (false, _) => format!("locks like `{}` from {host}", quote(name)),
+            })
+        }
+        Capacity::OnceKeys => {
+            // The limit is on the keys of one hour. Random keys have no family that is to blame.
+            let mut runs = member.group().runs(|_| true);
+            let hour_ago = runs.last()?.run.since.as_millis().saturating_sub(60 * 60 * 1_000);
+            runs.retain(|recorded| hour_ago <= recorded.run.since.as_millis());
+            let (stem, count) = most_common(runs.iter().filter_map(|it| Some(it.name.as_ref()?.stem())))?;
+            (runs.len() <= 10 * count).then(|| format!("the family `{}`", quote(&stem)))
+        }
+        _ => None,
+    }
 }
 
 /// Returns a limit's label for metrics, what it holds, and how to make room.
@@ -30,6 +61,9 @@ pub fn describe(capacity: Capacity) -> (&'static str, &'static str, &'static str
             "waiting private messages",
             "bring their recipients back, or @remove a guest who sent them; the rest expire after seven days",
         ),
+        Capacity::Unread => {
+            ("unread", "guests' unread private messages", "ask the guests to read them, or remove a guest")
+        }
         Capacity::Unseen => ("unseen", "unseen private messages", "open this member's page as its owner"),
         Capacity::ReleasedFacts => (
             "released_facts",

@@ -95,6 +95,10 @@ pub enum FindingKind {
     DamagedFile,
     /// A restore has brought back hooks, which may have been revoked after the backup.
     RestoredHooks,
+    /// Accounts can no longer sign in or be paged, because their guest URL has ended.
+    LapsedAccounts,
+    /// This member's `--notify-person` command has failed.
+    PagingFailed,
 }
 
 impl Finding {
@@ -145,7 +149,7 @@ impl FindingKind {
                 "repair its work, then run `step-down` with its name; it displaces healthy work only a few times by itself"
             }
             Self::MixedCommands => "give all members the same command, or run each job in a --group of its own",
-            Self::OldLevel => "run `folkmoot upgrade`, once you no longer need a way back to version 0.1.1",
+            Self::OldLevel => "run `folkmoot upgrade`, once you no longer need a way back to an earlier version",
             Self::OutdatedVoters => {
                 "update --voters, and list all voters in --leader; that can wait for the next restart"
             }
@@ -173,7 +177,10 @@ impl FindingKind {
             Self::RestoredHooks => "run `folkmoot hook confirm NAME` or `folkmoot hook revoke NAME` for each",
             Self::NearLimit => "make room before it is full",
             Self::Certificate => "put a valid certificate and key at --web-cert and --web-key, which needs no restart",
-            Self::NotifyFailed => "check the command, and read the chat for the calls that it missed",
+            Self::LapsedAccounts => "run `folkmoot person add NAME` or `folkmoot person remove NAME` for each",
+            Self::NotifyFailed | Self::PagingFailed => {
+                "check the command, and read the chat for the calls that it missed"
+            }
         }
     }
 }

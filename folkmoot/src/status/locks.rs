@@ -3,10 +3,14 @@
 use chat::Capacity;
 use group::Name;
 use group::service::Level;
-use keyspace::{MAX_BYTES, MAX_KEYS, MAX_SESSIONS, Usage};
+use group::text::quote;
+use keyspace::{Keyspace, MAX_BYTES, MAX_KEYS, Query, Usage};
 use member::locks::LockStatus;
 
 use super::diagnosis::{Finding, FindingKind};
+
+/// The number of waiters from which a lock is reported. One host can have 256.
+const LONG_QUEUE: usize = 200;
 
 /// Reports what keeps locks from beginning, or the members that cannot serve them.
 pub(crate) fn diagnose(LockStatus { begun, lacking, .. }: LockStatus, level: Level) -> Option<Finding> {
@@ -26,10 +30,25 @@ pub(crate) fn diagnose(LockStatus { begun, lacking, .. }: LockStatus, level: Lev
     Some(Finding { kind, members: lacking, problem, remedy })
 }
 
-pub(crate) fn usage(Usage { keys, bytes, sessions, .. }: Usage) -> [(Capacity, f64); 2] {
+/// Reports the locks behind which callers pile up.
+pub(crate) fn diagnose_queues(keyspace: &Keyspace) -> impl Iterator<Item = Finding> {
+    keyspace.read(&Query::Locks).locks.into_iter().filter(|lock| lock.waiting.len() >= LONG_QUEUE).map(|lock| Finding {
+        kind: FindingKind::NearLimit,
+        members: lock.terms.member.parse().into_iter().collect(),
+        problem: format!(
+            "at least {LONG_QUEUE} callers wait for the lock `{}`, which {} holds",
+            quote(&lock.terms.name),
+            lock.terms.member
+        ),
+        remedy: "if its command hangs, stop it with `folkmoot unlock`, and give it --max-time and --wait",
+    })
+}
+
+pub(crate) fn usage(keyspace: &Keyspace) -> [(Capacity, f64); 2] {
+    let Usage { keys, bytes, .. } = keyspace.usage();
     let ratio = |used, most| used as f64 / most as f64;
     [
         (Capacity::Keys, ratio(keys, MAX_KEYS).max(ratio(bytes, MAX_BYTES))),
-        (Capacity::Sessions, ratio(sessions, MAX_SESSIONS)),
+        (Capacity::Sessions, keyspace.session_fullness()),
     ]
 }

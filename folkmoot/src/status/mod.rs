@@ -1,5 +1,6 @@
 //! A member's view of its links, its leader and its history.
 
+pub(crate) mod accounts;
 pub(crate) mod bottlenecks;
 pub mod capacity;
 pub(crate) mod defects;

@@ -74,6 +74,9 @@ pub struct Details {
     /// The state of `--locks`, if the group or any member in reach has that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub locks: Option<LockStatus>,
+    /// The group's runs that have gone wrong since this member started.
+    #[serde(skip)]
+    pub runs: member::RunCounts,
 }
 
 /// The state of a data directory.

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use group::service::Level;
 use member::work::{MemberWork, STALL_AFTER, WorkState, WorkStatus};
 
 use super::diagnosis::{Finding, FindingKind, finding, list};
 
-/// Returns the findings about the work. `can_upgrade` is true if the group could be raised to a higher level now.
-pub(crate) fn diagnose(work: &WorkStatus, can_upgrade: bool) -> Vec<Finding> {
+/// Returns the findings about the work. `old_level` is the group's level, if it could be raised now.
+pub(crate) fn diagnose(work: &WorkStatus, old_level: Option<Level>) -> Vec<Finding> {
     let stall = work.why.as_ref().filter(|_| work.stalled).map(|why| {
         let troubled = work.members.iter().filter(|member| member.reason.is_some());
         let problem = format!("no job or other work has run for over {} s: {why}", STALL_AFTER.as_secs());
@@ -24,8 +25,12 @@ pub(crate) fn diagnose(work: &WorkStatus, can_upgrade: bool) -> Vec<Finding> {
         let kind = if member.state == WorkState::Barred { FindingKind::Barred } else { FindingKind::Resting };
         member.is_faulty.then(|| finding(kind, vec![member.name.clone()], member.to_string()))
     };
-    let old_level = can_upgrade.then(|| {
-        let problem = "the group is at level 1, where a wrong clock or a quiet month can repeat a once-key";
+    let old_level = old_level.map(|level| {
+        let problem = if level == Level::ONE {
+            "the group is at level 1, where a wrong clock or a quiet month can repeat a once-key"
+        } else {
+            "the group is at level 2, which lacks `unlock`, and where frequent once-keys can make a daily one run twice"
+        };
         finding(FindingKind::OldLevel, Vec::new(), problem.into())
     });
     let faults = work.members.iter().filter_map(fault);

@@ -3,7 +3,7 @@
 
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, ready};
-use group::{Group, HistoryError, HistoryQuery, Line, Page, Pattern, Searchable, Timestamp, own_entry};
+use group::{Group, HistoryError, HistoryQuery, Line, Page, Pattern, Searchable, TextFilter, Timestamp, own_entry};
 use history::{Entry, Index, MessageId};
 use overlay::PeerId;
 use store::Store;
@@ -15,7 +15,13 @@ use crate::messaging::query::Query;
 pub(crate) struct Archive<'a>(pub(crate) &'a Store);
 
 impl Archive<'_> {
-    pub(crate) fn lines(self, query: Query, group: &Group) -> BoxFuture<'static, Result<Page, HistoryError>> {
+    /// Only searches use the `filter`.
+    pub(crate) fn lines(
+        self,
+        query: Query,
+        filter: Option<TextFilter>,
+        group: &Group,
+    ) -> BoxFuture<'static, Result<Page, HistoryError>> {
         let (query, (memory, last), older) = match query {
             Query::Last(most) => {
                 let query = HistoryQuery::Last(most);
@@ -29,8 +35,12 @@ impl Archive<'_> {
                 let older = self.0.lines_before(before, most.max(1)).boxed();
                 (HistoryQuery::Last(most), group.lines_before(before, most), older)
             }
-            Query::Search(words, most, before) => return self.search(Pattern::words(&words), most, before, group),
-            Query::Matching(query, most, before) => return self.search(Pattern::parse(&query), most, before, group),
+            Query::Search(words, most, before) => {
+                return self.search(Pattern::words(&words), filter, most, before, group);
+            }
+            Query::Matching(query, most, before) => {
+                return self.search(Pattern::parse(&query), filter, most, before, group);
+            }
         };
         async move { Ok(pages::page(&query, memory, last, older.await?)) }.boxed()
     }
@@ -66,12 +76,13 @@ impl Archive<'_> {
     fn search(
         self,
         pattern: Result<Pattern, HistoryError>,
+        filter: Option<TextFilter>,
         most: usize,
         before: Option<Index>,
         group: &Group,
     ) -> BoxFuture<'static, Result<Page, HistoryError>> {
         let pattern = match pattern {
-            Ok(pattern) => pattern,
+            Ok(pattern) => pattern.within(filter),
             Err(invalid) => return ready(Err(invalid)).boxed(),
         };
         let recent = before.into_iter().fold(group.searchable(), Searchable::before);

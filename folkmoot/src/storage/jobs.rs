@@ -42,6 +42,8 @@ pub(crate) enum Job {
     AwaitRecords(oneshot::Sender<()>),
     /// The same for the receipt of a private message from a member.
     Acknowledge(PeerId, MessageId),
+    /// The same for the records of guests.
+    SyncRecords,
 }
 
 /// The result of a [`Job`].
@@ -58,6 +60,8 @@ pub(crate) enum Done {
     MessagesSynced(u64),
     /// A private message from a member, with true if it is on the disk.
     Kept(PeerId, MessageId, bool),
+    /// True if the records are on the disk.
+    RecordsSynced(bool),
     Nothing,
 }
 
@@ -79,6 +83,7 @@ impl Job {
                 | Self::SyncMessages { .. }
                 | Self::AwaitRecords(_)
                 | Self::Acknowledge(..)
+                | Self::SyncRecords
         )
     }
 
@@ -126,6 +131,7 @@ impl Job {
             Self::Acknowledge(sender, id) => {
                 then(store.save_records(Vec::new()), move |is_stored| Done::Kept(sender, id, is_stored))
             }
+            Self::SyncRecords => then(store.save_records(Vec::new()), Done::RecordsSynced),
             Self::AwaitRecords(caller) => then(store.save_records(Vec::new()), |_| {
                 let _ = caller.send(());
                 Done::Nothing

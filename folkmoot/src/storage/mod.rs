@@ -5,6 +5,7 @@ mod jobs;
 mod overflow;
 mod pages;
 mod pending;
+pub(crate) mod rooms;
 mod roster;
 mod saved;
 
@@ -122,6 +123,7 @@ impl Storage {
             }
             Output::Duty(Duty::Quarantine) => self.push(Job::Quarantine),
             Output::Acknowledge(sender, id) => self.push(Job::Acknowledge(sender, id)),
+            Output::SyncRecords => self.push(Job::SyncRecords),
             Output::ProbeDisk => self.push(Job::Probe),
             Output::MeasureLog => self.push(Job::Measure(self.keep?)),
             Output::State(Task::Read(index)) => self.push(Job::ReadForState(index)),

@@ -17,7 +17,7 @@ use super::witness::Witness;
 use crate::envelope::Envelope;
 use crate::message::Message;
 use crate::service::bootstrap::{Bootstrap, Stance};
-use crate::service::{Charter, Duty, Obstacle, Service};
+use crate::service::{Charter, Duty, Level, Obstacle, Service};
 
 /// The interval at which a blocked peer is asked for its bootstrap state.
 const ASK_INTERVAL: Duration = Duration::from_millis(250);
@@ -97,6 +97,7 @@ impl Gate {
         let has_risen = self.upgrade.poll_bound();
         if has_risen {
             self.duties.push_back(Duty::RefuseOlder);
+            self.duties.extend((Level::THREE <= self.upgrade.own().bound).then_some(Duty::RequireLevel3));
             self.send_levels(admitted.collect(), outbox);
         }
         has_risen
@@ -133,7 +134,11 @@ impl Gate {
         } else if !self.upgrade.accepts(from.id)
             && self.blocked.get(&from.id).is_some_and(|it| it.asked >= MAX_UNANSWERED)
         {
-            let why = "runs version 0.1.1, which a group at level 2 refuses: upgrade it";
+            let why = if self.upgrade.own().bound < Level::THREE {
+                "runs version 0.1.1, which a group at level 2 refuses: upgrade it"
+            } else {
+                "runs version 0.1.2 or older, which a group at level 3 refuses: upgrade it"
+            };
             self.refuse(from, why, OLDER_REFUSAL, cx.now.instant);
         }
         self.bootstrap.handle_report(from.id, stance);

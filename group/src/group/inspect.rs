@@ -7,11 +7,12 @@ use overlay::{Address, Incarnation, PeerId, PeerInfo};
 use super::Group;
 use super::engine::Engine;
 use super::layers::VERSION;
-use super::timeline::{HistoryQuery, Lookup, Searchable};
+use super::timeline::{HistoryQuery, Lookup, Searchable, Selection};
 use crate::condition::Condition;
-use crate::envelope::{HEADLESS, IDENTITIES};
+use crate::envelope::{HEADLESS, IDENTITIES, PEOPLE};
 use crate::error::HistoryError;
 use crate::event::{self, Leader, Member};
+use crate::filter::TextFilter;
 use crate::lease::Lease;
 use crate::name::Name;
 use crate::proposals::Proposal;
@@ -174,6 +175,11 @@ impl Group {
     /// Returns true for a reachable peer of version 0.1.1 or before, which lacks removal by id and the chat's later facts.
     pub fn predates_identities(&self, peer: PeerId) -> bool {
         self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, IDENTITIES)
+    }
+
+    /// Returns true for a reachable peer of version 0.1.2 or before, which takes an account for a plain guest.
+    pub fn predates_accounts(&self, peer: PeerId) -> bool {
+        self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, PEOPLE)
     }
 
     /// Returns true if this peer, or a reachable one, has [announced](Self::announce_headless) that no person sits at it.
@@ -351,6 +357,11 @@ impl Group {
     /// Returns a copy of the history in memory. A search takes a while, so it runs elsewhere.
     pub fn searchable(&self) -> Searchable {
         self.lookup().searchable()
+    }
+
+    /// Does the same for pages of the messages that a filter picks.
+    pub fn select(&self, filter: TextFilter) -> Selection {
+        self.lookup().select(filter)
     }
 
     /// Returns the last leaders, the present one at the end. All members have the same record.

@@ -13,11 +13,9 @@ use super::{Group, Now, Settings, membership};
 use crate::error::BacklogFull;
 use crate::name::Name;
 use crate::service::machine::{self, Machine};
-use crate::service::once::Step;
 use crate::service::resize::Request;
 use crate::service::{
-    Charter, ClaimTime, Duty, Level, Obstacle, Run, RunKey, RunState, Service, StepDownError, Tags, UpgradeError,
-    VoterCount, VotersError,
+    Charter, Duty, Level, Obstacle, Service, StepDownError, Tags, UpgradeError, VoterCount, VotersError,
 };
 
 impl Group {
@@ -80,14 +78,25 @@ impl Group {
         self.charter().is_some() && peer != self.me().id && self.engine.gate.upgrade.is_older(peer)
     }
 
-    /// Begins to raise the group to the latest level, from which there is no way back. [`level`](Self::level) follows.
+    /// Returns the index of the entry with which level 3 began, if it has.
+    pub fn level_3_origin(&self) -> Option<u64> {
+        self.engine.voting.fold().level_3_origin()
+    }
+
+    /// Returns the highest level that all members in reach understand.
+    pub fn attainable_level(&self) -> Level {
+        self.engine.gate.upgrade.common_level(self.engine.members.peers().reachable())
+    }
+
+    /// Begins to raise the group to that level, from which there is no way back. [`level`](Self::level) follows.
     ///
     /// # Errors
     ///
     /// A member that could never return is present, or may be among the absent voters.
     pub fn upgrade(&mut self, now: Now) -> Result<(), UpgradeError> {
         self.check_upgrade(now.instant)?;
-        self.step(now, |engine| engine.gate.upgrade.bind(Level::LATEST));
+        let goal = self.attainable_level();
+        self.step(now, |engine| engine.gate.upgrade.bind(goal));
         Ok(())
     }
 
@@ -101,7 +110,7 @@ impl Group {
         let peers = self.engine.members.peers();
         let older: Vec<Name> = peers.reachable().filter(|id| self.is_older(*id)).map(|id| peers.name_of(id)).collect();
         match self.missing_voters() {
-            _ if self.level() == Level::LATEST => Ok(()),
+            _ if self.level() >= self.attainable_level().max(Level::TWO) => Ok(()),
             _ if !older.is_empty() => Err(UpgradeError::Older(older)),
             absent if !absent.is_empty() => Err(UpgradeError::Absent(absent)),
             _ => self.readiness(now).map_err(|_| UpgradeError::Behind),
@@ -239,70 +248,7 @@ impl Group {
         &self.engine.layers.survey.tags
     }
 
-    // Jobs that run once. Only a group with fixed voters can hold their entries.
-
-    /// Claims a key. Once the claim is [confirmed](Self::has_confirmed), [`run`](Self::run) tells whose it is.
-    ///
-    /// # Errors
-    ///
-    /// The backlog of unconfirmed messages is full.
-    pub fn claim(&mut self, key: RunKey, now: Now) -> Result<MessageId, BacklogFull> {
-        self.put(Step::Claim { key, runner: self.name().clone(), at: now.wall }.to_body(), now)
-    }
-
-    /// Like [`claim`](Self::claim), at level 2. Only such claims let old keys expire there.
-    ///
-    /// # Errors
-    ///
-    /// The backlog of unconfirmed messages is full.
-    pub fn claim_at(&mut self, key: RunKey, time: ClaimTime, now: Now) -> Result<MessageId, BacklogFull> {
-        self.put(Step::TimedClaim { key, runner: self.name().clone(), at: now.wall, time }.to_body(), now)
-    }
-
-    /// Records that the caller of [`claim_at`](Self::claim_at) knows that it has won.
-    ///
-    /// # Errors
-    ///
-    /// The backlog of unconfirmed messages is full.
-    pub fn begin_run(&mut self, (key, claim): (RunKey, MessageId), now: Now) -> Result<MessageId, BacklogFull> {
-        self.put(Step::Begin { key, claim }.to_body(), now)
-    }
-
-    /// Returns the used part of the limit on new keys within an hour. At 1, further keys are refused.
-    pub fn run_key_usage(&self, now: Now) -> f64 {
-        self.engine.voting.fold().run_key_usage(now.wall)
-    }
-
-    /// Returns true if the run of a key is known to have begun, or `None` if it was claimed at level 1, which does not
-    /// record that.
-    pub fn has_begun(&self, key: RunKey) -> Option<bool> {
-        self.engine.voting.fold().has_begun(key)
-    }
-
-    /// Records the end of a claim's run. Without a state the run never began, and the key is free again.
-    ///
-    /// # Errors
-    ///
-    /// The backlog of unconfirmed messages is full.
-    pub fn end_run(
-        &mut self,
-        (key, claim): (RunKey, MessageId),
-        state: Option<RunState>,
-        now: Now,
-    ) -> Result<MessageId, BacklogFull> {
-        self.put(Step::End { key, claim, state }.to_body(), now)
-    }
-
-    /// Returns the run of a key. It counts as lost while the process that claimed it is not on the roster.
-    pub fn run(&self, key: RunKey) -> Option<Run> {
-        let run = self.engine.voting.fold().run(key)?.clone();
-        let session =
-            |member: super::Listed<'_>| history::Author::new(member.rank.peer.uuid(), member.incarnation.0).session();
-        let is_gone = run.state == RunState::Running && self.roster().map(session).all(|of| of != run.claim.session);
-        Some(if is_gone { Run { state: RunState::Lost, ..run } } else { run })
-    }
-
-    fn put(&mut self, body: Bytes, now: Now) -> Result<MessageId, BacklogFull> {
+    pub(super) fn put(&mut self, body: Bytes, now: Now) -> Result<MessageId, BacklogFull> {
         let timeline = &mut self.at(now).cx.timeline;
         timeline.say_encoded(timeline.run(), body, now.instant)
     }

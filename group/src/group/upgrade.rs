@@ -8,7 +8,7 @@ use overlay::PeerId;
 
 use super::context::Context;
 use crate::service::Level;
-use crate::service::level::{Levels, NOTE};
+use crate::service::level::Levels;
 
 #[derive(Clone, Debug)]
 pub(super) struct Upgrade {
@@ -16,17 +16,17 @@ pub(super) struct Upgrade {
     bound: Level,
     /// The level that the other parts have acted on.
     applied: Level,
-    /// True while this member, which began blank, may still find that all founders understand level 2.
+    /// True while this member, which began blank, may still find that all founders understand a higher level.
     is_founding: bool,
     /// The reports of the reachable peers.
     reports: BTreeMap<PeerId, Levels>,
-    /// The ballot under which this leader has appended the note.
-    noted_under: Option<Ballot<PeerId>>,
+    /// The ballot under which this leader has appended a note, and the level in that note.
+    noted: Option<(Ballot<PeerId>, Level)>,
 }
 
 impl Upgrade {
     pub(super) fn new(stored: Level, is_blank: bool) -> Self {
-        Self { bound: stored, applied: Level::ONE, is_founding: is_blank, reports: BTreeMap::new(), noted_under: None }
+        Self { bound: stored, applied: Level::ONE, is_founding: is_blank, reports: BTreeMap::new(), noted: None }
     }
 
     pub(super) fn bind(&mut self, level: Level) {
@@ -43,17 +43,17 @@ impl Upgrade {
         self.reports.remove(&peer);
     }
 
-    /// Starts a new group at level 2 if all its founders understand that. `is_admitted` tells the peers that have passed
-    /// the gate, and so would have reported by now.
+    /// Starts a new group at the highest level that all its founders understand. `is_admitted` tells the peers that have
+    /// passed the gate, and so would have reported by now.
     pub(super) fn review_founding(&mut self, me: PeerId, founders: &[PeerId], is_admitted: impl Fn(PeerId) -> bool) {
-        if !self.is_founding {
+        if !self.is_founding || Level::ONE < self.bound {
             return;
         }
         let others = || founders.iter().copied().filter(|founder| *founder != me);
         if !founders.contains(&me) || others().any(|founder| self.is_older(founder) && is_admitted(founder)) {
             self.is_founding = false;
-        } else if !others().any(|founder| self.is_older(founder)) {
-            self.bind(Level::TWO);
+        } else {
+            self.bind(self.common_level(others()));
         }
     }
 
@@ -62,17 +62,16 @@ impl Upgrade {
         std::mem::replace(&mut self.applied, self.bound) < self.bound
     }
 
-    /// Appends the note if this member leads a group at a lower `level` than it, or one of the `partners`, is bound to.
+    /// As leader, appends the note once this member or one of the `partners` requires more than the log's `level`.
     pub(super) fn put_note(&mut self, level: Level, partners: impl IntoIterator<Item = PeerId>, cx: &mut Context) {
-        let ballot = cx.timeline.history().log().established();
-        if level == Level::LATEST || ballot.is_none() || self.noted_under == ballot {
-            return;
-        }
-        let mut bounds = partners.into_iter().filter_map(|peer| self.reports.get(&peer)).map(|report| report.bound);
-        if (level < self.bound || bounds.any(|bound| level < bound))
-            && cx.timeline.history_mut().note(NOTE, Bytes::new(), cx.now.instant)
+        let Some(ballot) = cx.timeline.history().log().established().filter(|_| level < Level::LATEST) else { return };
+        let bounds = partners.into_iter().filter_map(|peer| self.reports.get(&peer)).map(|report| report.bound);
+        let wanted = bounds.fold(self.bound, Level::max).min(Level::LATEST);
+        if level < wanted
+            && self.noted != Some((ballot, wanted))
+            && cx.timeline.history_mut().note(wanted.note(), Bytes::new(), cx.now.instant)
         {
-            self.noted_under = ballot;
+            self.noted = Some((ballot, wanted));
         }
     }
 
@@ -80,12 +79,21 @@ impl Upgrade {
         Levels { understood: Level::LATEST, bound: self.bound }
     }
 
-    /// Returns true unless a peer is known to understand the latest level.
+    /// Returns the highest level that this member and all these peers are known to understand.
+    pub(super) fn common_level(&self, peers: impl Iterator<Item = PeerId>) -> Level {
+        peers.map(|peer| self.understood_by(peer)).fold(Level::LATEST, Level::min)
+    }
+
+    /// Returns true unless a peer is known to understand level 2.
     pub(super) fn is_older(&self, peer: PeerId) -> bool {
-        self.reports.get(&peer).is_none_or(|report| report.understood < Level::LATEST)
+        self.understood_by(peer) < Level::TWO
     }
 
     pub(super) fn accepts(&self, peer: PeerId) -> bool {
-        self.bound <= self.reports.get(&peer).map_or(Level::ONE, |report| report.understood)
+        self.bound <= self.understood_by(peer)
+    }
+
+    fn understood_by(&self, peer: PeerId) -> Level {
+        self.reports.get(&peer).map_or(Level::ONE, |report| report.understood)
     }
 }

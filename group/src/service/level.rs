@@ -17,8 +17,12 @@ use crate::name::Name;
 /// The tag of the note that raises a group to level 2. Its body is empty.
 pub(crate) const NOTE: u16 = 4;
 
-/// The beginning of a snapshot's state from level 2 on. At level 1 these bytes count the proposals.
+/// The beginning of a snapshot's state at level 2. At level 1 these bytes count the proposals.
 pub(crate) const SNAPSHOT_MARK: [u8; 8] = [0xff; 8];
+
+/// The same two for level 3. Version 0.1.2 would read any body of the other note as level 2.
+pub(crate) const LEVEL_3_NOTE: u16 = 7;
+pub(crate) const LEVEL_3_MARK: [u8; 8] = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 3];
 
 /// A group's level. It never goes down.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -33,20 +37,41 @@ impl Level {
     /// change.
     pub const TWO: Self = Self(2);
 
+    /// Locks can be revoked, and sessions and once-keys have reserves, so that one busy user cannot crowd out the rest.
+    pub const THREE: Self = Self(3);
+
     /// The highest level that this version understands.
-    pub const LATEST: Self = Self::TWO;
+    pub const LATEST: Self = Self::THREE;
 
     /// Returns the level that a program must understand to read a disk after this change.
     pub fn needed_for(op: &Op<PeerId>) -> Self {
-        let raises = |piece: &Piece<PeerId>| match piece {
-            Piece::Other(entry) => matches!(**entry, Entry::Note { tag: NOTE, .. }),
-            Piece::Lines(_) => false,
+        let of_piece = |piece: &Piece<PeerId>| match piece {
+            Piece::Other(entry) => Self::raised_by(entry),
+            Piece::Lines(_) => None,
         };
         match op {
-            Op::Append { entries, .. } if entries.pieces().any(raises) => Self::TWO,
-            Op::Snapshot(snapshot) | Op::Restart(snapshot) if snapshot.state.starts_with(&SNAPSHOT_MARK) => Self::TWO,
+            Op::Append { entries, .. } => entries.pieces().filter_map(of_piece).max().unwrap_or_default(),
+            Op::Snapshot(snapshot) | Op::Restart(snapshot) => match snapshot.state.first_chunk() {
+                Some(&LEVEL_3_MARK) => Self::THREE,
+                Some(&SNAPSHOT_MARK) => Self::TWO,
+                _ => Self::ONE,
+            },
             _ => Self::ONE,
         }
+    }
+
+    /// Returns the level to which an entry raises the group, if it is such a note.
+    pub(crate) fn raised_by(entry: &Entry<PeerId>) -> Option<Self> {
+        match entry {
+            Entry::Note { tag: NOTE, .. } => Some(Self::TWO),
+            Entry::Note { tag: LEVEL_3_NOTE, .. } => Some(Self::THREE),
+            _ => None,
+        }
+    }
+
+    /// Returns the tag of the note that raises a group to this level.
+    pub(crate) fn note(self) -> u16 {
+        if self < Self::THREE { NOTE } else { LEVEL_3_NOTE }
     }
 
     /// Returns the number.

@@ -1,8 +1,12 @@
 //! Jobs that run at most once: the first claim of a key in the log names its runner.
 
+mod labels;
 mod level1;
 mod level2;
+mod name;
+mod reserve;
 
+use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -12,8 +16,12 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
+pub(crate) use self::labels::{Label, Labels};
 pub(crate) use self::level1::Runs;
 pub(crate) use self::level2::Keys;
+use self::name::Family;
+pub use self::name::RunName;
+use super::level::Level;
 use crate::name::Name;
 use crate::timestamp::Timestamp;
 
@@ -32,7 +40,7 @@ const MAX_AGE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 /// The age below which a key does not make room for another: a late claim of it may still come.
 const MIN_AGE: Duration = Duration::from_secs(60 * 60);
 
-/// The name of a job that runs once. Only its hash is stored.
+/// The key of a job that runs once: the hash of its [name](RunName).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct RunKey([u8; 16]);
 
@@ -48,6 +56,46 @@ impl FromStr for RunKey {
     fn from_str(text: &str) -> Result<Self, RunKeyError> {
         let hash = (1..=MAX_KEY_BYTES).contains(&text.len()).then(|| Sha256::digest(text)).ok_or(RunKeyError)?;
         Ok(Self(*hash.first_chunk().expect("a hash has 32 bytes")))
+    }
+}
+
+/// Shows the hash, which is the beginning of the text's SHA-256.
+impl fmt::Display for RunKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:032x}", u128::from_be_bytes(self.0))
+    }
+}
+
+/// A key on record, with its run.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct RecordedRun {
+    /// The key.
+    pub key: RunKey,
+    /// Its text, if that is known. Versions before 0.1.3 record none.
+    pub name: Option<RunName>,
+    /// The run.
+    pub run: Run,
+    /// True if the log has its end. A run that is lost without one may still be running while its member is away.
+    pub has_ended: bool,
+}
+
+impl RecordedRun {
+    /// Returns the key's text, or else `#` and its hash. It is not escaped.
+    pub fn title(&self) -> String {
+        self.name.as_ref().map_or_else(|| format!("#{}", self.key), |name| name.as_str().into())
+    }
+
+    /// Returns the entry that has the key's text, if any does.
+    #[doc(hidden)]
+    pub fn label_id(&self) -> MessageId {
+        MessageId { number: self.run.claim.number.saturating_add(1), ..self.run.claim }
+    }
+
+    /// Takes the key's text from the body of that entry.
+    #[doc(hidden)]
+    pub fn read_label(&mut self, body: &[u8]) {
+        self.name = Label::read(body).map(|label| label.name).filter(|name| name.key() == self.key);
     }
 }
 
@@ -120,11 +168,24 @@ pub(crate) enum Step {
         key: RunKey,
         claim: MessageId,
     },
+    /// A timed claim at level 3, whose key may stay in the [`reserve`].
+    FamilyClaim {
+        key: RunKey,
+        runner: Name,
+        at: Timestamp,
+        time: ClaimTime,
+        family: Family,
+    },
 }
 
 impl Step {
-    pub(crate) fn needs_level_2(&self) -> bool {
-        matches!(self, Self::TimedClaim { .. } | Self::Begin { .. })
+    /// Returns the first level that has this step.
+    pub(crate) fn level(&self) -> Level {
+        match self {
+            Self::Claim { .. } | Self::End { .. } => Level::ONE,
+            Self::TimedClaim { .. } | Self::Begin { .. } => Level::TWO,
+            Self::FamilyClaim { .. } => Level::THREE,
+        }
     }
 
     pub(crate) fn is_step(body: &[u8]) -> bool {

@@ -128,6 +128,34 @@ fn entries_and_snapshots_keep_their_bytes() {
     );
 }
 
+#[test]
+fn a_revocation_needs_level_3_moves_no_timer_and_survives_a_snapshot() {
+    let mut log = Log::default();
+    assert_eq!([1, 2].map(|session| log.apply(lock(session, true))), [YES; 2]);
+    assert_eq!(log.apply(Command::Revoke(id(1))), NO);
+    log.state.enter_level_3();
+    let timers: Vec<_> = log.state.timers().collect();
+    assert_eq!([1, 2].map(|session| log.apply(Command::Revoke(id(session)))), [YES, NO]);
+    log.apply(Command::Date(id(1), 7));
+    let mut saved = Vec::new();
+    log.state.save(&mut saved).unwrap();
+    let loaded = Keyspace::load(&mut &saved[..]).unwrap();
+    assert_eq!((loaded.session(id(1)), loaded.timers().collect()), (None, timers));
+    assert_eq!(loaded.read(&Query::Locks).locks[0].since, Some(7));
+}
+
+#[test]
+fn at_level_3_each_kind_and_name_of_session_leaves_room_for_the_others() {
+    let mut log = Log::default();
+    log.state.enter_level_3();
+    let named = |number: u128| Terms { name: number.to_string(), ..terms() };
+    assert_eq!((0..1_100).filter(|number| log.apply(lock(*number, true)) == YES).count(), MAX_SESSIONS);
+    let other_lock = |number| Command::Lock { id: id(number), terms: named(number), waits: true };
+    assert_eq!((2_000..2_200).filter(|number| log.apply(other_lock(*number)) == YES).count(), 128);
+    let client = |number| Operation::Create(id(number), SessionSpec { terms: named(number), deletes: true });
+    assert_eq!((3_000..3_200).filter(|number| log.write(client(*number)) == YES).count(), 128);
+}
+
 #[derive(Default)]
 struct Log {
     state: Keyspace,

@@ -6,10 +6,9 @@
 //!
 //! All receivers try the same poster first, so that it can recognise copies (decision 26). If a poster fails, the
 //! receiver tries the next, and finally posts the alert itself. A failed attempt may have posted it already, but all
-//! attempts have the same key, so readers get it once. The poster answers `Ok` only once the message is [safe](safety).
+//! attempts have the same key, so readers get it once. The poster answers `Ok` only once the message is [safe](crate::safety).
 
 pub(crate) mod posting;
-mod safety;
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -19,9 +18,9 @@ use group::extension::Extension;
 use group::{Group, Now, text};
 use overlay::PeerId;
 
-use self::safety::Safety;
 use crate::output::{Outbox, Output};
 use crate::rpc::{Requester, Rpc};
+use crate::safety::Safety;
 
 /// The longest time for an alert. Alertmanager gives a request at least ten seconds.
 const POST_TIMEOUT: Duration = Duration::from_secs(9);
@@ -69,7 +68,7 @@ enum Caller {
 impl Alerts {
     pub(crate) fn new(has_disk: bool, seed: u64) -> Self {
         // Both parts send requests with the same tag, so their numbers start as far apart as they can.
-        let safety = Safety::new(has_disk, seed ^ (1 << 63));
+        let safety = Safety::new(has_disk, seed, 1 << 63);
         Self { forwarded: Rpc::new(TAG_ALERT, seed), queue: VecDeque::new(), safety }
     }
 
@@ -77,13 +76,14 @@ impl Alerts {
     pub(crate) fn deliver(
         &mut self,
         request: u64,
-        alert: Alert,
+        mut alert: Alert,
         chat: &Chat,
         group: &Group,
         outbox: &mut Outbox,
         now: Instant,
     ) -> Result<(), AlertError> {
         text::check(&alert.text).map_err(|_| AlertError::Text)?;
+        chat.place_alert(&mut alert, false);
         let mut posters = VecDeque::from(posting::posters(alert.hook, chat, group)?);
         posters.retain(|poster| *poster != group.me().id);
         self.try_next_poster(Delivery { request, alert, posters, deadline: now + POST_TIMEOUT }, outbox, now);
@@ -162,11 +162,12 @@ impl Alerts {
     }
 
     fn post(&mut self, queued: Queued, chat: &mut Chat, group: &mut Group, outbox: &mut Outbox, now: Now) {
-        let Queued { alert, caller, deadline } = queued;
+        let Queued { mut alert, caller, deadline } = queued;
         let receiver = match caller {
             Caller::Driver(_) => group.me().id,
             Caller::Peer(requester) => requester.peer,
         };
+        chat.place_alert(&mut alert, receiver == group.me().id || !group.predates_accounts(receiver));
         match posting::post(&alert, receiver, chat, group, now) {
             // For a copy this is the original's message, which may not be safe yet either.
             Ok(message) => {

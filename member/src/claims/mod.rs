@@ -4,19 +4,22 @@
 //! taken has not lost yet. It waits until the other run has begun, and tries again if the key becomes free instead.
 
 mod clocks;
+mod listing;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use group::extension::Extension;
-use group::service::{Level, Run, RunKey, RunState};
-use group::{Group, Now};
+use group::service::{ClaimTime, Level, Run, RunKey, RunName, RunState};
+use group::{BacklogFull, Group, Now};
 use history::MessageId;
 
 use self::clocks::{Message, Survey};
+use self::listing::Listing;
 use crate::envelope::{self, TAG_CLOCK};
 use crate::output::{Outbox, Output};
 use crate::verdict::{ClaimError, Verdict};
+use crate::work::Work;
 
 /// The least wait for the confirmation of a claim, or of the end of a run.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
@@ -44,14 +47,16 @@ pub(crate) struct Claims {
     /// The news of runs that waits for room in the backlog.
     unsent: VecDeque<(Claim, News)>,
     /// The requests that wait until the entry of an end is confirmed. The group confirms them in this order.
-    unconfirmed_ends: VecDeque<(u64, MessageId)>,
+    unconfirmed_ends: VecDeque<(u64, MessageId, Claim)>,
     /// The number of the last survey.
     surveys: u64,
+    listings: BTreeMap<u64, Listing>,
 }
 
 #[derive(Clone, Debug)]
 struct Pending {
     key: RunKey,
+    name: Option<RunName>,
     stage: Stage,
     attempts: u8,
     /// `None` once the caller has given up.
@@ -80,10 +85,43 @@ impl Claims {
         Self { surveys: seed >> 1, ..Self::default() }
     }
 
-    pub(crate) fn claim(&mut self, request: u64, key: RunKey, group: &Group, now: Instant) -> Result<(), ClaimError> {
+    pub(crate) fn claim(
+        &mut self,
+        request: u64,
+        key: RunKey,
+        name: Option<RunName>,
+        group: &Group,
+        now: Instant,
+    ) -> Result<(), ClaimError> {
         group.charter().ok_or(ClaimError::NeedsVoters)?;
         let deadline = Some(now + confirm_timeout(group));
-        self.pending.insert(request, Pending { key, stage: Stage::New, attempts: 0, deadline });
+        self.pending.insert(request, Pending { key, name, stage: Stage::New, attempts: 0, deadline });
+        Ok(())
+    }
+
+    /// Takes over a run that an earlier process of this member has won. Returns false unless it is known to be running.
+    pub(crate) fn resume(&mut self, request: u64, name: &RunName, id: MessageId, group: &mut Group, now: Now) -> bool {
+        let claim = (name.key(), id);
+        let is_open = group.recorded_run(claim.0).is_some_and(|it| it.run.claim == id && !it.has_ended);
+        let is_resumed = is_open && !self.is_tending(claim) && group.label_run(name, id, now).is_ok();
+        if is_resumed {
+            self.won.insert(request, claim);
+            // The earlier process may not have lived to say so.
+            self.begin(request, group);
+        }
+        is_resumed
+    }
+
+    /// Returns true if this process will report the end of a run, or is doing so.
+    pub(crate) fn is_tending(&self, claim: Claim) -> bool {
+        self.won.values().any(|won| *won == claim)
+            || self.unsent.iter().any(|(of, _)| *of == claim)
+            || self.unconfirmed_ends.iter().any(|(.., of)| *of == claim)
+    }
+
+    pub(crate) fn list(&mut self, request: u64, group: &mut Group, now: Now) -> Result<(), ClaimError> {
+        group.charter().ok_or(ClaimError::NeedsVoters)?;
+        self.listings.insert(request, Listing::begin(group, now));
         Ok(())
     }
 
@@ -100,6 +138,8 @@ impl Claims {
     }
 
     pub(crate) fn report_end(&mut self, claim: Claim, state: Option<RunState>, request: Option<u64>) {
+        // A connection that closes after another has reported the end must not turn that into a loss.
+        self.won.retain(|_, won| *won != claim);
         self.unsent.push_back((claim, News::Ended(state, request)));
     }
 
@@ -122,11 +162,11 @@ impl Claims {
     }
 
     /// Takes each claim as far as it can go, and appends the news of runs. Returns true if anything has happened.
-    pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+    pub(crate) fn poll(&mut self, work: &Work, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
         let unconfirmed = group.unconfirmed();
         let mut pending = std::mem::take(&mut self.pending);
         pending.retain(|request, pending| {
-            let Some(verdict) = self.advance(pending, group, outbox, now).transpose() else { return true };
+            let Some(verdict) = self.advance(pending, work, group, outbox, now).transpose() else { return true };
             if let Ok(Verdict::Won(id)) = verdict {
                 self.won.insert(*request, (pending.key, id));
             }
@@ -135,10 +175,15 @@ impl Claims {
         });
         self.pending = pending;
         while self.append_news(group, now) {}
-        while let Some((request, _)) = self.unconfirmed_ends.front().filter(|(_, id)| group.has_confirmed(*id)) {
+        while let Some((request, ..)) = self.unconfirmed_ends.front().filter(|(_, id, _)| group.has_confirmed(*id)) {
             outbox.push_back(Output::RunEnded(*request));
             self.unconfirmed_ends.pop_front();
         }
+        self.listings.retain(|request, listing| {
+            let Some(list) = listing.poll(group, now.instant) else { return true };
+            outbox.push_back(Output::Runs(*request, Ok(list)));
+            false
+        });
         !outbox.is_empty() || group.unconfirmed() != unconfirmed
     }
 
@@ -147,19 +192,27 @@ impl Claims {
             Stage::Dating(survey) => [pending.deadline, survey.poll_timeout()],
             _ => [pending.deadline, None],
         });
-        dues.flatten().min()
+        dues.flatten().chain(self.listings.values().map(|listing| listing.deadline)).min()
     }
 
     /// Returns the verdict on a claim, once there is one.
     fn advance(
         &mut self,
         pending: &mut Pending,
+        work: &Work,
         group: &mut Group,
         outbox: &mut Outbox,
         now: Now,
     ) -> Result<Option<Verdict>, ClaimError> {
         let (key, is_late) = (pending.key, pending.deadline.is_none_or(|deadline| deadline <= now.instant));
         loop {
+            // A barred member only watches whether another takes the key, so that its caller can tell.
+            if let (Stage::New, Some(why)) = (&pending.stage, work.host_objection()) {
+                if group.run(key).is_none() {
+                    return if is_late { Err(ClaimError::Barred(why)) } else { Ok(None) };
+                }
+                pending.stage = Stage::Watching(now.instant);
+            }
             pending.stage = match &mut pending.stage {
                 Stage::Confirming(id) if is_late && (pending.deadline.is_none() || !group.has_confirmed(*id)) => {
                     // The claim may still be confirmed, and must not hold the key then.
@@ -169,13 +222,13 @@ impl Claims {
                 Stage::New | Stage::Dating(_) if is_late => return Err(ClaimError::NoQuorum),
                 // Otherwise the first claims of a new group would get only the guarantees of level 1.
                 Stage::New if group.is_upgrading() => return Ok(None),
-                Stage::New if group.level() < Level::TWO => Stage::Confirming(group.claim(key, now)?),
+                Stage::New if group.level() < Level::TWO => Stage::Confirming(pending.submit(None, group, now)?),
                 Stage::New => {
                     self.surveys += 1;
                     Stage::Dating(Survey::new(self.surveys, group))
                 }
                 Stage::Dating(survey) => match survey.poll(group, outbox, now) {
-                    Some(time) => Stage::Confirming(group.claim_at(key, time, now)?),
+                    Some(time) => Stage::Confirming(pending.submit(Some(time), group, now)?),
                     None => return Ok(None),
                 },
                 Stage::Confirming(id) if !group.has_confirmed(*id) => return Ok(None),
@@ -207,8 +260,18 @@ impl Claims {
         };
         let Ok(id) = appended else { return false };
         self.unsent.pop_front();
-        self.unconfirmed_ends.extend(request.map(|request| (request, id)));
+        self.unconfirmed_ends.extend(request.map(|request| (request, id, claim)));
         true
+    }
+}
+
+impl Pending {
+    fn submit(&self, time: Option<ClaimTime>, group: &mut Group, now: Now) -> Result<MessageId, BacklogFull> {
+        match (&self.name, time) {
+            (Some(name), _) => group.claim_named(name, time, now),
+            (None, Some(time)) => group.claim_at(self.key, time, now),
+            (None, None) => group.claim(self.key, now),
+        }
     }
 }
 

@@ -3,21 +3,23 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use group::service::Level;
 use group::{Ended, Group, Now};
-use keyspace::{Command, MAX_SESSIONS, Outcome, Refusal, Session, SessionId, Terms};
+use keyspace::reserve::Crowd;
+use keyspace::{Command, MAX_SESSIONS, MAX_TTL, Outcome, Refusal, Session, SessionId, Terms};
 use uuid::Uuid;
 
 use super::context::{Context, REQUEST_TIMEOUT};
 use super::renewals::{Attempt, Renewals};
+use super::ticket::{Phase, QUEUE_TIMEOUT, Ticket};
 use crate::output::{Outbox, Output};
 use crate::response::{LockError, LockEvent};
 
-/// The number of renewals in one TTL. So a change of leader has more than half the TTL, whenever it begins.
-const RENEWALS: u32 = 4;
+/// The default TTL is at least so many of the group's timeouts, or a pause that the group sits out would end every lock.
+const TTL_TIMEOUTS: u32 = 3;
 
-/// The time after which a caller that is not in the queue yet gives up if it does not wait, and otherwise asks again. The
-/// outcome of its entry is lost if a snapshot covers that.
-const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The most holds that wait to be resumed, and the most that wait to be released. No group has as many sessions.
+const MAX_RETURNING: usize = 2 * MAX_SESSIONS;
 
 /// The terms on which a named lock is held.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -34,12 +36,15 @@ pub struct LockOptions {
 #[derive(Clone, Debug)]
 pub(crate) struct Holds {
     holds: BTreeMap<u64, Hold>,
+    resuming: BTreeMap<SessionId, Resumption>,
     /// The sessions whose `Unlock` waits for a quorum or for room.
     unwanted: Vec<SessionId>,
     /// The releases that wait for their confirmation, each with its request and deadline.
     releases: BTreeMap<SessionId, (u64, Instant)>,
     /// A random number for this run, and a counter.
     last_id: (u64, u64),
+    /// True once the waiters that an earlier run of this member left behind are out of their queues.
+    has_swept: bool,
     is_leaving: bool,
 }
 
@@ -51,25 +56,12 @@ struct Hold {
     ticket: Option<Ticket>,
 }
 
-/// The session of a hold. A waiter whose session expires takes another.
-#[derive(Clone, Copy, Debug)]
-struct Ticket {
-    id: SessionId,
-    phase: Phase,
-    /// When its creation or its last acknowledged renewal was sent.
-    renewed_at: Instant,
+/// A caller that has come back with its handle, and waits for the leader to renew that session.
+#[derive(Clone, Debug)]
+struct Resumption {
+    request: u64,
+    asked_at: Instant,
     attempt: Attempt,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Phase {
-    Sent,
-    Queued,
-    /// Its turn came at this time. If its last renewal is old, as after a pause, the caller waits for another.
-    First(Instant),
-    Held,
-    /// The caller is stopping its work.
-    Lost,
 }
 
 impl Default for LockOptions {
@@ -79,6 +71,12 @@ impl Default for LockOptions {
 }
 
 impl LockOptions {
+    /// Returns the defaults for a group: the TTL grows to three of its timeouts.
+    pub fn for_group(group: &Group) -> Self {
+        let usual = Self::default();
+        Self { ttl: (group.patience() * TTL_TIMEOUTS).clamp(usual.ttl, MAX_TTL), ..usual }
+    }
+
     /// Returns the terms of the session with which a member holds a lock.
     ///
     /// # Errors
@@ -92,41 +90,72 @@ impl LockOptions {
 
 impl Holds {
     pub(super) fn new(seed: u64) -> Self {
-        let (holds, unwanted, releases) = Default::default();
-        Self { holds, unwanted, releases, last_id: (seed, 0), is_leaving: false }
+        Self {
+            holds: BTreeMap::new(),
+            resuming: BTreeMap::new(),
+            unwanted: Vec::new(),
+            releases: BTreeMap::new(),
+            last_id: (seed, 0),
+            has_swept: false,
+            is_leaving: false,
+        }
     }
 
     pub(crate) fn add(&mut self, request: u64, terms: Terms, waits: bool, now: Instant) -> Result<(), LockError> {
         if self.is_leaving {
             return Err(Ended.into());
         }
-        if self.holds.len() >= MAX_SESSIONS {
+        let names = self.holds.values().map(|hold| ((), &hold.terms.name));
+        if !Crowd::count(names, &(), &&terms.name).has_room(MAX_SESSIONS) {
             return Err(Refusal::SessionsFull.into());
         }
         self.holds.insert(request, Hold { terms, waits, asked_at: now, ticket: None });
         Ok(())
     }
 
+    pub(crate) fn resume(&mut self, request: u64, id: SessionId, now: Instant) -> Result<(), LockError> {
+        if self.is_leaving {
+            Err(Ended.into())
+        } else if self.unwanted.contains(&id) || self.releases.contains_key(&id) {
+            Err(LockError::StaleHandle)
+        } else if self.is_in_use(id) {
+            Err(LockError::InUse)
+        } else if self.resuming.len() >= MAX_RETURNING {
+            Err(LockError::Busy)
+        } else {
+            self.resuming.insert(id, Resumption { request, asked_at: now, attempt: None });
+            Ok(())
+        }
+    }
+
     pub(crate) fn release(&mut self, request: u64, outbox: &mut Outbox, now: Instant) {
-        match self.holds.remove(&request).map(|hold| hold.ticket) {
-            Some(Some(Ticket { id, .. })) => {
-                self.unwanted.push(id);
-                self.releases.insert(id, (request, now + REQUEST_TIMEOUT));
-            }
-            Some(None) => outbox.push_back(Output::Lock(request, LockEvent::Released(true))),
-            None => {}
+        let resuming = self.resuming.iter().find(|(_, it)| it.request == request).map(|(id, _)| *id);
+        let held = self.holds.get(&request).map(|hold| hold.ticket.map(|ticket| ticket.id));
+        self.abandon(request);
+        match resuming.or(held.flatten()) {
+            Some(id) => self.unlock(request, id, outbox, now),
+            None => outbox.extend(held.map(|_| Output::Lock(request, LockEvent::Released(true)))),
+        }
+    }
+
+    pub(crate) fn release_earlier(&mut self, request: u64, id: SessionId, outbox: &mut Outbox, now: Instant) {
+        if self.is_in_use(id) || self.unwanted.len() >= MAX_RETURNING {
+            outbox.push_back(Output::Lock(request, LockEvent::Released(false)));
+        } else {
+            self.unlock(request, id, outbox, now);
         }
     }
 
     pub(crate) fn abandon(&mut self, request: u64) {
         self.holds.remove(&request);
+        self.resuming.retain(|_, resumption| resumption.request != request);
     }
 
-    /// Takes the waiters out of their queues. The holders' work may outlast the member, so their sessions must expire.
+    /// Takes the waiters out of their queues. The holders' work may outlast the member, so their sessions stay.
     pub(crate) fn leave(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) {
         self.is_leaving = true;
         self.holds.retain(|request, hold| {
-            let is_granted = hold.ticket.is_some_and(|ticket| matches!(ticket.phase, Phase::Held | Phase::Lost));
+            let is_granted = hold.ticket.is_some_and(|ticket| ticket.is_granted());
             if !is_granted {
                 self.unwanted.extend(hold.ticket.map(|ticket| ticket.id));
                 outbox.push_back(Output::Lock(*request, LockEvent::Failed(Ended.into())));
@@ -151,20 +180,50 @@ impl Holds {
         outbox.extend(self.releases.remove(&id).map(|(request, _)| Output::Lock(request, LockEvent::Released(true))));
     }
 
-    /// Takes the time at which an acknowledged renewal was sent. Of a session that has ended, the log tells.
-    pub(super) fn handle_renewed(&mut self, id: SessionId, sent: Option<Instant>, cx: &mut Context<'_>) {
-        let Some(((request, ticket, ttl), sent)) = self.find(id).zip(sent) else { return };
-        let has_lapsed = ticket.phase == Phase::Held && ticket.renewed_at + ttl <= cx.now.instant;
-        if ticket.renewed_at < sent && !has_lapsed {
-            (ticket.renewed_at, ticket.attempt) = (sent, None);
-            if ticket.phase == Phase::Held {
-                cx.outbox.push_back(Output::Lock(request, LockEvent::Extended(sent + ttl)));
-            }
+    /// Takes the leader's answer to a renewal that was `sent` at this time: the session, unless it has ended.
+    pub(super) fn handle_renewed(
+        &mut self,
+        id: SessionId,
+        session: Option<Session>,
+        sent: Instant,
+        cx: &mut Context<'_>,
+    ) {
+        if let Some((request, ticket, ttl)) = self.find(id) {
+            let event = match session {
+                Some(_) => ticket.handle_renewed(sent, ttl, cx.now.instant),
+                None => ticket.handle_ended(),
+            };
+            return cx.outbox.extend(event.map(|event| Output::Lock(request, event)));
         }
+        let Some(&Resumption { request, asked_at, .. }) = self.resuming.get(&id) else { return };
+        // Only its own member can tell that nobody else is using a handle.
+        let own = session.filter(|session| session.terms.member == cx.group.name().as_str());
+        let event = match own.and_then(|session| Some((session.token()?, session.terms))) {
+            _ if sent < asked_at => return,
+            Some((_, terms)) if sent + terms.ttl <= cx.now.instant => return,
+            Some((token, terms)) => {
+                let until = sent + terms.ttl;
+                let ticket = Some(Ticket::new(id, Phase::Resumed, sent));
+                self.holds.insert(request, Hold { terms, waits: true, asked_at, ticket });
+                LockEvent::Granted(token, until)
+            }
+            None => LockEvent::Failed(LockError::StaleHandle),
+        };
+        self.resuming.remove(&id);
+        cx.outbox.push_back(Output::Lock(request, event));
     }
 
     pub(super) fn poll(&mut self, renewals: &mut Renewals, cx: &mut Context<'_>) {
-        let Self { holds, unwanted, releases, last_id, .. } = self;
+        self.has_swept = self.has_swept || self.sweep(cx);
+        let Self { holds, resuming, unwanted, releases, last_id, .. } = self;
+        resuming.retain(|id, Resumption { request, asked_at, attempt }| {
+            if cx.is_due(*asked_at + QUEUE_TIMEOUT) {
+                cx.outbox.push_back(Output::Lock(*request, LockEvent::Failed(cx.obstacle())));
+                return false;
+            }
+            renewals.renew(*id, false, attempt, cx);
+            true
+        });
         // Releases go first, so that a caller who locks again does not find itself in the way.
         unwanted.retain(|id| cx.submit(|| Command::Unlock(*id)).is_none());
         holds.retain(|request, hold| {
@@ -177,7 +236,7 @@ impl Holds {
                 cx.outbox.extend(event.map(|event| Output::Lock(*request, event)));
             } else if failure.is_none() {
                 last_id.1 += 1;
-                hold.enqueue(SessionId(Uuid::from_u64_pair(last_id.0, last_id.1)), cx);
+                hold.enqueue(session_id(last_id.0, last_id.1), cx);
             }
             failure.map(|failure| cx.outbox.push_back(Output::Lock(*request, LockEvent::Failed(failure)))).is_none()
         });
@@ -186,6 +245,39 @@ impl Holds {
             cx.outbox.extend(is_overdue.then_some(Output::Lock(*request, LockEvent::Released(false))));
             !is_overdue
         });
+    }
+
+    /// Returns the session and the terms of a hold that has been granted.
+    pub(crate) fn granted(&self, request: u64) -> Option<(SessionId, &Terms)> {
+        let hold = self.holds.get(&request)?;
+        Some((hold.ticket.filter(Ticket::is_granted)?.id, &hold.terms))
+    }
+
+    /// Dequeues this member's waiters that have no caller, each of which would block its lock for a TTL. Returns true
+    /// once that is done.
+    fn sweep(&mut self, cx: &mut Context<'_>) -> bool {
+        let is_current = cx.applied >= Some(cx.group.confirmed()) && cx.group.level() >= Level::THREE;
+        if !is_current || cx.group.readiness(cx.now.instant).is_err() {
+            return false;
+        }
+        let me = cx.group.name().clone();
+        let waiters = cx.keyspace.sessions().filter(|session| !session.is_client() && session.token().is_none());
+        waiters
+            .filter(|waiter| waiter.terms.member == me.as_str() && !self.is_in_use(waiter.id))
+            .all(|waiter| cx.submit(|| Command::Dequeue(waiter.id)).is_some())
+    }
+
+    fn unlock(&mut self, request: u64, id: SessionId, outbox: &mut Outbox, now: Instant) {
+        if !self.unwanted.contains(&id) {
+            self.unwanted.push(id);
+        }
+        if let Some((earlier, _)) = self.releases.insert(id, (request, now + REQUEST_TIMEOUT)) {
+            outbox.push_back(Output::Lock(earlier, LockEvent::Released(false)));
+        }
+    }
+
+    fn is_in_use(&mut self, id: SessionId) -> bool {
+        self.resuming.contains_key(&id) || self.find(id).is_some()
     }
 
     /// Returns the request, the ticket and the TTL of a session.
@@ -199,8 +291,8 @@ impl Holds {
 impl Hold {
     /// Returns why the caller should wait no longer. One that waits for the lock also waits for a quorum.
     fn failure(&self, cx: &mut Context<'_>) -> Option<LockError> {
-        match self.ticket.map(|ticket| ticket.phase) {
-            Some(Phase::Held | Phase::Lost) => None,
+        match self.ticket {
+            Some(ticket) if ticket.is_granted() => None,
             _ if !self.waits && cx.is_due(self.asked_at + QUEUE_TIMEOUT) => Some(cx.obstacle()),
             None if cx.is_due(self.asked_at + REQUEST_TIMEOUT) && cx.group.readiness(cx.now.instant).is_ok() => {
                 Some(cx.obstacle()).filter(|obstacle| *obstacle != LockError::NoQuorum)
@@ -213,39 +305,13 @@ impl Hold {
     fn enqueue(&mut self, id: SessionId, cx: &mut Context<'_>) {
         if cx.keyspace.watcher().is_some_and(|watcher| !cx.predates_takeover(watcher)) {
             let sent = cx.submit(|| Command::Lock { id, terms: self.terms.clone(), waits: self.waits });
-            self.ticket = sent.map(|_| Ticket { id, phase: Phase::Sent, renewed_at: cx.now.instant, attempt: None });
+            self.ticket = sent.map(|_| Ticket::new(id, Phase::Sent, cx.now.instant));
         }
     }
 }
 
-impl Ticket {
-    /// Returns true if a waiter needs another session: its own has ended, or has a token from before a takeover.
-    fn is_void(&self, cx: &mut Context<'_>) -> bool {
-        match (self.phase, cx.keyspace.session(self.id)) {
-            (Phase::Held | Phase::Lost, _) => false,
-            (Phase::Sent, None) => cx.is_due(self.renewed_at + QUEUE_TIMEOUT),
-            (_, session) => session.is_none_or(|it| it.token().is_some_and(|token| cx.predates_takeover(token))),
-        }
-    }
-
-    /// Follows the session, and renews it. Returns what the caller must know.
-    fn advance(&mut self, ttl: Duration, renewals: &mut Renewals, cx: &mut Context<'_>) -> Option<LockEvent> {
-        let (session, until) = (cx.keyspace.session(self.id).filter(|_| cx.applied.is_some()), self.renewed_at + ttl);
-        let (phase, event) = match (self.phase, session.and_then(Session::token)) {
-            (Phase::Sent, _) if session.is_some() => (Phase::Queued, None),
-            (Phase::Queued, Some(_)) => (Phase::First(cx.now.instant), None),
-            (Phase::First(since), Some(token)) if since <= self.renewed_at + ttl / 3 && !cx.is_due(until) => {
-                (Phase::Held, Some(LockEvent::Granted(token, until)))
-            }
-            (Phase::Held, token) if token.is_none() || cx.is_due(until) => (Phase::Lost, Some(LockEvent::Lost)),
-            (phase, _) => (phase, None),
-        };
-        if std::mem::replace(&mut self.phase, phase) != phase {
-            cx.note_work();
-        }
-        if !matches!(phase, Phase::Sent | Phase::Lost) && cx.is_due(self.renewed_at + ttl / RENEWALS) {
-            renewals.renew(self.id, false, &mut self.attempt, cx);
-        }
-        event
-    }
+/// Returns the id of a session. It is also the holder's handle, so it must not follow from the ids of others.
+fn session_id(seed: u64, counter: u64) -> SessionId {
+    let hash = blake3::derive_key("folkmoot lock session v1", Uuid::from_u64_pair(seed, counter).as_bytes());
+    SessionId(Uuid::from_bytes(*hash.first_chunk().expect("a hash has 32 bytes")))
 }

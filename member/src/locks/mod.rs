@@ -8,11 +8,16 @@
 //! A holder counts its TTL from the *sending* of its last acknowledged renewal. The leader counts from its *answer*, which is
 //! later, and adds a margin for drift. It answers only after a read barrier has shown that no successor had logged its
 //! `Watch` when the renewal arrived. So a successor's timers begin later too.
+//!
+//! None of this depends on the holder's member, so a holder can resume its session after that has restarted. A
+//! revocation only makes the leader refuse further renewals, and moves no timer.
 
 mod context;
 mod holds;
 mod reads;
 mod renewals;
+mod revocations;
+mod ticket;
 mod timers;
 mod writes;
 
@@ -31,6 +36,7 @@ pub use self::holds::LockOptions;
 pub use self::reads::MAX_BLOCK;
 use self::reads::Reads;
 use self::renewals::{Message, Renewals};
+use self::revocations::Revocations;
 use self::timers::Timers;
 use self::writes::Writes;
 use crate::envelope::{self, TAG_RENEWAL};
@@ -57,6 +63,8 @@ pub enum Request {
     Watch(Query, u64, Duration),
     /// The renewal of a client's session.
     Renew(SessionId),
+    /// The revocation of whoever holds the lock of this name.
+    Revoke(String),
 }
 
 /// The state of `--locks`, as one member sees it.
@@ -78,6 +86,7 @@ pub(crate) struct Locks {
     writes: Writes,
     reads: Reads,
     renewals: Renewals,
+    revocations: Revocations,
     pub(crate) holds: Holds,
     timers: Timers,
     /// True if the keyspace has been up to date since the member last fell behind or lost its quorum.
@@ -101,6 +110,7 @@ impl Locks {
             writes,
             reads,
             renewals: Renewals::new(seed, now),
+            revocations: Revocations::default(),
             holds: Holds::new(seed),
             timers,
             has_caught_up,
@@ -109,13 +119,14 @@ impl Locks {
     }
 
     pub(crate) fn ask(&mut self, number: u64, request: Request, group: &mut Group, now: Now) -> Result<(), LockError> {
-        if self.writes.count() + self.reads.count() + self.renewals.count() >= MAX_REQUESTS {
+        if self.writes.count() + self.reads.count() + self.renewals.count() + self.revocations.count() >= MAX_REQUESTS {
             return Err(LockError::Busy);
         }
         match request {
             Request::Write(operation) => self.writes.add(number, operation, now.instant)?,
             Request::Read(query) => self.reads.add(number, query, (0, Duration::ZERO), group, now),
             Request::Watch(query, index, wait) => self.reads.add(number, query, (index, wait), group, now),
+            Request::Revoke(name) => self.revocations.add(number, name, &self.image.keyspace, group, now),
             Request::Renew(id) => self.renewals.add(number, id, now.instant),
         }
         Ok(())
@@ -182,14 +193,14 @@ impl Locks {
     }
 
     fn serve(&mut self, work: &Work, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
-        let Self { image, writes, reads, renewals, holds, timers, wake_at, .. } = self;
+        let Self { image, writes, reads, renewals, revocations, holds, timers, wake_at, .. } = self;
         let mut cx = Context::new(image, work, group, outbox, now);
         while let Some((from, message)) = renewals.next_received() {
             match message {
                 Message::Renew(renewal) => timers.handle_renewal(from, renewal, &mut cx),
                 Message::Renewed(renewal, session) => {
                     if let Some(sent) = renewals.handle_answer(renewal, session.as_ref(), &mut cx) {
-                        holds.handle_renewed(renewal.id, session.map(|_| sent), &mut cx);
+                        holds.handle_renewed(renewal.id, session, sent, &mut cx);
                     }
                 }
             }
@@ -197,6 +208,7 @@ impl Locks {
         timers.poll(renewals, &mut cx);
         holds.poll(renewals, &mut cx);
         renewals.poll(&mut cx);
+        revocations.poll(&mut cx);
         writes.poll(&mut cx);
         reads.poll(&mut cx);
         *wake_at = cx.next_wake();
@@ -226,6 +238,9 @@ impl Locks {
         let origin = group.keyspace_origin().unwrap_or(u64::MAX);
         progress.advance_keyspace(excerpt, |index, id, bytes| {
             let Some(command) = Command::decode(bytes).filter(|_| origin < index) else { return };
+            if group.level_3_origin().is_some_and(|raised| raised < index) {
+                keyspace.enter_level_3();
+            }
             let outcome = keyspace.apply(index, id.session, &command);
             reads.handle_applied(&command);
             match command {

@@ -17,6 +17,10 @@ const DRIFT: u32 = 50;
 /// The most renewals that wait for their barriers. The senders of further ones try again.
 const MAX_RENEWALS: usize = 4_096;
 
+/// The most timers in a `Handover`, at 40 bytes each. Those of live sessions sort first and all fit. The successor runs
+/// the remaining delays in full.
+const MAX_HANDED_OVER: usize = 1_600;
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Timers {
     /// This member's fence and what it has logged under that, while it leads.
@@ -112,7 +116,7 @@ impl Timers {
                 let left = self.deadlines.iter().map(|(timer, it)| (*timer, it.at.saturating_duration_since(now)));
                 let hands_over = cx.group.is_handing_over() && !self.deadlines.is_empty();
                 hands_over
-                    .then(|| cx.submit(|| Command::Handover(fence, left.collect())))
+                    .then(|| cx.submit(|| Command::Handover(fence, left.take(MAX_HANDED_OVER).collect())))
                     .flatten()
                     .map(Phase::Stopping)
             }
@@ -164,6 +168,10 @@ impl Timers {
 
 impl Deadline {
     fn after(length: Duration, now: Instant) -> Self {
-        Self { at: now + length + length / DRIFT, has_fired: false }
+        Self { at: now + with_drift(length), has_fired: false }
     }
+}
+
+pub(super) fn with_drift(length: Duration) -> Duration {
+    length + length / DRIFT
 }

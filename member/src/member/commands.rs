@@ -1,10 +1,11 @@
 //! What the application can tell a member to do. Each command goes to the part that carries it out.
 
 use bytes::Bytes;
-use chat::{Alert, AlertError, Annotation, FileId, KeepError, Kept, Person};
-use group::service::{RunKey, RunState, StepDownError, VoterCount};
+use chat::{Alert, AlertError, Annotation, FileId, Person};
+use group::service::{RunKey, RunName, RunState, StepDownError, VoterCount};
 use group::{Name, NameRefusal, Now, SayError};
 use history::MessageId;
+use keyspace::SessionId;
 use overlay::PeerId;
 
 use super::Member;
@@ -70,8 +71,7 @@ impl Member {
 
     /// Revokes a guest's token, and takes down their files and waiting messages. [`Output::GuestRemoved`] follows.
     pub fn remove_guest(&mut self, request: u64, guest: Person, now: Now) {
-        let by = self.group.name().clone();
-        self.removals.begin(request, guest, by, self.chat.get_mut(), &mut self.outbox, now.instant);
+        self.remove_guest_as(request, guest, self.group.name().clone(), now);
     }
 
     /// Asks for the admission of a user, as [`group::Group::admit_user`] does. A guest is refused the name of a member with
@@ -90,16 +90,6 @@ impl Member {
             return self.outbox.push_back(Output::Group(refused));
         }
         self.group.rename(request, user, name, now);
-    }
-
-    /// Sends a private message that waits here for as long as its recipient is away.
-    ///
-    /// # Errors
-    ///
-    /// See [`KeepError`].
-    pub fn keep(&mut self, author: PeerId, to: &str, text: String, now: Now) -> Result<Kept, KeepError> {
-        let id = self.group.next_private_id();
-        self.chat_mut().keep(id, author, to, text, now)
     }
 
     /// Asks for an [`Output::Guard`] as soon as this member holds the lease.
@@ -135,7 +125,7 @@ impl Member {
         }
     }
 
-    /// Raises the group to the latest level. [`Output::Upgraded`] follows.
+    /// Raises the group to the highest level that all its members understand. [`Output::Upgraded`] follows.
     pub fn upgrade(&mut self, request: u64, now: Now) {
         match Upgrade::begin(&mut self.group, now) {
             Ok(upgrade) => self.operations.add(request, Operation::Upgrade(upgrade)),
@@ -162,8 +152,28 @@ impl Member {
 
     /// Claims a key. [`Output::Claimed`] follows within the [`confirm_timeout`](crate::confirm_timeout).
     pub fn claim(&mut self, request: u64, key: RunKey, now: Now) {
-        if let Err(error) = self.claims.claim(request, key, &self.group, now.instant) {
+        if let Err(error) = self.claims.claim(request, key, None, &self.group, now.instant) {
             self.outbox.push_back(Output::Claimed(request, Err(error)));
+        }
+    }
+
+    /// Like [`claim`](Self::claim), and puts the key's text on record.
+    pub fn claim_named(&mut self, request: u64, name: RunName, now: Now) {
+        if let Err(error) = self.claims.claim(request, name.key(), Some(name), &self.group, now.instant) {
+            self.outbox.push_back(Output::Claimed(request, Err(error)));
+        }
+    }
+
+    /// Takes over a run that has outlived this member's last process, as if `request` had won its `claim`. Returns false
+    /// unless that run is on record here without an end.
+    pub fn resume_run(&mut self, request: u64, name: &RunName, claim: MessageId, now: Now) -> bool {
+        self.claims.resume(request, name, claim, &mut self.group, now)
+    }
+
+    /// Asks for the once-keys on record. [`Output::Runs`] follows within 3 s.
+    pub fn list_runs(&mut self, request: u64, now: Now) {
+        if let Err(error) = self.claims.list(request, &mut self.group, now) {
+            self.outbox.push_back(Output::Runs(request, Err(error)));
         }
     }
 
@@ -212,6 +222,26 @@ impl Member {
         let terms = options.terms(name, self.group.name().as_str());
         if let Err(error) = locks.and_then(|locks| locks.holds.add(request, terms?, options.waits, now.instant)) {
             self.outbox.push_back(Output::Lock(request, LockEvent::Failed(error)));
+        }
+    }
+
+    /// Continues the hold of a [handle](Self::lock_handle) whose request was abandoned or has ended with this member's
+    /// last process. It is granted again, with the same token, once the leader has renewed it.
+    pub fn resume_lock(&mut self, request: u64, handle: SessionId, now: Now) {
+        let locks = self.locks.as_mut().ok_or(LockError::Disabled);
+        if let Err(error) = locks.and_then(|locks| locks.holds.resume(request, handle, now.instant)) {
+            self.outbox.push_back(Output::Lock(request, LockEvent::Failed(error)));
+        }
+    }
+
+    /// Releases such a hold, whose work has stopped. [`LockEvent::Released`] follows.
+    pub fn release_earlier_lock(&mut self, request: u64, handle: SessionId, now: Now) {
+        // Only its own member can tell that nobody is using a handle.
+        let session = self.keyspace().and_then(|image| image.keyspace.session(handle));
+        let is_own = session.is_none_or(|session| session.terms.member == self.group.name().as_str());
+        match &mut self.locks {
+            Some(locks) if is_own => locks.holds.release_earlier(request, handle, &mut self.outbox, now.instant),
+            _ => self.outbox.push_back(Output::Lock(request, LockEvent::Released(false))),
         }
     }
 

@@ -1,7 +1,10 @@
 //! The composition of a member's layers, and the order in which they are polled.
 
 mod commands;
+mod people;
+mod rooms;
 
+use std::collections::BTreeSet;
 use std::time::Instant;
 
 use chat::{AlertError, Chat, FileId, HookId, SecretTag};
@@ -10,20 +13,24 @@ use group::fitness::DiskSample;
 use group::service::Position;
 use group::{Group, Name, Now, Settings};
 use history::Ballot;
+use keyspace::{SessionId, Terms};
 use overlay::PeerId;
 
 use crate::alerts::{Alerts, posting};
 use crate::audits::Audits;
 use crate::chat_layer::{ChatLayer, Reading};
 use crate::claims::Claims;
+use crate::edits::Edits;
 use crate::files::Files;
 use crate::guards::Guards;
 use crate::holdback;
 use crate::identity::{self, Removable};
+use crate::incidents::{Incidents, RunCounts};
 use crate::locks::{LockStatus, Locks};
 use crate::machine::Choice;
 use crate::operations::Operations;
 use crate::output::{Outbox, Output};
+use crate::people::People;
 use crate::removals::Removals;
 use crate::retention::Retention;
 use crate::setup::Setup;
@@ -44,14 +51,18 @@ use crate::work::{CheckRun, Failure, Work, WorkStatus};
 pub struct Member {
     group: Group,
     chat: ChatLayer,
+    people: People,
+    peers_with_accounts: BTreeSet<PeerId>,
     work: Work,
     guards: Guards,
     claims: Claims,
+    incidents: Incidents,
     requests: Requests,
     replica: Option<Replica>,
     choice: Choice,
     locks: Option<Locks>,
     alerts: Alerts,
+    edits: Edits,
     operations: Operations,
     files: Files,
     audits: Option<Audits>,
@@ -69,6 +80,7 @@ impl Member {
         let machine = setup.machine();
         let has_keyspace = setup.keyspace.is_some();
         setup.service.has_keyspace = has_keyspace;
+        let people = People::new(&setup, has_disk, seed, now);
         let mut chat = Chat::new(me, setup.records, now.instant);
         chat.set_file_limits(setup.files);
         let work = Work::new(setup.work, seed, machine, setup.service.stopping, now.instant);
@@ -86,8 +98,11 @@ impl Member {
         let replica =
             setup.snapshot.map(|saved| Replica::new(saved, has_keyspace, setup.log_base, seed, &mut group, now));
         Self {
+            incidents: Incidents::new(setup.announces, &group, now.instant),
             group,
             chat: ChatLayer::new(chat, setup.reading),
+            people,
+            peers_with_accounts: BTreeSet::new(),
             work,
             guards: Guards::default(),
             claims: Claims::new(seed),
@@ -96,6 +111,7 @@ impl Member {
             choice: Choice::new(machine),
             locks: setup.keyspace.map(|image| Locks::new(image, seed, now.instant)),
             alerts: Alerts::new(has_disk, seed),
+            edits: Edits::new(has_disk, seed),
             operations: Operations::default(),
             files: Files::new(me, has_disk, setup.repairs_files, seed),
             audits: (has_disk && setup.audits).then(|| Audits::new(seed, now.instant)),
@@ -118,12 +134,17 @@ impl Member {
     ///    up the lease by the next step.
     /// 4. **Guards** follow the lease, before anything that may take long.
     /// 5. **The state machine** gets its next task, and then its reads, writes and **locks** go on.
-    /// 6. **Claims** go on, callers get their verdicts, and the news of runs is appended.
-    /// 7. **Alerts**, an operator's **operations** and the copies of **files** go on.
+    /// 6. **Claims** go on, callers get their verdicts, and the news of runs is appended. **Incidents** are reported.
+    /// 7. **Alerts**, **edits**, an operator's **operations**, the copies of **files**, and guests' **devices** and **pages** go on.
     /// 8. **Retention**, the group's duties, probes, audits and reads of displaced messages, which only ask for the disk.
     pub fn poll_output(&mut self, now: Now) -> Option<Output> {
-        while self.outbox.is_empty() && self.step(now) {}
-        self.outbox.pop_front()
+        loop {
+            while self.outbox.is_empty() && self.step(now) {}
+            let output = self.outbox.pop_front()?;
+            if !self.with_people(now, |people, cx| people.intercept(&output, cx)) {
+                return Some(output);
+            }
+        }
     }
 
     /// Returns the next moment at which work is due.
@@ -131,12 +152,14 @@ impl Member {
         let dues = [
             self.group.poll_timeout(),
             self.chat.poll_timeout(),
+            self.people.poll_timeout(),
             self.work.poll_timeout(),
             self.claims.poll_timeout(),
             self.requests.poll_timeout(),
             self.replica.as_ref().and_then(Replica::poll_timeout),
             self.locks.as_ref().and_then(Locks::poll_timeout),
             self.alerts.poll_timeout(),
+            self.edits.poll_timeout(),
             self.operations.poll_timeout(),
             self.files.poll_timeout(),
             self.retention.as_ref().and_then(Retention::poll_timeout),
@@ -244,6 +267,7 @@ impl Member {
     /// Notes that the [`Output::SyncMessages`] with this ticket is done.
     pub fn handle_synced(&mut self, ticket: u64) {
         self.alerts.handle_synced(ticket);
+        self.edits.handle_synced(ticket);
     }
 
     /// Takes the answer to [`Output::FindAuthor`], which is `None` if this member cannot read that message.
@@ -299,6 +323,16 @@ impl Member {
         LockStatus::of(self.keyspace(), &self.work, &self.group)
     }
 
+    /// Returns the handle with which a granted lock can be [resumed](Self::resume_lock), and its terms.
+    pub fn lock_handle(&self, request: u64) -> Option<(SessionId, &Terms)> {
+        self.locks.as_ref()?.holds.granted(request)
+    }
+
+    /// Returns how many of the group's runs have gone wrong since this member started.
+    pub fn run_counts(&self) -> RunCounts {
+        self.incidents.counts
+    }
+
     /// Returns the chat.
     pub fn chat(&self) -> &Chat {
         self.chat.get()
@@ -342,10 +376,10 @@ impl Member {
         while let Some(extension) = self.group.poll_extension() {
             self.route(extension, now);
         }
-        let Self { group, chat, work, guards, claims, requests, replica, choice, locks, retention, outbox, .. } = self;
+        let Self { group, chat, work, guards, claims, requests, replica, choice, locks, outbox, .. } = self;
         chat.drain_actions(outbox);
         if let Some(output) = output {
-            match (&output, replica, retention) {
+            match (&output, replica, &mut self.retention) {
                 (group::Output::Write(write), Some(replica), _) => replica.handle_write(write.ticket),
                 (group::Output::Admitted(_), _, Some(retention)) => retention.schedule(true, now.instant),
                 _ => {}
@@ -364,11 +398,15 @@ impl Member {
                 None => replica.poll(group, outbox, now),
             })
             || requests.poll(group, outbox, now)
-            || claims.poll(group, outbox, now)
+            || claims.poll(work, group, outbox, now)
+            || self.incidents.poll(work, claims, chat.get(), group, now)
             || self.alerts.poll(chat.get_mut(), group, outbox, now)
+            || self.edits.poll(chat.get_mut(), group, outbox, now.instant)
             || self.operations.poll(work, group, outbox, now)
-            || self.files.poll(outbox, now.instant);
+            || self.files.poll(outbox, now.instant)
+            || self.with_people(now, People::poll);
         if !has_worked {
+            let Self { group, replica, retention, outbox, .. } = self;
             let output = None
                 .or_else(|| retention.as_mut()?.poll(now.instant).then_some(Output::MeasureLog))
                 .or_else(|| group.poll_duty().map(Output::Duty))
@@ -382,12 +420,17 @@ impl Member {
 
     /// Gives an envelope to the part that it is for. No part keeps a change of the reachable peers to itself.
     fn route(&mut self, extension: Extension, now: Now) {
+        if self.with_people(now, |people, cx| people.handle_extension(&extension, cx)) {
+            return;
+        }
         let Self { group, chat, work, claims, replica, locks, alerts, files, outbox, .. } = self;
+        self.incidents.handle_extension(&extension);
         let is_taken = work.handle_extension(&extension, outbox, now.instant)
             || claims.handle_extension(&extension, outbox, now)
             || replica.as_mut().is_some_and(|replica| replica.handle_extension(&extension))
             || locks.as_mut().is_some_and(|locks| locks.handle_extension(&extension))
             || alerts.handle_extension(&extension, group, outbox, now.instant)
+            || self.edits.handle_extension(&extension)
             || files.handle_extension(&extension, now.instant);
         if !is_taken {
             chat.handle_extension(extension, group, outbox, now);

@@ -9,18 +9,19 @@ use crate::claims::confirm_timeout;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Upgrade {
+    goal: Level,
     deadline: Instant,
 }
 
 impl Upgrade {
     pub(crate) fn begin(group: &mut Group, now: Now) -> Result<Self, UpgradeError> {
         group.upgrade(now)?;
-        Ok(Self { deadline: now.instant + confirm_timeout(group) })
+        Ok(Self { goal: group.attainable_level(), deadline: now.instant + confirm_timeout(group) })
     }
 
     pub(super) fn verdict(&self, group: &Group, now: Instant) -> Option<Result<Level, UpgradeError>> {
-        if group.level() >= Level::LATEST {
-            return Some(Ok(Level::LATEST));
+        if group.level() >= self.goal {
+            return Some(Ok(group.level()));
         }
         (self.deadline <= now).then_some(Err(UpgradeError::Unconfirmed))
     }

@@ -189,6 +189,11 @@ impl Work {
         group.is_releasing() || self.leaders_candidacy(group).is_some_and(|leader| leader.is_releasing)
     }
 
+    /// Returns why its host check bars this member, if it does.
+    pub(crate) fn host_objection(&self) -> Option<String> {
+        self.own.host_objection()
+    }
+
     pub(crate) fn machine_of(&self, peer: PeerId, group: &Group) -> Option<Machine> {
         self.candidacy_of(peer, group)?.machine
     }

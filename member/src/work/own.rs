@@ -269,6 +269,10 @@ impl Own {
         self.wanted_at.is_some() || self.setup.program.is_some() || self.host_check.is_some()
     }
 
+    pub(super) fn host_objection(&self) -> Option<String> {
+        self.host_check.as_ref()?.objection()
+    }
+
     /// Ends a rest that is over, and clears a record that success or time has outdated.
     fn review_record(&mut self, guards: &Guards, now: Instant) {
         if self.record.waits(self.setback_at).rest <= now {
@@ -311,7 +315,7 @@ impl Own {
         let failure = || Some(self.record.reason.clone()).filter(|reason| !reason.is_empty());
         let fault =
             group.machine_fault().map(|why| format!("its state machine has stopped and needs a restart ({why})"));
-        let bar = fault.or_else(|| self.obstruction.clone()).or_else(|| self.host_check.as_ref()?.objection());
+        let bar = fault.or_else(|| self.obstruction.clone()).or_else(|| self.host_objection());
         if bar.is_some() {
             (Tier::Barred, bar)
         } else if !has_work && self.host_check.is_none() {

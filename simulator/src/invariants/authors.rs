@@ -37,6 +37,22 @@ impl Authors {
         self.0.insert(id, said);
     }
 
+    /// Returns true if a message is a new one of `--announce`, which members send without being asked.
+    pub fn note_if_announced(&mut self, message: &Message, annotation: &chat::Annotation) -> bool {
+        let is_announced = annotation.key.is_some_and(|(by, _)| [b"\xffruns\xff", b"\xffwork\xff"].contains(&&by.0));
+        let is_new = is_announced && self.said(message.id).is_none();
+        if is_new {
+            let Message { id, from: name, from_id: author, text, .. } = message.clone();
+            self.note_said(id, Said { author, name, text, to: None, by_user: false, to_user: false });
+        }
+        is_new
+    }
+
+    /// Counts the messages that contain a text.
+    pub fn count(&self, text: &str) -> usize {
+        self.0.values().filter(|said| said.text.contains(text)).count()
+    }
+
     /// Returns the line that was said under an id.
     pub fn said(&self, id: MessageId) -> Option<&Said> {
         self.0.get(&id)

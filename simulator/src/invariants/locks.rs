@@ -15,6 +15,8 @@ use super::Verdict;
 pub struct Locks {
     /// By name: the token of the latest holder, and the time until which its work may run.
     holders: BTreeMap<String, (Fence, Instant)>,
+    /// By token: the time until which a revoked holder's work may run at the most.
+    revoked: BTreeMap<Fence, Instant>,
     /// The open requests, each with its time and the greatest index that any member had applied then.
     requests: BTreeMap<u64, (Request, Instant, u64)>,
     sessions: BTreeMap<SessionId, Life>,
@@ -29,6 +31,10 @@ pub struct Locks {
     pub grants: u64,
     /// The number of those that were lost.
     pub losses: u64,
+    /// The number of times that a holder has resumed its lock.
+    pub resumptions: u64,
+    /// The number of holders that were revoked.
+    pub revocations: u64,
     /// The number of acknowledged writes.
     pub writes: u64,
     /// The number of requests that have failed.
@@ -62,12 +68,44 @@ impl Locks {
         }
     }
 
+    /// Resumed lock: a holder that comes back keeps its token.
+    ///
+    /// # Errors
+    ///
+    /// It does not, or those of [`note_end`](Self::note_end).
+    pub fn note_resumed(&mut self, name: &str, before: Fence, token: Fence, ends: Instant, now: Instant) -> Verdict {
+        self.resumptions += 1;
+        if before != token {
+            return Err(format!("resumed lock: {before:?} has become {token:?}"));
+        }
+        self.note_end(name, token, ends, now)
+    }
+
+    /// Fair share: a caller is not refused for lack of room that another name has taken.
+    ///
+    /// # Errors
+    ///
+    /// Most sessions have one other name, and none has this one.
+    pub fn note_crowded_out(&self, name: &str) -> Verdict {
+        let names =
+            || self.states.values().last().into_iter().flat_map(|(_, it)| it.sessions()).map(|it| &it.terms.name);
+        match keyspace::reserve::most_common(names()) {
+            Some((other, count)) if names().count() < 2 * count && names().all(|it| it != name) => {
+                Err(format!("fair share: {name} is refused because of {count} sessions of `{other}`"))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Notes that a holder's work may run longer, or has ended earlier.
     ///
     /// # Errors
     ///
-    /// It may run on beside a later holder.
+    /// It may run on beside a later holder, or was renewed after its revocation.
     pub fn note_end(&mut self, name: &str, token: Fence, ends: Instant, now: Instant) -> Verdict {
+        if self.revoked.get(&token).is_some_and(|limit| *limit < ends) {
+            return Err(format!("revoked lock: the holder of {name} is extended after its revocation"));
+        }
         match self.holders.get_mut(name) {
             Some(holder) if holder.0 == token => holder.1 = ends,
             _ if now < ends => return Err(format!("exclusive lock: a former holder of {name} is extended")),
@@ -147,6 +185,10 @@ impl Locks {
             Some(_) => return Err(format!("state equivalence: the keyspaces at #{index} differ")),
             None => self.states.insert(index, (hash, keyspace.clone())),
         };
+        for lock in keyspace.read(&Query::Locks).locks.into_iter().filter(|lock| lock.is_revoked) {
+            self.revocations += u64::from(!self.revoked.contains_key(&lock.token));
+            self.revoked.entry(lock.token).or_insert(now + lock.terms.ttl + lock.terms.delay);
+        }
         for (id, life) in &mut self.sessions {
             life.ended = life.ended.or((life.index <= index && keyspace.session(*id).is_none()).then_some(now));
             life.check()?;
@@ -165,6 +207,7 @@ impl Locks {
     /// Forgets what a takeover may undo.
     pub fn note_disaster(&mut self) {
         (self.sessions, self.written, self.states) = Default::default();
+        self.revoked.clear();
         self.requests.values_mut().for_each(|(.., frontier)| *frontier = 0);
     }
 }

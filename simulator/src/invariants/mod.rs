@@ -47,6 +47,8 @@
 //! | freed space | guests cannot fill the mailbox, and a removed guest's files and waiting messages go | [`space`] |
 //! | shared guests | at rest all members admit the same tokens, including all that nobody revoked | [`revocations`] |
 //! | waiting message | it goes to its recipient alone, is never lost with a disk, and waits only while they are away | [`mailbox`] |
+//! | people | reserved name, settled home, private record, lasting message, paged call | [`people`] |
+//! | rooms | partitioned history, silent facts, surviving text | [`rooms`] |
 //! | running work, staying work | work runs on a member that can do it, and stays there unless that is outranked | [`work`] |
 //! | visible work | every member says where work runs, or why it has stalled | [`work`] |
 //! | safe rollout | a member is ready only when it could vote | [`work`] |
@@ -58,6 +60,9 @@
 //! | recorded runs | at rest a key is held only by a claim that won, with the real end of its run | [`claims`] |
 //! | exclusive lock | two holders of a name never run at once, and their tokens grow | [`locks`] |
 //! | lasting lock | a change of leader that takes less than half the TTL ends no lock | [`locks`] |
+//! | resumed lock | a holder that outlives its member keeps its token | [`locks`] |
+//! | revoked lock | nobody renews or resumes a revoked hold | [`locks`] |
+//! | fair share | at level 3, one name's sessions do not get another lock refused | [`locks`] |
 //! | timely expiry | no session ends before its time, and an abandoned one does end | [`locks`] |
 //! | no late write | a write that was answered with an error never replaces a newer one | [`locks`] |
 //! | surviving alert | an alert that was answered with `ok` outlives its poster | [`alerts`] |
@@ -100,6 +105,7 @@ pub mod names;
 pub mod once;
 mod outputs;
 pub mod owners;
+pub mod people;
 pub mod privates;
 pub mod proposals;
 pub mod requests;
@@ -107,6 +113,7 @@ pub mod rest;
 pub mod retractions;
 pub mod reunion;
 pub mod revocations;
+pub mod rooms;
 pub mod rosters;
 pub mod salvaged;
 pub mod services;
@@ -150,6 +157,10 @@ pub struct Invariants {
     pub salvaged: salvaged::Salvaged,
     /// Named locks, sessions and keys.
     pub locks: locks::Locks,
+    /// Accounts, devices and pages.
+    pub people: people::People,
+    /// Rooms and edits.
+    pub rooms: rooms::Rooms,
     /// Epochs never go back.
     pub epochs: epochs::Epochs,
     /// One leader per epoch.
@@ -232,6 +243,7 @@ impl Invariants {
     /// It has ended.
     pub fn ended(&mut self, run: u32, now: Instant) {
         self.alerts.ended(run);
+        self.rooms.ended(run);
         self.owners.ended(run);
         self.in_place.ended(run);
         self.logs.causes.ended(run);

@@ -59,7 +59,13 @@ impl Invariants {
     pub fn hear_member(&mut self, run: u32, log: &Log<PeerId>, output: &member::Output, now: Instant) -> Verdict {
         match output {
             member::Output::Group(output) => self.hear(run, log, output, now),
-            member::Output::Annotated(message, _) => self.hear_shown(run, log, &Event::Message(message.clone()), now),
+            member::Output::Annotated(message, annotation) => {
+                self.rooms.note_shown(run, message.id);
+                if self.authors.note_if_announced(message, annotation) {
+                    self.once.note_said(message.id);
+                }
+                self.hear_shown(run, log, &Event::Message(message.clone()), now)
+            }
             member::Output::Moving(event) => {
                 self.coverage.moving += 1;
                 self.hear_shown(run, log, event, now)
@@ -87,7 +93,7 @@ impl Invariants {
             }
             member::Output::Notice(Notice::Kept(kept)) if kept.state == KeptState::Delivered => {
                 self.coverage.mail += 1;
-                self.mailbox.note_delivered(kept.id)
+                self.people.note_delivered(kept.id).unwrap_or_else(|| self.mailbox.note_delivered(kept.id))
             }
             member::Output::VotersChanged(request, verdict) => self.voters.note_verdict(*request, verdict),
             member::Output::Replicated(upload, copies) => self.copies.note_reported(*upload, *copies),
@@ -104,6 +110,7 @@ impl Invariants {
 
     fn hear_shown(&mut self, run: u32, log: &Log<PeerId>, event: &Event, now: Instant) -> Verdict {
         if let Event::Message(message) = event {
+            self.people.note_message(run, message.id);
             self.retractions.note_shown(run, message.id)?;
             // A peer whose hello was lost passes for one of version 0.1.0, which has no facts, until it is repeated.
             let peers = if self.spread.was_lossy(now) { Vec::new() } else { self.spread.reached(run) };

@@ -37,8 +37,8 @@ impl Retractions {
         self.keys.extend(annotation.key.map(|key| (id, key)));
     }
 
-    /// Notes the message of a guest's file, which the guest's removal retracts.
-    pub fn note_file(&mut self, id: MessageId) {
+    /// Notes a message that members may retract by themselves: a guest's file, or a text that has been edited.
+    pub fn allow(&mut self, id: MessageId) {
         self.made.insert(id);
     }
 

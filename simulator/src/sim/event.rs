@@ -96,8 +96,15 @@ pub(crate) enum Input {
     Deleted,
     /// The unconfirmed messages are durable, as was asked with this ticket.
     MessagesSynced(u64),
+    RecordsSynced,
+    /// The page for a call has succeeded (true) or failed.
+    Paged(member::CallId, bool),
     /// The time for copying a file of this size is over.
     Copied(FileId, u64),
     /// The answer to a peer's request to keep a file is due.
-    ReportCopy { to: PeerId, request: u64, file: FileId },
+    ReportCopy {
+        to: PeerId,
+        request: u64,
+        file: FileId,
+    },
 }

@@ -44,6 +44,12 @@ CREATE INDEX IF NOT EXISTS annotations ON entries (substr(entry, 5, 24)) WHERE s
 CREATE INDEX IF NOT EXISTS messages ON entries (session, number) WHERE session IS NOT NULL;
 CREATE INDEX IF NOT EXISTS times ON entries (sent_at) WHERE sent_at IS NOT NULL;
 
+-- Finds the messages of a room by the start of their text, such as '[#db] '. Those without a label stand under '', since
+-- other rooms can bury them too. `rooms.rs` repeats the expression.
+CREATE INDEX IF NOT EXISTS labels ON entries (
+  CASE WHEN text GLOB '[[]#[^0-9]*' THEN substr(text, 1, instr(substr(text, 1, 35), ']') + 1) ELSE '' END
+) WHERE session IS NOT NULL;
+
 -- The checksums of the values in `chat` and `names`. Earlier versions change those tables without knowing this one, so
 -- triggers remove the sums that a change outdates. They are made afresh at each start, because nothing checks their text.
 CREATE TABLE IF NOT EXISTS checksums (

@@ -213,6 +213,20 @@ fn the_level_note_raises_the_schema_whether_it_is_decided_or_not() {
 }
 
 #[test]
+fn the_note_or_a_snapshot_of_level_3_raises_the_schema_further() {
+    let note = Arc::new(Entry::Note { tag: 7, body: Bytes::new() });
+    let state = Bytes::from_static(b"\xff\xff\xff\xff\xff\xff\xff\x03");
+    for op in
+        [Op::Append { after: 1, entries: vec![note].into() }, Op::Restart(Box::new(Snapshot { state, ..*snapshot(2) }))]
+    {
+        let directory = tempfile::tempdir().unwrap();
+        let opened = chartered(directory.path());
+        write(&opened, batch(2, vec![op, append_level_note(2)]));
+        assert_eq!(after_a_crash(directory.path()), (7, Level::THREE, 3));
+    }
+}
+
+#[test]
 fn a_snapshot_that_covers_the_level_note_raises_the_schema() {
     for (op, length) in [(Op::Snapshot(level_2_snapshot(1)), 1), (Op::Restart(level_2_snapshot(100)), 100)] {
         let directory = tempfile::tempdir().unwrap();

@@ -115,10 +115,22 @@ async fn start_holding(
     let tickets_end = OptionFuture::from(OptionFuture::from(tickets).await);
 
     let (me, exchange, stored_files) = (mesh.me().clone(), Arc::new(Exchange::new(mesh.clone())), blobs.list());
-    let shared = Shared { files: Files::start(blobs, exchange.clone()), exchange, guests: Arc::default() };
+    let shared = Shared {
+        files: Files::start(blobs, exchange.clone()),
+        exchange,
+        guests: Arc::default(),
+        rooms: Arc::default(),
+    };
     let ((users, user_inputs), (requests, machine_inputs)) = (users(me.id), async_channel::bounded(CALL_QUEUE));
     let (guards, checks) = (Guards::new(users.notices.clone()), extras.checks.clone());
-    let mut layers = Layers { shared: shared.clone(), guards, locks: Default::default(), checks, machine: None };
+    let mut layers = Layers {
+        shared: shared.clone(),
+        guards,
+        locks: Default::default(),
+        checks,
+        pager: extras.pager.clone(),
+        machine: None,
+    };
     let machine = OptionFuture::from(machine.map(|start| start(requests, shared.exchange.clone()))).await;
     if let Some(machine::Started { link, snapshot, keyspace }) = machine.transpose()? {
         (layers.machine, setup.snapshot, setup.keyspace) = (Some(link), Some(snapshot), keyspace);

@@ -61,6 +61,9 @@ pub enum FileError {
     /// This member does not have the message that the file replies to.
     #[error("nothing was sent: this member has no message {0}")]
     UnknownReply(MessageId),
+    /// Its room is unknown or archived.
+    #[error(transparent)]
+    Room(#[from] chat::RoomError),
 }
 
 impl From<Ended> for FileError {

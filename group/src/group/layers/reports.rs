@@ -50,8 +50,10 @@ impl Reports {
             self.sent = None;
             return;
         }
-        let verdict =
-            |vitals: &Vitals| (vitals.fitness, vitals.has_bandwidth, vitals.is_damaged, vitals.diverged.len());
+        // A complaint about a link must be withdrawn at once, or the leader would yield after it has recovered.
+        let verdict = |vitals: &Vitals| {
+            (vitals.fitness, vitals.has_bandwidth, vitals.is_damaged, vitals.diverged.len(), vitals.slow_links.len())
+        };
         if self.sent.as_ref().is_none_or(|(last, at)| verdict(last) != verdict(own) || *at + interval <= now) {
             let wants = |peer: &PeerId| versions.supports(*peer, FITNESS) && (is_public || Some(*peer) == slow_leader);
             let to = members.partners().iter().copied().filter(wants).collect();

@@ -29,7 +29,7 @@ use self::coalescing::Coalescing;
 pub(super) use self::delivery::Decided;
 use self::delivery::Delivery;
 pub(super) use self::query::Lookup;
-pub use self::query::{HistoryQuery, Searchable};
+pub use self::query::{HistoryQuery, Searchable, Selection};
 use self::quorum::Quorum;
 use super::outbox::Outbox;
 use super::output::Output;

@@ -9,6 +9,7 @@ use super::recent::Recent;
 use crate::body::{Body, own_entry};
 use crate::error::HistoryError;
 use crate::event;
+use crate::filter::TextFilter;
 use crate::pattern::Pattern;
 use crate::reply::{Line, Page};
 use crate::text;
@@ -86,12 +87,8 @@ impl<'a> Lookup<'a> {
         let known =
             self.log.lines().filter(|(index, _)| *index < before).flat_map(|(index, lines)| placed(index, lines));
         let missing = self.recent.missing(self.log.decided()).map(|(index, say)| (index, say.clone()));
-        let earlier = known.chain(missing).rev().filter(|(index, _)| *index < before);
-        let mut lines: Vec<_> = earlier.filter_map(|(index, say)| line(Some(index), &say)).take(most + 1).collect();
-        let more = lines.len() > most;
-        lines.truncate(most);
-        lines.reverse();
-        Page { lines, more }
+        let earlier = known.chain(missing).filter(|(index, _)| *index < before);
+        last_page(earlier.filter_map(|(index, say)| line(Some(index), &say)), most)
     }
 
     pub(crate) fn first_sent_since(self, time: Timestamp, from: Index) -> Index {
@@ -146,6 +143,10 @@ impl<'a> Lookup<'a> {
         let known = self.log.lines().map(|(index, lines)| (index, lines.clone()));
         let welcomed = self.recent.missing(self.log.decided()).map(|(index, say)| (index, say.clone().into()));
         Searchable { first: self.log.first_in_memory(), lines: known.chain(welcomed).collect() }
+    }
+
+    pub(crate) fn select(self, filter: TextFilter) -> Selection {
+        Selection { confirmed: self.searchable(), unconfirmed: self.unconfirmed(), filter }
     }
 
     /// Returns the entries of members from a place on that are in memory, the oldest first.
@@ -203,14 +204,55 @@ impl Searchable {
 
     /// Returns the last lines that match a pattern, at most `last`.
     pub fn find(&self, pattern: &Pattern, last: usize) -> Page {
-        let places = self.lines.iter().rev().flat_map(|(index, lines)| placed(*index, lines).rev());
-        let said = places.filter_map(|(index, say)| line(Some(index), &say));
-        let mut lines: Vec<_> = said.filter(|line| pattern.matches(&line.message)).take(last + 1).collect();
-        let more = lines.len() > last;
-        lines.truncate(last);
-        lines.reverse();
-        Page { lines, more }
+        last_page(self.lines_from(Index::FIRST).filter(|line| pattern.matches(&line.message)), last)
     }
+
+    fn lines_from(&self, from: Index) -> impl DoubleEndedIterator<Item = Line> {
+        let start = self.lines.partition_point(|(index, lines)| index.number() + lines.count() <= from.number());
+        let places = self.lines[start..].iter().flat_map(|(index, lines)| placed(*index, lines));
+        places.filter(move |(index, _)| from <= *index).filter_map(|(index, say)| line(Some(index), &say))
+    }
+}
+
+/// The messages in memory that a filter picks. Filling a page may mean looking at all the others, so this is a copy for
+/// another thread.
+pub struct Selection {
+    confirmed: Searchable,
+    unconfirmed: Vec<Line>,
+    filter: TextFilter,
+}
+
+impl Selection {
+    /// Returns the first index of the copy.
+    pub fn first(&self) -> u64 {
+        self.confirmed.first
+    }
+
+    /// Returns the messages from an index on, and then the unconfirmed ones.
+    pub fn from(self, from: Index, most: usize) -> Page {
+        let lines = self.confirmed.lines_from(from).chain(self.unconfirmed);
+        first_page(lines.filter(|line| self.filter.accepts(&line.message.text)), most)
+    }
+
+    /// Returns the last messages before an index, or else the last of all, unconfirmed ones included.
+    pub fn last(mut self, before: Option<Index>, most: usize) -> Page {
+        if let Some(before) = before {
+            self.confirmed = self.confirmed.before(before);
+            self.unconfirmed.clear();
+        }
+        let lines = self.confirmed.lines_from(Index::FIRST).chain(self.unconfirmed);
+        last_page(lines.filter(|line| self.filter.accepts(&line.message.text)), most)
+    }
+}
+
+fn first_page(mut lines: impl Iterator<Item = Line>, most: usize) -> Page {
+    Page { lines: lines.by_ref().take(most).collect(), more: lines.next().is_some() }
+}
+
+fn last_page(lines: impl DoubleEndedIterator<Item = Line>, most: usize) -> Page {
+    let mut page = first_page(lines.rev(), most);
+    page.lines.reverse();
+    page
 }
 
 /// Returns the lines of a batch with their places. The first one stands at `first`.

@@ -46,7 +46,7 @@ impl Runs {
                 (Some((_, run)), None) if run.claim == claim => _ = self.runs.remove(&key),
                 _ => {}
             },
-            Step::TimedClaim { .. } | Step::Begin { .. } => {}
+            Step::TimedClaim { .. } | Step::Begin { .. } | Step::FamilyClaim { .. } => {}
         }
     }
 
@@ -55,6 +55,10 @@ impl Runs {
         let mut runs = Vec::from_iter(self.runs);
         runs.sort_by_key(|(_, (since, _))| *since);
         runs.into_iter().map(|(key, (_, run))| (key, run))
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (RunKey, &Run)> {
+        self.runs.iter().map(|(key, (_, run))| (*key, run))
     }
 
     pub(crate) fn get(&self, key: RunKey) -> Option<&Run> {

@@ -1,4 +1,4 @@
-//! The keys on record at level 2, which age by the voters' clocks.
+//! The keys on record from level 2 on, which age by the voters' clocks.
 //!
 //! Each claim brings an early and a late time. Keys are born at the late one and expire by the early one, so a single
 //! wrong clock can only make a key live longer. Nothing else is remembered about time, so nothing stays wrong once the
@@ -10,6 +10,7 @@ use std::time::Duration;
 use history::MessageId;
 use serde::{Deserialize, Serialize};
 
+use super::reserve::{self, Kinship};
 use super::{ClaimTime, MAX_AGE, MAX_KEYS, MIN_AGE, Run, RunKey, RunState, Runs, Step};
 use crate::timestamp::Timestamp;
 
@@ -37,11 +38,14 @@ struct Key {
     is_reborn: bool,
     /// `None` if its claim was confirmed at level 1, whose log does not say.
     has_begun: Option<bool>,
+    /// Present if it was claimed by name at level 3. A snapshot keeps it apart.
+    #[serde(skip)]
+    kinship: Option<Kinship>,
 }
 
 impl Key {
     fn undated(run: Run, index: u64) -> Self {
-        Self { run, index, born: UNBORN, is_reborn: true, has_begun: None }
+        Self { run, index, born: UNBORN, is_reborn: true, has_begun: None, kinship: None }
     }
 
     fn age(&self, now: Timestamp) -> Duration {
@@ -50,7 +54,11 @@ impl Key {
 
     /// Returns true if it counts towards the limit for one hour.
     fn is_young(&self, now: Timestamp) -> bool {
-        !self.is_reborn && self.age(now) < MIN_AGE
+        !self.is_reborn && !self.is_reserved() && self.age(now) < MIN_AGE
+    }
+
+    fn is_reserved(&self) -> bool {
+        self.kinship.is_some_and(|kinship| kinship.is_reserved)
     }
 
     fn bytes(&self) -> usize {
@@ -72,12 +80,9 @@ impl Keys {
             Step::Claim { key, runner, at } => {
                 self.insert(key, Key { has_begun: Some(false), ..Key::undated(run(runner, at), index) });
             }
-            Step::TimedClaim { key, runner, at, time } => {
-                self.pass_time(time);
-                if !self.0.contains_key(&key) && self.make_room(time) {
-                    let run = run(runner, at);
-                    self.insert(key, Key { run, index, born: time.late, is_reborn: false, has_begun: Some(false) });
-                }
+            Step::TimedClaim { key, runner, at, time } => self.claim(key, run(runner, at), index, time, None),
+            Step::FamilyClaim { key, runner, at, time, family } => {
+                self.claim(key, run(runner, at), index, time, Some(Kinship { family, is_reserved: false }));
             }
             Step::Begin { key, claim } => {
                 if let Some(held) = self.held_by(key, claim) {
@@ -90,6 +95,20 @@ impl Keys {
                 (None, _) => {}
             },
         }
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (RunKey, &Run)> {
+        self.0.iter().map(|(name, key)| (*name, &key.run))
+    }
+
+    /// Returns what a snapshot at level 3 adds to each key.
+    pub(crate) fn kinships(&self) -> Vec<Option<Kinship>> {
+        self.0.values().map(|key| key.kinship).collect()
+    }
+
+    pub(crate) fn with_kinships(mut self, kinships: Vec<Option<Kinship>>) -> Self {
+        self.0.values_mut().zip(kinships).for_each(|(key, kinship)| key.kinship = kinship);
+        self
     }
 
     pub(crate) fn get(&self, key: RunKey) -> Option<&Run> {
@@ -106,6 +125,13 @@ impl Keys {
         self.0.values().filter(|key| key.born <= now && key.is_young(now)).count() as f64 / MAX_KEYS as f64
     }
 
+    fn claim(&mut self, key: RunKey, run: Run, index: u64, time: ClaimTime, kinship: Option<Kinship>) {
+        self.pass_time(time);
+        if !self.0.contains_key(&key) && self.make_room(time) {
+            self.insert(key, Key { run, index, born: time.late, is_reborn: false, has_begun: Some(false), kinship });
+        }
+    }
+
     /// Dates the keys that seem to come from the future, and forgets the expired ones. A claim can land long after its
     /// clocks were asked, so it says nothing about the keys that were claimed meanwhile.
     fn pass_time(&mut self, ClaimTime { early, late, asked_at }: ClaimTime) {
@@ -118,16 +144,35 @@ impl Keys {
     /// Forgets the oldest keys beyond the limit, as far as they are old enough. Returns false if the last hour alone has
     /// filled the record.
     fn make_room(&mut self, ClaimTime { early, late, .. }: ClaimTime) -> bool {
-        while self.0.len() >= MAX_KEYS {
-            let oldest = self.0.iter().min_by_key(|(_, key)| key.index);
+        while self.unreserved().count() >= MAX_KEYS {
+            let oldest = self.unreserved().min_by_key(|(_, key)| key.index);
             let Some((&oldest, _)) = oldest.filter(|(_, key)| MIN_AGE <= key.age(early)) else { break };
-            self.0.remove(&oldest);
+            self.retire(oldest);
         }
         self.0.values().filter(|key| key.is_young(late)).count() < MAX_KEYS
     }
 
+    /// Moves a key to the reserve, or forgets it if it has no family.
+    fn retire(&mut self, name: RunKey) {
+        let Some(Key { kinship: Some(kinship), .. }) = self.0.get_mut(&name) else {
+            self.0.remove(&name);
+            return;
+        };
+        kinship.is_reserved = true;
+        let mut all = Vec::from_iter(&self.0);
+        all.sort_unstable_by_key(|(_, key)| key.index);
+        let related: Vec<_> = all.into_iter().filter_map(|(name, key)| Some((*name, key.kinship?))).collect();
+        for name in reserve::surplus(&related) {
+            self.0.remove(&name);
+        }
+    }
+
+    fn unreserved(&self) -> impl Iterator<Item = (&RunKey, &Key)> {
+        self.0.iter().filter(|(_, key)| !key.is_reserved())
+    }
+
     fn insert(&mut self, name: RunKey, key: Key) {
-        if self.0.values().map(Key::bytes).sum::<usize>() + key.bytes() <= MAX_BYTES {
+        if self.unreserved().map(|(_, key)| key.bytes()).sum::<usize>() + key.bytes() <= MAX_BYTES {
             self.0.entry(name).or_insert(key);
         }
     }
@@ -176,6 +221,38 @@ mod tests {
             self.0.apply(self.1, id(self.1), Step::TimedClaim { key, runner, at: time.late, time });
             self.0.get(key).is_some_and(|run| run.claim == id(self.1))
         }
+
+        /// Claims a key at level 3, so many minutes from now.
+        fn claim_named(&mut self, name: &str, minute: u32) -> bool {
+            let name: super::super::RunName = name.parse().unwrap();
+            let time = ClaimTime::new(vec![at(NOW + Duration::from_secs(60) * minute)], self.1).unwrap();
+            let runner = self.2.parse().unwrap();
+            let step = Step::FamilyClaim { key: name.key(), runner, at: time.late, time, family: name.family() };
+            self.1 += 1;
+            self.0.apply(self.1, id(self.1), step);
+            self.0.get(name.key()).is_some_and(|run| run.claim == id(self.1))
+        }
+    }
+
+    #[test]
+    fn a_minutely_job_pushes_out_no_daily_key() {
+        let mut record = Record::new();
+        assert!((0..40).all(|db| record.claim_named(&format!("backup-db{db}-2026-12-29"), 0)));
+        assert!((1..1_400).all(|minute| record.claim_named(&format!("poll-{minute}"), minute)));
+        assert!((0..40).all(|db| !record.claim_named(&format!("backup-db{db}-2026-12-29"), 1_400)));
+        assert!(!record.claim_named("poll-400", 1_400), "the last thousand stay, as at level 2");
+        assert_eq!(record.0.iter().count(), MAX_KEYS + 40);
+        assert!(record.claim_named("backup-db0-2026-12-29", 30 * 24 * 60), "the reserve expires too");
+    }
+
+    #[test]
+    fn keys_with_random_ids_fill_the_reserve_but_push_out_no_recurring_job() {
+        let mut record = Record::new();
+        assert!(record.claim_named("backup-1", 0) && record.claim_named("backup-2", 0));
+        let id = |number: u32| format!("{number:b}").replace('0', "a").replace('1', "b");
+        assert!((1..1_500).all(|minute| record.claim_named(&id(minute), minute)));
+        assert!(!record.claim_named("backup-2", 1_500));
+        assert_eq!(record.0.iter().count(), MAX_KEYS + reserve::MAX_RESERVED);
     }
 
     #[test]

@@ -89,7 +89,7 @@ impl Client<'_, '_> {
             Some(id)
         })?;
         self.driver.invariants().space.note_sent(run, Person::of(author), file.id);
-        self.driver.invariants().retractions.note_file(id);
+        self.driver.invariants().retractions.allow(id);
         self.driver.note_said(id, Said { author, name, text: file.text(), to: None, by_user: true, to_user: false });
         Some(())
     }

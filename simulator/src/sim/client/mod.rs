@@ -3,10 +3,12 @@
 mod chat;
 mod files;
 mod hooks;
+mod people;
+mod rooms;
 mod voters;
 
 use bytes::Bytes;
-use group::service::RunKey;
+use group::service::RunName;
 use group::{Group, Name, Now, ProposalState, Via};
 use history::MessageId;
 use overlay::PeerId;
@@ -107,12 +109,13 @@ impl<'a, 'b> Client<'a, 'b> {
         self.driver.ask_keyspace(id, request);
     }
 
-    pub(super) fn claim(&mut self, key: RunKey) {
+    pub(super) fn claim(&mut self, name: RunName) {
+        let key = name.key();
         let Some(id) = self.begin_request() else { return };
         self.driver.log(format_args!("{} makes claim {id} of {key:?}", self.driver.host()));
         self.driver.process.application.claims.insert(id, key);
         self.driver.invariants().claims.note_claimed(key);
-        self.driver.step_member(|member, now| member.claim(id, key, now));
+        self.driver.step_member(|member, now| member.claim_named(id, name, now));
     }
 
     // Requests to the leader.

@@ -43,6 +43,7 @@ pub(crate) enum Job {
     Delete(Part),
     /// Returns this ticket. Jobs run in order, so all messages before it are durable by then.
     SyncMessages(u64),
+    SyncRecords,
     /// Only syncs.
     Probe,
 }
@@ -149,6 +150,7 @@ impl Contents {
                 self.delete(part);
                 return Some(Input::Deleted);
             }
+            Job::SyncRecords => return Some(Input::RecordsSynced),
             Job::SyncMessages(ticket) => return Some(Input::MessagesSynced(ticket)),
             Job::Probe => {}
             Job::Records(records) => records.into_iter().for_each(|record| {

@@ -38,8 +38,7 @@ impl Driver<'_> {
     }
 
     pub(super) fn check_alert_answer(&mut self, request: u64, answer: Result<(), AlertError>) {
-        let is_whole_group = self.group().has_quorum() && self.group().partners().is_empty();
-        if is_whole_group && self.disks.get(self.process.info.id).is_none() {
+        if self.is_alone_without_disk() {
             self.invariants().alerts.exempt(request);
         }
         let survives = |post: Post| {
@@ -51,10 +50,17 @@ impl Driver<'_> {
         let verdict = self.observer.invariants_mut().alerts.note_answer(request, answer, survives);
         self.check(verdict);
     }
+
+    /// Returns true for a whole group whose death nothing can survive.
+    pub(super) fn is_alone_without_disk(&self) -> bool {
+        self.group().has_quorum()
+            && self.group().partners().is_empty()
+            && self.disks.get(self.process.info.id).is_none()
+    }
 }
 
 /// Looks for the message itself, because [`Group::holds`] is part of what is being tested.
-fn has_in_memory(group: &Group, id: MessageId) -> bool {
+pub(super) fn has_in_memory(group: &Group, id: MessageId) -> bool {
     let history = group.history();
     group.find_recent(id, usize::MAX).is_some()
         || history.pool().lines().any(|say| say.id == id)

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use keyspace::Refusal;
 use member::Output;
 use member::locks::{LockError, LockEvent, LockOptions, Request, Response};
 use overlay::PeerId;
@@ -19,17 +20,48 @@ impl Driver<'_> {
         let request = self.scheduler.random::<u32>().into();
         options.stop_after = if self.mutations.has(&Mutation::NoStopping) { Duration::ZERO } else { STOPPING };
         self.log(format_args!("{} asks for the lock {name} as {request}: {options:?}", self.host()));
-        self.process.application.locked.insert(request, LockedJob { name: name.into(), takes, granted: None });
+        self.process
+            .application
+            .locked
+            .insert(request, LockedJob { name: name.into(), takes, granted: None, handle: None });
         self.step_member(|member, now| member.lock(request, name, options, now));
     }
 
+    /// Lets the jobs that have outlived the host's last process resume their locks, or release them if they have ended.
+    pub(crate) fn resume_locks(&mut self) {
+        let now = self.scheduler.now();
+        for (request, job) in std::mem::take(&mut self.process.application.locked) {
+            let Some(((handle, ttl), (token, killed_at))) = job.handle.zip(job.granted) else { continue };
+            if killed_at <= now {
+                self.call_member(|member, now| member.release_earlier_lock(request, handle, now));
+                continue;
+            }
+            self.process.application.locked.insert(request, job);
+            if self.mutations.has(&Mutation::LocalResumption) {
+                self.handle_lock(request, &LockEvent::Granted(token, now + ttl));
+            } else {
+                // A real client gives up at its deadline. The member must be safe even if it does not.
+                self.call_member(|member, now| member.resume_lock(request, handle, now));
+            }
+        }
+    }
+
     pub(super) fn handle_lock(&mut self, request: u64, event: &LockEvent) {
+        let handle = self.process.member().lock_handle(request).map(|(handle, terms)| (handle, terms.ttl));
         let (now, Some(job)) = (self.scheduler.now(), self.process.application.locked.get_mut(&request)) else {
             return;
         };
         let locks = &mut self.observer.invariants_mut().locks;
         let (verdict, ends_after) = match (event, job.granted) {
-            (&LockEvent::Granted(token, until), _) => {
+            (&LockEvent::Granted(token, until), Some((before, _))) => {
+                job.granted = Some((token, until + STOPPING));
+                (locks.note_resumed(&job.name, before, token, until + STOPPING, now), Some(job.takes))
+            }
+            (LockEvent::Failed(LockError::Refused(Refusal::SessionsFull)), _) => {
+                (locks.note_crowded_out(&job.name), Some(Duration::ZERO))
+            }
+            (&LockEvent::Granted(token, until), None) => {
+                job.handle = handle;
                 job.granted = Some((token, until + STOPPING));
                 (locks.note_granted(&job.name, token, until + STOPPING, now), Some(job.takes))
             }
@@ -37,7 +69,8 @@ impl Driver<'_> {
                 job.granted = Some((token, until + STOPPING));
                 (locks.note_end(&job.name, token, until + STOPPING, now), None)
             }
-            (LockEvent::Lost, _) => {
+            (LockEvent::Lost | LockEvent::Failed(_), Some(_)) => {
+                job.handle = None;
                 (locks.note_lost(&job.name), Some(self.scheduler.between(Duration::ZERO..STOPPING)))
             }
             _ => (Ok(()), Some(Duration::ZERO)),

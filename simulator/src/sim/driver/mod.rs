@@ -8,6 +8,8 @@ mod files;
 mod job;
 mod locks;
 mod outputs;
+mod people;
+mod rooms;
 mod transport;
 
 use std::fmt;
@@ -96,6 +98,8 @@ impl Driver<'_> {
             }
             Input::Deleted => self.step_member(|member, now| member.handle_deleted(true, now)),
             Input::MessagesSynced(ticket) => self.step_member(|member, _| member.handle_synced(ticket)),
+            Input::RecordsSynced => self.step_member(|member, now| member.handle_records_synced(true, now)),
+            Input::Paged(call, is_done) => self.step_member(|member, now| member.handle_paged(call, is_done, now)),
             Input::Copied(file, size) => self.finish_copy(file, size),
             Input::ReportCopy { to, request, file } => self.report_copy(to, request, file),
             Input::Patience(links) => self.step(|group, now| group.handle_patience(&links, now)),
@@ -173,6 +177,7 @@ impl Driver<'_> {
         if self.process.is_paused() {
             return;
         }
+        self.tend_tabs();
         let voters = self.group().history().log().voters().into_iter().collect();
         self.process.peering.set_voters(voters);
         let conditions = self.group().conditions().iter();

@@ -24,10 +24,11 @@ impl Driver<'_> {
         match output {
             Output::Group(output) => return self.carry_out_for_group(output),
             Output::Send(to, member::TAG_RENEWAL, content) => return self.send_renewal(to[0], &content),
+            Output::Send(to, chat::TAG_LATER_FACTS, content) => return self.send_later_facts(&to, content),
             Output::Send(to, tag, content) => return self.send_envelope(&to, tag, &content),
             Output::Duty(Duty::Store(charter)) => return self.submit(Job::Charter(charter)),
             Output::Duty(Duty::Refuse(peers)) => return self.process.peering.set_foreign(peers, self.scheduler.now()),
-            Output::Duty(Duty::RefuseOlder) => return,
+            Output::Duty(Duty::RefuseOlder | Duty::RequireLevel3) => return,
             Output::Duty(Duty::StoreWitness { record, is_urgent }) => {
                 self.submit(Job::Witness(record));
                 if is_urgent {
@@ -50,12 +51,19 @@ impl Driver<'_> {
             Output::SyncMessages(ticket) => return self.sync_messages(ticket),
             Output::AlertPosted(message, ref alert) => self.note_alert(message, alert),
             Output::AlertAnswered(request, answer) => self.check_alert_answer(request, answer),
+            Output::Edited(_, Ok((correction, _))) => self.check_edit(correction),
             Output::VotersChanged(..) => {
                 // This very step may have confirmed the change, which the observer has not seen yet.
                 let verdict = self.observer.check_voters(self.process, self.others, self.disks);
                 self.check(verdict);
             }
-            Output::Guests(guests) => return self.handle_guests(guests),
+            Output::Guests(guests) => {
+                self.handle_guests(guests);
+                return self.seat_tabs();
+            }
+            Output::SyncRecords => return self.sync_records(),
+            Output::RecordChanged(person) => return self.refresh_tab(person),
+            Output::Page(ref call) => self.page(call.id),
             Output::ExtendGuards(until) => return self.extend_guards(until),
             Output::MeasureLog => return self.begin_measuring(),
             Output::State(task) => {
@@ -91,6 +99,9 @@ impl Driver<'_> {
             Output::Admitted(_) if self.disks.get(self.process.info.id).is_some() => {
                 let id = self.process.info.id;
                 self.invariants().names.note_admitted(id);
+            }
+            Output::User(user, Err(_)) if self.others.serves_devices => {
+                _ = self.process.application.seated.remove(&user)
             }
             Output::Bar(ref peers) => self.bar(peers.iter().copied().collect::<BTreeSet<_>>()),
             _ => {}

@@ -13,6 +13,7 @@ use super::Driver;
 use crate::invariants::durable;
 use crate::sim::event::Event;
 use crate::sim::ids::{LinkEnd, Side};
+use crate::sim::mutations::Mutation;
 use crate::sim::observer::Entry;
 use crate::sim::payload::{Frame, Payload, gossip_kind, gossip_size};
 use crate::sim::processes::Process;
@@ -20,7 +21,7 @@ use crate::sim::processes::Process;
 /// Link-state messages of more bytes than this travel as bulk.
 const LARGEST_URGENT: usize = 16 << 10;
 
-/// The tag of the envelope by which members show that they understand level 2.
+/// The tag of the envelope by which members show which levels they understand.
 const TAG_LEVELS: u16 = 13;
 
 impl Driver<'_> {
@@ -41,8 +42,12 @@ impl Driver<'_> {
             self.invariants().names.note_refusal(newcomer, is_for_a_user);
         }
         self.observer.trace().echo_message(outgoing);
-        let bytes = outgoing.to_frame().unwrap_or_else(|error| self.fail(&format!("{kind} cannot be sent: {error}")));
+        let mut bytes =
+            outgoing.to_frame().unwrap_or_else(|error| self.fail(&format!("{kind} cannot be sent: {error}")));
         let kind = if bytes.starts_with(&group::extension::header(TAG_LEVELS)) { "Levels" } else { kind };
+        if kind == "Levels" && self.mutations.has(&Mutation::OnlyLevel2) {
+            bytes[3..5].copy_from_slice(&2_u16.to_be_bytes());
+        }
         self.send_frame(to, Frame { kind, class, bytes: bytes.into() });
     }
 
@@ -53,6 +58,8 @@ impl Driver<'_> {
             member::TAG_WORK => "Candidacy",
             member::TAG_CLOCK => "Clock",
             member::TAG_RENEWAL => "Session",
+            member::TAG_DEVICES => "Devices",
+            member::TAG_PAGING => "Paging",
             chat::TAG_ALERT => "Alert",
             chat::TAG_FILE_REQUEST => "FileRequest",
             chat::TAG_ANSWER => "Response",

@@ -15,6 +15,16 @@ pub enum Mutation {
     SameIncarnation,
     /// A process that was stopped does not notice it: its timers are looked at as if they were not late.
     Unsuspecting,
+    /// A private message goes to whoever has its recipient's name at present.
+    IgnoredReservation,
+    /// Each member with a device keeps taking its guest.
+    GreedyDevices,
+    /// A page serves a guest's record from a cache of its own.
+    CachedRecord,
+    /// A member is told that its disk has the guests' records, which were only handed to it.
+    UnsyncedRecords,
+    /// A page that has failed is reported as a success.
+    FalsePage,
     /// A member says in its own name what users of its gateway say.
     HostSpeaks,
     /// A group is not told that a user of its gateway took what was said to it alone.
@@ -47,6 +57,10 @@ pub enum Mutation {
     StickyRenewals,
     /// A member acknowledges the renewal of a session by itself.
     LocalRenewals,
+    /// A member that has restarted resumes a lock without asking the leader.
+    LocalResumption,
+    /// Members say that they understand only level 2, like version 0.1.2.
+    OnlyLevel2,
     /// A write whose outcome is unknown is submitted again.
     RepeatedWrites,
     /// A member is told that its unconfirmed messages are on the disk as soon as it asks.
@@ -59,4 +73,10 @@ pub enum Mutation {
     EagerCopies,
     /// The history does not say who wrote a message.
     UnknownAuthors,
+    /// The main room leaves out every message with a label, even one of no known room.
+    StrictMainRoom,
+    /// A member passes on only the latest fact about each room.
+    DroppedRoomFacts,
+    /// An edit retracts the original as soon as the correction is sent.
+    EagerRetraction,
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use chat::{FileId, Guests};
+use chat::{FileId, Guests, Person};
 use group::service::RunKey;
 use history::Ballot;
 use overlay::{Address, PeerId};
@@ -34,6 +34,17 @@ pub(crate) struct LockedJob {
     pub(crate) takes: Duration,
     /// Its token, and the time at which its supervisor kills it.
     pub(crate) granted: Option<(Ballot<PeerId>, Instant)>,
+    /// Its handle and its TTL, while it holds the lock.
+    pub(crate) handle: Option<(keyspace::SessionId, Duration)>,
+}
+
+/// A guest's device that is connected to this process.
+#[derive(Debug, Default)]
+pub(crate) struct Tab {
+    /// The version of the record that it has.
+    pub(crate) version: u64,
+    /// The private messages, by their texts and by true for those that the guest has sent.
+    pub(crate) messages: BTreeMap<(String, bool), member::personal::Entry>,
 }
 
 #[derive(Debug, Default)]
@@ -56,6 +67,7 @@ pub(crate) struct Application {
     /// The guests by which its page judges tokens, and the users among them that it serves.
     pub(crate) guests: Arc<Guests>,
     pub(crate) seated: BTreeSet<PeerId>,
+    pub(crate) tabs: BTreeMap<Person, Tab>,
     /// The shared files that it holds, with their sizes, and those that it is copying.
     pub(crate) files: BTreeMap<FileId, u64>,
     pub(crate) copying: BTreeSet<FileId>,

@@ -3,6 +3,7 @@
 mod application;
 mod process;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use group::{Memory, Name, Now, Settings};
@@ -38,6 +39,7 @@ pub(crate) struct Processes {
     founders: Option<Vec<HostId>>,
     /// True if new processes replace lost copies of files.
     pub(super) repairs_files: bool,
+    pub(super) serves_devices: bool,
 }
 
 #[derive(Debug, Default)]
@@ -49,6 +51,8 @@ struct Host {
     /// The identity of the last of them.
     last: Option<(PeerId, Incarnation)>,
     workload: Workload,
+    /// The jobs under named locks that have outlived the last process, by their requests.
+    survivors: BTreeMap<u64, LockedJob>,
 }
 
 impl Processes {
@@ -110,7 +114,8 @@ impl Processes {
         let wants_guard = self.workload(start.host).program != Program::None;
         let state = disk.map(|disk| disk.saved.clone()).unwrap_or_default();
         let files = disk.map(|disk| disk.files.clone()).unwrap_or_default();
-        let application = Application { state, files, wants_guard, ..Application::default() };
+        let locked = std::mem::take(&mut self.hosts[start.host.index()].survivors);
+        let application = Application { state, files, wants_guard, locked, ..Application::default() };
         self.runs += 1;
         let pid = Pid { host: start.host, run: self.runs };
         let host = &mut self.hosts[start.host.index()];
@@ -126,6 +131,12 @@ impl Processes {
     pub(super) fn put_back(&mut self, process: Box<Process>) {
         let host = process.pid.host;
         self.hosts[host.index()].process = Some(process);
+    }
+
+    /// Drops a process that has exited. The holders of locks wait for the next one.
+    pub(super) fn bury(&mut self, mut process: Box<Process>) {
+        process.application.locked.retain(|_, job| job.handle.is_some());
+        self.hosts[process.pid.host.index()].survivors = process.application.locked;
     }
 
     pub(super) fn get_mut(&mut self, host: HostId) -> Option<&mut Process> {
@@ -195,6 +206,8 @@ impl Processes {
         now: Now,
     ) -> Member {
         let mut setup = Setup::default();
+        setup.serves_devices = self.serves_devices;
+        setup.is_pager = workload.pager.is_some();
         setup.repairs_files = self.repairs_files;
         if let Some(disk) = disk {
             (setup.recovered, setup.records, setup.log_base) = (Some(disk.recovered()), disk.records(), disk.log.base);
@@ -206,6 +219,7 @@ impl Processes {
                 setup.keyspace = workload.has_keyspace.then(|| disk.saved.image());
             }
             setup.work = workload.setup();
+            setup.announces = workload.announces;
             setup.service.is_observer = workload.is_observer;
             if !settings.seeds.is_empty() && !mutations.has(&Mutation::ForgottenCharter) {
                 setup.service.voters = founders.len().try_into().ok();

@@ -56,6 +56,7 @@ impl World {
                 driver.observer.invariants_mut().inherit(driver.process.pid.run, earlier);
             }
             driver.sample_disk(None);
+            driver.resume_locks();
             driver.flush();
         });
     }

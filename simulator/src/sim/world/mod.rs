@@ -6,6 +6,8 @@ mod files;
 mod hooks;
 mod load;
 mod locks;
+mod people;
+mod rooms;
 mod slowness;
 mod views;
 mod work;
@@ -256,7 +258,9 @@ impl World {
             has_exited: false,
         };
         let result = step(&mut driver);
-        if !driver.has_exited {
+        if driver.has_exited {
+            self.processes.bury(process);
+        } else {
             self.processes.put_back(process);
         }
         Some(result)

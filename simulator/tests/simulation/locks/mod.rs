@@ -1,6 +1,7 @@
 //! Groups with `--locks`.
 
 mod beginning;
+mod maintenance;
 mod promises;
 mod random;
 

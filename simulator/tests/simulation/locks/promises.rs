@@ -161,7 +161,7 @@ fn a_leader_that_keeps_writing_a_key_does_not_starve_the_others() {
     assert_eq!(world.invariants().locks.errors, 0);
 }
 
-fn quiet_trio() -> (World, Vec<HostId>) {
+pub(super) fn quiet_trio() -> (World, Vec<HostId>) {
     let (mut world, hosts) = trio(1);
     world.fail_quietly();
     (world, hosts)

@@ -14,18 +14,28 @@ use crate::services::{SECOND, STEP, inflict, play_all, recover, take_over, world
 fn locks_keep_their_promises_whatever_happens() {
     let seeds: Vec<u64> = testkit::seeds("SIM", 300, 100).into_iter().step_by(3).collect();
     let outcomes = play_all(&seeds, play);
-    let counts = [0, 1, 2, 3, 4].map(|kind| outcomes.iter().map(|counts| counts[kind]).sum::<u64>());
-    println!("{} seeds: grants, losses, writes, errors and transfers: {counts:?}", seeds.len());
+    let counts = [0, 1, 2, 3, 4, 5, 6].map(|kind| outcomes.iter().map(|counts| counts[kind]).sum::<u64>());
+    println!(
+        "{} seeds: grants, losses, writes, errors, transfers, resumptions and revocations: {counts:?}",
+        seeds.len()
+    );
     assert!(seeds.len() < 100 || counts.iter().all(|count| *count > 20), "{counts:?}");
 }
 
-fn play(seed: u64) -> [u64; 5] {
+fn play(seed: u64) -> [u64; 7] {
     let mut dice = SmallRng::seed_from_u64(seed);
     let (mut world, mut hosts) = with_locks(world(seed, [3, 3, 5][dice.random_range(0..3)]));
     hosts.iter().for_each(|host| world.serve(*host, Identity::Kept, 0));
     let mut sessions = 0;
     for _ in 0..dice.random_range(8..24) {
         (0..dice.random_range(0..16)).for_each(|_| act(&mut world, &hosts, &mut sessions, &mut dice));
+        if dice.random_bool(0.3) {
+            let host = *hosts.choose(&mut dice).expect("there are hosts");
+            if world.group(host).is_some() {
+                world.crash(host);
+                world.serve(host, Identity::Kept, 0);
+            }
+        }
         inflict(&mut world, &hosts, &mut dice);
         world.run(STEP * [0, 0, 10, 70][dice.random_range(0..4)]);
     }
@@ -49,14 +59,14 @@ fn play(seed: u64) -> [u64; 5] {
     recover(&mut world, &hosts);
     hold(&mut world, hosts[0], "a");
     let (locks, services) = (&world.invariants().locks, &world.invariants().services);
-    [locks.grants, locks.losses, locks.writes, locks.errors, services.transfers]
+    [locks.grants, locks.losses, locks.writes, locks.errors, services.transfers, locks.resumptions, locks.revocations]
 }
 
 fn act(world: &mut World, hosts: &[HostId], sessions: &mut u64, dice: &mut SmallRng) {
     world.run(STEP * [0, 1, 1, 60][dice.random_range(0..4)] / 10);
     let (host, name) = (*hosts.choose(dice).expect("there are hosts"), ["a", "b"][dice.random_range(0..2)]);
     let (ttl, recent) = (SECOND * dice.random_range(1..5), session(sessions.saturating_sub(dice.random_range(0..2))));
-    let request = match dice.random_range(0..14) {
+    let request = match dice.random_range(0..15) {
         0..=2 => {
             let mut options = LockOptions::default();
             (options.ttl, options.waits) = (ttl, dice.random_bool(0.7));
@@ -74,6 +84,7 @@ fn act(world: &mut World, hosts: &[HostId], sessions: &mut u64, dice: &mut Small
         }
         9 => Request::Write(Operation::Delete(name.into(), None)),
         10 => Request::Watch(Query::Key(name.into()), dice.random_range(0..100), SECOND),
+        11 => Request::Revoke(name.into()),
         _ => put(name, dice.random()),
     };
     world.ask_keyspace(host, request);

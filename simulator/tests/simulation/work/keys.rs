@@ -130,12 +130,12 @@ fn an_upgrade_keeps_the_keys_and_the_job_and_reaches_a_member_that_restarts() {
     let follower = *follower.unwrap();
     assert!(world.upgrade(follower));
     world.run(SECOND);
-    assert!(hosts.iter().all(|host| level(&world, *host) == Level::TWO));
+    assert!(hosts.iter().all(|host| level(&world, *host) == Level::THREE));
     assert_eq!(world.invariants().services.jobs, jobs);
     claim_everywhere(&mut world, &hosts, 1, 20);
     world.crash(follower);
     world.serve(follower, Identity::Lost, 0);
     recover(&mut world, &hosts);
-    assert_eq!(level(&world, follower), Level::TWO);
+    assert_eq!(level(&world, follower), Level::THREE);
     claim_everywhere(&mut world, &[follower], 0, 20);
 }

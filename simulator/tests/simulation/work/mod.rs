@@ -2,6 +2,7 @@
 //!
 //! Each promise is also broken on purpose, by a mutation that brings back the behaviour of version 0.1.1.
 
+mod announcements;
 mod broken;
 mod candidates;
 mod culprits;

@@ -1,4 +1,4 @@
-//! The wait until an alert's message would survive the death of this member.
+//! The wait until an alert or a correction would survive the death of this member.
 //!
 //! With a quorum, that is its confirmation. Alerts matter most when hosts are down, so without a quorum it is enough that
 //! the message is on this member's disk or at a second member, whichever comes first. The second member is also needed
@@ -23,7 +23,7 @@ const QUESTION_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The messages that are not safe yet, each with a caller `C` that waits for it.
 #[derive(Clone, Debug)]
-pub(super) struct Safety<C> {
+pub(crate) struct Safety<C> {
     has_disk: bool,
     /// The waits by their tickets, which also identify their syncs and questions.
     waits: BTreeMap<u64, Wait<C>>,
@@ -57,27 +57,28 @@ enum Phase {
 }
 
 impl<C: Copy> Safety<C> {
-    pub(super) fn new(has_disk: bool, seed: u64) -> Self {
-        Self { has_disk, waits: BTreeMap::new(), last_ticket: 0, questions: Rpc::new(TAG_ALERT, seed) }
+    /// All instances share the disk and a tag, so each needs a `start` for its numbers that is far from the others'.
+    pub(crate) fn new(has_disk: bool, seed: u64, start: u64) -> Self {
+        Self { has_disk, waits: BTreeMap::new(), last_ticket: start, questions: Rpc::new(TAG_ALERT, seed ^ start) }
     }
 
-    pub(super) fn watch(&mut self, message: MessageId, caller: C, deadline: Instant) {
+    pub(crate) fn watch(&mut self, message: MessageId, caller: C, deadline: Instant) {
         self.last_ticket += 1;
         self.waits.insert(self.last_ticket, Wait { message, caller, deadline, phase: Phase::Confirming });
     }
 
-    pub(super) fn handle_extension(&mut self, extension: &Extension) -> bool {
+    pub(crate) fn handle_extension(&mut self, extension: &Extension) -> bool {
         self.questions.handle_extension(extension)
     }
 
-    pub(super) fn handle_synced(&mut self, ticket: u64) {
+    pub(crate) fn handle_synced(&mut self, ticket: u64) {
         if let Some(wait) = self.waits.get_mut(&ticket) {
             wait.phase = Phase::Done(Ok(()));
         }
     }
 
     /// Advances every wait, and returns the callers of those that have ended.
-    pub(super) fn poll(
+    pub(crate) fn poll(
         &mut self,
         group: &Group,
         outbox: &mut Outbox,
@@ -115,7 +116,7 @@ impl<C: Copy> Safety<C> {
         ended
     }
 
-    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         let due = |wait: &Wait<C>| match wait.phase {
             Phase::Pausing { until } => until.min(wait.deadline),
             _ => wait.deadline,
@@ -123,7 +124,7 @@ impl<C: Copy> Safety<C> {
         self.waits.values().map(due).chain(self.questions.poll_timeout()).min()
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.waits.len()
     }
 
@@ -142,8 +143,9 @@ impl<C: Copy> Safety<C> {
 
 /// Returns true if a confirmed message may be at this member alone, and another member could vouch for it.
 ///
-/// From three voters on, every quorum has two. A member that is all alone has nobody to wait for, and members before
-/// version 0.1.2 do not answer the question.
+/// From three voters on, every quorum has two. A member that is the whole group has nobody to wait for, and members
+/// before version 0.1.2 do not answer the question.
 fn needs_witness(group: &Group) -> bool {
-    group.voters() < 3 && group.partners().into_iter().any(|peer| !group.predates_identities(peer))
+    let can_ask = || group.partners().into_iter().any(|peer| !group.predates_identities(peer));
+    group.voters() < 3 && (!group.has_quorum() || can_ask())
 }

@@ -1,0 +1,119 @@
+//! Accounts: guests whose names are reserved.
+//!
+//! An account is an ordinary seat, whose token older members honour, and a later fact that is bound to it. That fact
+//! outlasts the seat, so that `doctor` can name the accounts to add again.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use group::text::quote;
+use group::{Ended, Name, Timestamp};
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use crate::id::Person;
+use crate::limits::Full;
+
+/// The most accounts that can sign in.
+pub(crate) const MAX_ACCOUNTS: usize = 500;
+
+/// The reservation of a name. If a partition has made two for one name, the lesser wins.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct Account {
+    /// When it was added.
+    pub created: Timestamp,
+    /// The hash of its token.
+    pub(crate) digest: [u8; 32],
+    /// The name by which it is called, whatever its nick.
+    pub name: Name,
+    /// True if it may set the topic, take messages down and remove plain guests.
+    pub is_moderator: bool,
+}
+
+/// The reasons why a command about people was refused. Nothing has changed.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
+pub enum AccountError {
+    /// An account has that name.
+    #[error("{0} has an account already: add a device on the page, or remove the account first for a new link or role")]
+    Exists(Name),
+    /// A member has that name, or somebody who is here.
+    #[error("the name {0} is in use: choose another, or if a guest has it, run `person remove {0}` first")]
+    Taken(Name),
+    /// The name calls everyone, or looks like a hook's.
+    #[error("the name {0} means everyone or a hook: choose another")]
+    Special(Name),
+    /// There is no room for another account.
+    #[error("the group has {MAX_ACCOUNTS} accounts already: remove one first")]
+    TooMany,
+    /// There is no room for another guest.
+    #[error(transparent)]
+    Full(#[from] Full),
+    /// No account or guest has that name or id.
+    #[error("there is no account or guest `{}`: `person list` shows them", quote(.0))]
+    Unknown(String),
+    /// Several plain guests have that name.
+    #[error("several guests are called `{}`: give the id that `person list` shows", quote(.0))]
+    Ambiguous(String),
+    /// The guest who asked is not a moderator.
+    #[error("only members and moderators do that")]
+    NotModerator,
+    /// A moderator asked to remove somebody other than a plain guest.
+    #[error("nobody was removed: moderators can remove only guests without accounts")]
+    Protected,
+    /// The member has left.
+    #[error(transparent)]
+    Ended(#[from] Ended),
+}
+
+/// The facts about accounts, and about closing the guest URL. Replacing that URL voids none of them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Accounts {
+    all: BTreeMap<Person, Account>,
+    /// The people by the keys of their reserved names.
+    names: BTreeMap<String, BTreeSet<Person>>,
+    removed: BTreeSet<Person>,
+    /// Each `web close` has a random number, and `web open` undoes only those that it knows. So a concurrent close wins.
+    pub(crate) closings: BTreeSet<u64>,
+    pub(crate) undone_closings: BTreeSet<u64>,
+}
+
+impl Account {
+    /// Returns whose account it is.
+    pub fn person(&self) -> Person {
+        Person(*self.digest.first_chunk().expect("a hash has 32 bytes"))
+    }
+}
+
+impl Accounts {
+    pub(crate) fn add(&mut self, account: Account) {
+        if !self.is_removed(account.person()) {
+            self.names.entry(account.name.key()).or_default().insert(account.person());
+            self.all.insert(account.person(), account);
+        }
+    }
+
+    pub(crate) fn remove(&mut self, person: Person) {
+        self.all.remove(&person);
+        self.removed.insert(person);
+    }
+
+    pub(crate) fn get(&self, person: Person) -> Option<&Account> {
+        self.all.get(&person)
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Account> {
+        self.all.values()
+    }
+
+    pub(crate) fn named<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a Account> + use<'a> {
+        self.names.get(&Name::key_of(name)).into_iter().flatten().filter_map(|person| self.get(*person))
+    }
+
+    pub(crate) fn is_removed(&self, person: Person) -> bool {
+        self.removed.contains(&person)
+    }
+
+    pub(crate) fn closings_in_force(&self) -> impl Iterator<Item = u64> {
+        self.closings.difference(&self.undone_closings).copied()
+    }
+}

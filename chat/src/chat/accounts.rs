@@ -1,0 +1,118 @@
+//! What the application does with accounts, and whom their names mean.
+
+use std::time::Instant;
+
+use group::{Name, Now};
+use overlay::PeerId;
+
+use super::Chat;
+use crate::accounts::{Account, AccountError, MAX_ACCOUNTS};
+use crate::fact::{Later, Receipt};
+use crate::hooks::Hook;
+use crate::id::{Person, Token};
+use crate::mention::EVERYONE;
+use crate::people::{Known, Role};
+
+impl Chat {
+    /// Makes a random token that of a new account, which lasts as long as the guest URL with the token `link`.
+    ///
+    /// # Errors
+    ///
+    /// The name is not free, or there is no room.
+    pub fn add_account(
+        &mut self,
+        token: Token,
+        link: Token,
+        name: Name,
+        is_moderator: bool,
+        now: Now,
+    ) -> Result<Receipt, AccountError> {
+        self.check_new_account(&name)?;
+        let seated = self.enrol(token, link, name.clone(), now.instant)?;
+        let lapsed: Vec<_> = self.guests().accounts.named(name.as_str()).map(Account::person).collect();
+        for person in lapsed {
+            self.revoke(person, now.instant);
+        }
+        let account = Account { created: now.wall, digest: token.digest(), name, is_moderator };
+        let later = self.publish_later(&Later::Account(account), now.instant).later;
+        Ok(Receipt { later, ..seated })
+    }
+
+    /// Revokes every account with a name, or else the one guest with that name or id. Returns a receipt for each.
+    ///
+    /// # Errors
+    ///
+    /// There is no such person, or the name is that of several guests.
+    pub fn remove_person(&mut self, given: &str, now: Instant) -> Result<Vec<Receipt>, AccountError> {
+        let guests = self.guests().clone();
+        let mut people: Vec<_> = guests.accounts.named(given).map(Account::person).collect();
+        if guests.reserved(given).is_none() {
+            let id = given.parse().ok().or(Name::id_in(given).map(Person::of));
+            let key = Name::key_of(given);
+            let mut meant = guests.iter().filter(|guest| Some(guest.person) == id || guest.name.key() == key);
+            people
+                .extend(meant.next().map(|guest| guest.person).or(id.filter(|id| guests.accounts.get(*id).is_some())));
+            if meant.next().is_some() {
+                return Err(AccountError::Ambiguous(given.into()));
+            }
+        }
+        if people.is_empty() {
+            return Err(AccountError::Unknown(given.into()));
+        }
+        Ok(people.into_iter().map(|person| self.revoke(person, now)).collect())
+    }
+
+    /// Stops all present and future guest URLs from admitting anybody new. The number must be random.
+    pub fn close_links(&mut self, number: u64, now: Instant) -> Receipt {
+        self.publish_later(&Later::Closed(number), now)
+    }
+
+    /// Undoes each closing that this member knows, and returns a receipt for each.
+    pub fn open_links(&mut self, now: Instant) -> Vec<Receipt> {
+        let closings: Vec<_> = self.guests().accounts.closings_in_force().collect();
+        closings.into_iter().map(|number| self.publish_later(&Later::Reopened(number), now)).collect()
+    }
+
+    /// Returns true if a name is an account's and also a member's, so that a private message could be for either.
+    pub fn is_ambiguous(&self, name: &str) -> bool {
+        let is_members = || {
+            let holder = self.people.find(name).and_then(|known| self.people.get(known.id));
+            holder.is_some_and(Known::is_member) || self.people.owner(name).is_some()
+        };
+        self.guests().reserved(name).is_some() && is_members()
+    }
+
+    /// Returns true if a user who is about to join takes a name that last belonged to another guest.
+    pub fn is_namesake(&self, user: PeerId, name: &Name) -> bool {
+        let last = self.people.away_as(name.as_str()).max_by_key(|known| known.seen);
+        last.is_some_and(|last| last.role == Role::Guest && Person::of(last.id) != Person::of(user))
+    }
+
+    /// Returns whom a name or an id means. A reserved name means its account, even before the first sign-in.
+    pub(super) fn resolve(&self, name: &str) -> Option<Known> {
+        let guests = self.guests();
+        let account = Name::id_in(name).map_or_else(|| guests.reserved(name), |id| guests.account(Person::of(id)));
+        let Some(account) = account else { return self.people.find(name).cloned() };
+        let id = account.person().user_id(guests.get(account.person())?.home, 0);
+        let absent =
+            Known { id, name: account.name.clone(), role: Role::Guest, seen: account.created, said_goodbye: false };
+        Some(self.people.here(&absent).cloned().unwrap_or(absent))
+    }
+
+    fn check_new_account(&self, name: &Name) -> Result<(), AccountError> {
+        let guests = self.guests();
+        // A guest who has just been removed may still be on the way out.
+        let stays = |known: &&Known| known.role != Role::Guest || guests.get(Person::of(known.id)).is_some();
+        if guests.reserved(name.as_str()).is_some() {
+            Err(AccountError::Exists(name.clone()))
+        } else if Hook::is_author(name) || EVERYONE.contains(&name.key().as_str()) {
+            Err(AccountError::Special(name.clone()))
+        } else if self.people.present().filter(stays).any(|known| known.name.key() == name.key()) {
+            Err(AccountError::Taken(name.clone()))
+        } else if guests.accounts().count() >= MAX_ACCOUNTS {
+            Err(AccountError::TooMany)
+        } else {
+            Ok(())
+        }
+    }
+}

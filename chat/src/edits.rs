@@ -1,0 +1,114 @@
+//! The versions of edited messages.
+//!
+//! A correction is an ordinary message, and a fact links it to the original. All versions of a message have one order,
+//! even if two devices edited it at once. An edit retracts only lesser versions, so the greatest always remains.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use group::{HistoryError, Name, SayError};
+use history::MessageId;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use crate::annotation::{Key, Keyed};
+use crate::id::{MessageKey, Person};
+use crate::limits::Full;
+use crate::record::encode;
+use crate::rooms::RoomError;
+
+/// The most edits of one message. Readers get the ids of all earlier versions with each.
+const MAX_EDITS: u32 = 50;
+
+/// The reasons why an edit has failed. Only after [`Unfinished`](Self::Unfinished) has anything changed.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+#[non_exhaustive]
+pub enum EditError {
+    /// The message is retracted, or not in this member's history.
+    #[error("this member has no public message {0}: private and retracted ones cannot be edited")]
+    Unknown(MessageId),
+    /// Somebody else wrote it.
+    #[error("only its author can edit this message, and {0} wrote it")]
+    NotAuthor(Name),
+    /// It is private.
+    #[error("a private message cannot be edited: send another")]
+    Private,
+    /// It brings a file, which its retraction would delete.
+    #[error("a file cannot be edited: retract it, and send another")]
+    File,
+    /// It is a reaction, or would become one.
+    #[error("an edit cannot change or make a reaction: use `react` and `unreact`")]
+    Reaction,
+    /// The new text has the label of another room.
+    #[error("an edit cannot move a message to another room")]
+    OtherRoom,
+    /// It has been edited too often.
+    #[error("this message has been edited {MAX_EDITS} times: send a new one")]
+    TooOften,
+    /// The correction is sent, but would not survive the death of this member yet.
+    #[error("the correction is sent, but the original stays until the group has it safely: you can repeat the edit")]
+    Unfinished,
+    /// Its room is archived.
+    #[error(transparent)]
+    Room(#[from] RoomError),
+    /// The guest has used up their share.
+    #[error(transparent)]
+    Full(#[from] Full),
+    /// The message could not be looked up.
+    #[error(transparent)]
+    History(#[from] HistoryError),
+    /// The correction cannot be sent, or the member has left.
+    #[error(transparent)]
+    Say(#[from] SayError),
+}
+
+/// A correction of a message. The order of the fields decides which of two is the later.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) struct Version {
+    pub(crate) original: Keyed,
+    /// One more than the greatest that its author's member knew.
+    number: u32,
+    pub(crate) key: Key,
+}
+
+/// An index of the facts about edits.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Edits {
+    /// The corrections of each original. One that was sent through two members has two ids.
+    corrections: BTreeMap<MessageId, BTreeSet<(Version, MessageId)>>,
+    versions: BTreeMap<MessageId, Version>,
+}
+
+impl Edits {
+    pub(crate) fn add(&mut self, version: Version, id: MessageId) {
+        self.corrections.entry(version.original.0).or_default().insert((version, id));
+        self.versions.insert(id, version);
+    }
+
+    /// Returns the version that gives a message a new text. Its key is a hash, so that an edit which a client repeats at
+    /// another member is recognised as a repeat.
+    pub(crate) fn next(&self, message: Keyed, author: Person, text: &str) -> Result<Version, EditError> {
+        let latest = self.corrections_of(message.0).next_back().map(|(version, _)| version);
+        let original = latest.map_or(message, |latest| latest.original);
+        let number = latest.map_or(0, |latest| latest.number).saturating_add(1);
+        let hash = blake3::derive_key("folkmoot edit key v1", &encode(&(original, number, text)));
+        let key = (author, MessageKey(*hash.first_chunk().expect("a hash has 32 bytes")));
+        if number <= MAX_EDITS { Ok(Version { original, number, key }) } else { Err(EditError::TooOften) }
+    }
+
+    /// Returns all versions of a message, the original first, or none if it was never edited.
+    pub(crate) fn all(&self, id: MessageId) -> Vec<Keyed> {
+        let original = self.corrections_of(id).next().map(|(version, _)| version.original);
+        original.into_iter().chain(self.corrections_of(id).map(|(version, id)| (*id, Some(version.key)))).collect()
+    }
+
+    /// Returns the versions that a correction replaces, the original first.
+    pub(crate) fn before(&self, id: MessageId) -> Vec<Keyed> {
+        let Some(version) = self.versions.get(&id) else { return Vec::new() };
+        self.all(id).into_iter().take_while(|(_, key)| *key != Some(version.key)).collect()
+    }
+
+    fn corrections_of(&self, id: MessageId) -> impl DoubleEndedIterator<Item = &(Version, MessageId)> {
+        let original = self.versions.get(&id).map_or(id, |version| version.original.0);
+        self.corrections.get(&original).into_iter().flatten()
+    }
+}

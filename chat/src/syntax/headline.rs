@@ -1,0 +1,152 @@
+//! The one line to which an alert folds.
+
+use group::Name;
+use serde::Serialize;
+
+use crate::alerts::series_of;
+use crate::id::MessageKey;
+
+/// The longest headline, in characters.
+const MAX_CHARS: usize = 160;
+
+/// The marks in brackets with which Alertmanager, Grafana and Uptime Kuma give an alert's state.
+const MARKS: [(&str, AlertState); 6] = [
+    ("firing", AlertState::Firing),
+    ("alerting", AlertState::Firing),
+    ("🔴 down", AlertState::Firing),
+    ("resolved", AlertState::Resolved),
+    ("ok", AlertState::Resolved),
+    ("✅ up", AlertState::Resolved),
+];
+
+/// The summary of a hook's message.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Headline {
+    /// `None` if the sender gave none.
+    pub state: Option<AlertState>,
+    /// One line of plain text, without the state.
+    #[serde(rename = "headline")]
+    pub text: String,
+    /// The same for all messages of a hook about one matter, so that the latest says whether that is still open.
+    pub series: String,
+}
+
+/// Whether an alert needs somebody.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum AlertState {
+    /// At least one of the message's alerts is firing.
+    Firing,
+    /// All of them are resolved.
+    Resolved,
+}
+
+/// One line of an alert.
+#[derive(Default)]
+struct Line {
+    state: Option<AlertState>,
+    /// The name of Uptime Kuma's monitor. Nothing else in its line stays the same when that recovers.
+    monitor: String,
+    text: String,
+}
+
+impl Headline {
+    pub(crate) fn of(body: &str, hook: &Name, key: Option<MessageKey>) -> Self {
+        let mut lines = body.lines().map(str::trim).filter(|line| !line.trim_start_matches('`').is_empty());
+        let first = lines.next().map(Line::read).unwrap_or_default();
+        // Scripts print `[OK]` for each step that has worked, also in the report of a failure.
+        let is_step = |line: &&str| line.get(..4).is_some_and(|mark| mark.eq_ignore_ascii_case("[ok]"));
+        let others: Vec<_> = lines.filter(|line| !is_step(line)).map(Line::read).collect();
+        let with_state = |state| [&first].into_iter().chain(&others).find(|line| line.state == Some(state));
+        let subject = with_state(AlertState::Firing).or_else(|| with_state(AlertState::Resolved));
+        // The first line may only count the alerts, name their sender or call somebody.
+        let only_calls = first.text.split_whitespace().all(|word| word.starts_with('@'));
+        let second = subject.filter(|_| first.state.is_none()).or(others.first().filter(|_| only_calls));
+        let text = match second {
+            Some(second) if first.text.is_empty() => shorten(&second.text),
+            Some(second) => shorten(&format!("{}: {}", first.text, second.text)),
+            None => shorten(&first.text),
+        };
+        let named = subject.into_iter().flat_map(|line| [&line.monitor, &line.text]).find(|name| !name.is_empty());
+        let matter = key.as_ref().and_then(series_of).unwrap_or(named.unwrap_or(&text).as_bytes());
+        let series = blake3::hash(&[hook.as_str().as_bytes(), matter].concat()).to_hex()[..16].into();
+        Self { state: subject.and_then(|line| line.state), text, series }
+    }
+}
+
+impl Line {
+    /// Looks for a state among the marks with which a line begins.
+    fn read(line: &str) -> Self {
+        let line = without_bold(line.trim_start_matches("```"));
+        let mut rest = line.as_str();
+        while let Some((mark, after)) = rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+            let word = mark.split_once(':').map_or(mark, |(word, _count)| word);
+            if let Some((_, state)) = MARKS.iter().find(|(known, _)| known.eq_ignore_ascii_case(word)) {
+                let before = &line[..line.len() - rest.len()];
+                // Only Uptime Kuma's marks have emoji.
+                let monitor = if word.is_ascii() { String::new() } else { before.into() };
+                return Self { state: Some(*state), text: format!("{before}{}", after.trim_start()), monitor };
+            }
+            rest = after.trim_start();
+        }
+        Self { text: line, ..Self::default() }
+    }
+}
+
+/// Removes the stars around the title with which a line begins.
+fn without_bold(line: &str) -> String {
+    let is_title = |rest: &&str| rest.starts_with(|c: char| c == '[' || c.is_alphabetic());
+    let title = line.strip_prefix("**").and_then(|rest| rest.split_once("**"));
+    let title = title.or_else(|| line.strip_prefix('*').filter(is_title)?.split_once('*'));
+    title.map_or_else(|| line.into(), |(title, rest)| format!("{title}{rest}"))
+}
+
+fn shorten(text: &str) -> String {
+    if text.chars().nth(MAX_CHARS).is_none() {
+        return text.into();
+    }
+    text.chars().take(MAX_CHARS - 1).chain(['…']).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AlertState::{Firing, Resolved};
+    use super::*;
+
+    #[test]
+    fn a_headline_says_what_is_wrong_and_whether_it_still_is() {
+        for (body, state, text) in [
+            ("**[FIRING] DiskFull** (host=db1)\n95 %", Some(Firing), "DiskFull (host=db1)"),
+            ("**[RESOLVED] DiskFull**", Some(Resolved), "DiskFull"),
+            ("[FIRING:2]\nDiskFull", Some(Firing), "DiskFull"),
+            ("**1 firing, 1 resolved**\n**[FIRING] A**\n**[RESOLVED] B**", Some(Firing), "1 firing, 1 resolved: A"),
+            ("**0 firing, 2 resolved**\n**[RESOLVED] A**\n**[RESOLVED] B**", Some(Resolved), "0 firing, 2 resolved: A"),
+            ("[RESOLVED] A\n[FIRING] B", Some(Firing), "A"),
+            ("[shop] [🔴 Down] timeout", Some(Firing), "[shop] timeout"),
+            ("backup failed\n[OK] mount", None, "backup failed"),
+            ("\n*.example.org is not resolved", None, "*.example.org is not resolved"),
+            ("**prod**\n**[RESOLVED] A**", Some(Resolved), "prod: A"),
+            ("@all\n*Backup* failed", None, "@all: Backup failed"),
+        ] {
+            let headline = headline(body, "");
+            assert_eq!((headline.state, headline.text.as_str()), (state, text));
+        }
+        assert_eq!(headline(&"é".repeat(500), "").text.chars().count(), MAX_CHARS);
+    }
+
+    #[test]
+    fn a_resolution_has_the_series_of_its_own_alert() {
+        let series = |body, named| headline(body, named).series;
+        assert_eq!(series("2 firing, 0 resolved\n[FIRING] A", "disks"), series("[RESOLVED] B", "disks"));
+        assert_ne!(series("[FIRING] A", "one"), series("[RESOLVED] A", "other"));
+        assert_eq!(series("[shop] [🔴 Down] timeout", ""), series("[shop] [✅ Up] 200", ""));
+        assert_eq!(series("@here\n[FIRING:1] A", ""), series("[RESOLVED] A", ""));
+        assert_ne!(series("[prod] [FIRING] A", ""), series("[prod] [RESOLVED] B", ""));
+    }
+
+    fn headline(body: &str, series: &str) -> Headline {
+        let alert = crate::Alert::new(crate::HookId([0; 32]), body.into(), (series, body.as_bytes()), [0; 4]);
+        Headline::of(body, &"prom".parse().unwrap(), Some(alert.key))
+    }
+}

@@ -1,0 +1,109 @@
+//! Rooms, the hooks that post to them, and edits.
+
+use std::time::Duration;
+
+use chat::RoomChange::{Archive, Create, Reopen};
+use chat::{Alert, Annotation, EditError, Person, RoomChange, RoomError, Token};
+use group::Message;
+
+use super::{Stored, after, message, peer};
+
+#[test]
+fn the_largest_room_fits_a_fact_and_a_slow_clock_can_change_it() {
+    let [mut ana, mut ben] = pair();
+    let name = "障".repeat(16);
+    let by = "𠀀".repeat(32).parse().unwrap();
+    ana.chat.change_room(&name, Create("x".repeat(256)), by, after(Duration::from_secs(3600))).unwrap();
+    ana.meet(&mut ben, true);
+    change(&mut ben, &name, Archive).unwrap();
+    ana.meet(&mut ben, true);
+    assert!(matches!(ana.restart().chat.rooms().find_open(&name), Err(RoomError::Archived(_))));
+}
+
+#[test]
+fn archiving_frees_a_place_and_reopening_needs_one() {
+    let [mut ana, _] = pair();
+    (0..100).for_each(|number| change(&mut ana, &format!("r{number}"), Create(String::new())).unwrap());
+    assert_eq!(change(&mut ana, "db", Create(String::new())), Err(RoomError::TooMany));
+    change(&mut ana, "r0", Archive).unwrap();
+    change(&mut ana, "db", Create(String::new())).unwrap();
+    assert_eq!(change(&mut ana, "r0", Reopen), Err(RoomError::TooMany));
+}
+
+#[test]
+fn an_alert_goes_to_the_room_of_its_hook_and_never_to_one_that_it_names() {
+    let [mut ana, _] = pair();
+    let hook = Token([1; 16]).hook();
+    let now = after(Duration::ZERO);
+    let placed = |member: &Stored, text: &str, is_placed| {
+        let mut alert = Alert::new(hook, text.into(), ("", &[]), [0; 4]);
+        member.chat.place_alert(&mut alert, is_placed);
+        alert.text
+    };
+    ana.chat.create_hook(hook, "prom".parse().unwrap(), "ana".parse().unwrap(), now).unwrap();
+    assert_eq!(placed(&ana, "[#web] down", false), "(#web) down");
+    assert_eq!(placed(&ana, "[#web] down", true), "[#web] down");
+    change(&mut ana, "db", Create(String::new())).unwrap();
+    ana.chat.move_hook("prom", "DB", now).unwrap();
+    assert_eq!(placed(&ana, "[#web] down", false), "[#db] [#web] down");
+    assert_eq!(placed(&ana, "down", true), "[#db] down");
+    change(&mut ana, "db", Archive).unwrap();
+    assert_eq!(placed(&ana, "down", false), "down");
+}
+
+#[test]
+fn of_two_edits_at_once_all_pick_the_same_and_a_retraction_takes_both() {
+    let [mut laptop, mut phone] = pair();
+    let annotations = [edit(&mut laptop, 1, "one").unwrap(), edit(&mut phone, 2, "two").unwrap()];
+    laptop.meet(&mut phone, true);
+    assert_eq!(laptop.chat.versions(message(1)), phone.chat.versions(message(2)));
+    let shown =
+        |member: &Stored| (1..).zip(&annotations).filter(|(id, it)| !member.chat.hides(message(*id), it)).count();
+    laptop.chat.finish_edit(message(1), testkit::start());
+    phone.chat.finish_edit(message(2), testkit::start());
+    laptop.meet(&mut phone, true);
+    assert_eq!(shown(&laptop), 1);
+    laptop.chat.retract(message(0), &Annotation::default(), testkit::start()).unwrap();
+    assert_eq!(shown(&laptop), 0);
+}
+
+#[test]
+fn an_edit_that_is_repeated_at_another_member_does_not_retract_itself() {
+    let [mut first, mut second] = pair();
+    let annotation = edit(&mut first, 1, "same").unwrap();
+    assert_eq!(edit(&mut second, 2, "same").unwrap(), annotation);
+    first.meet(&mut second, true);
+    second.chat.finish_edit(message(2), testkit::start());
+    assert!(second.chat.hides(message(0), &Annotation::default()));
+    assert!(!second.chat.hides(message(2), &annotation));
+}
+
+#[test]
+fn a_message_takes_fifty_edits() {
+    let [mut ana, _] = pair();
+    (1..=50).for_each(|number| _ = edit(&mut ana, number, "again").unwrap());
+    assert_eq!(edit(&mut ana, 51, "again"), Err(EditError::TooOften));
+}
+
+fn pair() -> [Stored; 2] {
+    [0, 1].map(|number| Stored::start(number, Vec::new()))
+}
+
+fn change(member: &mut Stored, name: &str, change: RoomChange) -> Result<(), RoomError> {
+    member.chat.change_room(name, change, "ana".parse().expect("it is a name"), after(Duration::ZERO)).map(drop)
+}
+
+/// Begins an edit of message 0, whose correction gets this `number`. Returns the correction's annotation.
+fn edit(member: &mut Stored, number: u64, text: &str) -> Result<Annotation, EditError> {
+    let now = after(Duration::ZERO);
+    let from = "ana".parse().expect("it is a name");
+    let original =
+        Message { id: message(0), from, from_id: peer(0), text: "typo".into(), sent_at: now.wall, earlier: false };
+    let mut sent = Annotation::default();
+    let send = |_, annotation: &Annotation| {
+        sent.clone_from(annotation);
+        Ok(message(number))
+    };
+    member.chat.begin_edit(Person::of(peer(0)), &original, &Annotation::default(), text, send, now.instant)?;
+    Ok(sent)
+}

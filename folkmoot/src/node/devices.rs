@@ -1,0 +1,74 @@
+//! What the page needs to serve a guest's devices, and the pager to report its runs.
+
+use chat::Person;
+use group::Ended;
+use member::CallId;
+use member::personal::{Changes, Device, Report};
+
+use super::Node;
+use crate::messaging::query::Post;
+use crate::notice::{Notice, Notices};
+
+/// A guest's device, which counts as connected until this is dropped.
+#[derive(Debug)]
+pub struct Connected {
+    person: Person,
+    device: Device,
+    notices: Notices,
+}
+
+impl Node {
+    /// Notes a guest's device.
+    #[doc(hidden)]
+    pub async fn connect_device(&self, person: Person, device: Device) -> Result<Connected, Ended> {
+        let notices = self.users.notices.clone();
+        self.call(move |cx| {
+            cx.member.connect_device(person, device);
+            Connected { person, device, notices }
+        })
+        .await
+    }
+
+    /// Returns true if a sharing device that connects here must take its guest.
+    #[doc(hidden)]
+    pub async fn place_guest(&self, person: Person) -> Result<bool, Ended> {
+        self.ask_member(move |member, request, now| member.place_guest(request, person, now)).await
+    }
+
+    /// Returns true if an older member has taken a guest, so that no device here gets their private messages.
+    #[doc(hidden)]
+    pub async fn is_at_older_member(&self, person: Person) -> bool {
+        let Some(guest) = self.lobby().guests().get(person) else { return false };
+        self.call(move |cx| cx.member.group().predates_accounts(guest.home)).await == Ok(true)
+    }
+
+    /// Returns the changes of a guest's record after each of some versions, all as of one moment.
+    #[doc(hidden)]
+    pub async fn record_changes<const N: usize>(&self, person: Person, after: [u64; N]) -> Result<[Changes; N], Ended> {
+        self.call(move |cx| after.map(|version| cx.member.record_changes(person, version).unwrap_or_default())).await
+    }
+
+    /// Passes on what a guest's device reports.
+    #[doc(hidden)]
+    pub fn report_for(&self, person: Person, report: Report) {
+        self.users.notices.send(Notice::Report(person, report));
+    }
+
+    /// Has the pager look for missed calls in a message that its start did not show.
+    #[doc(hidden)]
+    pub async fn examine_earlier(&self, post: Post) -> Result<(), Ended> {
+        self.call(move |cx| cx.member.handle_earlier(post.line.message, &post.annotation, cx.now)).await
+    }
+
+    /// Reports the end of a [run](crate::internal::PagerTask::Page).
+    #[doc(hidden)]
+    pub fn report_paged(&self, call: CallId, has_succeeded: bool) {
+        self.users.notices.send(Notice::Paged(call, has_succeeded));
+    }
+}
+
+impl Drop for Connected {
+    fn drop(&mut self) {
+        self.notices.send(Notice::Disconnected(self.person, self.device));
+    }
+}

@@ -1,0 +1,48 @@
+//! The commands about rooms and edits.
+
+use chat::{Annotation, Person, Receipt, Room, RoomChange, RoomError};
+use group::{Message, Name, Now};
+use overlay::PeerId;
+
+use super::Member;
+use crate::output::Output;
+
+impl Member {
+    /// Creates or changes a room, for this member or for a moderator whose role the caller has checked.
+    ///
+    /// # Errors
+    ///
+    /// See [`RoomError`].
+    pub fn change_room(
+        &mut self,
+        name: &str,
+        change: RoomChange,
+        moderator: Option<Name>,
+        now: Now,
+    ) -> Result<(Room, Receipt), RoomError> {
+        let by = moderator.unwrap_or_else(|| self.group.name().clone());
+        self.chat_mut().change_room(name, change, by, now)
+    }
+
+    /// Gives a new `body` to a message, which is the latest [version](chat::Chat::versions) that the driver has found.
+    /// [`Output::Edited`] follows within 5 s.
+    pub fn edit(
+        &mut self,
+        request: u64,
+        author: PeerId,
+        message: &Message,
+        annotation: &Annotation,
+        body: &str,
+        now: Now,
+    ) {
+        let Self { chat, group, edits, outbox, .. } = self;
+        let send = |text, annotation: &Annotation| {
+            group.say_annotated(author, text, (Annotation::TAG, &annotation.encode()), now)
+        };
+        // The chat's actions go out before the group's, so the fact about a correction precedes it.
+        match chat.get_mut().begin_edit(Person::of(author), message, annotation, body, send, now.instant) {
+            Ok(correction) => edits.watch(Some(request), correction, now.instant),
+            Err(error) => outbox.push_back(Output::Edited(request, Err(error))),
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! The commands about accounts and their devices.
+
+use chat::{Person, Token};
+use member::personal::{Device, Report};
+
+use super::Client;
+use crate::invariants::authors::Said;
+use crate::sim::mutations::Mutation;
+
+impl Client<'_, '_> {
+    /// Adds an account, or a plain guest whose name may be reserved.
+    pub(crate) fn add_person(&mut self, name: &str, has_account: bool) -> Option<Person> {
+        self.active_run()?;
+        let name = name.parse().ok()?;
+        let [new_link, token] = [(); 2].map(|()| Token(self.driver.scheduler.random()));
+        let is_added = self.driver.call_member(|member, now| {
+            let link = member.chat().guests().link().unwrap_or(new_link);
+            member.chat_mut().issue_link(link, false, now.instant);
+            if has_account {
+                member.add_account(token, link, name, false, now).is_ok()
+            } else {
+                member.chat_mut().enrol(token, link, name, now.instant).is_ok()
+            }
+        });
+        self.driver.flush();
+        is_added.then(|| token.person())
+    }
+
+    pub(crate) fn remove_person(&mut self, person: Person) -> Option<()> {
+        self.active_run()?;
+        self.driver.step_member(|member, now| _ = member.remove_person(&person.to_string(), now));
+        Some(())
+    }
+
+    pub(crate) fn set_connected(&mut self, person: Person, is_connected: bool) -> Option<()> {
+        self.active_run()?;
+        self.driver.log(format_args!("at {}: {person} is connected: {is_connected}", self.driver.host()));
+        if self.driver.process.application.tabs.remove(&person).is_some() {
+            self.driver.call_member(|member, _| member.disconnect_device(person, Device::Sharing));
+        }
+        if is_connected && self.driver.process.application.guests.get(person).is_some() {
+            self.driver.process.application.tabs.entry(person).or_default();
+            self.driver.call_member(|member, _| member.connect_device(person, Device::Sharing));
+            self.driver.refresh_tab(person);
+            self.driver.seat_tabs();
+        }
+        self.driver.flush();
+        Some(())
+    }
+
+    /// Writes privately to a reserved name, as one of this member's guests if it has any.
+    pub(crate) fn write_to(&mut self, name: &str) -> Option<()> {
+        let run = self.active_run()?;
+        let application = &self.driver.process.application;
+        let to = application.guests.reserved(name)?.person();
+        let author = application.seated.first().copied().unwrap_or(self.me().0);
+        let mut address = name.to_owned();
+        if self.driver.mutations.has(&Mutation::IgnoredReservation) {
+            address = self.driver.group().members().iter().find(|it| it.name.as_str() == name)?.id.to_string();
+        }
+        self.serials.messages += 1;
+        let text = format!("private {}", self.serials.messages);
+        let kept = self.driver.call_member(|member, now| member.keep(author, &address, text.clone(), now)).ok()?;
+        self.driver.log(format_args!("at {}: {text} for {to} is {}", self.driver.host(), kept.id));
+        self.driver.invariants().people.note_written(run, kept.id, Person::of(author), to, text);
+        self.driver.flush();
+        Some(())
+    }
+
+    pub(crate) fn mention(&mut self, person: Person) -> Option<()> {
+        self.active_run()?;
+        let text = format!("@{} look", self.driver.process.application.guests.reserved_for(person)?);
+        let (author, name) = self.me();
+        let id = self.driver.call_member(|member, now| member.say(author, text.clone(), None, now)).ok()?;
+        self.driver.note_said(id, Said { author, name, text, to: None, by_user: false, to_user: false });
+        self.driver.invariants().people.note_mention(id, person);
+        self.driver.flush();
+        Some(())
+    }
+
+    pub(crate) fn read_calls(&mut self, person: Person) -> Option<()> {
+        self.active_run()?;
+        let calls = self.driver.invariants().people.note_read(person);
+        self.driver.step_member(|member, now| member.handle_report(person, Report::Read(calls), now));
+        Some(())
+    }
+
+    /// Gives a guest of this member a nick that nobody has had.
+    pub(crate) fn change_nick(&mut self) -> Option<()> {
+        let user = *self.driver.process.application.seated.first()?;
+        self.driver.group().user_name(user)?;
+        let request = self.begin_request()?;
+        let nick = format!("nick{request}").parse().ok()?;
+        self.driver.step_member(|member, now| member.rename(request, user, nick, now));
+        Some(())
+    }
+}

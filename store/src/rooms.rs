@@ -1,0 +1,109 @@
+//! Pages of one room, at a cost that does not grow with the other rooms' messages.
+//!
+//! The index `labels` groups messages by their labels as written. It cannot know which rooms exist, and SQLite folds the
+//! case of ASCII only. So a read steps through the distinct labels, asks the filter about each, and merges what it picks.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use group::{Page, TextFilter};
+use rusqlite::{Connection, OptionalExtension as _, params};
+
+use super::columns::{self, ENTRY};
+use super::reader::{Answer, MAX_ROWS};
+
+/// The expression of the index.
+const LABEL: &str =
+    "CASE WHEN text GLOB '[[]#[^0-9]*' THEN substr(text, 1, instr(substr(text, 1, 35), ']') + 1) ELSE '' END";
+
+const INDEXED: &str = "entries INDEXED BY labels WHERE session IS NOT NULL";
+
+/// The end of a range that a page is taken from.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum End {
+    /// The oldest messages.
+    First,
+    /// The newest.
+    Last,
+}
+
+pub(super) fn page(
+    connection: &mut Connection,
+    filter: &TextFilter,
+    range: Range<u64>,
+    end: End,
+    limit: usize,
+) -> columns::Result<Page> {
+    let connection = connection.transaction()?;
+    // One more than the page takes shows whether there are more.
+    let mut indexes = Vec::from_iter(nearest(&connection, filter, range, end, limit.min(MAX_ROWS) + 1)?);
+    if end == End::Last {
+        indexes.reverse();
+    }
+    let mut entry = connection.prepare_cached(&format!("SELECT {ENTRY} FROM entries WHERE idx = ?"))?;
+    let mut answer = Answer { limit, ..Answer::default() };
+    for index in indexes {
+        if !answer.takes(entry.query_row([index], |row| Ok(columns::entry(row)))??) {
+            break;
+        }
+    }
+    if end == End::Last {
+        answer.page.lines.reverse();
+    }
+    Ok(answer.page)
+}
+
+/// Returns the indexes of so many picked messages at one end of a range.
+fn nearest(
+    connection: &Connection,
+    filter: &TextFilter,
+    range: Range<u64>,
+    end: End,
+    most: usize,
+) -> rusqlite::Result<BTreeSet<i64>> {
+    let [low, high] = [range.start, range.end].map(|index| i64::try_from(index).unwrap_or(i64::MAX));
+    let mut next_label = connection.prepare_cached(&next_label_sql())?;
+    let mut with_label = connection.prepare_cached(&with_label_sql(end))?;
+    let mut found = BTreeSet::new();
+    let mut next = Some(String::new());
+    while let Some(label) = next {
+        if filter.accepts(&label) {
+            for index in with_label.query_map(params![label, low, high], |row| row.get(0))?.take(most) {
+                found.insert(index?);
+            }
+            while found.len() > most {
+                _ = if end == End::First { found.pop_last() } else { found.pop_first() };
+            }
+        }
+        next = next_label.query_row([label], |row| row.get(0)).optional()?;
+    }
+    Ok(found)
+}
+
+fn next_label_sql() -> String {
+    format!("SELECT {LABEL} FROM {INDEXED} AND {LABEL} > ? ORDER BY 1 LIMIT 1")
+}
+
+fn with_label_sql(end: End) -> String {
+    let order = if end == End::First { "ASC" } else { "DESC" };
+    format!("SELECT idx FROM {INDEXED} AND {LABEL} = ? AND idx >= ? AND idx < ? ORDER BY idx {order}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema;
+
+    #[test]
+    fn no_query_scans_or_sorts() {
+        let connection = Connection::open_in_memory().unwrap();
+        connection.execute_batch(&(schema::STEPS.concat() + schema::ADDITIONS)).unwrap();
+        for sql in [next_label_sql(), with_label_sql(End::First), with_label_sql(End::Last)] {
+            let mut explain = connection.prepare(&format!("EXPLAIN QUERY PLAN {sql}")).unwrap();
+            let plan: Vec<String> = explain.raw_query().mapped(|row| row.get(3)).map(Result::unwrap).collect();
+            let [step] = plan.as_slice() else { panic!("{plan:?}") };
+            assert!(step.starts_with("SEARCH"), "{step}");
+            assert_eq!(step.matches('?').count(), sql.matches('?').count(), "{step}");
+        }
+    }
+}
