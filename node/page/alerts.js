@@ -9,6 +9,7 @@ import { sleep } from './clock.js';
 import { $, ask, entitle, make } from './dom.js';
 import { excerpt } from './markup.js';
 import { askPermission, canNotify, notify, obstacle } from './notifications.js';
+import { bodyOf, roomOf } from './rooms.js';
 import { save, tab } from './session.js';
 import { chime, startSound } from './sound.js';
 import { localStorage } from './storage.js';
@@ -37,13 +38,15 @@ const turn = (setting, on) => localStorage.setItem(setting, on ? 'on' : '');
 /**
  * Alerts the person to a call.
  * @param {Message} message
+ * @param {boolean} [silent] true if it only takes the place of an earlier notification
  */
-export async function raise(message) {
-  if (isOn('sound')) check('sound').then(chime);
+export async function raise(message, silent) {
+  if (isOn('sound') && !silent) check('sound').then(chime);
   if (!isOn('notify')) return;
   // A locked screen shows notifications, so they leave out private text. No person's name has a space.
-  const body = message.to ? 'A private message' : excerpt(message.text);
-  broken.notify = !(await notify(`${authorOf(message)}${message.hook ? ' (hook)' : ''}`, { body, tag: message.id }));
+  const body = message.to ? 'A private message' : excerpt(bodyOf(message));
+  const title = `${authorOf(message)}${message.hook ? ' (hook)' : ''}${message.room ? ` in #${message.room}` : ''}`;
+  broken.notify = !(await notify(title, { body, tag: message.id, data: message.to ? null : roomOf(message), ...(silent && { silent }) }));
   display();
 }
 

@@ -1,15 +1,21 @@
 // Requests to the member, and the shapes of what it sends.
 
-import { guest, parseJson, tab } from './session.js';
+import { refusalOf } from './refusal.js';
+import { guest, tab } from './session.js';
+import { parseJson } from './storage.js';
 
 /** @typedef {{ id: string, name: string, size: number, image: boolean }} Attachment */
 /** @typedef {{ name: string | null, ranges: [number, number][] }} Mention Whom a text mentions, or null for everyone, and where. */
 /**
  * @typedef {{ id: string, from: string, from_id?: string, text: string, sent_at: string, to?: string, to_id?: string,
  *   earlier?: boolean, index?: number | null, reply_to?: string, key?: string, file?: Attachment, hook?: boolean,
- *   mentions?: Mention[] }} Message
- *   Only the page's own private lines have `to_id`, and they have no `from_id`. Members before 0.1.3 send no `mentions`.
+ *   mentions?: Mention[], room?: string, label?: string, reaction?: { with: string, on: boolean }, alert?: Alert,
+ *   replaces?: string[], original?: { index?: number | null, sent_at: string } }} Message
+ *   A correction `replaces` all earlier versions, and `original` says where the first one stood.
+ *   Only sent private messages have `to_id`, and the page's own copies lack `from_id`. Members before 0.1.3 send no `mentions`.
  */
+/** @typedef {{ state: 'firing' | 'resolved' | null, headline: string, series: string }} Alert */
+/** @typedef {{ name: string, topic: string, archived: boolean, changed_at: string }} Room */
 /** @typedef {{ entries: Message[], more: boolean }} Page */
 /** @typedef {{ id: string, name: string, address: string, via: string }} Member */
 /** @typedef {{ id: string | null, name: string | null, since: string | null, reason: string | null, epoch: number }} Leader */
@@ -39,6 +45,9 @@ export class Refused extends Error {
     this.code = code;
   }
 }
+
+/** @param {unknown} error */
+export const isTemporary = error => error instanceof Unanswered || (error instanceof Refused && error.code === 'busy');
 
 /** A transfer that has ended without an answer. */
 export class BrokenOff extends Error {
@@ -155,23 +164,6 @@ export async function upload(file, fields, progress) {
 export async function download(id, progress) {
   const { status, response } = await transfer(`files/${id}`, null, progress);
   return status === 200 ? response : replyOf(status, await response.text());
-}
-
-/** @type {Record<string, 'stranger' | 'nameless' | undefined>} What the code of a refusal says about this person. */
-const REFUSALS = { no_token: 'stranger', no_name: 'nameless', name_in_use: 'nameless' };
-
-/**
- * Returns why the member turns a request away, or null if the answer is anything else. A proxy uses the same statuses, so
- * the member's code decides.
- * @param {Response} response
- */
-export async function refusalOf(response) {
-  const code = response.headers.get('Folkmoot-Refusal');
-  if (code) return REFUSALS[code] ?? null;
-  // Fallback for members before 0.1.3, which send no code. It also serves behind a proxy that drops the header.
-  const text = (await response.text()).trim();
-  if (response.status === 401 && text.startsWith('this needs the token')) return 'stranger';
-  return response.status === 403 && text.endsWith(': join') ? 'nameless' : null;
 }
 
 /**

@@ -3,6 +3,7 @@
 /** @import { Message } from './api.js' */
 import { isMe, me, memberCalled, names } from './group.js';
 import { guessPieces } from './guess.js';
+import { bodyOf } from './rooms.js';
 import { EVERYONE, parse } from './syntax.js';
 
 /**
@@ -23,25 +24,29 @@ export const authorOf = ({ hook, from }) => (hook ? from.replace(/\[hook\]$/, ''
  */
 const canBeMentioned = name => Boolean(name) && (!EVERYONE.includes(name.toLowerCase()) || Boolean(memberCalled(name)));
 
+/** A reserved name calls its account, whatever the nick. */
+export const ownNames = () => [me.name, me.account].filter(Boolean);
+
 /**
  * Fallback for members before 0.1.3, which send no `mentions`. The reader's name comes first, so that no similar name hides it.
  * @param {Message} message
  */
-const guessed = ({ text, hook }) => guessPieces(text, text.includes('@') ? [me.name, ...names()].filter(canBeMentioned) : [], hook);
+const guessed = ({ text, hook }) => guessPieces(text, text.includes('@') ? [...ownNames(), ...names()].filter(canBeMentioned) : [], hook);
 
 /** @param {{ name: string | null }} mention */
-const isForMe = ({ name }) => name === null || name === me.name;
+const isForMe = ({ name }) => name === null || ownNames().includes(name);
 
 /**
  * Splits a message into pieces.
  * @param {Message} message
  */
 export function piecesOf(message) {
-  if (!message.mentions) return guessed(message);
-  const marks = message.mentions.flatMap(({ name, ranges }) => ranges.map(([start, end]) => ({ name, start, end })));
+  if (!message.mentions) return guessed({ ...message, text: bodyOf(message) });
+  const cut = message.label?.length ?? 0;
+  const marks = message.mentions.flatMap(({ name, ranges }) => ranges.map(([start, end]) => ({ name, start: start - cut, end: end - cut })));
   // Where one word fits several names, the reader's is shown, or else the longest.
   marks.sort((one, other) => one.start - other.start || Number(isForMe(other)) - Number(isForMe(one)) || other.end - one.end);
-  return parse(message.text, marks);
+  return parse(bodyOf(message), marks);
 }
 
 /**
@@ -49,4 +54,4 @@ export function piecesOf(message) {
  * @param {Message} message
  */
 export const mentionsMe = message =>
-  message.mentions?.some(isForMe) ?? guessed(message).some(({ kind, name }) => kind === 'everyone' || (kind === 'person' && name === me.name));
+  message.mentions?.some(isForMe) ?? guessed(message).some(({ kind, name }) => kind === 'everyone' || (kind === 'person' && ownNames().includes(name ?? '')));

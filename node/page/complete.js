@@ -1,6 +1,7 @@
 // Completion of names behind an `@`, and of commands behind a `/` that begins the draft.
 
 import { $, face, find, make } from './dom.js';
+import { chosen as reader } from './drafts.js';
 import { me, names } from './group.js';
 import { EVERYONE } from './syntax.js';
 
@@ -10,7 +11,10 @@ const MAX_CHOICES = 8;
 
 const COMMANDS = [
   { word: '/topic', hint: 'Show or set the topic' },
+  { word: '/room', hint: 'List the rooms, or open one' },
+  { word: '/ack', hint: 'Take the latest alert' },
   { word: '/hook', hint: 'Manage incoming webhooks', isForOwner: true },
+  { word: '/person', hint: 'Manage accounts', isForOwner: true },
   { word: '/msg', hint: 'Write to one person' },
   { word: '/nick', hint: 'Change your name' },
   { word: '/help', hint: 'List all commands' },
@@ -32,8 +36,11 @@ const begun = () => text.value.slice(0, text.selectionStart).match(/^(\/\w*)$|(?
 /** @returns {Choice[]} */
 function candidates() {
   const known = names(), free = EVERYONE.filter(word => !known.some(name => name.toLowerCase() === word));
+  const people = known.filter(name => name !== me.name).map(name => ({ word: `@${name}` }));
+  // In a private conversation, commands are text and nothing calls everyone.
+  if (reader()) return people;
   return [
-    ...known.filter(name => name !== me.name).map(name => ({ word: `@${name}` })),
+    ...people,
     ...free.map(word => ({ word: `@${word}`, hint: 'Calls everyone' })),
     ...COMMANDS.filter(({ isForOwner }) => me.isOwner || !isForOwner),
   ];

@@ -1,18 +1,23 @@
-// The draft, and what becomes of it: a message, a reply, a private line or a command.
+// What becomes of a draft: a message, a reply, a correction, a private line or a command.
 
-/** @import { Message } from './api.js' */
-/** @import { Draft, Recipient } from './session.js' */
-import { Unanswered, act, memberTime, newKey, reason } from './api.js';
+/** @import { Draft, Outgoing, Recipient } from './session.js' */
+import { leave } from './account.js';
+import { act, memberTime, newKey, reason } from './api.js';
 import { completes } from './complete.js';
 import { share } from './connection.js';
 import { $, ask, find, make } from './dom.js';
-import { me, memberCalled, members, names, personOf, writeTo } from './group.js';
+import { beginEditing, cancelReply, edit, endEditing, keyOf, open, putBack } from './drafts.js';
+import { me, members, names } from './group.js';
 import { mentionAt } from './guess.js';
+import { lineOf, lines } from './lines.js';
 import { answer, attempt, toEnd } from './log.js';
 import { onAction, quote } from './message.js';
 import { post, runInTurn, whenRefused } from './outbox.js';
 import { progress } from './picture.js';
-import { MOVING_TIME, save, signOut, tab } from './session.js';
+import { toPrivateEnd } from './private.js';
+import { confirmRecipient, current, lookUpRecipient, recipientOf, successorOf } from './recipients.js';
+import { MAIN, audienceOf, bodyOf, exists, isSupported, roomOf, updateRoom, whyClosed, within } from './rooms.js';
+import { MOVING_TIME, save, tab } from './session.js';
 import { EVERYONE } from './syntax.js';
 import { list } from './text.js';
 import { clearMarker } from './unread.js';
@@ -28,110 +33,145 @@ const text = find(HTMLTextAreaElement, '#text');
 /** @type {Map<string, Promise<unknown>>} The last private line on its way to each reader. A slow reader delays no other. */
 const underWay = new Map();
 
-/** @param {Partial<Draft>} change */
-function edit(change) {
-  text.readOnly = Boolean(tab.unverified);
-  if (tab.unverified) return;
-  Object.assign(tab.draft, change);
-  save();
-  if (text.value !== tab.draft.text) text.value = tab.draft.text;
-  $('#replying').hidden = !tab.draft.replyTo;
-  if (change.replyTo) quote($('#replying span'), change.replyTo);
+/** A message that the person has held back after a warning. */
+class Withheld extends Error {
+  message = 'Nothing was sent.';
+
+  /** @param {() => void} [next] what to do once the draft is back */
+  constructor(next) {
+    super();
+    this.next = next;
+  }
 }
 
 /** @param {Draft} draft */
-async function send({ text: line, command, to, replyTo }) {
+export const isPrivate = ({ to, text: line }) => Boolean(to) || /^\s*[@/＠／] ?msg\s/i.test(line);
+
+/** @param {Draft} draft */
+async function send(draft) {
+  const { text: line, command, to, replyTo, room } = draft;
+  if (draft.editing) return correct(draft);
   // A text of several lines keeps its indentation. With a chosen reader, none of its lines is a command.
   const isBlock = line.trimEnd().includes('\n');
   // Keyboards write full-width signs or add a space, and completion puts `@` before a name.
   const [, name, rest] = line.match(/^\s*[@/＠／] ?msg\s+@?(\S+)\s([^]*\S\s*)$/i) ?? [];
-  if (name && (!to || !isBlock || command)) return sendPrivately(isBlock ? rest : rest.trimStart(), name);
+  if (name && (!to || !isBlock || command)) return sendPrivately(isBlock ? rest : rest.trimStart(), recipientOf(name));
   if (name && name.toLowerCase() !== to?.name.toLowerCase()) throw new Error(`Nothing was sent: this names ${name}, but you chose ${to?.name}.`);
   if (/^[@/]exit\s*$/i.test(line)) return leave();
-  if (to) return sendPrivately(line, to.name, idOf(to));
-  const typed = { line, command, key: newKey(), reply_to: replyTo ?? undefined };
+  if (to) return sendPrivately(line, to);
+  const typed = { line, command, key: newKey(), reply_to: replyTo ?? undefined, room };
+  const obstacle = whyClosed(roomOf(draft));
   // The member decides what the line is. This guess only decides whether it may be sent again after a break.
-  if (/^\s*[@/](?![@/])/.test(line) && (command || !isBlock) && !mentionAt(line, 0, [...names(), ...EVERYONE])) {
-    const { shown } = await runInTurn(typed);
-    return shown && answer(shown);
+  const isCommand = /^\s*[@/](?![@/])/.test(line) && (command || !isBlock) && !mentionAt(line, 0, [...names(), ...EVERYONE]);
+  if (isCommand || (room && !isPlain(line))) {
+    if (room && !isSupported) throw new Error(`Nothing was done: ${obstacle || 'the page is not connected yet.'}`);
+    return run({ ...typed, ...within(roomOf(draft)) });
   }
+  if (obstacle) throw new Error(`Nothing was sent: ${obstacle}`);
   progress(1);
-  return post(typed);
+  return post(room ? { ...typed, line: `[#${room}] ${line}`, typed: line } : typed);
 }
 
 /**
- * Returns the id of a chosen reader, or undefined for one who is known to be away. Throws once if they have come or gone
- * since the choice, because the name may have changed hands.
+ * Returns true if a line is certainly public as it stands. Behind a label, the member would notice neither an escape nor
+ * a mistyped `/msg`, such as `@meg bob the password`.
+ * @param {string} line
+ */
+function isPlain(line) {
+  if (!/^[\s\p{C}\p{DI}\u2800]*[@/＠／]/u.test(line)) return true;
+  const [, second = ''] = line.split(/\s+/);
+  return line.startsWith('@') && Boolean(mentionAt(line, 0, [...names(), ...EVERYONE])) && !mentionAt(`@${second}`, 0, names());
+}
+
+/** @param {Outgoing} command */
+async function run(command) {
+  const { shown, room } = await runInTurn(command);
+  // A late reply must not take somebody out of a private conversation.
+  const switches = room !== undefined && /^\s*[@/]room\s+(?!archive\s)\S/i.test(command.line) && !tab.draft.to;
+  if (!switches) return shown && answer(shown);
+  if (room && !exists(room.name)) updateRoom(room);
+  return open(null, room?.name ?? MAIN);
+}
+
+/** @param {Draft} draft */
+async function correct(draft) {
+  if (isPrivate(draft)) throw new Error('Nothing was sent: you are editing a message that everybody can read.');
+  const message = draft.editing?.id ?? '';
+  const before = lineOf(message)?.message;
+  if (before && bodyOf(before) === draft.text && !before.replaces) return;
+  const { unreached = [] } = await act({ do: 'edit', message, text: draft.text }).catch(error => {
+    // Without a quorum the correction is sent all the same, and need not come back as a draft.
+    if (![...lines.values()].some(line => line.message.replaces?.includes(message) && bodyOf(line.message) === draft.text)) throw error;
+    answer(reason(error), true);
+    return {};
+  });
+  if (unreached.length) answer(`The edit has not reached ${list(unreached)} yet.`);
+}
+
+/**
+ * Sends a private line behind those that are on their way to the same reader.
+ * @param {string} line
  * @param {Recipient} to
  */
-function idOf(to) {
-  // A guest who has moved to another member has another id.
-  const id = members.get(to.person)?.id ?? to.id, holder = memberCalled(to.name);
-  if (id || (!to.person && !holder)) return id;
-  to.person = personOf(holder?.id);
-  throw new Error(holder
-    ? `${to.name} may not be the person you chose, so nothing was sent. Send it again, and it goes to whoever has that name now.`
-    : `${to.name} is gone, so nothing was sent. Send it again, and it waits if ${to.name} can return.`);
+function sendPrivately(line, to) {
+  // What waits for somebody who is known only by name goes to the next of that name.
+  if (to.wasHere && !members.has(to.person) && !successorOf(to)) {
+    to.wasHere = false;
+    throw new Error(`${to.name} is gone, so nothing was sent. Send it again, and it waits if ${to.name} can return.`);
+  }
+  const name = to.name.toLowerCase();
+  const request = () => deliver(line, to);
+  const refuse = () => Promise.reject(new Error(`Nothing was sent: your previous line may not have reached ${to.name}.`));
+  const sent = underWay.get(name)?.then(request, refuse) ?? request();
+  underWay.set(name, sent);
+  return sent.finally(() => underWay.get(name) === sent && underWay.delete(name));
 }
 
 /**
  * @param {string} line
- * @param {string} to
- * @param {string} [reader] an id, which takes the place of the name
+ * @param {Recipient} chosen
  */
-async function sendPrivately(line, to, reader) {
-  const began = Date.now(), to_id = reader ?? memberCalled(to)?.id;
-  const name = to.toLowerCase(), request = () => act({ do: 'msg', to: reader ?? to, text: line, keep: true });
-  const refuse = () => Promise.reject(new Error(`Nothing was sent: your previous line may not have reached ${to}.`));
-  const sent = underWay.get(name)?.then(request, refuse) ?? request();
-  underWay.set(name, sent);
-  const { message: id, state, mentions } = await sent.finally(() => underWay.get(name) === sent && underWay.delete(name));
+async function deliver(line, chosen) {
+  const to = current(chosen.person ? chosen : await lookUpRecipient(chosen.name));
+  const verdict = await confirmRecipient(to);
+  if (verdict !== true) throw new Withheld(verdict || undefined);
+  const began = Date.now();
+  const { message: id, state, mentions } = await act({ do: 'msg', to: to.id ?? to.name, text: line, keep: true });
   const sent_at = new Date(memberTime(began)).toISOString();
-  share({ event: 'whispered', message: { id, from: me.name, to, to_id, text: line, sent_at, mentions }, own: true, state });
-}
-
-/** Leaves the chat. The owner's page is the member itself, and ends with it. */
-async function leave() {
-  const what = make('p', {}, 'Your member ends, and its page too. The others chat on.');
-  if (me.isOwner && !(await ask('Leave the chat?', [what], 'Leave'))) return;
-  // Leaving ends the stream, often before the reply arrives.
-  const reply = await act({ do: 'leave' }).catch(error => {
-    if (!(error instanceof Unanswered)) throw error;
-  });
-  if (me.isOwner) return;
-  // The member refuses a second request if the first has revoked the token.
-  if (!reply && (await act({ do: 'leave' }).catch(error => error)) instanceof Unanswered) {
-    const risk = 'The chat does not answer, so your sign-in may still be valid. To end it, type /exit again once the chat is back.';
-    if (!(await ask('Sign out on this page only?', [make('p', {}, risk)], 'Sign out'))) return;
-  }
-  signOut();
-  location.reload();
+  share({ event: 'whispered', message: { id, from: me.name, to: to.name, to_id: to.id, text: line, sent_at, mentions }, own: true, state });
+  // With the list in a closed drawer, a `/msg` would leave no trace.
+  if (!tab.draft.to && !$('#conversations').offsetParent) answer(`Sent privately to ${to.name}. The conversation is in the menu.`);
 }
 
 /**
- * Gives back what could not be sent. It must not join a later draft, which may have other readers.
+ * Gives back what could not be sent. Returns true if it is a draft again.
  * @param {Draft} draft
  * @param {unknown} error
  */
 function giveBack(draft, error) {
-  const { to } = tab.draft;
-  answer(reason(error), true);
-  if (text.value || to?.name !== draft.to?.name || to?.id !== draft.to?.id) answer(`You wrote:\n${draft.text}`, true);
-  else edit(draft);
+  const isBack = putBack(draft);
+  const isOpen = keyOf(draft.to) === keyOf(tab.draft.to) && draft.room === tab.draft.room;
+  const readers = isOpen ? '' : `To ${draft.to?.name ?? audienceOf(roomOf(draft))}: `;
+  if (draft.editing) toEnd();
+  answer(readers + reason(error), true);
+  if (!isBack && !(tab.unverified && isPrivate(draft))) answer(`You wrote:\n${draft.text}`, true);
+  if (error instanceof Withheld) error.next?.();
+  return isBack;
 }
 
 function submit() {
   const draft = { ...tab.draft, text: text.value };
-  if (!draft.text.trim()) return;
-  toEnd();
+  if (!draft.text.trim() || tab.unverified) return;
+  if (draft.to) toPrivateEnd();
+  else if (!draft.editing) toEnd();
   const { size } = new Blob([draft.text]);
   if (size > MAX_TEXT_BYTES) return answer(`Nothing was sent: this has ${size} bytes, and a message has at most ${MAX_TEXT_BYTES}.`, true);
-  edit({ text: '', replyTo: null });
-  clearMarker();
+  if (draft.editing) endEditing();
+  else edit({ text: '', replyTo: null });
+  if (!draft.to) clearMarker();
   const forget = remember(draft);
   return send(draft).then(forget, error => {
-    giveBack(draft, error);
-    if (text.value === draft.text) forget();
+    if (giveBack(draft, error)) forget();
     else setTimeout(forget, MOVING_TIME);
   });
 }
@@ -163,28 +203,24 @@ async function retract(id, question, yes) {
   if (unreached.length) answer(`The retraction has not reached ${list(unreached)} yet.`);
 }
 
-/**
- * Addresses the draft to the readers of a message: everyone, or the other person of a private line. Its text stays.
- * @param {Message} message
- */
-function reply({ id, from, from_id, to, to_id }) {
-  const [name, reader] = !to ? [''] : from_id ? [from, from_id] : [to, to_id], chosen = tab.draft.to;
-  const isSame = reader && chosen?.person ? personOf(reader) === chosen.person : name === chosen?.name;
-  // A private draft must not get other readers by a click.
-  if (chosen && text.value && !isSame) return answer(`Your draft is for ${chosen.name} alone, and this reply goes to ${name || 'everyone'}.`, true);
-  edit({ replyTo: to ? null : id });
-  return writeTo(name, reader);
-}
-
-whenRefused(({ line, command, reply_to }, error) => giveBack({ text: line, command, to: null, replyTo: reply_to ?? null }, error));
+whenRefused(({ line, typed = line, command, reply_to, room }, error) =>
+  giveBack({ text: typed, command, to: null, replyTo: reply_to ?? null, room }, error));
 onAction('retract', ({ id }) => retract(id, 'Retract this message?', 'Retract'));
 onAction('takedown', ({ id, from }) => retract(id, `Take down this message from ${from}?`, 'Take down'));
-onAction('reply', reply);
-$('#replying button').addEventListener('click', () => cancelReply());
-$('#to').addEventListener('change', () => {
-  writeTo(find(HTMLSelectElement, '#to').value);
-  if (tab.draft.to) edit({ replyTo: null });
+onAction('reply', ({ id }) => {
+  endEditing();
+  edit({ replyTo: id });
+  text.focus();
 });
+onAction('edit', message => {
+  if (!tab.unverified) beginEditing(tab.draft, message.id, bodyOf(message));
+  text.focus();
+});
+$('#editing button').addEventListener('click', () => {
+  endEditing();
+  text.focus();
+});
+$('#replying button').addEventListener('click', () => cancelReply());
 $('#compose').addEventListener('submit', event => {
   event.preventDefault();
   submit();
@@ -199,7 +235,9 @@ text.addEventListener('keydown', event => {
   if (event.isComposing || event.keyCode === COMPOSING || event.shiftKey) return;
   if (completes(event.key)) event.preventDefault();
   else if (event.key === 'Enter') submit();
+  else if (event.key === 'Escape' && tab.draft.editing) endEditing();
   else if (event.key === 'Escape') edit({ replyTo: null });
+  else if (event.key === 'ArrowUp' && !text.value && tab.draft.to) $('#whispers').focus();
   else if (event.key === 'ArrowUp' && !text.value) [...$('#log').getElementsByTagName('li')].findLast(isLine)?.focus();
   if (event.key === 'Enter') event.preventDefault();
 });
@@ -215,7 +253,4 @@ $('#log').addEventListener('keydown', event => {
   event.preventDefault();
   (event.key === 'ArrowUp' ? lines[at - 1] : lines[at + 1] ?? text)?.focus();
 });
-
-export const restoreDraft = () => edit(tab.draft);
-
-export const cancelReply = () => edit({ replyTo: null });
+$('#whispers').addEventListener('keydown', ({ key }) => key === 'Escape' && text.focus());

@@ -3,13 +3,15 @@
 // Browsers allow six connections to a host, so only one tab holds the stream and relays it. A tab claims the stream when
 // it opens, comes into view or stops hearing from the holder, and the latest claim wins.
 
-import { abandonRequests, act, authorization, refusalOf } from './api.js';
+import { abandonRequests, act, authorization } from './api.js';
 import { after, sleep } from './clock.js';
-import { guest, tab } from './session.js';
+import { THIS_PAGE } from './identity.js';
+import { refusalOf } from './refusal.js';
+import { guest, hasLeft, tab } from './session.js';
 
 /**
- * @typedef {'here' | 'gone' | 'blocked' | 'nameless' | 'stranger'} State
- *   `blocked` is held up by a proxy, `nameless` has to join, and `stranger` has no valid token.
+ * @typedef {'here' | 'gone' | 'blocked' | 'nameless' | 'closed' | 'stranger'} State
+ *   `blocked` is held up by a proxy, `nameless` has to join, `closed` may not, and `stranger` has no valid token.
  */
 /** @typedef {{ id: string, url: string, isLost?: boolean }} Listed */
 /** @typedef {{ event: string } & Record<string, any>} ChatEvent */
@@ -75,8 +77,16 @@ export function follow(to) {
  */
 export const share = event => publish({ event });
 
+/** Ends this tab's part in the stream, for a sign-out. */
+export function disconnect() {
+  channel.onmessage = null;
+  holding?.abort();
+  holding = null;
+}
+
 /** Opens the stream in this tab, at once. */
 export function claim() {
+  if (hasLeft && !guest) return;
   stopWatchdog();
   holding?.abort();
   holding = new AbortController();
@@ -181,7 +191,7 @@ async function read(yielded, opened) {
   yielded.addEventListener('abort', abort);
   try {
     yielded.throwIfAborted();
-    const headers = { ...authorization(), 'Last-Event-ID': lastId, 'Folkmoot-Receipts': '1' };
+    const headers = { ...authorization(), 'Last-Event-ID': lastId, 'Folkmoot-Receipts': '1', 'Folkmoot-Devices': '1' };
     const response = await fetch('events', { headers, signal: broken.signal, cache: 'no-store' });
     if ([401, 403].includes(response.status)) return (await refusalOf(response)) ?? 'blocked';
     if (!response.ok || !response.body) return 'gone';
@@ -226,12 +236,30 @@ function answers() {
  * @returns {Promise<string | null>}
  */
 function another() {
-  const here = new URL('./', location.href).href;
   const allowed = [...pages, ...fallbacks.filter(({ url }) => known.has(url))]
-    .filter(({ url }) => url !== here && ['https:', location.protocol].some(scheme => url.startsWith(scheme)));
+    .filter(({ url }) => url !== THIS_PAGE && ['https:', location.protocol].some(scheme => url.startsWith(scheme)));
+  return probe(allowed);
+}
+
+/**
+ * Resolves to false if no member of this group answers at a URL, which may be a name that several share.
+ * @param {string} url
+ */
+export async function isAlive(url) {
+  // A secure page may not ask a plain one.
+  if (pages.length === 0 || !['https:', location.protocol].some(scheme => url.startsWith(scheme))) return true;
+  return Boolean(await probe(pages.map(({ id }) => ({ id, url }))));
+}
+
+/**
+ * @param {Listed[]} candidates
+ * @returns {Promise<string | null>}
+ */
+function probe(candidates) {
+  const { port1, port2 } = new MessageChannel();
   return new Promise(resolve => {
-    prober.onmessage = ({ data }) => resolve(data);
-    prober.postMessage(allowed);
+    port1.onmessage = ({ data }) => resolve(data);
+    prober.postMessage(candidates, [port2]);
     after(SILENCE, () => resolve(null));
-  });
+  }).finally(() => port1.close());
 }

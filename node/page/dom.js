@@ -48,6 +48,21 @@ export function fill(parent, children) {
 }
 
 /**
+ * Gives an element these children. Those that are in place stay untouched, and keep their focus and selection.
+ * @param {Element} parent
+ * @param {Element[]} children
+ */
+export function setChildren(parent, children) {
+  const wanted = new Set(children);
+  for (const child of [...parent.children]) if (!wanted.has(child)) child.remove();
+  let next = parent.firstElementChild;
+  for (const child of children) {
+    if (child === next) next = next.nextElementSibling;
+    else parent.insertBefore(child, next);
+  }
+}
+
+/**
  * @param {string} label
  * @param {() => unknown} onclick
  */
@@ -91,6 +106,14 @@ export const face = name => coloured(make('span', { className: 'face', ariaHidde
 /** @param {HTMLDialogElement} dialog */
 const closing = dialog => new Promise(resolve => dialog.addEventListener('close', resolve, { once: true }));
 
+/** @param {HTMLDialogElement} dialog */
+export function closeOnBackdrop(dialog) {
+  dialog.addEventListener('click', ({ target, x, y }) => {
+    const { left, right, top, bottom } = dialog.getBoundingClientRect();
+    if (target === dialog && (x < left || x > right || y < top || y > bottom)) dialog.close();
+  });
+}
+
 /**
  * Opens a dialog and waits until it closes.
  * @param {HTMLDialogElement} dialog
@@ -99,6 +122,12 @@ export async function modal(dialog) {
   dialog.returnValue = '';
   dialog.showModal();
   await closing(dialog);
+  // Chromium gives a field its focus back, but leaves the caret in the dialog.
+  const field = document.activeElement;
+  if (field instanceof HTMLInputElement || field instanceof HTMLTextAreaElement) {
+    field.blur();
+    field.focus();
+  }
   return dialog.returnValue;
 }
 
@@ -114,6 +143,7 @@ export async function ask(title, content, yes = '') {
   while (dialog.open) await closing(dialog);
   $('#ask h2').textContent = title;
   $('#ask div').replaceChildren(...content);
+  $('#ask .buttons .quiet').textContent = yes ? 'Cancel' : 'Close';
   Object.assign($('#ask [value=yes]'), { hidden: !yes, textContent: yes });
   return (await modal(dialog)) === 'yes';
 }

@@ -1,34 +1,40 @@
 // What the page does with each event.
 
-/** @import { Leader, Member, Message, Page } from './api.js' */
+/** @import { Leader, Member, Message, Page, Room } from './api.js' */
 /** @import { ChatEvent } from './connection.js' */
-import { Refused, Unanswered, act, reason } from './api.js';
-import { expectBacklog, notice, recover } from './attention.js';
+import { act, isTemporary, reason } from './api.js';
+import { expectBacklog, notice, recover, tellPrivate } from './attention.js';
 import { isOwn } from './calls.js';
 import { sleep } from './clock.js';
-import { holdsStream } from './connection.js';
 import { $, ask, button, make, warn } from './dom.js';
 import {
   arrive, away, crown, endVisit, hostOf, isMe, leader, look, me, members, personOf, recall, reset, see, showPeople, visits,
 } from './group.js';
-import { announce, answer, attempt, catchUp, confirm, hear, lineIds, lineOf, retract } from './log.js';
-import { citedIds, isRetracted, offerTakedown, recheck } from './message.js';
+import { confirm, lineIds, lineOf } from './lines.js';
+import { amend, announce, answer, attempt, catchUp, hear, refresh, retract } from './log.js';
+import { citedIds, isRetracted, offerTakedown, recheck, requote } from './message.js';
 import { withdraw } from './notifications.js';
 import * as outbox from './outbox.js';
 import { progress, travel } from './picture.js';
 import { resetProposals, updateProposal } from './proposals.js';
-import { openReading } from './reading.js';
-import { tab } from './session.js';
+import { dropReaction, noteReaction, placeReaction } from './reactions.js';
+import { openReading, reading } from './reading.js';
+import { adoptReading, expectReceipt, report } from './receipts.js';
+import { noteArrival } from './recipients.js';
+import { resetRooms, updateRoom } from './rooms.js';
 import { list, span, visible } from './text.js';
 import { showTopic } from './topic.js';
-import { discount, placed } from './unread.js';
-import { acknowledge, addWhisper, settle, settleAll } from './whispers.js';
+import { discount, placed, review } from './unread.js';
+import { addWhisper, settle, settleAll } from './whispers.js';
 
 /** The time in ms that a guest has to turn up at another member before the page says that they are gone. */
 const MOVING_TIME = 15_000;
 
 /** The pause before the page asks a busy member for the history again, in ms. */
 const RETRY = 1000;
+
+/** The most displaced messages that are remembered. */
+const MAX_DISPLACED = 10_000;
 
 /** The changes of the group that show at once. */
 const ABOUT_PEOPLE = ['you', 'joined', 'left', 'renamed', 'leader'];
@@ -38,6 +44,12 @@ let opening;
 
 /** The number of streams that have begun anew. */
 let openings = 0;
+
+/** @type {Set<string> | null} The rooms that this stream has named. That of an older member opens without them. */
+let announced = null;
+
+/** @type {Set<string>} The messages that a merge has taken out of the history for the time being. */
+const displaced = new Set();
 
 /** The last line on its way, and when it was heard. */
 let onItsWay = { id: '', at: 0 };
@@ -50,13 +62,14 @@ const bold = name => make('b', {}, name);
  * @param {string[]} [known]
  */
 async function begin(page, known) {
+  if (!announced) resetRooms(null);
   outbox.resume(page.entries);
   const cited = citedIds();
   await catchUp(page, known);
   // No event tells of what was retracted during the break.
   for (const id of cited) if (!lineOf(id)) recheck(id);
   // The tab may have kept unread private lines through a reload or a move.
-  for (const { message, own } of tab.whispers) if (!own) notice(message);
+  tellPrivate();
   await recover(page);
 }
 
@@ -69,7 +82,7 @@ async function beginLater(stream) {
   const known = lineIds(), page = await act({ do: 'history', last: 100 }).catch(error => error);
   // A later opening brings a history of its own.
   if (stream !== openings) return;
-  if (page instanceof Unanswered || (page instanceof Refused && page.code === 'busy')) beginLater(stream);
+  if (isTemporary(page)) beginLater(stream);
   else if (page instanceof Error) answer(reason(page), true);
   else begin(page, known);
 }
@@ -92,6 +105,11 @@ async function takeOver(lost) {
 
 /** @type {Record<string, (reply: any) => unknown>} The replies with which a stream begins. */
 const replies = {
+  /** @param {{ rooms: Room[] }} reply */
+  rooms({ rooms }) {
+    announced = new Set(rooms.map(({ name }) => name));
+    resetRooms(rooms);
+  },
   history: begin,
   proposals: resetProposals,
   leaders: recall,
@@ -104,17 +122,19 @@ const replies = {
 const handlers = {
   /** @param {{ group: string, members: Member[] }} event */
   ready({ group, members: present }) {
-    $('#group').textContent = group === 'default' ? 'Folkmoot' : group;
+    announced = null;
+    $('#drawer h2').textContent = $('#group').textContent = group === 'default' ? 'Folkmoot' : group;
     openings += 1;
     reset(present);
     warn('quorum');
     outbox.pause();
     expectBacklog();
   },
-  /** @param {{ person: string, guest: boolean, away: string[] }} event */
-  you({ person, guest, away: absent }) {
-    Object.assign(me, { person, isOwner: !guest });
+  /** @param {{ person: string, guest: boolean, away: string[], account?: string | null, moderator?: boolean, devices?: boolean }} event */
+  you({ person, guest, away: absent, account, moderator = false, devices = false }) {
+    Object.assign(me, { person, account: account ?? '', isOwner: !guest, isModerator: moderator, hasRecord: devices });
     openReading(person);
+    review();
     for (const name of absent) away.add(name);
   },
   reply: reply => replies[reply.ref]?.(reply),
@@ -122,6 +142,7 @@ const handlers = {
   joined(member) {
     if (!members.has(personOf(member.id))) announce(bold(member.name), ' is joining the chat');
     arrive(member);
+    noteArrival(member);
   },
   left(event) {
     endVisit(event.id);
@@ -144,7 +165,9 @@ const handlers = {
   message(message) {
     if (isOwn(message)) outbox.heard(message);
     if (lineOf(message.id) || isRetracted(message.id)) return;
+    if (message.reaction) return noteReaction(message);
     hear(message);
+    requote(message);
     // Only its index tells whether this person has read a message from before the member joined.
     if (message.earlier) return void recover();
     notice(message);
@@ -155,24 +178,54 @@ const handlers = {
   /** @param {{ id: string, index: number }} event */
   confirmed({ id, index }) {
     confirm(id, index);
+    placeReaction(id, index);
+    if (displaced.delete(id)) refresh();
     placed(id, index);
     outbox.settled(id);
     if (id === onItsWay.id) progress(3, `#${index} after ${span(performance.now() - onItsWay.at)}`);
   },
-  unconfirmed: ({ id }) => confirm(id, null),
+  unconfirmed({ id }) {
+    confirm(id, null);
+    placeReaction(id, null);
+    displaced.add(id);
+    if (displaced.size > MAX_DISPLACED) displaced.delete(displaced.keys().next().value ?? '');
+  },
+  /** @param {{ id: string, replaces: string[] }} event */
+  edited({ id, replaces }) {
+    // A correction that comes after this event says so itself.
+    const message = lineOf(id)?.message;
+    if (message) amend([{ ...message, replaces }]);
+  },
+  /** @param {Room} room */
+  room(room) {
+    updateRoom(room);
+    if (announced?.has(room.name)) return;
+    announced?.add(room.name);
+    // Messages with its label have been in the main room until now.
+    refresh();
+    recover();
+  },
   /** @param {{ id: string, by?: string }} event */
   retracted({ id, by }) {
     retract(id, by);
+    dropReaction(id);
     discount(id);
     withdraw(id);
     outbox.settled(id);
   },
-  /** @param {Message} message */
-  private(message, isNew) {
-    if (addWhisper({ message, own: false }, isNew)) notice(message);
-    if (me.isOwner) acknowledge(message.id);
-    // Without this receipt, the sender hears that the message may not have arrived.
-    if (!me.isOwner && holdsStream()) act({ do: 'seen', message: message.id }).catch(() => {});
+  /** @param {Message & { read?: boolean }} event */
+  private({ read, ...message }) {
+    addWhisper({ message, own: false, read });
+    if (!read) expectReceipt(message.id);
+  },
+  /** @param {Message & { state: string }} event */
+  private_sent: ({ state, ...message }) => addWhisper({ message, own: true, state }),
+  private_state: settle,
+  reading(event) {
+    for (const id of reading.calls) if (event.messages.includes(id)) withdraw(id);
+    adoptReading(event);
+    review();
+    report();
   },
   whispered: addWhisper,
   kept: settle,

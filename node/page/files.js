@@ -4,10 +4,13 @@
 import { BrokenOff, newKey, reason, upload } from './api.js';
 import { picture } from './attachment.js';
 import { sleep } from './clock.js';
-import { cancelReply } from './compose.js';
+import { isPrivate } from './compose.js';
 import { $, ask, find, make } from './dom.js';
+import { cancelReply } from './drafts.js';
 import { answer, toEnd } from './log.js';
+import { showPending } from './outbox.js';
 import { prepare } from './photo.js';
+import { MAIN, audienceOf, openRoom, whyClosed } from './rooms.js';
 import { MOVING_TIME, save, tab } from './session.js';
 import { bytes, list, visible } from './text.js';
 
@@ -24,9 +27,11 @@ const interrupted = name => `The upload of ${name} was interrupted. Send it agai
 
 /** @param {File[]} files */
 async function offer(files) {
-  const large = files.find(({ size }) => size > MAX_BYTES), { to, text, replyTo } = tab.draft;
+  const large = files.find(({ size }) => size > MAX_BYTES), { replyTo } = tab.draft;
+  const room = openRoom;
   toEnd();
-  if (to || /^\s*[@/＠／] ?msg\s/i.test(text)) return answer('Nothing was sent: a file goes to everyone, and you are writing to one person.', true);
+  if (isPrivate(tab.draft)) return answer('Nothing was sent: a file goes to everyone, and you are writing to one person.', true);
+  if (whyClosed(room)) return answer(`Nothing was sent: ${whyClosed(room)}`, true);
   if (large) return answer(`Nothing was sent: ${large.name} has ${bytes(large.size)}, and a file has at most ${bytes(MAX_BYTES)}.`, true);
   const prepared = [];
   for (const file of files) {
@@ -39,9 +44,10 @@ async function offer(files) {
   // The page may move while the question is open.
   tab.uploads = [...(tab.uploads ?? []), ...files.map(({ name }) => name)];
   save();
-  if (!(await ask('Send to everyone?', [await preview(prepared), ...describe(prepared)], 'Send'))) return files.forEach(({ name }) => forget(name));
-  cancelReply();
-  for (const { file } of prepared) await send(file, replyTo);
+  const agrees = await ask(`Send to ${audienceOf(room)}?`, [await preview(prepared), ...describe(prepared)], 'Send');
+  if (!agrees) return files.forEach(({ name }) => forget(name));
+  if (tab.draft.replyTo === replyTo) cancelReply();
+  for (const { file } of prepared) await send(file, replyTo, room);
   return undefined;
 }
 
@@ -84,16 +90,21 @@ function forget(name) {
 /**
  * @param {File} file
  * @param {string | null} replyTo
+ * @param {string} room
  */
-async function send(file, replyTo) {
+async function send(file, replyTo, room) {
   const progress = make('progress', { max: file.size || 1, value: 0, ariaLabel: 'Upload' }), stage = make('small', {}, 'sending…');
   const row = make('li', {}, make('span', {}, visible(file.name)), progress, stage);
-  $('#pending').append(row);
-  const fields = { key: newKey(), ...(replyTo && { reply_to: replyTo }) };
-  const attempt = () => upload(file, fields, done => {
-    progress.value = done;
-    stage.textContent = done < file.size ? 'sending…' : 'copying to other members…';
-  });
+  showPending(row, room);
+  const fields = { key: newKey(), ...(replyTo && { reply_to: replyTo }), ...(room !== MAIN && { room }) };
+  const attempt = async () => {
+    // An older member may have taken over the address since the last try.
+    if (whyClosed(room)) throw new Error(whyClosed(room));
+    return upload(file, fields, done => {
+      progress.value = done;
+      stage.textContent = done < file.size ? 'sending…' : 'copying to other members…';
+    });
+  };
   let sent = attempt();
   for (const pause of RETRIES) sent = sent.catch(error => (error instanceof BrokenOff ? sleep(pause).then(attempt) : Promise.reject(error)));
   try {

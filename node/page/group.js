@@ -1,11 +1,10 @@
-// The group: who is here, who is away, who leads, who works, and whom the draft is for.
+// The group: who is here, who is away, who leads, and who works.
 
 /** @import { Leader, Member, MemberWork, Status, Work } from './api.js' */
 /** @import { Reign } from './picture.js' */
 import { act } from './api.js';
-import { $, face, find, make, show, warn } from './dom.js';
+import { $, make, warn } from './dom.js';
 import { paint, reigns } from './picture.js';
-import { save, tab } from './session.js';
 import { visible, when } from './text.js';
 
 /** The pause between looks at the links, in ms. */
@@ -14,8 +13,8 @@ const LOOK_INTERVAL = 2000;
 /** The pause while the picture is out of view, and only a stall of the work would show. */
 const GLANCE_INTERVAL = 5000;
 
-/** The most absent people that the page remembers. */
-const MAX_AWAY = 200;
+/** The most absent people that the page remembers. It has room for every account. */
+const MAX_AWAY = 1000;
 
 /** @type {Map<string, Member>} Everybody who is here, by person. */
 export const members = new Map();
@@ -23,8 +22,13 @@ export const members = new Map();
 /** @type {Set<string>} The names of people who were here. */
 export const away = new Set();
 
-/** This page's person. */
-export const me = { person: '', name: '', isOwner: false };
+/** This page's person. `account` is their reserved name, and `hasRecord` is true if the member keeps their devices in step. */
+export const me = { person: '', name: '', account: '', isOwner: false, isModerator: false, hasRecord: false };
+
+export const mayModerate = () => me.isOwner || me.isModerator;
+
+/** @type {(() => void)[]} */
+const listeners = [];
 
 /** @type {string[]} The members without a person at them. */
 let hosts = [];
@@ -192,49 +196,16 @@ export async function look() {
   }
 }
 
+/** @param {Member} member */
+export const isHeadless = ({ id, via }) => via === 'peer' && hosts.includes(personOf(id));
+
+/** @param {() => void} listener is called when people have come or gone, or have other names or roles */
+export const onPeople = listener => listeners.push(listener);
+
 export function showPeople() {
-  const all = [...members.values()].sort((one, other) => one.name.localeCompare(other.name));
-  for (const name of away) if (away.size > MAX_AWAY || memberCalled(name)) away.delete(name);
+  const present = new Set([...members.values()].map(({ name }) => name.toLowerCase()));
+  for (const name of away) if (away.size > MAX_AWAY || present.has(name.toLowerCase())) away.delete(name);
   me.name = members.get(me.person)?.name ?? me.name;
   $('#leads').replaceChildren(leader() ? `${leader()} leads` : 'Electing a leader…');
-  $('#people h2').textContent = all.length === 1 ? 'Only you are here' : `${all.length} are here`;
-  const headless = all.filter(({ id, via }) => via === 'peer' && hosts.includes(personOf(id)));
-  $('#people ul').replaceChildren(...all.filter(member => !headless.includes(member)).map(listed));
-  $('#hosts ul').replaceChildren(...headless.map(listed));
-  $('#hosts').hidden = headless.length === 0;
-  showRecipient();
-}
-
-/** @param {Member} member */
-function listed({ id, name, via }) {
-  const roles = [isMe(id) && 'you', name === leader() && 'leads', via !== 'peer' && `with ${hostOf(name)}`];
-  const properties = { className: 'person', disabled: isMe(id), title: isMe(id) ? '' : `Write to ${name} alone` };
-  const about = make('small', {}, roles.filter(Boolean).join(', '));
-  return make('li', {}, make('button', { ...properties, onclick: () => writeTo(name) }, face(name), make('span', {}, name), about));
-}
-
-/** Fills the list of readers. Only the person changes the choice, even if the reader leaves. */
-export function showRecipient() {
-  const select = find(HTMLSelectElement, '#to'), { to } = tab.draft;
-  if (to) to.name = members.get(to.person)?.name ?? to.name;
-  const options = [...new Set([...names(), to?.name ?? me.name])].filter(name => name !== me.name)
-    .map(name => make('option', { value: name }, `Only ${name}${memberCalled(name) ? '' : ' (away)'}`));
-  const former = to?.id && !members.has(to.person) && memberCalled(to.name) ? to.id : '';
-  if (former) options.push(make('option', { value: former }, `Only the former ${to?.name} (away)`));
-  select.replaceChildren(make('option', { value: '' }, 'Everyone'), ...options);
-  select.value = former || (to?.name ?? '');
-  select.classList.toggle('private', Boolean(to));
-}
-
-/**
- * Chooses one reader for the draft, or everyone if the name is empty.
- * @param {string} name
- * @param {string} [id] the reader, whoever has the name now
- */
-export function writeTo(name, id) {
-  tab.draft.to = name ? { person: personOf(id ?? memberCalled(name)?.id), name, id } : null;
-  save();
-  show('chat');
-  showRecipient();
-  $('#text').focus();
+  for (const listener of listeners) listener();
 }

@@ -1,39 +1,32 @@
-// The conversation: a bounded window onto the history, with news and private lines in between.
+// The open room: a bounded window onto its history, with news and answers in between.
 
 /** @import { Message, Page } from './api.js' */
 /** @import { Child } from './dom.js' */
-import { act, memberTime, reason } from './api.js';
+/** @import { Query } from './history.js' */
+/** @import { Item } from './timeline.js' */
+import { act, isTemporary, memberTime, reason } from './api.js';
 import { discardPictures } from './attachment.js';
-import { $, make, show } from './dom.js';
-import { erase, isRetracted, lookUp, place, render } from './message.js';
-import { list, visible } from './text.js';
+import { $, make, setChildren, show } from './dom.js';
+import { load, lookAhead, sift } from './history.js';
+import { MAX_LINES, beyond, drop, indexes, insert, lineIds, lineOf, lines } from './lines.js';
+import { erase, isRetracted, lookUp } from './message.js';
+import { MAIN, exists, hasRooms, isSupported, onRooms, openRoom, roomOf } from './rooms.js';
+import { visible } from './text.js';
+import { addNote, dropAnswers, dropGaps, gapOf, group, interleave, toLine } from './timeline.js';
 
-/** @typedef {{ at: number, element: HTMLElement, author?: string }} Item Lines of one author stand together. */
-/** @typedef {Item & { message: Message }} Line */
-/** @typedef {Item & { index?: number | null, from?: string, by?: string }} Gap Where a line stood, and who took it down. */
-
-/** The most messages in the window, and the most other items. */
-const MAX_LINES = 400, MAX_NOTES = 200;
+/** The pause before the window is loaded again, in ms. */
+const PAUSE = 1000;
 
 /** The messages that one step of scrolling loads. */
 const STEP = 100;
-
-/** The time within which lines of one person stand together, in ms. */
-const TOGETHER = 5 * 60 * 1000;
 
 /** The distance from an end of the window at which more is loaded, in pixels. */
 const NEAR = 600;
 
 const log = $('#log'), scroll = $('#scroll');
 
-/** @type {Map<string, Line>} The window, in the order of the history. */
-let lines = new Map();
-
-/** @type {Item[]} */
-const notes = [];
-
-/** @type {Map<string, Gap>} The last lines that were retracted from the window. A later event may still say by whom. */
-const gaps = new Map();
+/** @type {(element: HTMLElement) => boolean} */
+let divert = () => false;
 
 /** @type {Item | undefined} */
 let lastShown;
@@ -46,8 +39,17 @@ let following = true;
 
 let lastTop = 0, paging = Promise.resolve(), isPaging = false;
 
-/** Returns true if a new line would be seen at once. */
-export const isWatched = () => following && !hasLater && !document.hidden && $('#found').hidden && scroll.offsetParent !== null;
+/** The room of the window. Each visit has its own object, by which late replies are told apart. */
+let visit = { room: openRoom };
+
+/** False until the window has the room's messages. */
+export let isLoaded = false;
+
+let isRefreshDue = false;
+
+/** Returns true if a new line in a room would be seen at once. */
+export const isWatched = (room = openRoom) =>
+  room === openRoom && isLoaded && following && !hasLater && !document.hidden && $('#found').hidden && scroll.offsetParent !== null;
 
 /**
  * Returns true if some of a line is in the visible part of the conversation.
@@ -57,33 +59,15 @@ export function isOnScreen(element) {
   if (!element || !$('#found').hidden) return false;
   const line = element.getBoundingClientRect(), view = scroll.getBoundingClientRect();
   // A new line lies below the view until the page has followed it.
-  return line.height > 0 && line.bottom > view.top && (following || line.top < view.bottom);
+  const ahead = following ? scroll.scrollHeight - scroll.scrollTop - scroll.clientHeight : 0;
+  return line.height > 0 && line.bottom - ahead > view.top && line.top - ahead < view.bottom;
 }
-
-/** @param {string} id */
-export const lineOf = id => lines.get(id);
-
-export const lineIds = () => [...lines.keys()];
 
 /**
  * Carries out a command, and shows its error. Returns its reply, or null.
  * @param {Parameters<typeof act>[0]} command
  */
 export const attempt = command => act(command).catch(error => answer(reason(error), true) ?? null);
-
-/**
- * Each message of a hook stands alone, with its badge.
- * @param {Message} message
- */
-const toLine = message => ({ message, at: Date.parse(message.sent_at), element: render(message), author: message.hook ? undefined : message.from });
-
-/**
- * @param {Item | undefined} before
- * @param {Item} item
- */
-function group(before, item) {
-  item.element.classList.toggle('goes-on', Boolean(item.author && before?.author === item.author && item.at - before.at < TOGETHER));
-}
 
 /** @param {Item} item */
 function append(item) {
@@ -96,47 +80,46 @@ function append(item) {
  * @param {Message} message
  */
 export function hear(message) {
+  if (roomOf(message) !== openRoom) return;
   hasLater ||= !following && lines.size >= MAX_LINES;
+  if (message.replaces) return amend([message]);
   if (hasLater) return;
-  const line = toLine(message);
+  const line = toLine(message, lineOf);
   lines.set(message.id, line);
   append(line);
   if (lines.size <= MAX_LINES) return;
   const [first] = lines.values();
+  lines.delete(first.message.id);
+  $('#earlier').hidden = !(hasEarlier = true);
+  if (log.querySelector('.edited')) return arrange();
   while (first.element.previousElementSibling) first.element.previousElementSibling.remove();
   first.element.remove();
-  lines.delete(first.message.id);
   log.firstElementChild?.classList.remove('goes-on');
-  $('#earlier').hidden = !(hasEarlier = true);
 }
 
 /**
- * Returns the index of the first line of whoever has the most. That one gives way, so that a flood displaces only itself.
- * @param {unknown[]} authors
+ * Shows corrections in the place of their earlier versions.
+ * @param {Message[]} corrections
  */
-export function surplus(authors) {
-  const counts = new Map();
-  for (const author of authors) counts.set(author, (counts.get(author) ?? 0) + 1);
-  const most = Math.max(...counts.values());
-  return authors.findIndex(author => counts.get(author) === most);
-}
-
-/**
- * Adds something that is not in the history.
- * @param {Item} item
- */
-export function note(item) {
-  notes.push(item);
-  if (notes.length > MAX_NOTES) {
-    // Comings and goings give way before private lines do.
-    const authors = notes.map(({ author }) => author), at = authors.findIndex(author => !author);
-    notes.splice(at < 0 ? surplus(authors) : at, 1)[0].element.remove();
+export function amend(corrections) {
+  const focused = document.activeElement?.closest('#log .line')?.getAttribute('data-id') ?? '';
+  for (const message of corrections.filter(({ id }) => !isRetracted(id))) {
+    (hasLater && !lines.has(message.id) ? beyond : lines).set(message.id, toLine(message, lineOf));
   }
+  merge([], 'end');
+  const heir = corrections.find(({ id, replaces }) => id === focused || replaces?.includes(focused));
+  if (heir) lineOf(heir.id)?.element.focus({ preventScroll: true });
+}
+
+/**
+ * Shows news of the group in the open room, and keeps it for the main one.
+ * @param {...Child} content
+ */
+export function announce(...content) {
+  const item = { at: memberTime(), element: make('li', { className: 'news' }, ...content) };
+  addNote(item, [MAIN, openRoom]);
   if (!hasLater) append(item);
 }
-
-/** @param {...Child} content */
-export const announce = (...content) => note({ at: memberTime(), element: make('li', { className: 'news' }, ...content) });
 
 /**
  * Shows the answer to a command, or a complaint.
@@ -144,17 +127,18 @@ export const announce = (...content) => note({ at: memberTime(), element: make('
  */
 export function answer(text, isWrong = false) {
   const element = make('li', { className: isWrong ? 'answer wrong' : 'answer' }, make('pre', { tabIndex: 0 }, visible(text)));
-  note({ at: memberTime(), element });
-  if (hasLater) append({ at: memberTime(), element });
+  if (divert(element)) return;
+  addNote({ at: memberTime(), element }, [openRoom]);
+  append({ at: memberTime(), element });
 }
 
-/**
- * @param {string} id
- * @param {number | null} index
- */
-export function confirm(id, index) {
-  const line = lines.get(id);
-  if (line) place(line.element, (line.message.index = index));
+/** @param {typeof divert} taker is offered each answer, and returns true if it shows it in another conversation */
+export const divertAnswers = taker => (divert = taker);
+
+/** Removes the answers, which may quote private text. */
+export function clearAnswers() {
+  dropAnswers();
+  arrange();
 }
 
 /**
@@ -162,81 +146,33 @@ export function confirm(id, index) {
  * @param {string} [by] the member who took down somebody else's message
  */
 export function retract(id, by) {
-  const line = lines.get(id);
-  if (line) gaps.set(id, { at: line.at, index: line.message.index, from: line.message.from, element: make('li', { className: 'news' }) });
-  if (gaps.size > MAX_LINES) gaps.delete(gaps.keys().next().value ?? '');
-  lines.delete(id);
+  drop(id);
   erase(id, by);
-  const gap = gaps.get(id);
+  const gap = gapOf(id);
   if (gap && by) gap.by = by;
   if (gap) arrange();
 }
 
 /**
- * Makes one note of each run of lines that the same member took down.
- * @param {Gap[]} items
- */
-function collapse(items) {
-  let start = 0;
-  return items.filter(({ by, element }, at) => {
-    if (by !== items[at - 1]?.by) start = at;
-    if (!by || by === items[at + 1]?.by) return !by;
-    const run = items.slice(start, at + 1), authors = [...new Set(run.map(({ from }) => from ?? ''))];
-    const text = `${by} took down ${run.length > 1 ? `${run.length} messages` : 'a message'} from ${list(authors)}`;
-    // A screen reader would read the same note again.
-    if (element.textContent !== text) element.textContent = text;
-    return true;
-  });
-}
-
-/**
- * Puts messages into the window, and drops what no longer fits at the other end.
  * @param {Message[]} entries
  * @param {'start' | 'end'} keep
  */
 function merge(entries, keep) {
-  for (const entry of entries.filter(({ id }) => !isRetracted(id))) {
-    if (!lines.has(entry.id)) lines.set(entry.id, toLine(entry));
-    else if (entry.index) confirm(entry.id, entry.index);
-  }
-  /** @param {Line} line */
-  const rank = ({ message }) => message.index ?? Number.MAX_SAFE_INTEGER;
-  const all = [...lines.values()].sort((one, other) => rank(one) - rank(other));
-  if (all.length > MAX_LINES && keep === 'start') hasLater = true;
-  if (all.length > MAX_LINES && keep === 'end') hasEarlier = true;
-  lines = new Map((keep === 'start' ? all.slice(0, MAX_LINES) : all.slice(-MAX_LINES)).map(line => [line.message.id, line]));
+  const overflows = insert(entries, keep);
+  if (overflows && keep === 'start') hasLater = true;
+  if (overflows && keep === 'end') hasEarlier = true;
   arrange();
-}
-
-/** Returns the lines of the window, with the notes and the gaps that belong between them. */
-function interleave() {
-  /** @type {Gap[]} */
-  const others = [...notes, ...[...gaps.values()].filter(({ by }) => by)], items = [];
-  const [first] = lines.values(), waiting = others.sort((one, other) => one.at - other.at)
-    .filter(({ at, author, by }) => !hasEarlier || !first || at >= first.at || ((author || by) && !hasLater));
-  for (const line of lines.values()) {
-    // Clocks differ, so places in the history count where both have one.
-    const { index } = line.message;
-    while (index && waiting[0]?.index ? waiting[0].index < index : waiting[0]?.at < line.at) items.push(...waiting.splice(0, 1));
-    items.push(line);
-  }
-  return hasLater ? items : [...items, ...waiting];
 }
 
 /** Makes the page match the window, without moving what the reader looks at. */
 function arrange() {
-  const items = collapse(interleave());
+  const items = interleave([...lines.values()], [...beyond.values()], { hasEarlier, hasLater });
   /** @type {Set<Element>} */
   const wanted = new Set(items.map(({ element }) => element)), top = scroll.getBoundingClientRect().top;
   const anchor = [...log.children].find(child => wanted.has(child) && child.getBoundingClientRect().bottom > top);
   const before = anchor?.getBoundingClientRect().bottom ?? 0;
-  for (const child of [...log.children]) if (!wanted.has(child)) child.remove();
-  let next = log.firstElementChild;
-  items.forEach((item, number) => {
-    group(items[number - 1], item);
-    if (item.element === next) next = next.nextElementSibling;
-    else log.insertBefore(item.element, next);
-  });
+  items.forEach((item, number) => group(items[number - 1], item));
+  setChildren(log, [...wanted]);
   lastShown = items.at(-1);
   $('#earlier').hidden = !hasEarlier;
   if (following) pin();
@@ -253,24 +189,32 @@ function pin() {
  * @param {() => Promise<unknown>} change
  */
 function inTurn(change) {
+  const asked = visit;
   return (paging = paging.then(async () => {
+    if (asked !== visit) return;
     isPaging = true;
-    await change().catch(error => answer(reason(error), true));
+    await change().catch(error => asked === visit && answer(reason(error), true));
     isPaging = false;
   }));
 }
 
-const indexes = () => [...lines.values()].flatMap(({ message }) => message.index ?? []);
+/** @param {Query} query */
+async function fetchPage(query) {
+  const asked = visit;
+  const page = await load(asked.room, query);
+  if (asked !== visit) throw new Error('another room is open');
+  return page;
+}
 
 const earlier = () => inTurn(async () => {
-  const { entries, more } = await act({ do: 'history', before: Math.min(...indexes()), last: STEP });
+  const { entries, more } = await fetchPage({ before: Math.min(...indexes()), last: STEP });
   hasEarlier = more;
   merge(entries, 'start');
 });
 
 const later = () => inTurn(async () => {
   if (!hasLater) return;
-  const { entries, more } = await act({ do: 'history', from: Math.max(0, ...indexes()) + 1, limit: STEP });
+  const { entries, more } = await fetchPage({ from: Math.max(0, ...indexes()) + 1, limit: STEP });
   merge(entries, 'end');
   if (!more) await reload();
 });
@@ -289,17 +233,22 @@ function replace({ entries, more }, known) {
     lines.delete(id);
   }
   hasEarlier = more;
+  beyond.clear();
   merge(entries, 'end');
+  setLoaded(exists(openRoom));
 }
 
 /** Loads the end of the history. New messages are taken from before the request, so none falls between. */
 async function reload(last = MAX_LINES) {
   const known = lineIds();
+  const asked = visit;
+  const hadLater = hasLater;
   hasLater = false;
   try {
-    replace(await act({ do: 'history', last }), known);
+    replace(await fetchPage({ last }), known);
   } catch (error) {
-    hasLater = true;
+    if (asked === visit) hasLater = hadLater;
+    if (isTemporary(error)) refresh();
     throw error;
   }
 }
@@ -309,10 +258,61 @@ async function reload(last = MAX_LINES) {
  * @param {number} index
  */
 async function around(index) {
-  const [before, behind] = [await act({ do: 'history', before: index, last: STEP }), await act({ do: 'history', from: index, limit: STEP })];
+  const [before, behind] = [await fetchPage({ before: index, last: STEP }), await fetchPage({ from: index, limit: STEP })];
   hasLater = true;
   replace({ entries: [...before.entries, ...behind.entries], more: before.more }, lineIds());
-  if (!behind.more) await reload();
+  if (behind.more) completeFromLater().catch(error => isTemporary(error) && refresh());
+  else await reload();
+}
+
+async function completeFromLater() {
+  const asked = visit;
+  if (!isSupported) return;
+  for await (const corrections of lookAhead(asked.room, Math.max(0, ...indexes()))) {
+    if (asked !== visit || !hasLater) return;
+    amend(corrections);
+  }
+}
+
+/** Loads the window again where the reader is. */
+function renew() {
+  if (hasLater) return around(indexes()[Math.floor((scroll.scrollTop / scroll.scrollHeight) * indexes().length)] ?? 1);
+  return reload(isLoaded ? MAX_LINES : STEP);
+}
+
+const renewUntilDone = () => inTurn(() => renew().catch(error => (isTemporary(error) ? refresh() : Promise.reject(error))));
+
+/** Renews the window soon, once for all changes of the history that come together. */
+export function refresh() {
+  if (isRefreshDue) return;
+  isRefreshDue = true;
+  setTimeout(() => {
+    isRefreshDue = false;
+    renewUntilDone();
+  }, PAUSE);
+}
+
+/** @param {boolean} loaded */
+function setLoaded(loaded) {
+  isLoaded = loaded;
+  scroll.setAttribute('aria-busy', String(!loaded && exists(openRoom)));
+  scroll.dispatchEvent(new Event('scroll'));
+}
+
+function showOpenRoom() {
+  if (visit.room === openRoom) return;
+  visit = { room: openRoom };
+  for (const { element } of lines.values()) discardPictures(element);
+  lines.clear();
+  beyond.clear();
+  dropGaps();
+  hasEarlier = hasLater = false;
+  following = true;
+  paging = Promise.resolve();
+  arrange();
+  setLoaded(false);
+  // Otherwise the stream has yet to begin, and will ask for the messages.
+  if (isSupported !== undefined) renewUntilDone();
 }
 
 /**
@@ -322,9 +322,9 @@ async function around(index) {
  */
 export function catchUp(latest, known = lineIds()) {
   const [first] = lines.keys();
-  if (hasLater) return inTurn(() => around(indexes()[Math.floor((scroll.scrollTop / scroll.scrollHeight) * indexes().length)] ?? 1));
-  if (first && latest.more && !latest.entries.some(({ id }) => id === first)) return inTurn(reload);
-  return replace(latest, known);
+  const lacksSome = latest.entries.some(({ reaction }) => reaction) || (first && !latest.entries.some(({ id }) => id === first));
+  if (hasLater || (latest.more && (hasRooms() || lacksSome))) return renewUntilDone();
+  return replace({ entries: sift(openRoom, latest), more: latest.more }, known);
 }
 
 /** Goes to the newest line. */
@@ -340,17 +340,18 @@ export async function toEnd() {
  */
 export const jumpTo = id => inTurn(async () => {
   const message = await lookUp(id);
-  if (!message) return;
+  if (!message || roomOf(message) !== openRoom) return;
   show('chat');
   following = false;
-  if (!lines.has(id) && !message.to) await (message.index ? around(message.index) : reload());
-  const element = (lines.get(id) ?? notes.find(item => item.element.dataset.id === id))?.element;
+  if (!lineOf(message.id)?.element.isConnected) await (message.index ? around(message.index) : reload());
+  const element = lineOf(message.id)?.element;
   element?.scrollIntoView({ block: 'center' });
   element?.focus({ preventScroll: true });
   lastTop = scroll.scrollTop;
   scroll.dispatchEvent(new Event('scroll'));
 });
 
+onRooms(showOpenRoom);
 scroll.addEventListener('scroll', () => {
   if (!scroll.offsetParent) return;
   const below = scroll.scrollHeight - scroll.scrollTop - scroll.clientHeight;

@@ -15,7 +15,7 @@ const MAX_EXCERPT = 200;
 /**
  * Renders the pieces of a text.
  * @param {Piece[]} pieces
- * @param {string} [own] the reader's name
+ * @param {string[]} [own] the reader's names
  */
 export const rendered = (pieces, own) => fill(new DocumentFragment(), emphasised(pieces.map(piece => toChild(piece, own))));
 
@@ -40,7 +40,7 @@ const toPlain = ({ kind, text }) => (kind === 'prose' ? text : new Text(kind ===
 
 /**
  * @param {Piece} piece
- * @param {string} [own]
+ * @param {string[]} [own]
  * @returns {Child}
  */
 function toChild({ kind, text, name }, own) {
@@ -48,7 +48,7 @@ function toChild({ kind, text, name }, own) {
   if (kind === 'link') return link(text);
   if (kind === 'inline') return copyable(make('code', {}, text), kind);
   if (kind === 'block') return copyable(make('code', { tabIndex: 0 }, text), kind, name);
-  return make('mark', { className: kind === 'everyone' || name === own ? 'me' : '' }, text);
+  return make('mark', { className: kind === 'everyone' || own?.includes(name ?? '') ? 'me' : '' }, text);
 }
 
 /**

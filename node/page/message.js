@@ -1,16 +1,20 @@
 // One message as an element, with its quote, its file and its buttons.
 
-/** @import { Message } from './api.js' */
+/** @import { Alert, Message } from './api.js' */
 import { Refused, act } from './api.js';
 import { attachment, discardPictures } from './attachment.js';
-import { authorOf, isOwn, mentionsMe, piecesOf } from './calls.js';
+import { authorOf, isOwn, mentionsMe, ownNames, piecesOf } from './calls.js';
 import { button, coloured, face, make } from './dom.js';
-import { me, members, personOf } from './group.js';
+import { mayModerate, members, personOf } from './group.js';
 import { excerpt, rendered } from './markup.js';
+import { ACK, reactionRow } from './reactions.js';
+import { bodyOf, hasRooms, roomOf } from './rooms.js';
 import { visible, when } from './text.js';
 
 /** The most rows of a message that is not folded, and the characters that count as a row. */
 const MAX_ROWS = 14, ROW = 100;
+
+const STATES = { firing: { sign: '▲', word: 'Firing' }, ended: { sign: '△', word: 'Ended' }, resolved: { sign: '✓', word: 'Resolved' } };
 
 /** @type {WeakMap<Element, Message>} */
 const shown = new WeakMap();
@@ -32,14 +36,15 @@ const elementsOf = (id, attribute = 'data-id') => document.querySelectorAll(`[${
 
 /**
  * Calls a handler whenever the button for an action is clicked on any message.
- * @param {'reply' | 'retract' | 'takedown' | 'jump' | 'context'} name
- * @param {(message: Message) => unknown} handler
+ * @param {'reply' | 'retract' | 'takedown' | 'jump' | 'context' | 'edit' | 'react' | 'toggle'} name
+ * @param {(message: Message, pressed: HTMLButtonElement) => unknown} handler
  */
 export function onAction(name, handler) {
   document.addEventListener('click', ({ target }) => {
-    const line = target instanceof Element && target.closest(`button[name=${name}]`)?.closest('.line');
+    const pressed = target instanceof Element ? target.closest('button') : null;
+    const line = pressed?.name === name && pressed.closest('.line');
     const message = line && shown.get(line);
-    if (message) handler(message);
+    if (message) handler(message, pressed);
   });
 }
 
@@ -48,15 +53,14 @@ export function onAction(name, handler) {
  * @param {{ own?: boolean, isResult?: boolean }} [options]
  */
 export function render(message, { own = isOwn(message), isResult = false } = {}) {
-  const { id, from, to, text, sent_at, reply_to, file, hook } = message, pieces = piecesOf(message);
-  const removal = to ? {} : own ? { retract: 'Retract' } : me.isOwner ? { takedown: 'Take down' } : {};
-  const offered = isResult ? { context: 'Show in the chat' } : to === from ? {} : { reply: 'Reply', ...removal };
-  const buttons = Object.entries(offered).map(([name, label]) => make('button', { name, className: 'quiet' }, label));
+  const { id, from, to, sent_at, reply_to, hook, alert, original } = message;
+  const buttons = isResult ? [action('context', hasRooms() ? `Show in #${roomOf(message)}` : 'Show in the chat')] : actionsOn(message, own);
+  const edited = message.replaces ? make('span', { className: 'edited', title: `Edited ${when(sent_at).textContent}` }, 'edited ') : '';
   const bubble = make('div', { className: 'bubble' },
-    make('b', {}, ...byline(message), to ? ` → ${to}` : ''),
+    make('b', {}, ...byline(message)),
     reply_to ? quote(make('button', { name: 'jump', className: 'quote' }), reply_to) : '',
-    ...(file ? [attachment(file)] : foldable(make('p', { dir: 'auto' }, rendered(pieces, me.name)), text)),
-    make('small', {}, to ? 'private · ' : '', when(sent_at), ' ', make('span', { className: 'place' })),
+    ...contentOf(message, isResult),
+    make('small', {}, edited, when(original?.sent_at ?? sent_at), ' ', make('span', { className: 'place' })),
     buttons.length ? make('div', { className: 'actions' }, ...buttons) : '');
   const line = coloured(make('li', { className: 'line', tabIndex: -1 }, face(from), bubble), from);
   line.dataset.id = id;
@@ -64,10 +68,80 @@ export function render(message, { own = isOwn(message), isResult = false } = {})
   line.classList.toggle('private', Boolean(to));
   line.classList.toggle('hook', Boolean(hook));
   line.classList.toggle('calls', !own && mentionsMe(message));
+  if (alert?.state) showState(line, alert.state);
   shown.set(line, message);
   if (!to) place(line, message.index);
   offerTakedown(line);
   return line;
+}
+
+/**
+ * @param {string} name
+ * @param {string} label
+ */
+const action = (name, label, value = '') => make('button', { name, value, className: 'quiet' }, label);
+
+/**
+ * @param {Message} message
+ * @param {boolean} own
+ */
+function actionsOn({ to, file, alert }, own) {
+  if (to) return [];
+  const buttons = [action('reply', 'Reply'), action('react', 'React')];
+  // A firing alert has this button in plain sight.
+  if (alert && !alert.state) buttons.push(action('toggle', 'Ack', ACK));
+  if (own && !file) buttons.push(action('edit', 'Edit'));
+  if (own) buttons.push(action('retract', 'Retract'));
+  else if (mayModerate()) buttons.push(action('takedown', 'Take down'));
+  return buttons;
+}
+
+/**
+ * @param {Message} message
+ * @param {boolean} isResult A search result shows the text with its hits, and its reactions may not be loaded.
+ */
+function contentOf(message, isResult) {
+  const { to, file, alert } = message;
+  const reactions = to || isResult ? '' : reactionRow(message);
+  if (file) return [attachment(file), reactions];
+  const body = bodyOf(message);
+  const paragraph = make('p', { dir: 'auto' }, rendered(piecesOf(message), ownNames()));
+  const isBrief = !alert?.state && !body.trim().includes('\n') && body.length <= 2 * ROW;
+  if (!alert || isBrief || isResult) return [...foldable(paragraph, body), reactions];
+  return [make('div', { className: 'alert' }, headline(alert, paragraph), reactions), paragraph];
+}
+
+/**
+ * Shows the state of an alert. What is unchanged stays, or a screen reader would read it again.
+ * @param {Element} line
+ * @param {keyof STATES} state
+ */
+export function showState(line, state, remark = '') {
+  const note = line.querySelector('.remark');
+  if (note && note.textContent !== remark) note.textContent = remark;
+  if (line.classList.contains(state)) return;
+  const { sign, word } = STATES[state];
+  for (const each of Object.keys(STATES)) line.classList.toggle(each, each === state);
+  line.querySelector('.state')?.replaceChildren(make('span', { ariaHidden: 'true' }, sign), ` ${word}`);
+}
+
+/**
+ * Returns the button behind which an alert's text is folded.
+ * @param {Alert} alert
+ * @param {HTMLElement} paragraph
+ */
+function headline({ state, headline: text }, paragraph) {
+  const folder = button('', () => {
+    paragraph.dispatchEvent(new Event('unfold', { bubbles: true }));
+    folder.setAttribute('aria-expanded', String(!paragraph.toggleAttribute('hidden')));
+    if (!paragraph.hidden) folder.closest('li')?.scrollIntoView({ block: 'nearest' });
+  }, 'headline');
+  if (state) folder.append(make('span', { className: 'state' }), ' ');
+  const [name, ...labels] = visible(text).split(/(?= \()/);
+  folder.append(make('bdi', {}, name || 'Alert', make('small', {}, ...labels)), make('small', { className: 'remark' }));
+  folder.setAttribute('aria-expanded', 'false');
+  paragraph.hidden = true;
+  return folder;
 }
 
 /**
@@ -121,13 +195,13 @@ export function place(line, value) {
 }
 
 /**
- * Returns a message from the page or from the history, or undefined if it is retracted or unknown.
+ * Returns a message's latest version from the page or from the history, or undefined if it is retracted or unknown.
  * @param {string} id
  * @returns {Promise<Message | undefined>}
  */
 export async function lookUp(id) {
   const message = shown.get(elementsOf(id)[0]) ?? (await act({ do: 'history', message: id }).catch(() => null))?.entries[0];
-  return isRetracted(id) ? undefined : message;
+  return isRetracted(message?.id) ? undefined : message;
 }
 
 /**
@@ -142,10 +216,21 @@ export function quote(element, id) {
     const quoted = element.isConnected ? await lookUp(id) : undefined;
     if (element.dataset.quote !== id) return;
     if (!quoted) return element.replaceChildren(absence(id));
+    element.dataset.quote = quoted.id;
     if (isOwn(quoted)) element.closest('.line:not(.own)')?.classList.add('calls');
-    element.replaceChildren(make('strong', {}, ...byline(quoted)), ` ${quoted.file ? visible(quoted.file.name) : excerpt(quoted.text)}`);
+    element.replaceChildren(make('strong', {}, ...byline(quoted)), ` ${quoted.file ? visible(quoted.file.name) : excerpt(bodyOf(quoted))}`);
   });
   return element;
+}
+
+/**
+ * Lets the quotes of earlier versions show a correction.
+ * @param {Message} correction
+ */
+export function requote({ id, replaces = [] }) {
+  for (const element of replaces.flatMap(earlier => [...elementsOf(earlier, 'data-quote')])) {
+    if (element instanceof HTMLElement) quote(element, id);
+  }
 }
 
 /**
@@ -180,6 +265,10 @@ export function recheck(id) {
   lookups = lookups.then(async () => {
     const outcome = await act({ do: 'history', message: id }).catch(error => error);
     if (outcome instanceof Refused && outcome.code === 'unknown_message') remove(id);
+    const [latest] = outcome.entries ?? [];
+    if (!latest?.replaces?.includes(id)) return;
+    requote(latest);
+    remove(id);
   });
 }
 

@@ -14,6 +14,19 @@ let worker;
 /** @type {boolean | undefined} Whether the page can show one itself, once that is known. Android forbids it. */
 let canConstruct;
 
+/** @type {(room: string) => void} */
+let onClick = () => {};
+
+/** @param {typeof onClick} listener is called with the room that a clicked notification has as its `data` */
+export function onNotificationClick(listener) {
+  onClick = listener;
+  try {
+    navigator.serviceWorker.onmessage = ({ data }) => listener(data);
+  } catch {
+    // There are no service workers on plain HTTP, or where cookies are blocked.
+  }
+}
+
 /** Browsers offer notifications only on HTTPS and on this machine. */
 const permission = () => (isSecureContext && 'Notification' in window ? Notification.permission : undefined);
 
@@ -76,6 +89,7 @@ function construct(title, options) {
     const notification = new Notification(title, options);
     notification.onclick = () => {
       focus();
+      if (options.data) onClick(options.data);
       notification.close();
     };
     notification.onclose = () => shown.delete(options.tag);

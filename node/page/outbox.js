@@ -1,10 +1,11 @@
 // Messages stay in the outbox until the group has them, and are sent again after a break. Readers drop repeats by key.
 
-/** @import { Message } from './api.js' */
+/** @import { Message, Room } from './api.js' */
 /** @import { Outgoing } from './session.js' */
 import { Unanswered, act } from './api.js';
 import { $, make } from './dom.js';
 import { answer } from './log.js';
+import { MAIN, onRooms, openRoom } from './rooms.js';
 import { save, tab } from './session.js';
 import { visible } from './text.js';
 
@@ -50,7 +51,7 @@ export function post(message) {
 /**
  * Carries out a command between the messages that were typed before and after it. It is never repeated.
  * @param {Outgoing} command
- * @returns {Promise<{ shown?: string }>}
+ * @returns {Promise<{ shown?: string, room?: Room | null }>}
  */
 export const runInTurn = command => new Promise((resolve, reject) => {
   commands.push({ earlier: [...tab.outbox], run: () => act({ do: 'type', ...command }).then(resolve, reject), reject });
@@ -113,7 +114,7 @@ async function flush() {
 /** @param {Outgoing} next */
 async function send(next) {
   try {
-    const reply = await act({ do: 'type', ...next }, PATIENCE * 2 ** Math.min(tries++, 4));
+    const reply = await act({ do: 'type', ...next, typed: undefined }, PATIENCE * 2 ** Math.min(tries++, 4));
     tries = 0;
     if (reply.shown) answer(reply.shown);
     if (!reply.message) remove(next.key);
@@ -134,9 +135,24 @@ function display() {
   for (const [key, element] of shown) {
     if (!waiting.some(message => message.key === key) && shown.delete(key)) element.remove();
   }
-  for (const { key, line } of waiting.filter(({ key }) => !shown.has(key))) {
-    const element = make('li', {}, make('span', { dir: 'auto' }, visible(line)), make('small', {}, 'sending…'));
+  for (const { key, line, typed = line, room = MAIN } of waiting.filter(({ key }) => !shown.has(key))) {
+    const element = make('li', {}, make('span', { dir: 'auto' }, visible(typed)), make('small', {}, 'sending…'));
     shown.set(key, element);
-    $('#pending').append(element);
+    showPending(element, room);
   }
 }
+
+/**
+ * Shows something that is on its way, whenever its room is open.
+ * @param {HTMLElement} element
+ * @param {string} room
+ */
+export function showPending(element, room) {
+  element.dataset.room = room;
+  element.hidden = room !== openRoom;
+  $('#pending').append(element);
+}
+
+onRooms(() => {
+  for (const element of $('#pending').querySelectorAll('li')) element.hidden = element.dataset.room !== openRoom;
+});

@@ -1,35 +1,45 @@
-// The entry point: it connects the parts, and lets newcomers in.
+// Connects the parts of the chat, and lets newcomers in.
 
 /** @import { State } from './connection.js' */
 import { warnOfMove } from './alerts.js';
 import { act, isRevoked, reason } from './api.js';
-import { restoreDraft } from './compose.js';
+import { isPrivate } from './compose.js';
 import { claim, follow } from './connection.js';
-import { $, ask, draw, find, make, modal, show, warn } from './dom.js';
+import { $, find, make, modal, show, warn } from './dom.js';
+import { showDraft } from './drafts.js';
+import './drawer.js';
+import './episodes.js';
 import { handle } from './events.js';
 import './files.js';
-import { look, me, showRecipient } from './group.js';
-import { answer, attempt } from './log.js';
+import { look, me } from './group.js';
+import { PERSONAL, guestOf, storedGuest } from './identity.js';
+import { invite } from './links.js';
+import { answer, clearAnswers } from './log.js';
+import { followAddress } from './navigation.js';
 import * as outbox from './outbox.js';
-import { squares } from './picture.js';
+import './people.js';
+import './picker.js';
 import { reading } from './reading.js';
+import './roommenu.js';
+import './roster.js';
 import './search.js';
-import { guest, guestOf, moveTo, save, setGuest, signOut, storedGuest, tab, unsentOf } from './session.js';
+import { distrust, guest, moveTo, save, setGuest, signOut, tab, unsentOf } from './session.js';
+import { pasteForm } from './signin.js';
 import { addDates } from './text.js';
 import { recount } from './unread.js';
-import { restoreWhispers } from './whispers.js';
 
 /** The time between looks at the date, in ms. A timer for midnight would be late on a device that has slept. */
 const DATE_CHECK = 2000;
 
 let isJoining = false;
 
+/** True if the member has not known this tab's link, which may yet turn out to be a sign-in link. */
+let wasUnknown = false;
+
 /** Shows what the tab has kept. The browser's history may repeat a move after its guest has left, so that needs a valid token. */
 function restore() {
-  restoreDraft();
+  showDraft();
   if (tab.unverified) return;
-  showRecipient();
-  restoreWhispers();
   reportUnsent(tab.unanswered);
 }
 
@@ -42,6 +52,10 @@ function reportUnsent(lines) {
 
 /** @param {State} state */
 function onState(state) {
+  if (state === 'here' && wasUnknown && !guest) return location.reload();
+  if (state !== 'gone') $('#signed-out').hidden = state !== 'stranger' && state !== 'closed';
+  // A link must not be pasted into the composer by mistake.
+  $('#writing').hidden = !guest && !me.person && !$('#signed-out').hidden;
   if (state === 'here' && tab.unverified) {
     delete tab.unverified;
     restore();
@@ -54,17 +68,30 @@ function onState(state) {
   if (state === 'gone') warn('member', guest ? 'No connection to the chat. Trying again…' : 'Your member is gone. The others chat on, and this page looks for it…');
   if (state === 'blocked') warn('member', 'A proxy answers instead of the chat. Reload if you need to sign in there. Trying again…');
   if (state === 'nameless') join();
+  if (state === 'closed') keepOut();
   if (state === 'stranger') turnAway();
+}
+
+function keepOut() {
+  isJoining = false;
+  find(HTMLDialogElement, '#join').close();
+  warn('member', 'This chat is closed to new guests. Ask a member for a sign-in link.');
 }
 
 /** A member that has only just started may not know a guest's token yet, so the page keeps it until the person gives up. */
 function turnAway() {
-  if (!guest) return warn('member', tab.link ? 'This link is not valid any more: open the new one' : 'Open this page by its link: @web shows one');
+  wasUnknown = !me.person;
+  if (!guest) return warn('member', tab.link ? 'This link is not valid any more: open the new one' : 'You are not signed in. Open this page by its link.');
+  if (isPrivate(tab.draft)) find(HTMLTextAreaElement, '#text').value = '';
+  distrust();
+  showDraft();
+  clearAnswers();
+  const label = tab.link.startsWith(PERSONAL) ? 'Sign out' : 'Join again';
   const onclick = () => {
     signOut(unsentOf(tab));
     location.reload();
   };
-  return warn('member', 'You were removed, or this link is not valid any more', make('button', { onclick }, 'Join again'));
+  return warn('member', 'You were removed, or this link is not valid any more', make('button', { onclick }, label));
 }
 
 /** Asks for a name until the group accepts one. */
@@ -76,6 +103,7 @@ async function join() {
   $('#join .wrong').textContent = guest ? 'Somebody took your name while you were away.' : '';
   while (isJoining) {
     await modal(find(HTMLDialogElement, '#join'));
+    if (!isJoining) return;
     try {
       const { token } = await act({ do: 'join', name: input.value.trim() });
       if (token) setGuest({ link: tab.link, token });
@@ -87,19 +115,7 @@ async function join() {
   claim();
 }
 
-async function invite() {
-  /** @type {{ link: string, qr: string[] } | null} */
-  const reply = await attempt({ do: 'web' });
-  if (!reply) return;
-  const size = reply.qr.length + 4, dark = draw('path', { d: squares(reply.qr.map(row => [...row]), module => module === '1') });
-  const code = draw('svg', { viewBox: `-2 -2 ${size} ${size}`, class: 'code', role: 'img', 'aria-label': 'QR code of the link' }, dark);
-  const link = make('input', { readOnly: true, value: reply.link, ariaLabel: 'Link', onfocus: () => link.select() });
-  const where = /\/\/(localhost|127\.|\[::1\])/.test(reply.link)
-    ? 'It works on this machine only. For phones, connect to their network, then restart with --web-bind and --insecure-web.'
-    : 'Scan it with a phone in the same network.';
-  await ask('Others join with this link', [code, link, make('p', {}, where)]);
-}
-
+for (const place of ['#signed-out', '#join details']) $(place).append(pasteForm());
 $('#invite').addEventListener('click', invite);
 for (const button of $('nav').getElementsByTagName('button')) {
   button.addEventListener('click', () => {
@@ -112,6 +128,7 @@ document.addEventListener('visibilitychange', look);
 setInterval(addDates, DATE_CHECK);
 
 $('#loading').remove();
+followAddress();
 restore();
 follow({ onEvent: handle, onState, beforeMove: warnOfMove, onMove: url => moveTo(url, reading) });
 look();

@@ -25,4 +25,4 @@ async function choose(pages) {
   return Promise.any(live.map(({ id, url }) => Promise.all(live.map(other => probe({ id, url: other.url }))).then(() => url)));
 }
 
-onmessage = async ({ data }) => postMessage(await choose(data).catch(() => null));
+onmessage = async ({ data, ports }) => (ports[0] ?? self).postMessage(await choose(data).catch(() => null));

@@ -2,9 +2,11 @@
 
 /** @import { Page } from './api.js' */
 import { $, find, show } from './dom.js';
+import { chosen, open } from './drafts.js';
 import { highlight, patternOf } from './hits.js';
 import { attempt, jumpTo } from './log.js';
-import { isRetracted, onAction, render } from './message.js';
+import { isRetracted, lookUp, onAction, render } from './message.js';
+import { hasRooms, openRoom, roomOf } from './rooms.js';
 import { recount } from './unread.js';
 
 const RESULTS = 100;
@@ -13,19 +15,22 @@ const found = $('#found');
 
 /**
  * @param {string} query
+ * @param {string} [room] without one, all are searched
  * @param {number} [before] the index below which to look
  */
-async function search(query, before) {
+async function search(query, room, before) {
   // Older members know only `words`.
   /** @type {Page | null} */
-  const page = await attempt({ do: 'search', query, words: query, last: RESULTS, before });
+  const page = await attempt({ do: 'search', query, words: query, last: RESULTS, room, before });
   if (!page) return close();
-  const entries = page.entries.filter(({ id }) => !isRetracted(id)), count = entries.length;
+  const entries = page.entries.filter(({ id, reaction }) => !isRetracted(id) && !reaction), count = entries.length;
   const amount = `${count}${before ? ' older' : page.more ? ' or more' : ''} ${count === 1 ? 'line' : 'lines'}`;
-  const oldest = entries[0]?.index;
-  $('#found h2').textContent = count ? `${amount} with “${query}”` : `Nothing has “${query}”`;
+  const oldest = page.entries[0]?.index;
+  const where = room ? ` in #${room}` : '';
+  $('#found h2').textContent = count ? `${amount} with “${query}”${where}` : `Nothing${where} has “${query}”`;
+  Object.assign($('#everywhere'), { hidden: !room, onclick: () => search(query) });
   $('#found ol').replaceChildren(...entries.reverse().map(entry => render(entry, { isResult: true })));
-  Object.assign($('#older'), { hidden: !(page.more && oldest), onclick: () => search(query, oldest ?? undefined) });
+  Object.assign($('#older'), { hidden: !(page.more && oldest), onclick: () => search(query, room, oldest ?? undefined) });
   show('chat');
   found.hidden = false;
   found.scrollTop = 0;
@@ -44,15 +49,17 @@ function close() {
 
 /** @param {string} id */
 async function leaveFor(id) {
-  const arrived = jumpTo(id);
+  const message = await lookUp(id);
   if (!found.hidden) close();
-  await arrived;
+  if (!message) return;
+  if (chosen() || roomOf(message) !== openRoom) open(null, roomOf(message));
+  await jumpTo(message.id);
 }
 
 $('#search').addEventListener('submit', event => {
   event.preventDefault();
   const query = find(HTMLInputElement, '#search input').value.trim();
-  if (query) search(query);
+  if (query) search(query, hasRooms() && !chosen() ? openRoom : undefined);
 });
 $('#found button').addEventListener('click', close);
 found.addEventListener('keydown', ({ key }) => key === 'Escape' && close());

@@ -3,19 +3,33 @@
 // A guest's identity is in localStorage, so tabs share it. The owner's token never leaves its tab.
 
 /** @import { Message } from './api.js' */
+/** @import { Guest } from './identity.js' */
 /** @import { Reading } from './reading.js' */
-import { localStorage, sessionStorage } from './storage.js';
+import { PERSONAL, extendTrail, forgetGuest, guestOf, markOf, storeGuest, storedGuest } from './identity.js';
+import { onSignOut } from './signout.js';
+import { localStorage, parseJson, sessionStorage } from './storage.js';
 
-/** @typedef {{ link: string, token: string }} Guest */
-/** @typedef {{ key: string, line: string, command: boolean, reply_to?: string }} Outgoing */
-/** @typedef {{ person: string, name: string, id?: string }} Recipient With an `id`, nobody else of that name will do. */
-/** @typedef {{ text: string, command: boolean, to: Recipient | null, replyTo: string | null }} Draft */
-/** @typedef {{ message: Message, own: boolean, state?: string }} Whisper */
+/**
+ * @typedef {{ key: string, line: string, command: boolean, reply_to?: string, room?: string, typed?: string }} Outgoing
+ *   A message's `line` has its room's label, because older members and their pages ignore `room`. `typed` is the draft then.
+ */
+/**
+ * @typedef {{ person: string, name: string, id?: string, wasHere?: boolean }} Recipient
+ *   With an `id`, nobody else of that name will do. `wasHere` is true if they were when the conversation was opened.
+ */
+/**
+ * @typedef {{ text: string, command: boolean, to: Recipient | null, replyTo: string | null, room?: string,
+ *   editing?: { id: string, parked: { text: string, command: boolean } } }} Draft
+ *   The main room's has no `room`. While `text` corrects a message, what was being written before is `parked`.
+ */
+/** @typedef {{ message: Message, own: boolean, state?: string, read?: boolean, repeats?: string[] }} Whisper `repeats` are its other ids. */
 /** @typedef {'sound' | 'notify'} Setting */
 /**
  * @typedef {{ link: string, draft: Draft, outbox: Outgoing[], whispers: Whisper[], uploads?: string[], guest?: Guest,
- *   reading?: Reading, notifying?: string[], skew?: number, unsent?: string[], unanswered?: string[], unverified?: string }} Tab
- *   `unverified` is the token with which this state has moved here, until the member accepts it.
+ *   reading?: Reading, notifying?: string[], skew?: number, unsent?: string[], unanswered?: string[], unverified?: string,
+ *   drafts: Draft[], namesakes: string[] }} Tab
+ *   `drafts` belong to the conversations that are not open. `namesakes` are people who took a name that was another's.
+ *   `unverified` is the token with which this state has moved here, or which was refused, until the member accepts it.
  *   `unsent` has the public messages that waited under a former link or token. They are shown once, and never sent.
  *   `unanswered` has the commands and private lines on their way. Unlike `unsent`, they never pass to the next guest.
  *   `reading` has moved here and waits to be taken up. `notifying` lists the origins at which notifications have worked.
@@ -34,33 +48,17 @@ const MAX_KEPT_DRAFT = 100_000;
 /** The time in ms for which a failure to send is remembered. The page may be about to move, and must report it there. */
 export const MOVING_TIME = 15_000;
 
-/**
- * @param {string | null} json
- * @returns {any} null if it is damaged
- */
-export function parseJson(json) {
-  try {
-    return JSON.parse(json ?? 'null');
-  } catch {
-    return null;
-  }
-}
+/** @returns {Draft} */
+export const blankDraft = () => ({ text: '', command: false, to: null, replyTo: null });
 
-/** @returns {Guest | null} the last to have joined */
-export const storedGuest = () => parseJson(localStorage.getItem('guest'));
-
-/**
- * Returns the guest who joined by a link. Several groups may take turns at one address.
- * @param {string} link
- * @returns {Guest | null}
- */
-export const guestOf = link => (storedGuest()?.link === link ? storedGuest() : parseJson(localStorage.getItem(`guest:${link}`)));
+/** The parts of a tab that may hold private text. */
+const nothingPrivate = () => ({ draft: blankDraft(), drafts: [], whispers: [], unanswered: [] });
 
 /**
  * @param {string} link
  * @returns {Tab}
  */
-const blank = link => ({ link, draft: { text: '', command: false, to: null, replyTo: null }, outbox: [], whispers: [], unanswered: [] });
+const blank = link => ({ link, outbox: [], namesakes: [], ...nothingPrivate() });
 
 /** @param {Partial<Tab>} former */
 export const unsentOf = former => [...(former.unsent ?? []), ...(former.outbox ?? []).map(({ line }) => line)];
@@ -72,7 +70,7 @@ export const hasArrived = location.hash.startsWith('#moved=');
 function restore() {
   const given = location.hash.slice(1), moved = parseJson(new URLSearchParams(given).get('moved'));
   // The address bar and screenshots need no token.
-  history.replaceState(null, '', location.pathname);
+  history.replaceState(null, '', location.pathname + location.search);
   if (moved?.guest?.token && moved.tab) {
     if (!storedGuest() && !guestOf(moved.guest.link)) localStorage.setItem('guest', JSON.stringify(moved.guest));
     // Any guest can write such a link, so it neither replaces the guest that this browser has nor turns their alerts off.
@@ -80,14 +78,21 @@ function restore() {
     for (const setting of SETTINGS) {
       if (moved[setting] || (isSame && setting in moved)) localStorage.setItem(setting, moved[setting] ? 'on' : '');
     }
-    return { ...blank(''), ...moved.tab, unverified: moved.guest.token, guest: isSame ? undefined : moved.guest };
+    // The page of a member before 0.1.3 passes on what it does not know, even from one guest to the next.
+    const { carried, ...rest } = moved.tab;
+    const { drafts = [], trail = [], inHand } = carried?.mark === markOf(moved.guest.token) ? carried : {};
+    extendTrail(moved.guest.token, trail);
+    if (inHand && rest.draft?.text) drafts.push(inHand);
+    else if (inHand) rest.draft = inHand;
+    return { ...blank(''), ...rest, drafts, unverified: moved.guest.token, guest: isSame ? undefined : moved.guest };
   }
   const { savedBy, ...kept } = parseJson(sessionStorage.getItem('tab')) ?? {};
+  if (kept.link?.startsWith(PERSONAL) && !kept.guest && !guestOf(kept.link)) delete kept.link;
   // Version 0.1.0 kept the link under a key of its own.
   const link = given || kept.link || sessionStorage.getItem('link') || storedGuest()?.link || '';
   if (kept.link !== link) return { ...blank(link), unsent: unsentOf(kept) };
   // The guest may have left in another tab while this one was asleep or closed.
-  return savedBy && savedBy !== (kept.guest ?? guestOf(link))?.token ? blank(link) : kept;
+  return savedBy && savedBy !== (kept.guest ?? guestOf(link))?.token ? blank(link) : { ...blank(link), ...kept };
 }
 
 /** The state of this tab. Call `save` after changing it. */
@@ -96,17 +101,24 @@ export const tab = restore();
 /** This tab's guest. The owner has none, and neither has somebody who has yet to join. */
 export let guest = tab.guest ?? guestOf(tab.link);
 
-/** True once this page is on its way to another member. */
+/** True once this page is on its way to another member, or has signed out. */
 export let hasLeft = false;
 
-const keptState = () => ({ ...tab, draft: { ...tab.draft, text: tab.draft.text.slice(0, MAX_KEPT_DRAFT) } });
+/** True if the member has refused the token. */
+let wasRefused = false;
+
+/** @param {Draft} draft */
+const shortened = draft => ({ ...draft, text: draft.text.slice(0, MAX_KEPT_DRAFT) });
+
+const keptState = () => ({ ...tab, draft: shortened(tab.draft), drafts: tab.drafts.map(shortened) });
 
 export function save() {
   if (hasLeft) return;
+  const withheld = wasRefused && tab.unverified ? nothingPrivate() : {};
   // A tab has a few megabytes, and private lines give way first.
   for (const whispers of [tab.whispers, []]) {
     try {
-      sessionStorage.setItem('tab', JSON.stringify({ ...keptState(), whispers, savedBy: guest?.token }));
+      sessionStorage.setItem('tab', JSON.stringify({ ...keptState(), whispers, ...withheld, savedBy: guest?.token }));
       return;
     } catch {
       // With a full storage, the state lasts as long as the page.
@@ -114,26 +126,34 @@ export function save() {
   }
 }
 
+/**
+ * Takes private text out of the storage, because the token is refused. It stays in memory, since a member that has only just
+ * started may not know the token yet.
+ */
+export function distrust() {
+  wasRefused = true;
+  tab.unverified = guest?.token;
+  save();
+}
+
 /** @param {Guest | null} next */
 export function setGuest(next) {
-  const last = storedGuest();
+  if (next) storeGuest(next);
+  else if (guest) forgetGuest(markOf(guest.token));
   guest = next;
-  if (next && last && last.link !== next.link) localStorage.setItem(`guest:${last.link}`, JSON.stringify(last));
-  if (next) localStorage.setItem('guest', JSON.stringify(next));
-  else if (!tab.guest && last?.link === tab.link) localStorage.removeItem('guest');
-  if (next || !tab.guest) localStorage.removeItem(`guest:${next?.link ?? tab.link}`);
   delete tab.guest;
   save();
 }
 
 /**
- * Forgets the guest and all that was theirs. The link stays, so that somebody else can join.
+ * Forgets the guest and all that was theirs. The guest URL stays, so that somebody else can join after a reload.
  * @param {string[]} [unsent] what to show after the next join
  */
 export function signOut(unsent) {
   setGuest(null);
   Object.assign(tab, blank(tab.link), { uploads: [], reading: undefined, unverified: undefined, unsent });
   save();
+  hasLeft = true;
 }
 
 /**
@@ -143,9 +163,16 @@ export function signOut(unsent) {
  * @param {Reading} reading
  */
 export function moveTo(url, reading) {
-  const whispers = [...tab.whispers], settings = Object.fromEntries(SETTINGS.map(setting => [setting, localStorage.getItem(setting)]));
+  // The page of a member before 0.1.3 takes a message with a `from_id` for a received one.
+  const whispers = tab.whispers.map(whisper => (whisper.own ? { ...whisper, message: { ...whisper.message, from_id: undefined } } : whisper));
+  const settings = Object.fromEntries(SETTINGS.map(setting => [setting, localStorage.getItem(setting)]));
   while (JSON.stringify(whispers).length > MAX_MOVED_WHISPERS) whispers.shift();
-  const moved = JSON.stringify({ guest, ...settings, tab: { reading, ...keptState(), whispers } });
+  const { drafts, ...state } = keptState();
+  // Such a page would also send a room's draft, or a correction, as a new message to the main room.
+  const inHand = state.draft.room || state.draft.editing ? state.draft : undefined;
+  if (inHand) state.draft = blankDraft();
+  const carried = guest && { mark: markOf(guest.token), drafts, inHand, trail: extendTrail(guest.token, [url]) };
+  const moved = JSON.stringify({ guest, ...settings, tab: { reading, ...state, whispers, carried } });
   // A later visit to this origin must not find what has moved on.
   sessionStorage.removeItem('tab');
   hasLeft = true;
@@ -155,8 +182,11 @@ export function moveTo(url, reading) {
 // Somebody else has joined in another tab.
 if (tab.unverified && tab.unverified !== guest?.token) Object.assign(tab, blank(tab.link), { unverified: undefined });
 save();
-// Somebody opens a new link in this tab.
-addEventListener('hashchange', () => location.reload());
+onSignOut(mark => {
+  if (!guest || markOf(guest.token) !== mark) return;
+  signOut();
+  location.reload();
+});
 // Another tab has joined or left with this link.
 addEventListener('storage', ({ key }) => {
   const stored = guestOf(tab.link);

@@ -16,3 +16,15 @@ function storage(name) {
 }
 
 export const localStorage = storage('localStorage'), sessionStorage = storage('sessionStorage');
+
+/**
+ * @param {string | null} json
+ * @returns {any} null if it is damaged
+ */
+export function parseJson(json) {
+  try {
+    return JSON.parse(json ?? 'null');
+  } catch {
+    return null;
+  }
+}

@@ -40,6 +40,9 @@ export function addDates() {
 export const span = time => (time < 1000 ? `${time < 10 ? time.toFixed(1) : Math.round(time)} ms` : `${(time / 1000).toFixed(1)} s`);
 
 /** @param {number} count */
+export const capped = count => (count > 999 ? '999+' : String(count));
+
+/** @param {number} count */
 export const bytes = count =>
   count < 1024 ? `${count} B` : count < 2 ** 20 ? `${(count / 1024).toFixed(1)} KiB` : `${(count / 2 ** 20).toFixed(1)} MiB`;
 

@@ -1,25 +1,36 @@
 // What is unread: the marker, the counts, and the bar that leads to what the reader has skipped.
 //
-// Reaching the end of the conversation reads everything but calls. A call is read once it has been on the screen.
+// Reaching the end of a room reads everything but calls. A call or a private message is read once it has been on
+// the screen.
 
 /** @import { Message } from './api.js' */
+import { memberTime } from './api.js';
+import { showConversations, unreadPrivate } from './conversations.js';
 import { $, entitle } from './dom.js';
-import { isOnScreen, isWatched, jumpTo, toEnd } from './log.js';
+import { onSwitch } from './drafts.js';
+import { onPeople } from './group.js';
+import { isLoaded, isOnScreen, isWatched, jumpTo, toEnd } from './log.js';
 import { isPresent, onReturn } from './presence.js';
-import { closeCalls, isRead, onReadElsewhere, reading, record } from './reading.js';
-import { acknowledge } from './whispers.js';
+import { readPrivate, showPrivate } from './private.js';
+import { advance, closeCalls, isRead, isRoomMuted, onReadElsewhere, positionIn, readCalls, reading, record, roomOfCall } from './reading.js';
+import { acknowledge, report } from './receipts.js';
+import { showRooms } from './roomlist.js';
+import { MAIN, exists, onRooms, openRoom, roomOf } from './rooms.js';
+import { capped } from './text.js';
+import { onWhispers, reviewWhispers } from './whispers.js';
 
-/** The most unread messages that are counted. */
+/** The most unread messages that are counted in a room. */
 export const MAX_UNREAD = 5000;
 
-/** @type {Map<string, Pick<Message, 'id' | 'index' | 'sent_at' | 'to'>>} */
-const unread = new Map();
-
+/** @typedef {Pick<Message, 'id' | 'index' | 'sent_at' | 'room'>} Counted */
 /**
- * The first unread message. `skipped` counts those that the reader has passed without seeing it.
- * @type {{ id: string, at: number, isReached: boolean, skipped: number } | null}
+ * @typedef {{ id: string, at: number, isReached: boolean, skipped: number }} Marker
+ *   The first unread message. `skipped` counts those that the reader has passed without seeing it.
  */
-let marker = null;
+/** @typedef {{ unread: Map<string, Counted>, marker: Marker | null }} Backlog */
+
+/** @type {Map<string, Backlog>} By room. */
+const backlogs = new Map();
 
 /** The highest index that this tab knows. */
 let latest = 0;
@@ -29,18 +40,45 @@ let isComplete = false;
 
 let isDue = false;
 
+/** @param {string} room */
+function backlogOf(room) {
+  /** @type {Backlog} */
+  const backlog = backlogs.get(room) ?? { unread: new Map(), marker: null };
+  backlogs.set(room, backlog);
+  return backlog;
+}
+
+/** @param {string} room A member that does not know a room has its messages in the main one. */
+const callsIn = room => reading.calls.filter(id => (exists(roomOfCall(id)) ? roomOfCall(id) : MAIN) === room);
+
 /**
  * Counts a message as unread.
  * @param {Message} message
  * @param {boolean} isLive A message that arrives before the reader's eyes needs no marker.
  */
-export function count({ id, index, sent_at, to }, isLive) {
-  if (unread.has(id) || unread.size >= MAX_UNREAD) return;
-  const at = Date.parse(sent_at), isFirst = !marker || (marker.isReached && unread.size === 0) || (!isLive && at < marker.at);
-  if (isFirst && !(isLive && isPresent() && isWatched())) marker = { id, at, isReached: false, skipped: marker?.isReached ? 0 : marker?.skipped ?? 0 };
-  unread.set(id, { id, index, sent_at, to });
+export function count(message, isLive) {
+  const { id, index, sent_at, room, replaces = [] } = message;
+  const backlog = backlogOf(roomOf(message));
+  const { unread, marker } = backlog;
+  // The member may have learnt of the room only after the message.
+  if (room) forget(backlogOf(MAIN), id);
+  const wasUnread = replaces.filter(earlier => unread.delete(earlier)).length > 0;
+  if (marker && replaces.includes(marker.id)) marker.id = id;
+  if (unread.has(id) || unread.size >= MAX_UNREAD || (replaces.length && !wasUnread && (isLive || wasRead(message)))) return;
+  const at = Date.parse(sent_at);
+  const isFirst = !marker || (marker.isReached && unread.size === 0) || (!isLive && at < marker.at);
+  if (isFirst && !(isLive && isPresent() && isWatched(roomOf(message)))) {
+    backlog.marker = { id, at, isReached: false, skipped: marker?.isReached ? 0 : marker?.skipped ?? 0 };
+  }
+  unread.set(id, { id, index, sent_at, room });
   recount();
 }
+
+/**
+ * Returns true if an earlier version was read.
+ * @param {Message} correction
+ */
+const wasRead = correction => correction.replaces?.some(id => isRead({ ...correction, ...correction.original, id }));
 
 /**
  * Notes the index of a message.
@@ -49,7 +87,10 @@ export function count({ id, index, sent_at, to }, isLive) {
  */
 export function placed(id, index) {
   latest = Math.max(latest, index);
-  Object.assign(unread.get(id) ?? {}, { index });
+  for (const backlog of backlogs.values()) {
+    const message = backlog.unread.get(id);
+    if (message) dropRead(backlog, [Object.assign(message, { index })]);
+  }
   recount();
 }
 
@@ -61,17 +102,47 @@ export function setComplete(complete) {
 
 /** @param {string} id a retracted message */
 export function discount(id) {
-  unread.delete(id);
+  for (const backlog of backlogs.values()) forget(backlog, id);
   closeCalls([id]);
-  if (marker?.id === id) {
-    const [next] = unread.keys();
-    marker = next ? { ...marker, id: next } : null;
-  }
   recount();
 }
 
+/**
+ * @param {Backlog} backlog
+ * @param {string} id
+ */
+function forget(backlog, id) {
+  backlog.unread.delete(id);
+  if (backlog.marker?.id !== id) return;
+  const [next] = backlog.unread.keys();
+  backlog.marker = next ? { ...backlog.marker, id: next } : null;
+}
+
+/**
+ * Stops counting those messages that were read elsewhere. The marker goes on to the first that was not.
+ * @param {Backlog} backlog
+ * @param {Iterable<Counted>} messages
+ */
+function dropRead(backlog, messages) {
+  const { unread, marker } = backlog;
+  const before = unread.size;
+  for (const message of messages) if (isRead(message)) unread.delete(message.id);
+  if (!marker || marker.skipped || unread.size === before || unread.has(marker.id)) return;
+  const [next] = unread.values();
+  backlog.marker = next ? { ...marker, id: next.id, at: Date.parse(next.sent_at) } : null;
+}
+
+/** Shows what another tab or device has read or muted. Reading here would answer its change with another. */
+export function review() {
+  for (const backlog of backlogs.values()) dropRead(backlog, backlog.unread.values());
+  reviewWhispers();
+  showConversations();
+  showPrivate();
+  display();
+}
+
 export function clearMarker() {
-  marker = null;
+  backlogOf(openRoom).marker = null;
   recount();
 }
 
@@ -82,7 +153,7 @@ export function recount() {
   queueMicrotask(() => {
     isDue = false;
     if (isPresent()) read();
-    acknowledge();
+    report();
     display();
   });
 }
@@ -92,29 +163,46 @@ const elementOf = id => $('#log').querySelector(`[data-id="${CSS.escape(id)}"]`)
 
 /** Records what the person has in front of them. */
 function read() {
+  const { unread, marker } = backlogOf(openRoom);
+  readPrivate();
   if (marker) marker.isReached ||= isOnScreen(elementOf(marker.id));
-  closeCalls(reading.calls.filter(id => isOnScreen(elementOf(id))));
-  const advances = isComplete && latest > reading.index;
+  readCalls(reading.calls.filter(id => isOnScreen(elementOf(id))));
+  const advances = isComplete && latest > positionIn(openRoom).index;
   if (!isWatched() || !(advances || unread.size)) return;
-  const ids = (/** @type {boolean} */ isPrivate) => [...unread.values()].filter(({ to }) => Boolean(to) === isPrivate).map(({ id }) => id);
-  record({ seen: ids(false), seenPrivate: ids(true), ...(isComplete && { index: latest, at: Date.now() }) });
+  record({ seen: [...unread.keys()] });
+  if (isComplete) advance([openRoom], { index: latest, checked: latest, at: memberTime() });
   if (marker) marker.skipped += unread.size;
   unread.clear();
 }
 
-/** @param {number} number */
-const capped = number => (number > 999 ? '999+' : String(number));
+/** Shows the count of each room, and their sum. A muted room adds only its calls. */
+function showCounts() {
+  const tallies = new Map();
+  let total = unreadPrivate;
+  for (const room of [...new Set([MAIN, ...backlogs.keys(), ...reading.calls.map(roomOfCall)])].filter(exists)) {
+    const counted = backlogOf(room).unread;
+    const calls = callsIn(room);
+    const unread = counted.size + calls.filter(id => !counted.has(id)).length;
+    if (unread) tallies.set(room, { unread, calls: calls.length });
+    total += isRoomMuted(room) ? calls.length : unread;
+  }
+  const isCalled = reading.calls.length + unreadPrivate > 0;
+  showRooms(tallies);
+  entitle('unread', total ? `(${capped(total)})${isCalled ? ' @' : ''}` : '');
+  Object.assign($('#unread'), { hidden: !total, textContent: `${isCalled ? '@ ' : ''}${capped(total)}` });
+  $('#menu').setAttribute('aria-label', total ? `Menu, ${capped(total)} unread` : 'Menu');
+}
 
 function display() {
-  const marked = marker && elementOf(marker.id), before = document.querySelector('.unread');
+  const { unread, marker } = backlogOf(openRoom);
+  const marked = marker && elementOf(marker.id), before = $('#log').querySelector('.unread');
   if (marked !== before) before?.classList.remove('unread');
   marked?.classList.add('unread');
 
-  const above = reading.calls.filter(id => !unread.has(id)).length, total = unread.size + above;
-  const below = reading.calls.length - above;
-  entitle('unread', total ? `(${capped(total)})${above + below ? ' @' : ''}` : '');
-  Object.assign($('#unread'), { hidden: !total, textContent: capped(total) });
-  $('#latest').hidden = isWatched() || document.hidden || !$('#found').hidden;
+  showCounts();
+  const above = callsIn(openRoom).filter(id => !unread.has(id)).length;
+  const below = callsIn(openRoom).length - above;
+  $('#latest').hidden = isWatched() || !isLoaded || document.hidden || !$('#found').hidden;
   $('#latest').textContent = unread.size ? `${capped(unread.size)} new${below ? `, ${below} for you` : ''}` : 'Go to the latest';
 
   const skipped = marker && !marker.isReached ? marker.skipped : 0;
@@ -126,29 +214,35 @@ function display() {
 
 $('#latest').addEventListener('click', () => toEnd().then(recount));
 $('#first-unread').addEventListener('click', async () => {
-  const first = marker;
+  const first = backlogOf(openRoom).marker;
   if (!first) return;
   await jumpTo(first.id);
   first.isReached = true;
   recount();
 });
 $('#next-call').addEventListener('click', async () => {
-  const [id] = reading.calls;
+  const [id] = callsIn(openRoom);
   await jumpTo(id);
-  // A call never comes into view if it was retracted meanwhile, or is a private line that this tab lacks.
-  closeCalls([id]);
+  // A call never comes into view if it was retracted meanwhile.
+  readCalls([id]);
   recount();
 });
 $('#all-read').addEventListener('click', () => {
-  closeCalls(reading.calls);
+  readCalls(callsIn(openRoom));
   clearMarker();
 });
-$('#scroll').addEventListener('scroll', recount);
+for (const view of ['#scroll', '#whispers']) $(view).addEventListener('scroll', recount);
 new MutationObserver(recount).observe($('#log'), { childList: true });
-onReturn(recount);
-onReadElsewhere(() => {
-  for (const message of unread.values()) if (isRead(message)) unread.delete(message.id);
-  if (marker && unread.size === 0 && !marker.skipped) marker.isReached = true;
-  // Reading here would answer the other tab's change with another.
-  display();
+onRooms(() => {
+  for (const [room, backlog] of backlogs) if (room !== openRoom && backlog.unread.size === 0) backlog.marker = null;
 });
+onReturn(recount);
+onReadElsewhere(review);
+onWhispers(acknowledge);
+for (const onChange of [onWhispers, onSwitch, onPeople]) {
+  onChange(() => {
+    showPrivate();
+    showConversations();
+    recount();
+  });
+}

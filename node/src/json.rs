@@ -38,7 +38,7 @@ pub(crate) async fn run(
         web: links().map(|links| &*links.owner),
     };
     output.line(&ready(&member.node, member.node.admitted_with(), ways));
-    let lines = EventLines::new(0, member.callee.clone());
+    let lines = EventLines::new(0, Some(member.callee.clone()), &member.node);
     let mut json = Json { node: member.node.clone(), output: output.clone(), lines };
     session::run(member, input, signals, output, &mut json).await
 }

@@ -1,9 +1,10 @@
 //! The arguments of commands.
 
+use std::fmt::Display;
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use folkmoot::{Index, MessageId, Name, text};
+use folkmoot::{Index, MessageId, Name, RoomChange, text};
 
 /// The arguments of a command, in the form of a front end: programs name them, and a person types them in their order.
 ///
@@ -41,6 +42,9 @@ pub(crate) trait Arguments {
 
     /// Returns true if a switch is on. A person types its name.
     fn switch(&mut self, field: &str) -> Result<bool, String>;
+
+    /// Returns the one of several switches that is on, if any.
+    fn one_of(&mut self, fields: &[&'static str]) -> Result<Option<&'static str>, String>;
 
     /// Returns an optional text that only programs give.
     fn option(&mut self, field: &str) -> Result<Option<String>, String>;
@@ -84,7 +88,34 @@ impl FromStr for Target {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum HookCommand {
     List,
-    New(Name),
+    New { name: Name, room: Option<String> },
+    Move { name: String, room: String },
     Revoke(String),
     Confirm(String),
+}
+
+/// What somebody does with the group's rooms.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum RoomCommand {
+    List,
+    /// Describes a room. A front end for people writes there from then on.
+    Show(String),
+    Change(String, RoomChange),
+}
+
+/// What a member does about the people who take part in browsers.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum PeopleCommand {
+    List,
+    Add {
+        name: String,
+        is_moderator: bool,
+    },
+    Remove(String),
+    /// Closes the guest URL to newcomers (true), or opens it.
+    SetClosed(bool),
+}
+
+pub(super) fn parse<T: FromStr<Err: Display>>(given: &str, what: &str) -> Result<T, String> {
+    given.parse().map_err(|why| format!("`{}` is not {what}: {why}", text::quote(given)))
 }

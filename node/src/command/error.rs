@@ -2,10 +2,10 @@
 
 use folkmoot::text::{self, TextError};
 use folkmoot::{
-    AllowError, CalcError, ClaimError, Ended, FileError, FileId, Full, HistoryError, Hook, HookError, InviteOnceError,
-    KeepError, LeaderError, LockError, LockRefusal, MsgError, Name, NameRefusal, PeerId, PostError, ProposeError,
-    RemoveError, RemoveRefusal, SayError, StepDownError, TakeoverError, TopicError, UpgradeError, UserRefusal,
-    VoteError, VotersError,
+    AccountError, AllowError, CalcError, ClaimError, EditError, Ended, FileError, FileId, Full, HistoryError, Hook,
+    HookError, InviteOnceError, KeepError, LeaderError, LockError, LockRefusal, MsgError, Name, NameRefusal, PeerId,
+    PostError, ProposeError, RemoveError, RemoveRefusal, RoomError, SayError, StepDownError, TakeoverError, TopicError,
+    UpgradeError, UserRefusal, VoteError, VotersError,
 };
 use thiserror::Error;
 
@@ -104,8 +104,10 @@ pub(crate) enum CommandError {
     Held { name: String, holder: String },
     #[error(transparent)]
     Lock(#[from] LockError),
-    #[error("{0} connections hold a guard or a run already, or wait for one: try again when some have ended")]
+    #[error("{0} connections hold a guard or a run already, or wait for one: `folkmoot doctor` says what for")]
     TooManyHolders(usize),
+    #[error("this member knows of no such run that lacks an end and a connection")]
+    NotRunning,
     #[error("nobody was removed: {0}")]
     Remove(#[from] RemoveError),
     #[error(transparent)]
@@ -117,11 +119,21 @@ pub(crate) enum CommandError {
     #[error(transparent)]
     Hook(#[from] HookError),
     #[error(transparent)]
+    Account(#[from] AccountError),
+    #[error("{} is away, so nothing was sent: with --keep, or `keep` in JSON, the message waits", text::quote(.0))]
+    Away(String),
+    #[error("{0} is the name of an account: open its sign-in link if it is yours, or else choose another")]
+    Reserved(Name),
+    #[error(transparent)]
     Topic(#[from] TopicError),
     #[error(transparent)]
     Post(PostError),
     #[error(transparent)]
     File(FileError),
+    #[error(transparent)]
+    Room(RoomError),
+    #[error(transparent)]
+    Edit(EditError),
 }
 
 impl From<PostError> for CommandError {
@@ -129,7 +141,24 @@ impl From<PostError> for CommandError {
         match error {
             PostError::Say(error) => error.into(),
             PostError::History(error) => error.into(),
+            PostError::Room(error) => error.into(),
             error => Self::Post(error),
+        }
+    }
+}
+
+impl From<RoomError> for CommandError {
+    fn from(error: RoomError) -> Self {
+        if let RoomError::History(error) = error { error.into() } else { Self::Room(error) }
+    }
+}
+
+impl From<EditError> for CommandError {
+    fn from(error: EditError) -> Self {
+        match error {
+            EditError::Say(error) => error.into(),
+            EditError::History(error) => error.into(),
+            error => Self::Edit(error),
         }
     }
 }
@@ -197,14 +226,17 @@ impl CommandError {
             Self::NoDisk => "no_disk",
             Self::Backup(_) => "disk_failed",
             Self::NameRefused { refusal: NameRefusal::Invalid(_), .. } => "bad_name",
-            Self::NameRefused { .. } | Self::HookName(_) => "name_in_use",
+            Self::NameRefused { .. } | Self::HookName(_) | Self::Reserved(_) => "name_in_use",
             Self::Calc(CalcError::Expression(_)) => "bad_expression",
             Self::Propose(ProposeError::NoQuorum) | Self::Vote(VoteError::NoQuorum) => "no_quorum",
             Self::NoCopy(_) => "unknown_file",
             Self::NoPage | Self::NoReceiver => "no_page",
             Self::NoMessage(_) | Self::Post(PostError::Unknown(_)) => "unknown_message",
+            Self::Post(PostError::Reaction(_)) => "bad_reaction",
             Self::Post(PostError::NotAuthor(_)) => "not_author",
-            Self::Keep(KeepError::Unknown(_) | KeepError::Revoked(_)) => "unknown_member",
+            Self::Keep(KeepError::Unknown(_) | KeepError::Revoked(_) | KeepError::Ambiguous(_)) | Self::Away(_) => {
+                "unknown_member"
+            }
             Self::Keep(KeepError::Ended(_)) => "left",
             Self::Post(_) | Self::Keep(_) | Self::Full(_) => "quota",
             Self::Propose(ProposeError::TooMany) => "too_many_proposals",
@@ -220,9 +252,13 @@ impl CommandError {
             Self::Upgrade(error) => upgrade_code(error),
             Self::Voters(error) => voters_code(error),
             Self::Held { .. } => "held",
+            Self::NotRunning => "stale_handle",
             Self::Lock(error) => lock_code(error),
             Self::Takeover(error) => takeover_code(error),
             Self::File(error) => file_code(error),
+            Self::Account(error) => account_code(error),
+            Self::Room(error) => room_code(error),
+            Self::Edit(error) => edit_code(error),
             Self::Hook(error) => hook_code(error),
             Self::Topic(TopicError::TooLong(_)) => "too_long",
             Self::Ended(_)
@@ -245,9 +281,45 @@ fn file_code(error: &FileError) -> &'static str {
         FileError::UnknownReply(_) => "unknown_message",
         FileError::TooLarge(_) => "too_large",
         FileError::Unavailable(_) | FileError::Retracted(_) | FileError::Expired(_) => "unknown_file",
+        FileError::Room(error) => room_code(error),
         FileError::Thread(_) => "busy",
         FileError::Quota { .. } | FileError::Full(_) => "quota",
         _ => "bad_file",
+    }
+}
+
+fn room_code(error: &RoomError) -> &'static str {
+    match error {
+        RoomError::Unknown(_) => "unknown_room",
+        RoomError::Archived(_) => "archived_room",
+        RoomError::Exists(_) => "name_in_use",
+        RoomError::TooMany => "quota",
+        RoomError::LongTopic(_) => "too_long",
+        RoomError::History(_) => "busy",
+        _ => "bad_name",
+    }
+}
+
+fn edit_code(error: &EditError) -> &'static str {
+    match error {
+        EditError::Unknown(_) => "unknown_message",
+        EditError::NotAuthor(_) => "not_author",
+        EditError::Unfinished => "busy",
+        EditError::Full(_) => "quota",
+        EditError::Room(error) => room_code(error),
+        _ => "not_editable",
+    }
+}
+
+fn account_code(error: &AccountError) -> &'static str {
+    match error {
+        AccountError::Exists(_) | AccountError::Taken(_) => "name_in_use",
+        AccountError::Special(_) => "bad_name",
+        AccountError::Unknown(_) | AccountError::Ambiguous(_) => "unknown_member",
+        AccountError::Protected => "not_removable",
+        AccountError::NotModerator => "bad_command",
+        AccountError::Ended(_) => "left",
+        _ => "quota",
     }
 }
 
@@ -256,6 +328,7 @@ fn hook_code(error: &HookError) -> &'static str {
         HookError::LongName => "bad_name",
         HookError::Exists(_) => "name_in_use",
         HookError::Unknown(_) => "unknown_hook",
+        HookError::Room(error) => room_code(error),
         HookError::Ended(_) => "left",
         _ => "quota",
     }
@@ -284,6 +357,7 @@ fn claim_code(error: &ClaimError) -> &'static str {
         ClaimError::NeedsVoters => "no_voters",
         ClaimError::NoQuorum | ClaimError::Undecided(_) => "no_quorum",
         ClaimError::BacklogFull(_) => "backlog_full",
+        ClaimError::Barred(_) => "barred",
         ClaimError::Ended(_) => "left",
         _ => "quota",
     }
@@ -313,7 +387,10 @@ fn lock_code(error: &LockError) -> &'static str {
         LockError::Refused(LockRefusal::SessionsFull) => "quota",
         LockError::Refused(_) => "bad_command",
         LockError::Diverged => "history_diverged",
-        LockError::Busy => "busy",
+        LockError::Busy | LockError::InUse => "busy",
+        LockError::StaleHandle => "stale_handle",
+        LockError::NotHeld | LockError::ChangedHands => "not_held",
+        LockError::NeedsLevel3 => "needs_upgrade",
         LockError::Ended(_) => "left",
         _ => "no_leader",
     }

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use folkmoot::{
-    Annotation, Attachment, Fence, FileId, FileSpace, Hook, Index, Kept, KeptState, Leader, Line, Member, Members,
-    MessageId, Name, PeerId, Person, Post, Posts, Tags, Timestamp, Topic, text,
+    Annotation, Attachment, Fence, FileId, FileSpace, Headline, Hook, Index, Kept, KeptState, Leader, Line, Member,
+    Members, MessageId, Name, Parts, PeerId, Person, Post, Posts, RoomName, Tags, Timestamp, Topic, text,
 };
 use secure::Invitation;
 use serde::{Serialize, Serializer};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::wire::{File, Invited, Leadership, Page, Sent, Stored};
 
@@ -129,11 +129,17 @@ impl<'a> From<&'a Topic> for TopicFields<'a> {
 }
 
 pub(super) fn of_hooks<S: Serializer>(hooks: &[Hook], serializer: S) -> Result<S::Ok, S::Error> {
-    let fields = |hook: &Hook| json!({ "name": hook.name, "by": hook.by, "created": hook.created.to_string() });
+    let fields = |hook: &Hook| {
+        let mut fields = json!({ "name": hook.name, "by": hook.by, "created": hook.created.to_string() });
+        if let Some(room) = &hook.room {
+            fields["room"] = json!(room);
+        }
+        fields
+    };
     serializer.collect_seq(hooks.iter().map(fields))
 }
 
-/// The fields that an annotation adds to its message.
+/// The fields that a message gets from its annotation and from the parts of its text.
 #[derive(Serialize)]
 pub(super) struct Annotated {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -144,6 +150,16 @@ pub(super) struct Annotated {
     key: Option<String>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     hook: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    room: Option<RoomName>,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    label: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reaction: Option<Value>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    replaces: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    alert: Option<Headline>,
 }
 
 /// The fields of a private message that may wait.
@@ -157,11 +173,21 @@ pub(super) struct KeptFields<'a> {
     state: KeptState,
 }
 
-impl From<&Annotation> for Annotated {
-    fn from(Annotation { reply_to, file, key, .. }: &Annotation) -> Self {
+impl Annotated {
+    pub(super) fn new(Annotation { reply_to, file, key, replaces, .. }: &Annotation, parts: Parts<'_>) -> Self {
         let hook = key.is_some_and(|(author, _)| author == Person::HOOK);
         let key = key.map(|(_, key)| key.to_string());
-        Self { reply_to: reply_to.map(|id| id.to_string()), file: file.as_ref().map(File::from), key, hook }
+        Self {
+            reply_to: reply_to.map(|id| id.to_string()),
+            file: file.as_ref().map(File::from),
+            key,
+            hook,
+            room: parts.room,
+            label: parts.label.into(),
+            reaction: parts.reaction.map(|reaction| json!({ "with": reaction.with, "on": reaction.is_on })),
+            replaces: replaces.iter().map(ToString::to_string).collect(),
+            alert: parts.alert,
+        }
     }
 }
 
@@ -214,10 +240,13 @@ pub(super) struct Entry<'a> {
     line: &'a Line,
     #[serde(flatten)]
     annotation: Annotated,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    original: Option<Value>,
 }
 
 pub(super) fn entry(post: &Post) -> Entry<'_> {
-    Entry { line: &post.line, annotation: (&post.annotation).into() }
+    let original = post.original.map(|first| json!({ "index": first.index, "sent_at": first.sent_at.to_string() }));
+    Entry { line: &post.line, annotation: Annotated::new(&post.annotation, post.parts()), original }
 }
 
 /// Returns a page on which each message has the fields that `entry` gives it.

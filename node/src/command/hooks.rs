@@ -1,21 +1,23 @@
 //! The command `hook`.
 
-use folkmoot::Node;
+use folkmoot::{Node, RoomName};
 
 use super::arguments::HookCommand;
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
+use super::text::rooms::RoomReply;
 use crate::display::links::links;
 
 impl HookCommand {
     pub(super) async fn run(self, node: &Node) -> Outcome {
         Ok(match self {
             Self::List => Reply::Hooks { hooks: node.hooks().list().await? },
-            Self::New(name) => {
+            Self::New { name, room } => {
                 let mut pages = node.hooks().pages().await?;
                 pages.sort_by_key(|page| links().is_none_or(|own| own.page != *page));
                 let first = pages.first().ok_or(CommandError::NoReceiver)?.clone();
-                let (token, unreached) = node.hooks().create(name).await?;
+                let (token, unreached) =
+                    node.hooks().create_in(name, room.as_deref().unwrap_or(RoomName::MAIN)).await?;
                 let url = |page: &String| format!("{page}hooks/{token}");
                 Reply::HookCreated {
                     token: token.to_string(),
@@ -23,6 +25,9 @@ impl HookCommand {
                     urls: pages.iter().map(url).collect(),
                     unreached,
                 }
+            }
+            Self::Move { name, room } => {
+                Reply::Room(RoomReply::HookMoved { unreached: node.hooks().move_to(&name, &room).await?, name, room })
             }
             Self::Revoke(name) => Reply::HookRevoked { unreached: node.hooks().revoke(&name).await?, name },
             Self::Confirm(name) => Reply::HookConfirmed { unreached: node.hooks().confirm(&name).await?, name },

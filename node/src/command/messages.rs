@@ -5,38 +5,30 @@ use std::io;
 use std::path::PathBuf;
 
 use folkmoot::{
-    FileError, HistoryError, Index, Kept, KeptState, MessageId, Name, Node, Person, PostError, Posts, Query, SentFile,
-    Speaker, Timestamp,
+    Delivery, FileError, HistoryError, Index, MessageId, MsgError, Node, PostError, Posts, Query, SentFile, Speaker,
+    Timestamp, User,
 };
 use transport::runtime;
 
-use super::arguments::Target;
 use super::error::CommandError;
-use super::paging::{self, MAX_LINES};
+use super::paging::{self, MAX_FILES};
 use super::reply::{Outcome, Reply};
 
-pub(super) async fn post(node: &Node, speaker: Speaker<'_>, text: &str, reply_to: Option<Target>) -> Outcome {
-    let reply_to = match reply_to {
-        Some(target) => Some(resolve(node, speaker, target).await?),
-        None => None,
+/// Sends a private message that does not wait, for a user or for the member.
+pub(super) async fn msg(node: &Node, user: Option<&User>, to: String, text: String) -> Outcome {
+    let sent = match user {
+        Some(user) => async { Ok(user.msg(&to, &text).await?.await?) }.await,
+        None => node.msg(&to, &text).await,
     };
-    if let Some(id) = reply_to
-        && let Some(author) = speaker.private_author(id).await?
-    {
-        return keep(speaker, author.to_string(), text.into()).await;
+    match sent {
+        Ok(Delivery { message, delivered }) => Ok(Reply::Sent { message, delivered, state: None, to, text }),
+        Err(MsgError::UnknownMember(_)) if node.lobby().guests().reserved(&to).is_some() => {
+            // This fails if a member has the name too.
+            node.people().find(to.clone()).await?;
+            Err(CommandError::Away(to))
+        }
+        Err(error) => Err(error.into()),
     }
-    Ok(Reply::Said { message: speaker.replying_to(reply_to).say(text).await? })
-}
-
-pub(super) async fn retract(node: &Node, speaker: Speaker<'_>, target: Target) -> Outcome {
-    let message = resolve(node, speaker, target).await?;
-    Ok(Reply::Retracted { message, unreached: speaker.retract(message).await?, notice: TEXT_STAYS })
-}
-
-pub(super) async fn keep(speaker: Speaker<'_>, to: String, text: String) -> Outcome {
-    let Kept { id: message, state, to: name, .. } = speaker.keep(&to, &text).await?;
-    let to = if Name::id_in(&to).is_some() { name.to_string() } else { to };
-    Ok(Reply::Sent { message, delivered: state == KeptState::Delivered, state: Some(state), to, text })
 }
 
 pub(super) async fn send(speaker: Speaker<'_>, path: PathBuf) -> Outcome {
@@ -53,57 +45,33 @@ pub(super) async fn send(speaker: Speaker<'_>, path: PathBuf) -> Outcome {
     Ok(Reply::Stored { file, message, copies })
 }
 
-/// Sets the topic if there is a `text`, and replies with it.
-pub(super) async fn topic(node: &Node, text: Option<String>) -> Outcome {
-    let (topic, unreached) = match text {
-        Some(text) => node.set_topic(&text).await.map(|(topic, unreached)| (Some(topic), Some(unreached)))?,
-        None => (node.topic().await?, None),
-    };
-    Ok(Reply::Topic { topic, unreached })
+/// Returns messages of one room, or of all.
+pub(super) async fn posts(node: &Node, room: Option<&str>, query: Query) -> Result<Posts, CommandError> {
+    Ok(match room {
+        Some(room) => node.rooms().posts(room, query).await?,
+        None => node.archive().posts(query).await?,
+    })
 }
 
-pub(super) async fn history(node: &Node, query: Query, since: Option<Timestamp>) -> Outcome {
+pub(super) async fn files(node: &Node, room: Option<&str>) -> Outcome {
+    Ok(Reply::Files(match room {
+        Some(room) => node.rooms().files(room, MAX_FILES).await?,
+        None => node.archive().files(MAX_FILES).await?,
+    }))
+}
+
+pub(super) async fn history(node: &Node, room: Option<&str>, query: Query, since: Option<Timestamp>) -> Outcome {
     let Query::From(mut from, most) = query else {
-        return Ok(Reply::History { posts: paging::keep_last(node.archive().posts(query).await?), first: None });
+        return Ok(Reply::History { posts: paging::keep_last(posts(node, room, query).await?), first: None });
     };
     let first = if let Err(HistoryError::Gone(first)) = node.entries(from, 0).await { Index::new(first) } else { None };
     if let Some(time) = since {
         from = node.archive().skip_to(time, from).await?;
     }
-    Ok(Reply::History { posts: paging::keep_first(node.archive().posts(Query::From(from, most)).await?), first })
+    Ok(Reply::History { posts: paging::keep_first(posts(node, room, Query::From(from, most)).await?), first })
 }
 
 pub(super) async fn find(node: &Node, id: MessageId) -> Outcome {
     let post = node.archive().find(id).await?.ok_or(PostError::Unknown(id))?;
     Ok(Reply::History { posts: Posts::new(vec![post], false), first: None })
 }
-
-async fn resolve(node: &Node, speaker: Speaker<'_>, target: Target) -> Result<MessageId, CommandError> {
-    let query = match target {
-        Target::Id(id) => return Ok(id),
-        Target::Index(index) => Query::From(index, 1),
-        Target::OwnLast => Query::Last(MAX_LINES),
-    };
-    let mut lines = node.archive().posts(query).await?.posts.into_iter().map(|post| post.line);
-    let found = match target {
-        Target::Index(index) => {
-            lines.find(|line| line.index == Some(index)).ok_or(format!("there is no message #{index}"))
-        }
-        _ => {
-            let own = lines.rfind(|line| Person::of(line.message.from_id) == Person::of(speaker.id()));
-            let private = speaker.kept().await?.iter().map(|kept| kept.sent_at).max();
-            match own {
-                // Somebody who wants a private message back must not lose an earlier public one.
-                _ if private >= own.as_ref().map(|line| line.message.sent_at) && private.is_some() => {
-                    Err("your last message was private and cannot be retracted: name a public one by its number".into())
-                }
-                own => own.ok_or("none of the latest messages is yours".into()),
-            }
-        }
-    };
-    found.map(|line| line.message.id).map_err(CommandError::NoMessage)
-}
-
-/// What a retraction cannot do.
-const TEXT_STAYS: &str = "members' disks, log files, terminals and members of version 0.1.0 keep the text, so change any \
-                          password in it";

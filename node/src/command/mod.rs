@@ -3,17 +3,21 @@
 //! A front end reads the [`Arguments`] in its own form, and shows the [`Outcome`] in its own way.
 
 mod arguments;
+mod author;
 pub(crate) mod backup;
 mod error;
 mod fields;
+mod held;
 mod hooks;
 pub(crate) mod json;
 mod messages;
 pub(crate) mod paging;
+pub(crate) mod people;
 pub(crate) mod plain;
 mod removal;
 pub(crate) mod reply;
 pub(crate) mod reports;
+mod rooms;
 mod table;
 pub(crate) mod text;
 pub(crate) mod typed;
@@ -23,18 +27,19 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use folkmoot::{
-    Delivery, FileId, Index, LockOptions, MessageId, MessageKey, Name, NameRefusal, Node, PeerId, Proposal,
-    ProposalState, Query, RunKey, Status, Timestamp, Token, User, UserRefusal, VoteError,
+    AccountError, FileId, Index, MessageId, MessageKey, NameRefusal, Node, PeerId, Person, Proposal, ProposalState,
+    Query, Status, Timestamp, User, VoteError,
 };
 
-use self::arguments::HookCommand;
-pub(crate) use self::arguments::{Arguments, Motion, Target};
+pub(crate) use self::arguments::{Arguments, Motion, RoomCommand, Target};
+use self::arguments::{HookCommand, PeopleCommand};
+pub(crate) use self::author::Author;
 pub(crate) use self::error::{BadCommand, CommandError};
 use self::fields::Tagged;
+pub(crate) use self::held::{Held, LockRequest, Promises};
 pub(crate) use self::reply::{Outcome, Reply};
 pub(crate) use self::table::{COMMANDS, DAY, Definition, Form, Handling, Report, Wait, read};
 use crate::display::links::links;
-use crate::display::qr;
 
 /// A command with its arguments.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -61,6 +66,24 @@ pub(crate) enum Command {
     Retract {
         message: Target,
     },
+    Edit {
+        message: Target,
+        text: String,
+    },
+    React {
+        message: Target,
+        with: String,
+        is_on: bool,
+        key: Option<MessageKey>,
+    },
+    /// Takes a message, or else the latest alert.
+    Ack {
+        message: Option<Target>,
+        key: Option<MessageKey>,
+    },
+    Room(RoomCommand),
+    /// A command that [takes a room](Self::takes_room), with that room's name.
+    InRoom(String, Box<Command>),
     Send {
         path: PathBuf,
     },
@@ -82,6 +105,8 @@ pub(crate) enum Command {
     Upgrade,
     Voters(usize),
     Locks,
+    Unlock(String),
+    Runs,
     Held(Held),
     Streamed(Streamed),
     History(Query),
@@ -92,6 +117,7 @@ pub(crate) enum Command {
     /// Sets the topic, or asks for it.
     Topic(Option<String>),
     Hook(HookCommand),
+    People(PeopleCommand),
     Calc {
         expression: String,
     },
@@ -129,34 +155,10 @@ pub(crate) enum Command {
     Leave,
 }
 
-/// A command about something that a connection holds until it ends. Only the control socket carries these out.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Held {
-    Lead,
-    Lock(String, LockOptions, Promises),
-    Alive,
-    /// The end of the work under a guard, with the reason if it has failed.
-    Release(Option<String>),
-    Once(RunKey),
-    /// The exit code of a run, or `None` if it never began.
-    Finish(Option<u8>),
-    /// The exit code of a run that another connection has won, with its key and claim.
-    FinishEarlier(RunKey, MessageId, u8),
-}
-
-/// What a client that asks for a named lock promises to do.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Promises {
-    /// It sends `alive` regularly while it holds the lock.
-    pub(crate) heartbeat: bool,
-    /// It begins no work before its first `alive` is answered.
-    pub(crate) handshake: bool,
-}
-
 /// A command whose bytes travel on its connection. Only the control socket carries these out.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Streamed {
-    Upload { name: String, size: u64 },
+    Upload { name: String, size: u64, room: Option<String> },
     Download { file: FileId, offset: u64 },
     Backup,
 }
@@ -172,15 +174,51 @@ pub(crate) enum Permission {
 }
 
 impl Command {
+    /// Returns true if a room narrows what the command reads, or is where it writes.
+    pub(crate) fn takes_room(&self) -> bool {
+        let finds_latest = matches!(self, Self::Retract { .. } | Self::Edit { .. } | Self::Ack { .. });
+        let writes = matches!(self, Self::Say { .. } | Self::Post { .. } | Self::Send { .. } | Self::Topic(_));
+        finds_latest || writes || self.returns_page()
+    }
+
+    /// Returns the command as a person means it who has typed it in a room. A reply stays with the message it answers.
+    pub(crate) fn in_room(self, room: Option<String>) -> Self {
+        match room {
+            Some(room) if self.takes_room() && !matches!(self, Self::Post { reply_to: Some(_), .. }) => {
+                Self::InRoom(room, self.into())
+            }
+            _ => self,
+        }
+    }
+
+    /// Returns the command without its room.
+    pub(crate) fn inner(&self) -> &Self {
+        if let Self::InRoom(_, command) = self { command } else { self }
+    }
+
+    pub(crate) fn split(self) -> (Option<String>, Self) {
+        if let Self::InRoom(room, command) = self { (Some(room), *command) } else { (None, self) }
+    }
+
     /// Returns who may run the command, and whether it [waits](Self::waits).
     fn rules(&self) -> (Permission, bool) {
         use Permission::{MembersOnly, Personal, Question};
         match self {
+            Self::InRoom(_, command) => command.rules(),
+            // These keep their order, because the next command may depend on them.
+            Self::React { .. } | Self::Ack { .. } => (Personal, false),
+            // A message that overtook one of these would become the last, and be lost.
+            Self::Edit { message: Target::OwnLast, .. } | Self::Retract { message: Target::OwnLast } => {
+                (Personal, false)
+            }
+            Self::Room(RoomCommand::Change(..)) => (MembersOnly, false),
+            Self::Room(_) => (Question, false),
+            Self::Edit { .. } => (Personal, true),
             Self::Say { .. } | Self::Post { .. } | Self::Waiting | Self::Leave => (Personal, false),
             Self::Msg { .. } | Self::Keep { .. } | Self::Retract { .. } | Self::Nick { .. } | Self::Vote { .. } => {
                 (Personal, true)
             }
-            Self::Topic(Some(_)) | Self::Hook(_) | Self::Locks => (MembersOnly, true),
+            Self::Topic(Some(_)) | Self::Hook(_) | Self::Locks | Self::Unlock(_) | Self::Runs => (MembersOnly, true),
             Self::Leader
             | Self::Leaders
             | Self::Proposals
@@ -201,9 +239,12 @@ impl Command {
             Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } | Self::Upgrade | Self::Voters(_) => {
                 (MembersOnly, true)
             }
-            Self::Send { .. } | Self::Fetch { .. } | Self::Files | Self::NewWeb | Self::StepDown { .. } => {
-                (MembersOnly, true)
-            }
+            Self::Send { .. }
+            | Self::Fetch { .. }
+            | Self::Files
+            | Self::People(_)
+            | Self::NewWeb
+            | Self::StepDown { .. } => (MembersOnly, true),
         }
     }
 
@@ -219,54 +260,74 @@ impl Command {
 
     /// Carries out the command for a user of this member, if it is permitted.
     pub(crate) async fn run_as(self, user: &User, node: &Node) -> Outcome {
-        let speaker = node.speaker().for_user(user);
-        match self {
-            Self::Say { text } => Ok(Reply::Said { message: user.say(&text).await? }),
-            Self::Msg { to, text } => {
-                let Delivery { message, delivered } = user.msg(&to, &text).await?.await?;
-                Ok(Reply::Sent { message, delivered, state: None, to, text })
-            }
-            Self::Post { text, reply_to, key } => messages::post(node, speaker.with_key(key), &text, reply_to).await,
-            Self::Keep { to, text } => messages::keep(speaker, to, text).await,
-            Self::Waiting => Ok(Reply::Waiting { messages: speaker.kept().await? }),
-            Self::Retract { message } => messages::retract(node, speaker, message).await,
-            Self::Nick { name } => rename(name, |name| user.rename(name)).await,
-            Self::Vote { .. } => Err(VoteError::NotAnElector.into()),
-            Self::Leave => Ok(Reply::Leaving),
-            question if question.permission() == Permission::Question => question.run(node).await,
+        match self.permission() {
+            Permission::MembersOnly => Err(members_only(node).await),
+            _ => self.run_for(Some(user), node).await,
+        }
+    }
+
+    /// Returns true if a moderator can do more with the command than other guests.
+    pub(crate) fn is_moderation(&self) -> bool {
+        matches!(
+            self.inner(),
+            Self::Topic(Some(_))
+                | Self::Room(RoomCommand::Change(..))
+                | Self::Remove { .. }
+                | Self::Retract { message: Target::Id(_) | Target::Index(_) }
+        )
+    }
+
+    /// Carries out such a command for a moderator, who may be a user of another member.
+    pub(crate) async fn moderate(self, moderator: Person, node: &Node) -> Outcome {
+        let name = node.lobby().guests().moderator(moderator).cloned().ok_or(AccountError::NotModerator)?;
+        let (room, command) = self.split();
+        match command {
+            Self::Topic(text) => rooms::topic(node, room.as_deref(), text, Some(name)).await,
+            Self::Room(command) => command.run(node, Some(name)).await,
+            Self::Retract { message } => Author::new(node, None, None).take_down(moderator, message).await,
+            Self::Remove { name } => removal::remove_as(node, moderator, name).await,
             _ => Err(members_only(node).await),
         }
     }
 
     /// Returns true if nothing happens twice when the command is carried out again.
     pub(crate) fn is_repeatable(&self) -> bool {
-        !matches!(self, Self::Say { .. } | Self::Post { key: None, .. } | Self::Msg { .. } | Self::Keep { .. })
+        !matches!(self.inner(), Self::Say { .. } | Self::Post { key: None, .. } | Self::Msg { .. } | Self::Keep { .. })
     }
 
     /// Returns true if the reply is a page of the history, which may be long.
     pub(crate) fn returns_page(&self) -> bool {
-        matches!(self, Self::History(_) | Self::Since(..) | Self::Search { .. } | Self::Files)
+        matches!(self.inner(), Self::History(_) | Self::Since(..) | Self::Search { .. } | Self::Files)
     }
 
     /// Carries out the command.
     pub(crate) async fn run(self, node: &Node) -> Outcome {
-        let speaker = node.speaker();
-        Ok(match self {
-            Self::Say { text } => Reply::Said { message: node.say(&text).await? },
-            Self::Msg { to, text } => {
-                let Delivery { message, delivered } = node.msg(&to, &text).await?;
-                Reply::Sent { message, delivered, state: None, to, text }
-            }
-            Self::Post { text, reply_to, key } => messages::post(node, speaker.with_key(key), &text, reply_to).await?,
-            Self::Keep { to, text } => messages::keep(speaker, to, text).await?,
-            Self::Waiting => Reply::Waiting { messages: speaker.kept().await? },
-            Self::Retract { message } => messages::retract(node, speaker, message).await?,
-            Self::Send { path } => messages::send(speaker, path).await?,
+        self.run_for(None, node).await
+    }
+
+    /// Carries out a command that a user is permitted, or any for the member itself.
+    async fn run_for(self, user: Option<&User>, node: &Node) -> Outcome {
+        let (room, command) = self.split();
+        let room = room.as_deref();
+        let author = Author::new(node, user, room);
+        Ok(match command {
+            Self::InRoom(..) => return Err(CommandError::Invalid("a command takes only one room".into())),
+            Self::Say { text } => author.post(&text, None, None).await?,
+            Self::Post { text, reply_to, key } => author.post(&text, reply_to, key).await?,
+            Self::Msg { to, text } => messages::msg(node, user, to, text).await?,
+            Self::Keep { to, text } => author.keep(to, text).await?,
+            Self::Waiting => author.waiting().await?,
+            Self::Retract { message } => author.retract(message).await?,
+            Self::Edit { message, text } => author.edit(message, &text).await?,
+            Self::React { message, with, is_on, key } => author.react(message, &with, is_on, key).await?,
+            Self::Ack { message, key } => author.ack(message, key).await?,
+            Self::Nick { name } => rename(node, user, name).await?,
+            Self::Vote { .. } if user.is_some() => return Err(VoteError::NotAnElector.into()),
+            Self::Send { path } => messages::send(node.speaker().in_room(room), path).await?,
             Self::Fetch { file, output } => Reply::Fetched(wire::Fetched {
                 size: node.archive().save(file, output.clone()).await?,
                 output: output.display().to_string(),
             }),
-            Self::Nick { name } => rename(name, |name| node.rename(name)).await?,
             Self::Members => Reply::Members(Tagged { list: node.members().await?, tags: node.tags().await? }),
             Self::Leader => reports::leader(node).await?,
             Self::StepDown { heir } => Reply::SteppedDown { leader: node.step_down(heir.as_deref()).await? },
@@ -274,21 +335,25 @@ impl Command {
                 node.set_voters(count).await?;
                 Reply::Voters { voters: count, missing: node.status().await?.missing }
             }
-            Self::Locks => Reply::Locks { locks: node.locks().await? },
+            Self::Locks => reports::locks(node.locks().await?),
+            Self::Unlock(name) => unlock(node, name).await?,
+            Self::Runs => reports::runs(node).await?,
             Self::Upgrade => Reply::Upgraded { level: node.upgrade().await? },
             Self::Held(_) | Self::Streamed(_) => {
                 return Err(CommandError::Invalid("only the control socket takes this command".into()));
             }
             Self::Leaders => Reply::Leaders { leaders: node.leaders().await? },
-            Self::History(query) => messages::history(node, query, None).await?,
-            Self::Since(time, from, most) => messages::history(node, Query::From(from, most), Some(time)).await?,
+            Self::History(query) => messages::history(node, room, query, None).await?,
+            Self::Since(time, from, most) => messages::history(node, room, Query::From(from, most), Some(time)).await?,
             Self::Discard(file) if node.archive().discard(file) => Reply::Discarded {},
             Self::Discard(file) => return Err(CommandError::NoCopy(file)),
-            Self::Files => Reply::Files(node.archive().files(paging::MAX_FILES).await?),
+            Self::Files => messages::files(node, room).await?,
             Self::Find(id) => messages::find(node, id).await?,
-            Self::Search(query) => Reply::Found(paging::keep_last(node.archive().posts(query).await?)),
-            Self::Topic(text) => messages::topic(node, text).await?,
+            Self::Search(query) => Reply::Found(paging::keep_last(messages::posts(node, room, query).await?)),
+            Self::Topic(text) => rooms::topic(node, room, text, None).await?,
+            Self::Room(command) => command.run(node, None).await?,
             Self::Hook(command) => command.run(node).await?,
+            Self::People(command) => command.run(node).await?,
             Self::Calc { expression } => Reply::Calculated { value: node.calc(&expression).await? },
             Self::Propose { text } => Reply::Proposed { proposal: node.propose(&text).await? },
             Self::Vote { on, consent } => vote(node, on, consent).await?,
@@ -306,17 +371,12 @@ impl Command {
                 reports::check_address(node).await?;
                 Reply::InvitedAll { invitation: node.access().invitation() }
             }
-            Self::Takeover { lost } => {
-                if let lacking @ 1.. = node.disks_lacking().await? {
-                    return Err(CommandError::TooFewDisks(lacking));
-                }
-                node.takeover(lost.clone()).await?;
-                Reply::TakenOver { lost }
-            }
+            Self::Takeover { lost } => take_over(node, lost).await?,
             Self::Status => reports::status(node, node.status().await?, Some(node.details().await?)).await?,
             Self::Doctor => reports::diagnosis(node).await?,
-            Self::Web => web(&links().ok_or(CommandError::NoPage)?.page, node.lobby().link().await?, None),
-            Self::NewWeb => new_web(node).await?,
+            Self::Web if links().is_none() => return Err(CommandError::NoPage),
+            Self::Web => people::web(node, node.lobby().link().await?)?,
+            Self::NewWeb => people::new_web(node).await?,
             Self::Events => Reply::Following {},
             Self::Leave => Reply::Leaving,
         })
@@ -327,6 +387,19 @@ impl Command {
 pub(crate) async fn members_only(node: &Node) -> CommandError {
     let refuse = |status: Status| CommandError::Invalid(format!("only members do that: ask {}", status.name));
     node.status().await.map_or_else(CommandError::from, refuse)
+}
+
+async fn take_over(node: &Node, lost: Vec<String>) -> Outcome {
+    if let lacking @ 1.. = node.disks_lacking().await? {
+        return Err(CommandError::TooFewDisks(lacking));
+    }
+    node.takeover(lost.clone()).await?;
+    Ok(Reply::TakenOver { lost })
+}
+
+async fn unlock(node: &Node, name: String) -> Outcome {
+    let revoked = node.revoke_lock(&name).await?;
+    Ok(Reply::Unlocked { name, holder: revoked.holder, wait_ms: revoked.wait.as_millis() as u64 })
 }
 
 async fn vote(node: &Node, on: Motion, consent: bool) -> Outcome {
@@ -343,27 +416,12 @@ async fn vote(node: &Node, on: Motion, consent: bool) -> Outcome {
     Ok(Reply::Voted { state: node.vote(id, consent).await? })
 }
 
-/// Replaces the guest URL. A member without a page revokes as well, and shows the new link to another's.
-async fn new_web(node: &Node) -> Outcome {
-    let other = node.lobby().pages().await?.pop().map(|(_, url)| url);
-    let page = links().map(|links| links.page.clone()).or(other).ok_or(CommandError::NoPage)?;
-    let (token, unreached) = node.lobby().replace_link().await?;
-    Ok(web(&page, token, Some(unreached)))
-}
-
-pub(crate) fn web(page: &str, token: Token, unreached: Option<Vec<Name>>) -> Reply {
-    let link = format!("{page}#{token}");
-    Reply::Web { qr: qr::rows(&link).unwrap_or_default(), link, unreached }
-}
-
-/// Asks for another name, with the function that does it for the member or for a user.
-async fn rename<R>(name: String, rename: impl FnOnce(Name) -> R) -> Outcome
-where
-    R: Future<Output = Result<(), UserRefusal>>,
-{
-    let renamed = match name.parse() {
-        Ok(name) => rename(name).await,
-        Err(invalid) => Err(NameRefusal::Invalid(invalid).into()),
+/// Asks for another name, for a user or for the member.
+async fn rename(node: &Node, user: Option<&User>, name: String) -> Outcome {
+    let renamed = match (name.parse(), user) {
+        (Ok(name), Some(user)) => user.rename(name).await,
+        (Ok(name), None) => node.rename(name).await,
+        (Err(invalid), _) => Err(NameRefusal::Invalid(invalid).into()),
     };
     match renamed {
         Ok(()) => Ok(Reply::Renamed { name }),

@@ -18,7 +18,11 @@ pub(crate) fn read(line: &str, began_command: Option<bool>, names: &[Name]) -> R
         matches!(
             typed::parse(line),
             Ok(Typed::Command(
-                Command::Propose { .. } | Command::Search { .. } | Command::Calc { .. } | Command::Topic(_)
+                Command::Propose { .. }
+                    | Command::Search { .. }
+                    | Command::Calc { .. }
+                    | Command::Topic(_)
+                    | Command::Edit { .. }
             ))
         )
     };

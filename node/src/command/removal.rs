@@ -8,8 +8,11 @@ use super::reply::{Outcome, Reply};
 use super::text::phrases::list;
 
 /// The notice about a removed guest.
-const GUEST_CLEARED: &str =
-    "their files and waiting messages are retracted; whoever has the guest URL can join again: @web new revokes it";
+const GUEST_CLEARED: &str = "their files and waiting messages are retracted";
+
+/// The addition while the guest URL is open.
+const MAY_RETURN: &str =
+    "; whoever has the guest URL can join again: @web new revokes it, and @web close signs nobody out";
 
 /// The notice about a removed member of a group with a secret.
 const SECRET_KEPT: &str = "it still has the group's secret, and can join under another id: change the secret, as \
@@ -66,12 +69,21 @@ async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {
     let (hooks, hooks_kept) = remaining_hooks(node).await?;
     Ok(Reply::GuestRemoved {
         id,
-        notice: [GUEST_CLEARED, owner, &hooks_kept].concat(),
+        notice: [&guest_cleared(node), owner, &hooks_kept].concat(),
         files,
         unreached,
         hooks,
         name: given,
     })
+}
+
+pub(super) async fn remove_as(node: &Node, moderator: Person, given: String) -> Outcome {
+    let (id, unreached, files) = node.people().remove_as(moderator, given.clone()).await?;
+    Ok(Reply::GuestRemoved { id, notice: guest_cleared(node), files, unreached, hooks: Vec::new(), name: given })
+}
+
+fn guest_cleared(node: &Node) -> String {
+    [GUEST_CLEARED, if node.lobby().guests().is_closed() { "" } else { MAY_RETURN }].concat()
 }
 
 /// Returns the names of the hooks, whose URLs a removed person may know, and the addition to the notice about them.

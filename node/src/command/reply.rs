@@ -1,5 +1,7 @@
 //! The outcome of a command, as fields for programs and as text for people.
 
+use std::collections::BTreeMap;
+
 use folkmoot::text::{self, escape};
 use folkmoot::{
     Address, Attachment, Details, Fence, FileSpace, Finding, HeldLock, Hook, Index, Kept, KeptState, Leader, Level,
@@ -10,9 +12,11 @@ use serde::Serialize;
 
 use super::error::CommandError;
 use super::fields::{self, Tagged};
+use super::text::people::{self, PeopleReply};
+use super::text::rooms::RoomReply;
 use super::text::shown::Shown;
-use super::text::{files, format, history, locks, notices, phrases, proposals};
-use super::wire::{Diagnosis, Fetched};
+use super::text::{files, format, history, locks, notices, phrases, proposals, runs};
+use super::wire::{Diagnosis, Fetched, KeyedRun};
 use crate::display::qr;
 
 /// The outcome of a command.
@@ -89,6 +93,18 @@ pub(crate) enum Reply {
     },
     Locks {
         locks: Vec<HeldLock>,
+        /// When each was granted. It stands apart because released programs compare whole locks.
+        since: BTreeMap<String, String>,
+    },
+    Unlocked {
+        name: String,
+        holder: String,
+        wait_ms: u64,
+    },
+    Runs {
+        runs: Vec<KeyedRun>,
+        /// False if the list may be out of date.
+        current: bool,
     },
     Upgraded {
         level: Level,
@@ -198,11 +214,26 @@ pub(crate) enum Reply {
         unreached: Option<Vec<Name>>,
         /// The rows of the QR code: `1` for a dark module.
         qr: Vec<String>,
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        closed: bool,
+        /// After a revocation, the accounts that it has ended.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        accounts: Vec<Name>,
     },
+    People(PeopleReply),
+    Room(RoomReply),
     /// The events follow.
     Following {},
     /// The member is to leave, once open commands have their replies.
     Leaving,
+}
+
+fn upgraded(level: Level) -> String {
+    if level < Level::LATEST {
+        let rest = "level 3 needs version 0.1.3 at every member, and `status` shows their versions";
+        return format!("the group is at level {level}, and there is no way back to version 0.1.1; {rest}");
+    }
+    format!("the group is at level {level}, and there is no way back to version 0.1.2")
 }
 
 fn invited(invitation: &Invitation, lifetime: Option<u64>) -> Shown {
@@ -225,11 +256,10 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Decided { state, number }) => {
             return complaint(format!("proposal #{number} is decided already: {}", state.as_str()));
         }
-        Ok(Reply::Web { link, unreached, .. }) => {
-            let notice = if is_local(link) { LOCAL_PAGE } else { "" };
-            let revoked = unreached.as_deref().map(notices::link_revoked).unwrap_or_default();
-            return Some(Shown::Command(format!("{}\n{link}{notice}{revoked}", qr::draw(link).unwrap_or_default())));
+        Ok(Reply::Web { link, unreached, closed, accounts, .. }) => {
+            return Some(web(link, unreached.as_deref(), *closed, accounts));
         }
+        Ok(Reply::People(reply)) => return Some(reply.shown(link_warning)),
         Ok(Reply::Invited { invitation, seconds }) => return Some(invited(invitation, Some(*seconds))),
         Ok(Reply::InvitedAll { invitation: Some(invitation) }) => return Some(invited(invitation, None)),
         Ok(Reply::InvitedAll { invitation: None }) => {
@@ -250,10 +280,10 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
             format!("the group has {voters} voters, but gets no vote from {} at present", phrases::list(missing))
         }
         Ok(Reply::Voters { voters, .. }) => format!("the group has {voters} voters: `status` names them"),
-        Ok(Reply::Upgraded { level }) => {
-            format!("the group is at level {level}, and there is no way back to version 0.1.1")
-        }
-        Ok(Reply::Locks { locks }) => locks::list(locks),
+        Ok(Reply::Upgraded { level }) => upgraded(*level),
+        Ok(Reply::Locks { locks, .. }) => locks::list(locks, now),
+        Ok(Reply::Unlocked { name, holder, wait_ms }) => locks::revoked(name, holder, *wait_ms),
+        Ok(Reply::Runs { runs, current }) => runs::list(runs, *current),
         Ok(Reply::Leaders { leaders }) => format::leaders(leaders),
         Ok(Reply::History { posts: page, .. }) => return Some(history::last(history::rows(page), page.more)),
         Ok(Reply::Found(page)) => return Some(history::found(history::rows(page), page.more)),
@@ -261,12 +291,12 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Retracted { unreached, notice, .. }) => {
             format!("retracted, but {notice}{}", notices::unreached(unreached))
         }
-        Ok(Reply::Stored { file, copies, .. }) => notices::stored(file, *copies),
+        Ok(Reply::Stored { file, copies, .. }) => notices::stored(file, *copies, format::Ids::Whole),
         Ok(Reply::Fetched(Fetched { output, size })) => {
             format!("saved {} ({})", escape(output), chat::file::size(*size))
         }
         Ok(Reply::Discarded {}) => "this member's copy is deleted; other members keep theirs".into(),
-        Ok(Reply::Files(space)) => files::space(space),
+        Ok(Reply::Files(space)) => files::space(space, format::Ids::Whole),
         Ok(Reply::GuestRemoved { name, notice, unreached, .. }) => {
             format!("{} is removed; {notice}{}", escape(name), notices::unreached(unreached))
         }
@@ -279,6 +309,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
             notices::diagnosis(findings, certificate_expires.as_deref())
         }
         Ok(Reply::Topic { topic, unreached }) => notices::topic(topic.as_ref(), unreached.as_deref()),
+        Ok(Reply::Room(reply)) => reply.text(),
         Ok(Reply::Hooks { hooks }) => notices::hooks(hooks),
         Ok(Reply::HookCreated { urls, unreached, .. }) => {
             return Some(notices::hook_created(urls, urls.iter().any(|url| is_local(url)), unreached));
@@ -306,6 +337,16 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
 /// The notice below a link to a page that only this machine reaches.
 const LOCAL_PAGE: &str = "\n**it works on this machine only: for phones, connect to their network, then restart with \
      --web-bind and --web-cert or --insecure-web**";
+
+fn web(link: &str, unreached: Option<&[Name]>, is_closed: bool, accounts: &[Name]) -> Shown {
+    let revoked = unreached.map(notices::link_revoked).unwrap_or_default() + &people::lapsed(accounts);
+    let closed = if is_closed { format!("\n**{}**", people::CLOSED) } else { String::new() };
+    Shown::Command(format!("{}\n{link}{}{revoked}{closed}", qr::draw(link).unwrap_or_default(), link_warning(link)))
+}
+
+fn link_warning(link: &str) -> &'static str {
+    if is_local(link) { LOCAL_PAGE } else { "" }
+}
 
 /// Returns true if a link leads each machine to itself.
 fn is_local(link: &str) -> bool {

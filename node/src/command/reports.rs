@@ -4,7 +4,7 @@ use folkmoot::{Details, Finding, FindingKind, Node, Status};
 
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
-use super::wire::Diagnosis;
+use super::wire::{Diagnosis, KeyedRun};
 use crate::display::concerns;
 
 pub(super) async fn leader(node: &Node) -> Outcome {
@@ -39,4 +39,15 @@ pub(super) async fn check_address(node: &Node) -> Result<(), CommandError> {
     let is_lost = |finding: &Finding| finding.kind == FindingKind::AddressLost && finding.members.contains(&name);
     let lost = node.diagnose().await?.into_iter().find(is_lost);
     lost.map_or(Ok(()), |finding| Err(CommandError::AddressLost(address, finding.remedy)))
+}
+
+pub(super) async fn runs(node: &Node) -> Outcome {
+    let list = node.runs().await?;
+    let runs = list.runs.iter().map(|it| KeyedRun { key: it.title(), run: (&it.run).into() }).collect();
+    Ok(Reply::Runs { runs, current: list.is_current })
+}
+
+pub(super) fn locks(locks: Vec<folkmoot::HeldLock>) -> Reply {
+    let since = locks.iter().filter_map(|lock| Some((lock.name.clone(), lock.since?.to_string()))).collect();
+    Reply::Locks { locks, since }
 }

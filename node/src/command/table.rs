@@ -1,22 +1,20 @@
 //! The table of commands: the name, arguments and help of each, and how its arguments are read.
 
-use std::fmt::Display;
-use std::str::FromStr;
-use std::time::Duration;
+mod readers;
 
-use folkmoot::{LockOptions, Query, Timestamp};
 use group::service::VoterCount;
 
-use super::arguments::{Arguments, Target};
+use self::readers::{history, hook, key, person, react, room, say, search, web};
+use super::arguments::{Arguments, parse};
 use super::error::BadCommand;
-use super::paging::{MAX_LINES, USUAL_LINES};
-use super::{Command, Held, HookCommand, Promises, Streamed};
+use super::held::{self, Held};
+use super::{Command, Streamed};
 
 /// The definition of a command.
 pub(crate) struct Definition {
     /// The form of the command.
     pub(crate) form: Form,
-    /// For a shell subcommand: the JSON field of each argument, and the line for the help.
+    /// For a shell subcommand: the JSON field of each argument that it shares with `form`, and the line for the help.
     pub(crate) shell: Option<(&'static [&'static str], &'static str)>,
     pub(crate) handling: Handling,
     /// Reads the arguments.
@@ -58,8 +56,8 @@ pub(crate) enum Report {
     Delivery,
     /// Prints it, and exits with 1 if a finding is more than advice.
     Findings,
-    /// Fetches as many earlier pages as were asked for, and prints the messages.
-    History,
+    /// Fetches as many earlier pages as were asked for, and prints the messages. Only a terminal folds alerts.
+    History { folds_alerts: bool },
     /// Prints the messages that were found.
     Matches,
     /// Prints the events that follow it.
@@ -116,6 +114,24 @@ pub(crate) static COMMANDS: &[Definition] = &[
         Ok(Command::Retract { message: given.message("message")? })
     })
     .in_shell(&["message"], "Take back a message of this member or of a guest, by its id or number"),
+    define("edit", "MESSAGE TEXT", "corrects your message; MESSAGE is its number, or `last`", |given| {
+        Ok(Command::Edit { message: given.message("message")?, text: given.text("text")? })
+    })
+    .in_shell(&["message", "text"], "Correct a message of this member, by its id or number")
+    .waits(Wait::AtLength),
+    define("react", "MESSAGE EMOJI", "reacts with one emoji, +1 or -1, and calls nobody", |given| react(given, true))
+        .in_shell(&["message", "with"], "React to a message with one emoji"),
+    define("unreact", "MESSAGE EMOJI", "withdraws your reaction, or your `ack`", |given| react(given, false))
+        .in_shell(&["message", "with"], "Withdraw a reaction, or an ack"),
+    define("ack", "[MESSAGE]", "tells everyone that you have taken an alert, by default the latest", |given| {
+        Ok(Command::Ack {
+            message: given.name_if_any("message")?.map(|message| message.parse()).transpose()?,
+            key: key(given)?,
+        })
+    })
+    .in_shell(&[], "Take an alert, by default the latest that is not resolved"),
+    define("room", "[NAME]", "lists the rooms, or writes to one; also new, archive or reopen NAME", room)
+        .in_shell(&[], "List the rooms, or create, archive or reopen one"),
     define("send", "PATH", "sends a file of up to 100 MiB to everyone", |given| {
         Ok(Command::Send { path: given.path("path")? })
     }),
@@ -144,8 +160,8 @@ pub(crate) static COMMANDS: &[Definition] = &[
     })
     .in_shell(&["name"], "Hand the lead over, to NAME or to the next that can work")
     .waits(Wait::AtLength),
-    define("upgrade", "", "raises a group with fixed voters to level 2, for good", |_| Ok(Command::Upgrade))
-        .in_shell(&[], "Raise the group to level 2; there is no way back to version 0.1.1")
+    define("upgrade", "", "raises a group with fixed voters to a higher level, for good", |_| Ok(Command::Upgrade))
+        .in_shell(&[], "Raise the group's level; there is no way back to earlier versions")
         .waits(Wait::AtLength),
     define("voters", "COUNT", "changes the number of fixed voters to 1, 3, 5 or 7", |given| {
         let count = given.number("count")?.ok_or("the number of voters is missing: give 1, 3, 5 or 7")?;
@@ -155,9 +171,15 @@ pub(crate) static COMMANDS: &[Definition] = &[
     .waits(Wait::AtLength),
     define("locks", "", "the named locks, with their holders and waiters", |_| Ok(Command::Locks))
         .in_shell(&[], "List the named locks, with their holders and waiters"),
+    define("unlock", "NAME", "revokes the holder of a named lock, whose command is then stopped", |given| {
+        Ok(Command::Unlock(given.text("name")?))
+    })
+    .in_shell(&["name"], "Revoke the holder of a named lock, which stops its command"),
+    define("runs", "", "the once-keys, each with its host, start, state and exit code", |_| Ok(Command::Runs))
+        .in_shell(&[], "List the once-keys, with their hosts, states and exit codes"),
     define("history", "[N]", "the last N lines (20) with their places and times; · marks one without a place", history)
         .in_shell(&["last"], "Show the last N lines [default: 20]")
-        .reports(Report::History),
+        .reports(Report::History { folds_alerts: true }),
     define("search", "WORDS", "the last 20 lines with all the words, \"phrases\", prefix* and from:NAME", search)
         .in_shell(&["query"], "Show the last 20 lines with all the words, \"phrases\", prefix* and from:NAME")
         .reports(Report::Matches),
@@ -213,18 +235,25 @@ pub(crate) static COMMANDS: &[Definition] = &[
     })
     .in_shell(&[], "Check the group's network and work, and exit with 1 if there are findings")
     .reports(Report::Findings),
+    define("web", "[new|close|open]", "the guest URL; new: revokes it and its guests; close: admits nobody new", web)
+        .in_shell(&["switch"], "Print the guest URL, revoke it and its guests (new), or close or open it to newcomers"),
     define(
-        "web",
-        "[new]",
-        "the URL by which guests join, also as a QR code; new: revokes it and its guests",
-        |given| Ok(if given.switch("new")? { Command::NewWeb } else { Command::Web }),
+        "person",
+        "[add|remove NAME]",
+        "lists, adds or removes accounts; add NAME moderator gives that role",
+        person,
     )
-    .in_shell(&["new"], "Print the guest URL; with `new`, first revoke the old one and its guests"),
-    define("hook", "[new|revoke NAME]", "lists, creates or revokes webhooks; confirm NAME keeps a restored one", hook)
-        .in_shell(
-            &["action", "name"],
-            "List the incoming webhooks, create one and print its URLs, revoke one, or confirm a restored one",
-        ),
+    .in_shell(&[], "List accounts and guests, add an account and print its link, or remove one"),
+    define(
+        "hook",
+        "[new|revoke NAME]",
+        "lists, creates or revokes webhooks; also confirm NAME, move NAME room ROOM",
+        hook,
+    )
+    .in_shell(
+        &[],
+        "List the incoming webhooks, create one and print its URLs, move or revoke one, or confirm a restored one",
+    ),
     define("events", "", "shows what happens from now on", |_| Ok(Command::Events))
         .in_shell(&[], "Show what happens, until the member leaves")
         .reports(Report::Events),
@@ -232,34 +261,24 @@ pub(crate) static COMMANDS: &[Definition] = &[
         Ok(Command::Held(Held::Lead))
     }),
     define("lock", "NAME", "waits for a named lock, and holds it while the connection lasts", |given| {
-        let mut options = LockOptions::default();
-        options.ttl = given.number("ttl_ms")?.map_or(options.ttl, Duration::from_millis);
-        options.stop_after = given.number("stop_after_ms")?.map_or(options.stop_after, Duration::from_millis);
-        options.waits = !given.switch("no_wait")?;
-        let promises = Promises { heartbeat: given.switch("heartbeat")?, handshake: given.switch("handshake")? };
-        Ok(Command::Held(Held::Lock(given.text("name")?, options, promises)))
+        held::lock(given).map(Command::Held)
+    }),
+    define("resume", "HANDLE", "takes over a named lock or a run after its connection has ended", |given| {
+        held::resume(given).map(Command::Held)
     }),
     define("alive", "", "the heartbeat of a connection that holds a named lock", |_| Ok(Command::Held(Held::Alive))),
     define("release", "", "drops this connection's guard, and says whether the work has failed", |given| {
-        Ok(Command::Held(Held::Release(given.option("failed")?)))
+        held::release(given).map(Command::Held)
     }),
     define("once", "KEY", "claims a key, unless somebody in the group has had it", |given| {
         Ok(Command::Held(Held::Once(parse(&given.text("key")?, "a key")?)))
     }),
     define("finish", "CODE", "records the exit code of the run that this connection has won", |given| {
-        if given.switch("withdraw")? {
-            return Ok(Command::Held(Held::Finish(None)));
-        }
-        let code = given.number("code")?.and_then(|code| code.try_into().ok());
-        let code = code.ok_or("the field \"code\" is a number from 0 to 255")?;
-        Ok(Command::Held(match given.option("claim")? {
-            Some(claim) => Held::FinishEarlier(parse(&given.text("key")?, "a key")?, parse(&claim, "a claim")?, code),
-            None => Held::Finish(Some(code)),
-        }))
+        held::finish(given).map(Command::Held)
     }),
     define("upload", "NAME SIZE", "sends a file whose bytes follow on this connection", |given| {
         let size = given.number("size")?.ok_or("the field \"size\" is missing")?;
-        Ok(Command::Streamed(Streamed::Upload { name: given.text("name")?, size }))
+        Ok(Command::Streamed(Streamed::Upload { name: given.text("name")?, size, room: given.option("room")? }))
     }),
     define("download", "ID", "writes a file to this connection", |given| {
         let (file, offset) = (parse(&given.name("file")?, "the id of a file")?, given.number("offset")?);
@@ -281,60 +300,4 @@ pub(crate) fn read(name: &str, given: &mut dyn Arguments) -> Result<Command, Bad
     let names: Vec<_> = COMMANDS.iter().map(|command| command.form.name).collect();
     let (last, others) = names.split_last().expect("there are commands");
     Err(BadCommand::Unknown(format!("there is no command {name:?}: {} and {last} are known", others.join(", "))))
-}
-
-fn say(given: &mut dyn Arguments) -> Result<Command, String> {
-    let text = given.text("text")?;
-    let reply_to = given.option("reply_to")?.map(|message| message.parse::<Target>()).transpose()?;
-    let key = given.option("key")?.map(|key| parse(&key, "a key")).transpose()?;
-    Ok(if reply_to.is_none() && key.is_none() { Command::Say { text } } else { Command::Post { text, reply_to, key } })
-}
-
-/// Reads the command `search`. Programs may give plain `words` instead of a `query`.
-fn search(given: &mut dyn Arguments) -> Result<Command, String> {
-    let (text, query): (_, fn(_, _, _) -> _) = match given.text_if_any("query")? {
-        Some(query) => (query, Query::Matching),
-        None => (given.text("words")?, Query::Search),
-    };
-    Ok(Command::Search(query(text, lines(given.number("last")?), given.place("before")?)))
-}
-
-fn hook(given: &mut dyn Arguments) -> Result<Command, String> {
-    Ok(Command::Hook(match (given.keyword("new")?, given.keyword("revoke")?, given.keyword("confirm")?) {
-        (None, None, None) => HookCommand::List,
-        (Some(name), None, None) => HookCommand::New(parse(&name, "a name")?),
-        (None, Some(name), None) => HookCommand::Revoke(name),
-        (None, None, Some(name)) => HookCommand::Confirm(name),
-        _ => return Err("a hook is either new, revoked or confirmed: give one of the three".into()),
-    }))
-}
-
-/// Reads the command `history`, which returns the last lines, those from or before a place, or a single one.
-fn history(given: &mut dyn Arguments) -> Result<Command, String> {
-    if let Some(id) = given.option("message")? {
-        return Ok(Command::Find(parse(&id, "the id of a message")?));
-    }
-    let query = match (given.number("last"), given.place("from"), given.place("before")?) {
-        (last, Ok(None), None) => Query::Last(lines(last?)),
-        (last, Ok(None), Some(before)) => Query::Before(before, lines(last?)),
-        (Ok(None), Ok(Some(from)), None) => {
-            let most = lines(given.number("limit")?.or(Some(u64::MAX)));
-            match given.number("since_ms")? {
-                Some(time) => return Ok(Command::Since(Timestamp::from_millis(time), from, most)),
-                None => Query::From(from, most),
-            }
-        }
-        (Ok(None), Err(invalid), _) => return Err(invalid),
-        _ => return Err("the field \"from\" excludes \"last\" and \"before\"".into()),
-    };
-    Ok(Command::History(query))
-}
-
-fn parse<T: FromStr<Err: Display>>(given: &str, what: &str) -> Result<T, String> {
-    given.parse().map_err(|why| format!("`{}` is not {what}: {why}", folkmoot::text::quote(given)))
-}
-
-/// Returns the number of lines to return, at most [`MAX_LINES`].
-fn lines(wanted: Option<u64>) -> usize {
-    wanted.map_or(USUAL_LINES, |wanted| usize::try_from(wanted).unwrap_or(usize::MAX).min(MAX_LINES))
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use folkmoot::{
-    AcceptedSecret, BarredPeer, Leader, Line, Link, Member, Members, Message, PeerId, Post, Posts, Row, SecretId,
+    AcceptedSecret, BarredPeer, Leader, Line, Link, Member, Members, Message, Name, PeerId, Post, Posts, Row, SecretId,
     Timestamp, Traffic, Via,
 };
 use serde_json::{Value, json};

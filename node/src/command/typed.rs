@@ -41,13 +41,14 @@ static OWN: [Form; 5] = [
 ];
 
 /// The commands of programs for which a person types something else, or nothing.
-const REPLACED: [&str; 17] = [
+const REPLACED: [&str; 20] = [
     "say", "invite", "takeover", "events", "leave", "upgrade", "voters", "lead", "release", "once", "finish", "upload",
-    "download", "backup", "lock", "alive", "locks",
+    "download", "backup", "lock", "alive", "locks", "resume", "unlock", "runs",
 ];
 
 /// The commands that were names before they were commands. After an `@`, a known person of that name wins.
-const ALSO_NAMES: [&str; 5] = ["all", "here", "topic", "hook", "files"];
+const ALSO_NAMES: [&str; 11] =
+    ["all", "here", "topic", "hook", "files", "person", "room", "react", "unreact", "ack", "edit"];
 
 /// Returns the forms of all commands that a person can type, without their sign.
 pub(crate) fn forms() -> impl Iterator<Item = &'static Form> {
@@ -134,22 +135,36 @@ pub(crate) fn parse_piped(line: &str, names: &[Name]) -> Result<Typed, String> {
     }
 }
 
+/// Returns the text of `/r TEXT`, which answers a private message. Only a terminal has this command, because it depends
+/// on what the person has seen. As with [`ALSO_NAMES`], `@r` means a person if that is one of `names`.
+pub(crate) fn answer<'a>(draft: &'a str, names: &[Name]) -> Option<&'a str> {
+    let (word, rest) = first_word(draft.trim_start_matches(|c| text::is_blank(c) || text::is_unseen(c)));
+    let is_command = match word.strip_suffix(['r', 'R'])? {
+        "/" | "／" => true,
+        "@" | "＠" => names.iter().all(|name| name.key() != "r"),
+        _ => false,
+    };
+    let line = rest.trim_end_matches(['\r', '\n']);
+    is_command.then_some(if line.contains('\n') { rest } else { line })
+}
+
 /// If a first word calls everyone, returns it without its sign and punctuation, and the mark that means the same.
 fn call_of(word: &str) -> Option<(&'static str, &'static str)> {
     let name = word.strip_prefix(['@', '/'])?.trim_end_matches([',', ':', ';', '.', '!', '?']);
     mention::EVERYONE.into_iter().zip(mention::BROADCASTS).find(|(known, _)| known.eq_ignore_ascii_case(name))
 }
 
-/// Returns the text from its first word on, if that word is, or was probably meant to be, `@msg` or `@reply`. A reply is
-/// private if its message is.
-fn private_start(text: &str) -> Option<&str> {
+/// Returns the text from its first word on, if that word is, or was probably meant to be, `@msg`, `/r` or `@reply`. A
+/// reply is private if its message is.
+pub(crate) fn private_start(text: &str) -> Option<&str> {
     let start = text.trim_start_matches(|c| text::is_blank(c) || text::is_unseen(c));
     let word = first_word(start).0;
     let signs = if word.starts_with(FULL_WIDTH) { FULL_WIDTH } else { ['@', '/'] };
     let name = word.strip_prefix(signs).filter(|name| !name.contains(signs))?.to_lowercase();
     let letters: Vec<_> = name.chars().take(MAX_COMPARED).collect();
     let is_typo = ["msg", "message", "reply"].into_iter().any(|meant| is_within_one_slip(&letters, meant));
-    (name.starts_with("msg") || is_typo || PRIVATE_ELSEWHERE.contains(&&*name)).then_some(start)
+    let is_answer = name == "r" && word.starts_with(['/', '／']);
+    (name.starts_with("msg") || is_answer || is_typo || PRIVATE_ELSEWHERE.contains(&&*name)).then_some(start)
 }
 
 /// Parses one line.
@@ -272,6 +287,7 @@ impl Arguments for Words<'_> {
     fn message(&mut self, _: &str) -> Result<Target, String> {
         match self.next() {
             "" => Ok(Target::OwnLast),
+            "last" if matches!(self.form.name, "edit" | "retract") => Ok(Target::OwnLast),
             word => word.parse().map_err(|why| format!("nothing was sent: {why}")),
         }
     }
@@ -280,6 +296,18 @@ impl Arguments for Words<'_> {
         match self.next() {
             "" => Ok(false),
             word => word.eq_ignore_ascii_case(field).then_some(true).ok_or_else(|| self.usage()),
+        }
+    }
+
+    fn one_of(&mut self, fields: &[&'static str]) -> Result<Option<&'static str>, String> {
+        match self.next() {
+            "" => Ok(None),
+            word => fields
+                .iter()
+                .copied()
+                .find(|field| word.eq_ignore_ascii_case(field))
+                .map(Some)
+                .ok_or_else(|| self.usage()),
         }
     }
 
@@ -323,7 +351,8 @@ fn nearest(typed: &str) -> (&'static str, usize) {
         if begun { 0 } else { edits(&typed, name) }
     };
     let distances = forms().map(|form| (form.name, distance(form.name)));
-    distances.min_by_key(|(_, distance)| *distance).unwrap_or_default()
+    // `quit` is as near to `edit` as to `exit`.
+    distances.min_by_key(|(name, distance)| (*distance, *name == "edit")).unwrap_or_default()
 }
 
 /// The longest part of a word that is compared, in characters. No command is nearly as long.

@@ -92,6 +92,21 @@ fn nothing_that_looks_private_is_said_to_everyone() {
 }
 
 #[test]
+fn a_private_answer_is_recognised_however_it_is_typed_and_takes_no_name_away() {
+    let names = ["R", "person"].map(|name| name.parse().unwrap());
+    for start in ["/r", "/R", " /r", "\n/r", "／r"] {
+        assert_eq!(answer(&format!("{start} 5 minutes\n"), &names), Some("5 minutes"));
+        parse_among(&format!("{start} a\nb"), false, &names).unwrap_err();
+    }
+    assert_eq!(answer("@r a\n b\n", &[]), Some("a\n b\n"));
+    for text in ["@r hello", "@person list", "/r/rust", "r u there", " /r/rust"] {
+        assert_eq!(answer(text, &names), None);
+        assert_eq!(parse_among(text, false, &names), Ok(Typed::Command(Command::Say { text: text.into() })));
+    }
+    assert_eq!(parse_piped(" /r x", &[]), Ok(Typed::Command(Command::Say { text: " /r x".into() })));
+}
+
+#[test]
 fn a_pasted_reply_is_a_reply_because_it_may_be_private() {
     let (id, text) = ("67e55044-10b1-426f-9247-bb680e5fe0c8:3", "  key:\n\tvalue\n");
     for start in ["@reply", "/REPLY", " @reply", "\n@reply", "＠reply"] {
@@ -236,7 +251,7 @@ fn after_an_at_sign_a_known_person_wins_and_after_a_slash_the_command_does() {
         ("@all look", &names, say("@all look")),
         ("@topic", &[], Command::Topic(None)),
         ("/topic -", &[], Command::Topic(Some(String::new()))),
-        ("@hook new prom", &[], Command::Hook(command::HookCommand::New("prom".parse().unwrap()))),
+        ("@hook new prom", &[], Command::Hook(command::HookCommand::New { name: "prom".parse().unwrap(), room: None })),
         ("@Here: look", &[], say("@Here: look")),
         ("/here look", &[], say("@here look")),
     ] {
@@ -269,5 +284,22 @@ fn a_private_command_may_be_typed_with_a_full_width_sign() {
     let names = ["Ann", "Meg"].map(|name| name.parse::<Name>().unwrap());
     for line in ["＠Ann hello", "＠Meg hello", "／exit", "／／msg Ann hello"] {
         assert_eq!(parse_among(line, false, &names), Ok(say(line)));
+    }
+}
+
+#[test]
+fn an_edit_must_name_its_message_and_only_ones_own_is_called_last() {
+    let edit = Command::Edit { message: Target::OwnLast, text: "a\n b".into() };
+    assert_eq!(parse_draft("/edit last a\n b", true), Ok(Typed::Command(edit)));
+    for line in ["/edit", "/edit last", "/edit the text", "/react last +1", "/react #1", "/room db hello"] {
+        assert!(parse(line).is_err(), "{line}");
+    }
+}
+
+#[test]
+fn a_person_named_like_a_later_command_can_still_be_mentioned() {
+    for name in ["room", "react", "unreact", "ack", "edit"] {
+        let text = format!("@{name} hello");
+        assert_eq!(parse_among(&text, false, &[name.parse().unwrap()]), Ok(Typed::Command(Command::Say { text })));
     }
 }

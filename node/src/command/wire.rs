@@ -231,6 +231,9 @@ pub(crate) struct Guard {
     pub(crate) fence: String,
     /// The deadline, as the machine's uptime in seconds.
     pub(crate) until: f64,
+    /// What resumes a named lock on another connection. Only a reply has it, from version 0.1.3 on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) handle: Option<String>,
 }
 
 /// The reply to `finish` and `release`.
@@ -269,6 +272,25 @@ pub(crate) struct Run {
     pub(crate) state: RunState,
 }
 
+impl From<&folkmoot::Run> for Run {
+    fn from(run: &folkmoot::Run) -> Self {
+        let (state, code) = match run.state {
+            folkmoot::RunState::Running => (RunState::Running, None),
+            folkmoot::RunState::Finished(code) => (RunState::Finished, Some(code)),
+            _ => (RunState::Lost, None),
+        };
+        Self { code, runner: run.runner.to_string(), since: run.since.to_string(), state }
+    }
+}
+
+/// An item in the reply to `runs`.
+#[derive(Debug, Serialize)]
+pub(crate) struct KeyedRun {
+    pub(crate) key: String,
+    #[serde(flatten)]
+    pub(crate) run: Run,
+}
+
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum RunState {
@@ -277,6 +299,12 @@ pub(crate) enum RunState {
     /// Nothing is known of its end.
     #[serde(other)]
     Lost,
+}
+
+/// The part of the reply to `web close` and `web open` by which a client knows that the member has understood.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Closed {
+    pub(crate) closed: bool,
 }
 
 #[cfg(test)]

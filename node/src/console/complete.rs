@@ -1,12 +1,15 @@
 //! The completion of words with Tab (pure).
 
-use folkmoot::Name;
+use folkmoot::{Name, RoomName};
 
 use crate::command::Form;
 use crate::command::typed::forms;
 
 /// The most names that a completion lists. If more names match, it lists none: another letter leaves fewer.
 const MAX_LISTED: usize = 40;
+
+/// A command that only terminals have.
+static SHOW: Form = Form { name: "show", arguments: "[MESSAGE]", does: "shows a message in full" };
 
 /// Returns the completions of the last word of `typed`, and the position where that word begins. In the first column, a
 /// word with a sign is a command or a mention. Any other word is a name.
@@ -29,11 +32,30 @@ pub(super) fn candidates(typed: &str, names: &[Name]) -> (usize, Vec<String>) {
     (typed.len() - bare.len(), found)
 }
 
+/// Does the same if the last word is a room: it has a `#`, or stands where a command takes a room.
+pub(super) fn rooms(typed: &str, rooms: &[RoomName]) -> Option<(usize, Vec<String>)> {
+    let word = typed.rsplit(char::is_whitespace).next()?;
+    let before = typed.strip_suffix(word)?.to_lowercase();
+    let command: Vec<_> = before.strip_prefix(['@', '/']).unwrap_or_default().split_whitespace().collect();
+    let others: &[&str] = match command[..] {
+        ["room", "archive" | "reopen"] => &[],
+        _ if word.starts_with('#') && !rooms.is_empty() => &[RoomName::MAIN],
+        ["room"] => &[RoomName::MAIN, "new ", "archive ", "reopen "],
+        ["hook", _, _, "room"] => &[RoomName::MAIN],
+        _ => return None,
+    };
+    let bare = word.strip_prefix('#').unwrap_or(word);
+    let key = Name::key_of(bare);
+    let names = rooms.iter().map(RoomName::as_str).chain(others.iter().copied());
+    let found: Vec<_> = names.filter(|name| Name::key_of(name).starts_with(&key)).map(String::from).collect();
+    Some((typed.len() - bare.len(), if found.len() > MAX_LISTED { Vec::new() } else { found }))
+}
+
 /// Returns the commands that begin like a word. Each has the typed sign, and a blank at the end if arguments follow.
 fn commands(word: &str) -> Vec<String> {
     let (sign, begun) = word.split_at(1);
     let begun = begun.to_lowercase();
-    let named = forms().filter(|form| form.name.starts_with(&begun));
+    let named = forms().chain([&SHOW]).filter(|form| form.name.starts_with(&begun));
     let whole = |form: &Form| {
         let blank = if form.arguments.is_empty() { "" } else { " " };
         format!("{sign}{}{blank}", form.name)
@@ -67,7 +89,8 @@ mod tests {
         assert_eq!(found("@me"), one(0, "@members"));
         assert_eq!(found("/MS"), one(0, "/msg "));
         assert_eq!(found("@pro").1, ["@propose ", "@proposals"]);
-        assert_eq!(found("@").1.len(), forms().count());
+        assert_eq!(found("@").1.len(), forms().count() + 1);
+        assert_eq!(found("/sh"), one(0, "/show "));
         assert!(found("@nothing").1.is_empty() && found("@@me").1.is_empty() && found("Hi @me").1.is_empty());
     }
 
@@ -87,6 +110,16 @@ mod tests {
         assert_eq!(found("@msg ").1, ["Carol ", "carl ", "dave "]);
         assert_eq!(found("/msg  da"), one(6, "dave "));
         assert_eq!(found("@msg dave d"), one(10, "dave"), "that is the text");
+    }
+
+    #[test]
+    fn a_room_is_completed_after_its_sign_and_where_a_command_takes_one() {
+        let known = ["db", "ärger"].map(|name| name.parse().unwrap());
+        assert_eq!(rooms("/room Ä", &known), Some(one(6, "ärger")));
+        assert_eq!(rooms("@room m", &known), Some(one(6, "main")));
+        assert_eq!(rooms("/room archive d", &known), Some(one(14, "db")));
+        assert_eq!(rooms("see #d", &known), Some(one(5, "db")));
+        assert_eq!(rooms("room d", &known), None);
     }
 
     #[test]

@@ -37,6 +37,10 @@ impl Conversation {
         self.callee.name()
     }
 
+    pub(super) fn callee(&self) -> &Callee {
+        &self.callee
+    }
+
     /// Handles an event, and returns the lines to show.
     pub(super) fn handle(&mut self, event: &Event, now: Instant) -> Vec<Shown> {
         let mut shown = Vec::new();
@@ -99,7 +103,7 @@ impl Conversation {
             said.calls = said.name != self.name().as_str()
                 && match event {
                     Event::Message(message) => self.callee.is_addressed(message),
-                    _ => mention::calls(&said.text, self.name()),
+                    _ => mention::calls(&said.body.text, self.name()),
                 };
         }
         Some(shown)

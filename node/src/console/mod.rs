@@ -3,42 +3,57 @@
 //! The conversation and the answers go to stdout. Complaints go above the prompt on a terminal, and to stderr
 //! otherwise.
 
+mod answers;
+mod attendant;
 mod complete;
 mod confirmations;
 mod conversation;
 mod draft;
+mod holders;
+mod missed;
 mod numbering;
+mod opening;
 mod present;
 mod printer;
+mod privacy;
 mod prompt;
 mod quorum;
+mod recent;
+mod rooms;
 mod screen;
+mod shorthand;
 mod takeover;
 pub(crate) mod terminal;
 mod thread;
+mod transcript;
+mod undelivered;
 
 use std::io::{self, IsTerminal as _};
 use std::pin::pin;
 use std::time::Instant;
 
+use answers::{Answers, Next};
+use attendant::{Attendant, Refusal};
 use conversation::Conversation;
-use folkmoot::{Event, Name, Node, PeerId, StartError, Update, text};
+use folkmoot::{Event, Node, Update, Via, text};
 use futures::StreamExt as _;
 use futures::channel::mpsc;
-use futures::future::{Either, select};
+use futures::future::{self, select};
 use numbering::Numbering;
 use printer::Printer;
+use rooms::Rooms;
 use terminal::Terminal;
 use thread::Thread;
+use transcript::Transcript;
 
 use crate::command::plain::{invitation, known_names};
 use crate::command::text::format::{self, Ids};
+use crate::command::text::notices;
 use crate::command::text::paint::Paint;
 use crate::command::text::shown::Shown;
 use crate::command::typed::{Typed, parse_among, parse_piped};
-use crate::command::{Command, Outcome, reply};
+use crate::command::{Command, Outcome, RoomCommand, reply};
 use crate::display::clock::{Clock, now};
-use crate::display::links::links;
 use crate::logs::diagnostics;
 use crate::options::Options;
 use crate::process::exit::{ExitReason, Failure};
@@ -66,7 +81,7 @@ async fn through_pipes(start: Start, options: &Options, mut signals: Signals) ->
     let Some(member) = session::admit(start, wanted, &mut signals, &output).await? else { return Ok(()) };
     let input = stdin::lines().map_err(Failure::no_thread)?.boxed();
     let mut console = Console::new(&member, Printer::piped(output.clone()), None);
-    console.greet(member.has_created_group);
+    opening::greet(&member, &console.printer, false);
     session::run(member, input, signals, output, &mut console).await
 }
 
@@ -81,62 +96,27 @@ async fn on_terminal(
     diagnostics::show_through(&output);
     let paint = terminal.moves_cursor.then(|| Paint::new(options.wants_colours().then(Clock::local)));
     let printer = Printer::on_terminal(output.clone(), paint);
-    let admitted = admit(start, options, &terminal, &mut typed, &output, &printer, &mut signals).await?;
+    let admitted = opening::admit(start, options, &terminal, &mut typed, &output, &printer, &mut signals).await?;
     let Some(member) = admitted else { return Ok(()) };
-    terminal.present.begin(member.node.admitted_with(), member.node.id());
-    let mut console = Console::new(&member, printer, Some(terminal));
-    console.greet(member.has_created_group);
+    let attendant = Attendant::new(member.node.clone(), terminal).await;
+    let mut console = Console::new(&member, printer, Some(attendant));
+    opening::greet(&member, &console.printer, true);
     console.prompt();
     session::run(member, typed.boxed(), signals, output, &mut console).await
-}
-
-/// Joins the group, and asks the person for names until the group accepts one. Returns `None` if the person leaves.
-async fn admit(
-    start: Start,
-    options: &Options,
-    terminal: &Terminal,
-    typed: &mut mpsc::Receiver<Input>,
-    output: &Output,
-    printer: &Printer,
-    signals: &mut Signals,
-) -> Result<Option<Member>, Failure> {
-    let mut given = options.name.clone();
-    loop {
-        let answered = match given.take() {
-            Some(given) => Some(given),
-            None => match select(pin!(terminal.answer("Your name: ", typed)), signals.next()).await {
-                Either::Left((answered, _)) => answered,
-                Either::Right(_) => None,
-            },
-        };
-        let Some(answered) = answered else { return Ok(None) };
-        let name: Name = match answered.trim().parse() {
-            Ok(name) => name,
-            Err(reason) => {
-                printer.complain(format!("`{}` is not a name: {reason}", text::escape(&answered)));
-                continue;
-            }
-        };
-        match session::admit(start, options.wanted_as(name), signals, output).await {
-            Err(Failure::Start(refused @ StartError::NameRefused { .. })) => {
-                printer.complain(text::escape(&refused.to_string()));
-            }
-            outcome => return outcome,
-        }
-    }
 }
 
 /// The interface of a member for a person.
 struct Console {
     node: Node,
-    me: PeerId,
     printer: Printer,
-    /// The terminal with the prompt. `None`: there is nobody to prompt.
-    terminal: Option<Terminal>,
+    /// `None` without a terminal: there is nobody to prompt.
+    attendant: Option<Attendant>,
     /// True if a person types the input, even where the output is redirected.
     is_typed: bool,
     conversation: Conversation,
     thread: Thread,
+    transcript: Transcript,
+    rooms: Rooms,
     /// `None` for pipes, whose lines keep their form.
     numbering: Option<Numbering>,
     /// The takeover that the person began, and must confirm.
@@ -147,35 +127,60 @@ struct Console {
 
 impl FrontEnd for Console {
     fn show(&mut self, update: Update) {
-        if let Some((terminal, event)) = self.terminal.as_ref().zip(update.event()) {
-            terminal.present.follow(&event, self.me);
-        }
         let now = Instant::now();
-        let is_answer = self.thread.answers(&update, self.me);
-        let (line, event) = self.thread.handle(update, now);
-        let mut shown = event.as_ref().map(|event| self.conversation.handle(event, now)).unwrap_or_default();
-        if let Some(Shown::Said(said)) = shown.last_mut() {
-            said.calls |= is_answer;
+        let callee = self.conversation.callee();
+        let hint = self.attendant.as_mut().and_then(|attendant| attendant.handle(&update, callee, now));
+        let mut shown = Vec::from_iter(self.transcript.handle_change(&update));
+        if let (Update::Room(room), Some(attendant)) = (&update, &self.attendant) {
+            shown.extend(self.rooms.handle(room));
+            attendant.terminal.present.set_rooms(self.rooms.names());
         }
-        // A quote stands right above its reply, below any heading.
-        let at = shown.iter().position(|shown| matches!(shown, Shown::Said(_))).unwrap_or(0);
-        shown.splice(at..at, line);
+        let annotation =
+            if let Update::Annotated(_, annotation) = &update { (**annotation).clone() } else { Default::default() };
+        let (line, event) = self.thread.handle(update, now);
+        shown.extend(line);
+        shown.extend(event.iter().flat_map(|event| self.conversation.handle(event, now)));
+        if let Some(Event::Message(message)) = &event {
+            // A message's line comes last, below any heading.
+            let said = if let Some(Shown::Said(said)) = shown.pop_if(|last| matches!(last, Shown::Said(_))) {
+                Some(said)
+            } else {
+                None
+            };
+            shown.extend(self.transcript.handle_message(message, &annotation, said, self.conversation.callee()));
+        }
+        if let Some(Event::Joined { name, via: Via::Gateway, known: false, .. }) = &event
+            && let Some(announcement) = shown.last_mut().filter(|_| self.attendant.is_some())
+        {
+            *announcement = notices::namesake(name);
+        }
+        shown.extend(hint);
         self.print(event.as_ref(), shown, now);
     }
 
     fn poll_timeout(&self) -> Option<Instant> {
         let held = self.numbering.as_ref().and_then(Numbering::poll_timeout);
-        [self.conversation.poll_timeout(), self.thread.poll_timeout(), held].into_iter().flatten().min()
+        let search = self.attendant.as_ref().and_then(|attendant| attendant.missed.poll_timeout());
+        [self.conversation.poll_timeout(), self.thread.poll_timeout(), held, search].into_iter().flatten().min()
     }
 
     fn handle_timeout(&mut self, now: Instant) {
         let mut shown = self.conversation.handle_timeout(now);
         shown.extend(self.thread.handle_timeout(now).iter().flat_map(|left| self.conversation.handle(left, now)));
         self.print(None, shown, now);
+        if let Some(attendant) = &mut self.attendant {
+            attendant.missed.handle_timeout(self.conversation.callee(), now);
+        }
+    }
+
+    async fn work(&mut self) {
+        let Some(attendant) = &mut self.attendant else { return future::pending().await };
+        let shown = select(pin!(attendant.next()), pin!(self.transcript.next())).await.factor_first().0;
+        self.print(None, shown, Instant::now());
     }
 
     async fn act(&mut self, input: Input, tasks: &mut Tasks) -> Option<ExitReason> {
-        let departure = match input {
+        let mut departure = match input {
             Input::Line(draft) => self.submit(draft, tasks).await,
             Input::TooLong => {
                 self.complain(&format!("the line is longer than {MAX_LINE_BYTES} bytes: nothing was sent"))
@@ -184,31 +189,52 @@ impl FrontEnd for Console {
             Input::End => Some(ExitReason::EndOfInput),
             Input::Interrupted => Some(ExitReason::Signal),
         };
+        if let Some(attendant) = self.attendant.as_mut().filter(|_| departure.is_some())
+            && let Some(warning) = attendant.warn_of_leaving(!tasks.is_empty()).await
+        {
+            departure = self.complain(&warning);
+        }
         if departure.is_none() {
             self.prompt();
         }
         departure
     }
 
-    fn bye(&mut self, _: &ExitReason) {
+    async fn prepare_to_leave(&mut self) {
+        if let Some(attendant) = &mut self.attendant {
+            future::join(attendant.undelivered.refresh(&self.node), attendant.missed.finish()).await;
+        }
+    }
+
+    fn bye(&mut self, why: &ExitReason) {
         self.numbering.take().into_iter().flat_map(Numbering::finish).for_each(|shown| self.printer.show(&shown));
-        if let Some(terminal) = &mut self.terminal {
-            terminal.finish();
+        if let Some(attendant) = &mut self.attendant {
+            let can_return = !matches!(why, ExitReason::Removed | ExitReason::Fault);
+            if let Some(farewell) = attendant.undelivered.farewell(can_return) {
+                self.printer.complain(farewell);
+            }
+            attendant.terminal.finish();
         }
     }
 }
 
 impl Console {
-    fn new(member: &Member, printer: Printer, terminal: Option<Terminal>) -> Self {
-        let (node, me) = (member.node.clone(), member.node.id());
-        let conversation = Conversation::new(me, member.callee.clone());
-        let numbering = terminal.is_some().then(Numbering::default);
-        let (thread, is_typed) = (Thread::new(terminal.is_some()), io::stdin().is_terminal());
+    fn new(member: &Member, printer: Printer, attendant: Option<Attendant>) -> Self {
+        let node = member.node.clone();
+        let transcript = Transcript::new(node.clone(), attendant.is_some());
+        let rooms = Rooms::new(&node, now());
+        if let Some(attendant) = &attendant {
+            attendant.terminal.present.set_rooms(rooms.names());
+        }
+        let conversation = Conversation::new(node.id(), member.callee.clone());
+        let numbering = attendant.is_some().then(Numbering::default);
+        let (thread, is_typed) = (Thread::new(attendant.is_some()), io::stdin().is_terminal());
         Self {
             node,
-            me,
+            rooms,
+            transcript,
             printer,
-            terminal,
+            attendant,
             is_typed,
             conversation,
             thread,
@@ -226,35 +252,13 @@ impl Console {
         shown.iter().for_each(|shown| self.printer.show(shown));
     }
 
-    /// Prints the gateway's address, since the system may have chosen the port. On a terminal, tells a person who is
-    /// alone how others join.
-    fn greet(&self, has_created_group: bool) {
-        if let Some(address) = self.node.gateway() {
-            self.printer.show(&Shown::News(format!("**clients may connect to {address}**")));
-        }
-        if has_created_group {
-            let command = format!("folkmoot open {}", text::escape(self.node.group()));
-            self.printer.show(&Shown::News(format!("**others run `{command}`, and paste the invitation below**")));
-            invitation(&self.node).iter().for_each(|shown| self.printer.show(shown));
-        }
-        if self.terminal.is_none() {
-            return;
-        }
-        if let Some(links) = links() {
-            self.printer.show(&Shown::Command(format!("**your page: {}** (@web lets others in)", links.owner)));
-        }
-        if self.node.admitted_with().len() == 1 && !has_created_group {
-            let has_secret = self.node.access().invitation().is_some();
-            let by_invitation = || Shown::News("**@invite prints a line with which others join**".into());
-            let way_in = || format::way_in(self.node.address(), self.node.group());
-            self.printer.show(&if has_secret { by_invitation() } else { way_in() });
-        }
-    }
-
     /// Asks for the next line.
     fn prompt(&mut self) {
-        if let Some(terminal) = &self.terminal {
-            terminal.ask(format!("{}> ", self.conversation.name()), std::mem::take(&mut self.kept));
+        if let Some(Attendant { terminal, .. }) = &self.attendant {
+            terminal.ask(
+                format!("{}{}> ", self.conversation.name(), self.rooms.in_prompt()),
+                std::mem::take(&mut self.kept),
+            );
         }
     }
 
@@ -266,76 +270,105 @@ impl Console {
     async fn submit(&mut self, draft: String, tasks: &mut Tasks) -> Option<ExitReason> {
         // An empty line counts too: it declines a takeover that the console asked about.
         let asked = self.asked.take();
-        let began_command = self.terminal.as_ref().is_some_and(Terminal::began_command);
         let names = known_names(&draft, &self.node).await;
-        let parsed =
-            if self.is_typed { parse_among(&draft, began_command, &names) } else { parse_piped(&draft, &names) };
-        let typed = match parsed {
-            Ok(typed) => typed,
-            Err(error) => {
-                if draft.trim_end().contains('\n') {
+        if let Some(attendant) = &mut self.attendant
+            && let Some(given) = shorthand::arguments(&draft, &["show"], &names)
+        {
+            attendant.forget_warning();
+            let answer = answers::show(given, self.transcript.last_folded(), &self.node).await;
+            self.printer.show(&answer.unwrap_or_else(Shown::Complaint));
+            return None;
+        }
+        let refuse = |reason| Refusal { reason, keeps_draft: false };
+        let read = match &mut self.attendant {
+            Some(attendant) => attendant.read(&draft, &names).await,
+            None if self.is_typed => parse_among(&draft, false, &names).map_err(refuse),
+            None => parse_piped(&draft, &names).map_err(refuse),
+        };
+        match read {
+            Ok(typed) => match self.obey(typed, asked, tasks).await {
+                Next::Leave(reason) => Some(reason),
+                Next::KeepDraft if self.can_keep_draft() => {
+                    self.kept = draft;
+                    None
+                }
+                Next::KeepDraft | Next::Prompt => None,
+            },
+            Err(Refusal { reason, keeps_draft }) => {
+                if keeps_draft {
                     self.kept = draft;
                 }
-                return self.complain(&error);
+                self.complain(&reason)
             }
-        };
-        let typed = match typed {
-            // A person's message waits for somebody who is away. Scripts must ask for that.
-            Typed::Command(Command::Msg { to, text }) if self.terminal.is_some() => {
-                if known_names("@", &self.node).await.iter().all(|name| name.key() != Name::key_of(&to)) {
-                    if self.terminal.as_ref().is_some_and(|terminal| terminal.moves_cursor) {
-                        self.kept = draft;
-                    }
-                    return self
-                        .complain(&format!("there is no member `{}` here now: nothing was sent", text::quote(&to)));
-                }
-                Typed::Command(Command::Keep { to, text })
-            }
-            typed => typed,
-        };
-        self.obey(typed, asked, tasks).await
+        }
     }
 
     /// Carries out a typed line. Replies from other members appear when they arrive.
-    async fn obey(&mut self, typed: Typed, asked: Option<takeover::Asked>, tasks: &mut Tasks) -> Option<ExitReason> {
-        let command = match typed {
-            Typed::Nothing => return None,
+    async fn obey(&mut self, typed: Typed, asked: Option<takeover::Asked>, tasks: &mut Tasks) -> Next {
+        match typed {
+            Typed::Nothing => {}
             Typed::Help => {
                 self.printer.answer(format::help());
-                return None;
-            }
-            Typed::Invite => {
-                invitation(&self.node).iter().for_each(|shown| self.printer.show(shown));
-                return None;
-            }
-            Typed::Command(Command::Takeover { lost }) if lost.is_empty() => return self.ask_for_takeover().await,
-            Typed::Command(Command::Takeover { lost }) => {
-                match takeover::answer(asked, &lost.join(" "), Instant::now()) {
-                    Ok(lost) => Command::Takeover { lost },
-                    Err(why_not) => return self.complain(&why_not),
+                if self.attendant.is_some() {
+                    self.printer.answer(shorthand::HELP);
                 }
             }
-            Typed::Command(command) => command,
-        };
-        let (node, printer) = (self.node.clone(), self.printer.clone());
-        let (unread, ids) = (printer.waiting(), if self.terminal.is_some() { Ids::Short } else { Ids::Whole });
-        let answer = move |outcome: &Outcome| {
-            reply::shown(outcome, &node, ids, now()).iter().for_each(|shown| printer.show(shown))
-        };
-        tasks.carry_out(command, &self.node, unread, answer).await
+            Typed::Invite => invitation(&self.node).iter().for_each(|shown| self.printer.show(shown)),
+            Typed::Command(Command::Takeover { lost }) if lost.is_empty() => self.ask_for_takeover().await,
+            Typed::Command(Command::Takeover { lost }) => {
+                match takeover::answer(asked, &lost.join(" "), Instant::now()) {
+                    Ok(lost) => return self.carry_out(Command::Takeover { lost }, tasks).await,
+                    Err(why_not) => self.printer.complain(why_not),
+                }
+            }
+            Typed::Command(Command::Room(RoomCommand::Show(name))) => return self.choose_room(name).await,
+            Typed::Command(command) => return self.carry_out(self.rooms.direct(command), tasks).await,
+        }
+        Next::Prompt
     }
 
-    async fn ask_for_takeover(&mut self) -> Option<ExitReason> {
+    async fn carry_out(&self, command: Command, tasks: &mut Tasks) -> Next {
+        let node = self.node.clone();
+        let printer = self.printer.clone();
+        if let Some(attendant) = &self.attendant {
+            let answers = Answers { node, printer, undelivered: attendant.undelivered.clone() };
+            return answers.carry_out(command, tasks).await;
+        }
+        let answer = move |outcome: &Outcome| {
+            reply::shown(outcome, &node, Ids::Whole, now()).iter().for_each(|shown| printer.show(shown));
+        };
+        tasks.carry_out(command, &self.node, self.printer.waiting(), answer).await.map_or(Next::Prompt, Next::Leave)
+    }
+
+    /// The next line is read only after this, so it goes to the chosen room however soon it was typed.
+    async fn choose_room(&mut self, name: String) -> Next {
+        match self.rooms.choose(&name, &self.node).await {
+            Ok(answer) => self.printer.answer(answer),
+            Err(error) => {
+                self.printer.complain(text::escape(&error.to_string()));
+                if self.can_keep_draft() {
+                    return Next::KeepDraft;
+                }
+                self.rooms.insist(name);
+            }
+        }
+        Next::Prompt
+    }
+
+    fn can_keep_draft(&self) -> bool {
+        self.attendant.as_ref().is_some_and(|attendant| attendant.terminal.moves_cursor)
+    }
+
+    async fn ask_for_takeover(&mut self) {
         match self.node.status().await {
             Ok(status) => match takeover::ask(&status, Instant::now()) {
                 Ok((asked, question)) => {
                     self.asked = Some(asked);
                     self.printer.answer(question);
-                    None
                 }
-                Err(why_not) => self.complain(&why_not),
+                Err(why_not) => self.printer.complain(why_not),
             },
-            Err(ended) => self.complain(&ended.to_string()),
+            Err(ended) => self.printer.complain(ended),
         }
     }
 }

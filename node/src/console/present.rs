@@ -1,13 +1,18 @@
-//! The names of the other members, for completion with Tab.
+//! The names of the other people and of the rooms, for completion with Tab.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use folkmoot::{Event, Member, Name, PeerId};
+use folkmoot::{Event, Member, Name, PeerId, RoomName};
 
-/// The members and the users of gateways that are present. Clones share the same list.
+/// The members and the users of gateways that are present, and those who can be written to while away. Clones share
+/// the same lists.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Present(Arc<Mutex<BTreeMap<PeerId, Name>>>);
+pub(super) struct Present {
+    here: Arc<Mutex<BTreeMap<PeerId, Name>>>,
+    away: Arc<Mutex<Vec<Name>>>,
+    rooms: Arc<Mutex<Vec<RoomName>>>,
+}
 
 impl Present {
     /// Begins the list with the members that were present before `me`.
@@ -27,13 +32,32 @@ impl Present {
         }
     }
 
-    /// Returns the names.
+    pub(super) fn set_away(&self, names: Vec<Name>) {
+        *self.away.lock().unwrap_or_else(PoisonError::into_inner) = names;
+    }
+
+    pub(super) fn set_rooms(&self, names: Vec<RoomName>) {
+        *self.rooms.lock().unwrap_or_else(PoisonError::into_inner) = names;
+    }
+
+    pub(super) fn rooms(&self) -> Vec<RoomName> {
+        self.rooms.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Returns the names of those who are here or away, each once.
+    pub(super) fn all_names(&self) -> Vec<Name> {
+        let away = self.away.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let mut keys = BTreeSet::new();
+        self.names().into_iter().chain(away).filter(|name| keys.insert(name.key())).collect()
+    }
+
+    /// Returns the names of those who are here.
     pub(super) fn names(&self) -> Vec<Name> {
         self.lock().values().cloned().collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<PeerId, Name>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.here.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::io::{self, IsTerminal as _};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, mpsc as std_mpsc};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc as std_mpsc};
 use std::thread;
+use std::time::Instant;
 
 use futures::channel::mpsc;
 use futures::{SinkExt as _, StreamExt as _};
@@ -23,6 +23,7 @@ use super::complete;
 use super::draft::Draft;
 use super::present::Present;
 use super::screen::Screen;
+use crate::command::typed;
 use crate::platform::terminal::{Settings, discard_rest_of_paste, receive_resizes};
 use crate::stdio::stdin::{Input, MAX_LINES_WAITING};
 use crate::stdio::stdout::Output;
@@ -40,7 +41,7 @@ pub(super) struct Terminal {
     pub(super) moves_cursor: bool,
     /// The prompts for the editor, each with the draft to begin with. `None` after the last one.
     prompts: Option<std_mpsc::Sender<(String, String)>>,
-    began_command: Arc<AtomicBool>,
+    began: Arc<Mutex<Began>>,
     /// The terminal's settings from before the editor changed them.
     before: Option<Settings>,
 }
@@ -74,13 +75,13 @@ impl Terminal {
         editor.bind_sequence(KeyEvent::ctrl('Z'), Cmd::Noop);
         // For a terminal that cannot move its cursor there is no printer. The editor then reads plain lines.
         let (present, moves_cursor) = (Present::default(), editor.create_external_printer().is_ok());
-        let began_command = Arc::<AtomicBool>::default();
+        let began = Arc::<Mutex<Began>>::default();
         if moves_cursor {
             editor.set_helper(Some(Watch {
                 screen: screen.clone(),
                 present: present.clone(),
                 prompt: RefCell::default(),
-                began_command: began_command.clone(),
+                began: began.clone(),
             }));
         }
         let (prompts, asked) = std_mpsc::channel();
@@ -88,13 +89,15 @@ impl Terminal {
         thread::Builder::new().name("editor".into()).spawn(move || edit(editor, &asked, lines))?;
         let output = Output::start("terminal", move |lines| screen.print(lines))?;
         let before = Settings::save();
-        Ok(Some((Self { present, moves_cursor, prompts: Some(prompts), began_command, before }, typed, output)))
+        Ok(Some((Self { present, moves_cursor, prompts: Some(prompts), began, before }, typed, output)))
     }
 
     /// Asks for one line behind a prompt. The answer is one [`Input`].
     pub(super) fn ask(&self, prompt: String, draft: String) {
         if let Some(prompts) = &self.prompts {
-            self.began_command.store(draft.starts_with(['@', '/']), Ordering::Relaxed);
+            let mut began = lock(&self.began);
+            began.command = draft.starts_with(['@', '/']);
+            began.follow(&draft);
             // The editor ends only after it has sent its last input.
             let _ = prompts.send((prompt, draft));
         }
@@ -111,7 +114,12 @@ impl Terminal {
 
     /// Returns true if the last draft began with `@` or `/` while it was still a single line.
     pub(super) fn began_command(&self) -> bool {
-        self.began_command.load(Ordering::Relaxed)
+        lock(&self.began).command
+    }
+
+    /// Returns when the person began to type `/r`, if the draft may be such an answer.
+    pub(super) fn began_answer(&self) -> Option<Instant> {
+        lock(&self.began).answer
     }
 
     /// Stops asking for lines.
@@ -126,6 +134,27 @@ impl Drop for Terminal {
         // The gate would tell as well, but a printer that is stuck on the terminal holds it.
         self.before.iter().for_each(Settings::restore);
     }
+}
+
+/// How the person began the draft.
+#[derive(Default)]
+struct Began {
+    command: bool,
+    answer: Option<Instant>,
+}
+
+impl Began {
+    fn follow(&mut self, draft: &str) {
+        if !draft.contains('\n') {
+            self.command = draft.starts_with(['@', '/']);
+        }
+        let may_answer = matches!(draft, "@" | "/") || typed::answer(draft, &[]).is_some();
+        self.answer = may_answer.then(|| self.answer.unwrap_or_else(Instant::now));
+    }
+}
+
+fn lock(began: &Mutex<Began>) -> MutexGuard<'_, Began> {
+    began.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Returns true if both stdin and stdout are a terminal.
@@ -181,7 +210,7 @@ struct Watch {
     present: Present,
     /// The prompt of the redraw under way. It changes during a search in the history.
     prompt: RefCell<String>,
-    began_command: Arc<AtomicBool>,
+    began: Arc<Mutex<Began>>,
 }
 
 impl Hinter for Watch {
@@ -201,7 +230,13 @@ impl Completer for Watch {
 
     /// Completes the word before the cursor. The editor calls this when the person presses Tab.
     fn complete(&self, line: &str, cursor: usize, _: &Context<'_>) -> rustyline::Result<(usize, Vec<String>)> {
-        Ok(complete::candidates(&line[..cursor], &self.present.names()))
+        if let Some(found) = complete::rooms(&line[..cursor], &self.present.rooms()) {
+            return Ok(found);
+        }
+        let among = |names: Vec<_>| complete::candidates(&line[..cursor], &names);
+        let (start, found) = among(self.present.all_names());
+        // With those who are away, there may be too many to list.
+        Ok(if found.is_empty() { among(self.present.names()) } else { (start, found) })
     }
 }
 
@@ -213,9 +248,7 @@ impl Highlighter for Watch {
     }
 
     fn highlight<'l>(&self, line: &'l str, cursor: usize) -> Cow<'l, str> {
-        if !line.contains('\n') {
-            self.began_command.store(line.starts_with(['@', '/']), Ordering::Relaxed);
-        }
+        lock(&self.began).follow(line);
         self.screen.draw(Draft { prompt: self.prompt.take(), text: line.into(), cursor });
         line.into()
     }

@@ -11,13 +11,14 @@ use futures::io::BufReader;
 use futures::{AsyncBufReadExt as _, AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased};
 use transport::runtime::{self, UnixStream};
 
-use super::held::{Holders, Holdings};
+use super::held::Holdings;
 use super::streams::{self, Piece, Transfer};
 use crate::command::json::{EventLines, Request, line};
-use crate::command::text::notices;
+use crate::command::text::{notices, rooms};
 use crate::command::wire::Text;
 use crate::command::{Command, Held};
 use crate::display::announcement::{self, Reporter};
+use crate::session::seats::Seats;
 use crate::stdio::stdin::{Input, Partial};
 use crate::stdio::stdout::MAX_WAITING_BYTES;
 
@@ -33,7 +34,7 @@ pub(super) struct Client<'a> {
     /// The events, if the client wants them.
     events: Option<(Updates, Form)>,
     holdings: Holdings,
-    holders: &'a Holders,
+    holders: &'a Seats,
     /// True if the end of the input cancels the last command, because that may take long: `lead`, `lock` or a transfer.
     is_cancellable: bool,
     /// The last command, if it is a transfer.
@@ -44,7 +45,7 @@ pub(super) struct Client<'a> {
 /// The form of the events for one client.
 enum Form {
     /// JSON, for a program.
-    Fields(EventLines),
+    Fields(Box<EventLines>),
     /// The public conversation, for a person.
     Shown(Reporter),
 }
@@ -61,7 +62,7 @@ enum Happening {
 }
 
 impl<'a> Client<'a> {
-    pub(super) fn new(stream: &'a UnixStream, node: &'a Node, holders: &'a Holders) -> Self {
+    pub(super) fn new(stream: &'a UnixStream, node: &'a Node, holders: &'a Seats) -> Self {
         let (input, answer) = (BufReader::new(stream), Fuse::terminated());
         Self {
             node,
@@ -180,8 +181,10 @@ impl<'a> Client<'a> {
 
     /// Begins a command.
     async fn begin(&mut self, request: Request) {
-        self.is_cancellable =
-            matches!(request.command, Ok(Command::Held(Held::Lead | Held::Lock(..)) | Command::Streamed(_)));
+        self.is_cancellable = matches!(
+            request.command,
+            Ok(Command::Held(Held::Lead | Held::Lock(_) | Held::Resume(..)) | Command::Streamed(_))
+        );
         self.transfer = None;
         if let Ok(Command::Streamed(command)) = request.command {
             let (transfer, answer) = streams::begin(command, request.wishes, self.node);
@@ -242,7 +245,7 @@ async fn follow(node: &Node, shown: bool) -> Option<(Updates, Form)> {
     let form = if shown {
         Form::Shown(Reporter { id, name })
     } else {
-        Form::Fields(EventLines::new(epoch, node.callee().await.ok()?))
+        Form::Fields(EventLines::new(epoch, Some(node.callee().await.ok()?), node).into())
     };
     Some((events, form))
 }
@@ -257,6 +260,8 @@ impl Form {
                     Update::Report(report) => Some(format!("**{report}**")),
                     Update::TakenDown(id, by) => Some(format!("**{by} takes down the message {id}**")),
                     Update::Topic(topic) => Some(notices::new_topic(topic)),
+                    Update::Room(room) => Some(format!("**room {}**", rooms::describe(room))),
+                    Update::Edited(_, replaced) => replaced.last().map(|id| format!("**the message {id} is edited**")),
                     Update::Omitted(count) => Some(format!("**{}**", notices::omitted(*count))),
                     Update::Retracted(id) => Some(format!("**the message {id} is retracted**")),
                     update => update.event().and_then(|event| {

@@ -6,25 +6,26 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use folkmoot::internal::Term;
-use folkmoot::{Claim, Fence, Leading, Lock, LockError, LockOptions, LockRefusal, Node, Run, RunKey, RunState, Turn};
+use folkmoot::{Claim, Fence, Leading, Lock, LockError, LockRefusal, MessageId, Node, RunName, Turn};
 use futures::future::pending;
+use keyspace::SessionId;
 use member::work::Failure;
 use transport::runtime::{UnixStream, sleep};
 
 use crate::command::json::{Object, Wishes, answer, failure, line};
-use crate::command::wire::{self, Claimed, Concluded, Guard, Kind};
-use crate::command::{CommandError, Held, Promises};
+use crate::command::wire::{Claimed, Concluded, Guard, Kind};
+use crate::command::{CommandError, Held, LockRequest, Promises};
 use crate::platform::socket::has_peer_exited;
+use crate::session::seats::{Seat, Seats};
 
 /// The most clients that hold something or wait for it. They stay for long, so they have room of their own.
 const MAX_HOLDERS: usize = 256;
 
+/// The same for those that return after a restart. The waiters may be back first, and must not take their places.
+const MAX_WITH_RETURNING: usize = 1_024;
+
 /// The time from the end of a process's connections to its exit.
 const EXIT_TIME: Duration = Duration::from_millis(50);
-
-/// Counts the clients that hold something, each of which has a clone.
-#[derive(Clone, Default)]
-pub(super) struct Holders(Rc<()>);
 
 /// The holdings of one client. Clones share them.
 #[derive(Clone, Default)]
@@ -35,33 +36,41 @@ struct Inner {
     /// A lost guard is kept, because the client may still be stopping its work.
     guard: Option<Leading>,
     lock: Option<Lock>,
+    /// The handle of that lock.
+    handle: Option<SessionId>,
     /// Either of them, until the client has been told of its loss.
     reported: Option<(Fence, Term)>,
     /// The last heartbeat of the lock's holder, and the silence after which the lock is left to expire.
     heartbeat: Option<(Instant, Duration)>,
     turn: Option<Turn>,
-    counted: Option<Holders>,
+    seat: Option<Seat>,
 }
 
-impl Holders {
-    pub(super) fn count(&self) -> usize {
-        Rc::strong_count(&self.0) - 1
-    }
+/// Returns the room for the clients that hold something.
+pub(super) fn seats() -> Seats {
+    Seats::new("the control socket", "holders and waiters", MAX_HOLDERS)
 }
 
 impl Holdings {
     /// Carries out a command, and returns the line with its answer.
-    pub(super) async fn answer(self, command: Held, wishes: Wishes, node: &Node, holders: &Holders) -> String {
+    pub(super) async fn answer(self, command: Held, wishes: Wishes, node: &Node, holders: &Seats) -> String {
         let confirmed = |confirmed| answer(Kind::Reply, &wishes, Concluded { confirmed: Some(confirmed) });
         let occupied = || Err(CommandError::Invalid("this connection has a guard already: open another".into()));
         let answered = match command {
-            Held::Lead | Held::Lock(..) if self.0.borrow().lock.is_some() => occupied(),
-            Held::Lock(..) if self.0.borrow().guard.is_some() => occupied(),
-            Held::Lead | Held::Lock(..) | Held::Once(_) if !self.count_among(holders) => {
-                Err(CommandError::TooManyHolders(MAX_HOLDERS))
+            Held::Lead | Held::Lock(_) | Held::Resume(..) if self.0.borrow().lock.is_some() => occupied(),
+            Held::Lock(_) | Held::Resume(..) if self.0.borrow().guard.is_some() => occupied(),
+            Held::Once(_) | Held::ResumeRun(..) if self.0.borrow().turn.is_some() => {
+                Err(CommandError::Invalid("this connection has a run already: finish that first".into()))
             }
+            _ if !self.take_seat(&command, holders, node) => Err(CommandError::TooManyHolders(MAX_HOLDERS)),
             Held::Lead => self.lead(&wishes, node).await,
-            Held::Lock(name, options, promises) => self.lock(name, options, promises, &wishes, node).await,
+            Held::Lock(request) => self.lock(request, &wishes, node).await,
+            Held::Resume(handle, promises) => self.resume(handle, promises, &wishes, node).await,
+            Held::ReleaseEarlier(handle) if self.0.borrow().handle != Some(handle) => {
+                Ok(confirmed(node.release_earlier_lock(handle).await))
+            }
+            Held::ReleaseEarlier(_) => self.release(None).await.map(|fields| answer(Kind::Reply, &wishes, fields)),
+            Held::ResumeRun(name, claim) => self.resume_run(name, claim, &wishes, node).await,
             Held::Alive => {
                 let Inner { heartbeat, lock, .. } = &mut *self.0.borrow_mut();
                 heartbeat.iter_mut().for_each(|(at, _)| *at = Instant::now());
@@ -75,7 +84,7 @@ impl Holdings {
         };
         let mut inner = self.0.borrow_mut();
         if inner.guard.is_none() && inner.lock.is_none() && inner.turn.is_none() {
-            inner.counted = None;
+            inner.seat = None;
         }
         answered.unwrap_or_else(|failed| failure(&wishes, &failed))
     }
@@ -87,6 +96,7 @@ impl Holdings {
         // A late handshake may be on its way, so the last deadline must hold.
         let expire = |mut lock: Lock| lock.set_stopped(false);
         let is_abandoned = self.0.borrow_mut().lock.take_if(|_| is_silent).map(expire).is_some();
+        self.0.borrow_mut().handle.take_if(|_| is_abandoned);
         let is_held = !is_abandoned && term.nap().await;
         self.0.borrow_mut().reported.take_if(|_| !is_held);
         line(Kind::Guard, fields(fence, &term, is_held))
@@ -108,19 +118,27 @@ impl Holdings {
         }
     }
 
-    /// Returns false if there is no room for another holder.
-    fn count_among(&self, holders: &Holders) -> bool {
-        let counted = &mut self.0.borrow_mut().counted;
-        if holders.count() < MAX_HOLDERS {
-            counted.get_or_insert_with(|| holders.clone());
-        }
-        counted.is_some()
+    /// Returns false if a command needs a seat, and there is none.
+    fn take_seat(&self, command: &Held, seats: &Seats, node: &Node) -> bool {
+        let seat = &mut self.0.borrow_mut().seat;
+        *seat = match command {
+            _ if seat.is_some() => return true,
+            Held::Lead => seats.take(("the lease of", node.group().into())),
+            Held::Lock(request) => seats.take(("the lock", request.name.clone())),
+            Held::Once(name) => seats.take(("the family of once-keys", name.stem())),
+            Held::Resume(..) | Held::ResumeRun(..) | Held::ReleaseEarlier(_) => {
+                seats.take_below(MAX_WITH_RETURNING, ("work from before the restart of", node.name().to_string()))
+            }
+            Held::Alive | Held::Release(_) | Held::Finish(_) | Held::FinishEarlier(..) => return true,
+        };
+        seat.is_some()
     }
 
     async fn release(&self, failure: Option<String>) -> Result<Concluded, CommandError> {
         let (guard, lock) = {
             let mut inner = self.0.borrow_mut();
             inner.reported = None;
+            inner.handle = None;
             (inner.guard.take(), inner.lock.take())
         };
         if let Some(lock) = lock {
@@ -141,21 +159,41 @@ impl Holdings {
         Ok(line)
     }
 
-    async fn lock(
+    async fn lock(&self, request: LockRequest, wishes: &Wishes, node: &Node) -> Result<String, CommandError> {
+        let LockRequest { name, ttl, mut options, promises } = request;
+        options.ttl = match ttl {
+            Some(ttl) => ttl,
+            None => node.lock_options().await?.ttl,
+        };
+        match node.lock_with(&name, options).await {
+            Err(LockError::Refused(LockRefusal::Held(holder))) => Err(CommandError::Held { name, holder }),
+            lock => self.keep(lock?, promises, wishes, node).await,
+        }
+    }
+
+    async fn resume(
         &self,
-        name: String,
-        options: LockOptions,
+        handle: SessionId,
         promises: Promises,
         wishes: &Wishes,
         node: &Node,
     ) -> Result<String, CommandError> {
-        let mut lock = match node.lock_with(&name, options).await {
-            Err(LockError::Refused(LockRefusal::Held(holder))) => return Err(CommandError::Held { name, holder }),
-            lock => lock?,
-        };
+        self.keep(node.resume_lock(handle).await?, promises, wishes, node).await
+    }
+
+    /// Keeps a lock for the client, and returns the answer that grants it.
+    async fn keep(
+        &self,
+        mut lock: Lock,
+        promises: Promises,
+        wishes: &Wishes,
+        node: &Node,
+    ) -> Result<String, CommandError> {
+        let (handle, terms) = node.lock_handle(&lock).await?;
         // Once the client's work has begun, it may outlast the connection, until the deadline that it was given.
         lock.set_stopped(promises.handshake);
-        self.0.borrow_mut().heartbeat = promises.heartbeat.then(|| (Instant::now(), options.ttl + options.stop_after));
+        self.0.borrow_mut().handle = Some(handle);
+        self.0.borrow_mut().heartbeat = promises.heartbeat.then(|| (Instant::now(), terms.ttl + terms.delay));
         let line = self.report(lock.fence(), lock.term(), wishes);
         self.0.borrow_mut().lock = Some(lock);
         Ok(line)
@@ -164,27 +202,30 @@ impl Holdings {
     /// Returns the answer that grants a guard. Its [`news`](Self::news) follow.
     fn report(&self, fence: Fence, term: &Term, wishes: &Wishes) -> String {
         self.0.borrow_mut().reported = Some((fence, term.clone()));
-        answer(Kind::Reply, wishes, fields(fence, term, true))
+        let handle = self.0.borrow().handle.map(|handle| handle.0.simple().to_string());
+        answer(Kind::Reply, wishes, Guard { handle, ..fields(fence, term, true) })
     }
 
-    async fn claim(&self, key: RunKey, wishes: &Wishes, node: &Node) -> Result<String, CommandError> {
-        if self.0.borrow().turn.is_some() {
-            return Err(CommandError::Invalid("this connection has a run already: finish that first".into()));
-        }
+    async fn resume_run(
+        &self,
+        name: RunName,
+        claim: MessageId,
+        wishes: &Wishes,
+        node: &Node,
+    ) -> Result<String, CommandError> {
+        let turn = node.resume_run(name, claim).await?.ok_or(CommandError::NotRunning)?;
+        self.0.borrow_mut().turn = Some(turn);
+        Ok(answer(Kind::Reply, wishes, Object([])))
+    }
+
+    async fn claim(&self, key: RunName, wishes: &Wishes, node: &Node) -> Result<String, CommandError> {
         Ok(match node.claim_without_beginning(key).await? {
             Claim::Won(turn) => {
                 let claim = self.0.borrow_mut().turn.insert(turn).id().to_string();
                 answer(Kind::Reply, wishes, Claimed { claim: Some(claim), rival: None, won: true })
             }
-            Claim::Taken(Run { runner, since, state, .. }) => {
-                let code = if let RunState::Finished(code) = state { Some(code) } else { None };
-                let state = match state {
-                    RunState::Running => wire::RunState::Running,
-                    RunState::Finished(_) => wire::RunState::Finished,
-                    _ => wire::RunState::Lost,
-                };
-                let rival = wire::Run { code, runner: runner.to_string(), since: since.to_string(), state };
-                answer(Kind::Reply, wishes, Claimed { claim: None, rival: Some(rival), won: false })
+            Claim::Taken(run) => {
+                answer(Kind::Reply, wishes, Claimed { claim: None, rival: Some((&run).into()), won: false })
             }
             other => return Err(CommandError::Invalid(format!("the claim has an unknown outcome: {other:?}"))),
         })
@@ -201,5 +242,5 @@ impl Holdings {
 }
 
 fn fields(fence: Fence, term: &Term, is_held: bool) -> Guard {
-    Guard { held: is_held, fence: fence.to_string(), until: term.deadline().as_secs_f64() }
+    Guard { held: is_held, fence: fence.to_string(), until: term.deadline().as_secs_f64(), handle: None }
 }

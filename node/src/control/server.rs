@@ -9,17 +9,24 @@ use async_channel::Receiver;
 use folkmoot::Node;
 use futures::stream::FuturesUnordered;
 use futures::{AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased};
-use transport::runtime::{UnixListener, UnixStream, sleep_until};
+use transport::runtime::{UnixListener, UnixStream, sleep, sleep_until};
 
 use super::client::Client;
-use super::held::Holders;
+use super::held;
 use crate::command::json::{Wishes, error};
 use crate::platform::socket::Socket;
+use crate::session::seats::Seats;
 
 const LOG_TARGET: &str = "node::cli::control::server";
 
 /// The most clients at once, beside those that hold a guard or a run. They are programs of one user, who has few.
 const MAX_CLIENTS: usize = 32;
+
+/// Further clients wait in the system's queue. They are refused once no place has become free for this long.
+const MAX_STANDSTILL: Duration = Duration::from_secs(3);
+
+/// The time between two looks for a free place. A client that begins to hold something frees one without ending.
+const FULL_NAP: Duration = Duration::from_millis(2);
 
 /// The time between checks that the socket's file still exists.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -31,20 +38,31 @@ pub(super) async fn serve(
     node: Node,
     closed: Receiver<Infallible>,
 ) {
-    let holders = Holders::default();
+    let holders = held::seats();
     let mut clients = FuturesUnordered::new();
     let mut closing = pin!(closed.recv().fuse());
     let (mut check_at, mut is_lost) = (Instant::now() + CHECK_INTERVAL, false);
+    let mut full_since = None;
     loop {
+        let is_full = clients.len() >= MAX_CLIENTS + holders.count();
+        full_since = is_full.then(|| full_since.unwrap_or_else(Instant::now));
+        let next = async {
+            if full_since.is_some_and(|since| since.elapsed() < MAX_STANDSTILL) {
+                sleep(FULL_NAP).await;
+                return None;
+            }
+            Some(transport::next_connection("a command", || listener.accept()).await)
+        };
         let accepted = select_biased! {
             _ = closing => break,
             () = sleep_until(check_at).fuse() => None,
             () = clients.select_next_some() => continue,
-            accepted = transport::next_connection("a command", || listener.accept()).fuse() => Some(accepted),
+            accepted = next.fuse() => accepted,
         };
         match accepted {
             Some((stream, _)) if clients.len() < MAX_CLIENTS + holders.count() => {
-                clients.push(attend(stream, &node, &holders, &closed))
+                clients.push(attend(stream, &node, &holders, &closed));
+                full_since = None;
             }
             Some((mut stream, _)) => {
                 let full = format!("{MAX_CLIENTS} programs ask this member already: end some of them");
@@ -52,6 +70,7 @@ pub(super) async fn serve(
                 let line = error(&Wishes::default(), "busy", &full) + "\n";
                 let _ = stream.write_all(line.as_bytes()).now_or_never();
             }
+            None if Instant::now() < check_at => {}
             None => {
                 listener = restore(&socket, &mut is_lost).unwrap_or(listener);
                 check_at = Instant::now() + CHECK_INTERVAL;
@@ -88,7 +107,7 @@ fn restore(socket: &Weak<Mutex<Socket>>, is_lost: &mut bool) -> Option<UnixListe
     restored.ok()?
 }
 
-async fn attend(stream: UnixStream, node: &Node, holders: &Holders, closed: &Receiver<Infallible>) {
+async fn attend(stream: UnixStream, node: &Node, holders: &Seats, closed: &Receiver<Infallible>) {
     let outcome = Client::new(&stream, node, holders).run(closed).await;
     tracing::debug!(target: LOG_TARGET, ?outcome, "a client of the control socket is gone");
 }

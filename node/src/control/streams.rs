@@ -59,9 +59,12 @@ pub(super) fn begin(command: Streamed, wishes: Wishes, node: &Node) -> (Transfer
     }
     let answered = async move {
         let line = match command {
-            Streamed::Upload { name, size } => {
-                let sent =
-                    node.speaker().send_file(&name, size, Source { left, chunks: received, rest: Bytes::new() }).await;
+            Streamed::Upload { name, size, room } => {
+                let sent = node
+                    .speaker()
+                    .in_room(room.as_deref())
+                    .send_file(&name, size, Source { left, chunks: received, rest: Bytes::new() })
+                    .await;
                 let stored = |SentFile { file, message, copies, .. }| Reply::Stored { file, message, copies };
                 return outcome(&wishes, &sent.map(stored).map_err(Into::into), node);
             }

@@ -10,10 +10,12 @@ use tracing::warn;
 const LOG_TARGET: &str = "node::cli::display::concerns";
 
 /// One process has one member.
-static CONCERNS: Mutex<Concerns> = Mutex::new(Concerns { open: BTreeMap::new(), certificate_expiry: None });
+static CONCERNS: Mutex<Concerns> =
+    Mutex::new(Concerns { open: BTreeMap::new(), near_limit: BTreeMap::new(), certificate_expiry: None });
 
 struct Concerns {
     open: BTreeMap<FindingKind, String>,
+    near_limit: BTreeMap<&'static str, String>,
     certificate_expiry: Option<Timestamp>,
 }
 
@@ -27,11 +29,11 @@ pub(crate) fn set(kind: FindingKind, concern: Option<String>) {
     open.extend(concern.map(|concern| (kind, concern)));
 }
 
-/// Replaces or ends a concern that may come and go too often for the log.
-pub(crate) fn set_quietly(kind: FindingKind, concern: Option<String>) {
-    let open = &mut lock().open;
-    open.remove(&kind);
-    open.extend(concern.map(|concern| (kind, concern)));
+/// Replaces or ends the concern about a server's limit, which may come and go too often for the log.
+pub(crate) fn set_near_limit(server: &'static str, concern: Option<String>) {
+    let near_limit = &mut lock().near_limit;
+    near_limit.remove(server);
+    near_limit.extend(concern.map(|concern| (server, concern)));
 }
 
 pub(crate) fn set_certificate_expiry(time: Timestamp) {
@@ -41,7 +43,13 @@ pub(crate) fn set_certificate_expiry(time: Timestamp) {
 /// Returns the concerns as findings about the member `me`.
 pub(crate) fn findings(me: &Name) -> Vec<Finding> {
     let finding = |(kind, problem)| Finding::new(kind, vec![me.clone()], problem);
-    lock().open.clone().into_iter().map(finding).collect()
+    let concerns = lock();
+    let near_limit = concerns.near_limit.values().map(|problem| (FindingKind::NearLimit, problem.clone()));
+    concerns.open.clone().into_iter().chain(near_limit).map(finding).collect()
+}
+
+pub(crate) fn has(kind: FindingKind) -> bool {
+    lock().open.contains_key(&kind)
 }
 
 /// Returns when the page's certificate expires, if it has one.

@@ -14,12 +14,14 @@ pub(crate) struct Links {
     pub(crate) owner: String,
     /// The URL at which others reach the page.
     pub(crate) page: String,
+    /// The same under `--web-name`, if there is one.
+    pub(crate) bookmark: String,
 }
 
 impl Links {
     /// Returns the link for others. Each person who opens it takes part under a name of their own.
     pub(crate) fn for_guests(&self, token: Token) -> String {
-        format!("{}#{token}", self.page)
+        format!("{}#{token}", self.bookmark)
     }
 }
 

@@ -27,7 +27,7 @@ const SEND_TIMEOUT: Duration = Duration::from_millis(100);
 pub(super) enum End {
     Ended(u8, Cause),
     /// A signal asked this process to end, and the job has ended with this code.
-    Signalled(u8),
+    Signalled(u8, Cause),
     Unstartable(io::Error),
 }
 
@@ -140,7 +140,7 @@ impl<'a, T: Tenure> Attendant<'a, T> {
                 if self.stage == Stage::Unstoppable {
                     self.tenure.set_stuck(false).await;
                 }
-                return Some(if self.is_signalled { End::Signalled(code) } else { End::Ended(code, cause) });
+                return Some(if self.is_signalled { End::Signalled(code, cause) } else { End::Ended(code, cause) });
             }
         }
         None

@@ -36,6 +36,12 @@ const RESTART_PAUSE: Duration = Duration::from_secs(1);
 const ENDS_AT_ONCE: &str = "the command ended at once with 0, which counts as success, so it starts again here: if it \
                             should keep running, check its arguments";
 
+/// The exit code in place of 0 when the remaining processes of a command under a named lock had to be stopped.
+const INCOMPLETE: u8 = 77;
+
+const CUT_SHORT: &str = "the command ended and left processes behind, which were stopped, so its output may be incomplete: \
+                         make it wait for them, raise --stop-after, or allow a daemon with --leave-running";
+
 /// A job, and the connection to its supervisor.
 pub(crate) struct Supervised {
     job: Job,
@@ -64,7 +70,11 @@ impl Supervised {
         let (job, mut line) = (self.job, Line::<Report>::new(self.stream));
         line.send(&start(&job, tenure, Vec::new())).await;
         match Attendant::new(tenure, job.stop_after).attend(&mut line, signals).await? {
-            End::Signalled(code) => Ok(Some(code)),
+            End::Ended(code, Cause::LeftProcesses) | End::Signalled(code, Cause::LeftProcesses) => {
+                diagnostics::tell(CUT_SHORT);
+                Ok(Some(if code == 0 { INCOMPLETE } else { code }))
+            }
+            End::Signalled(code, _) => Ok(Some(code)),
             End::Ended(_, Cause::Stopped) => Ok(None),
             End::Ended(code, cause) => {
                 let Ending { advice, exit, .. } = Ending::of(code, cause, Duration::ZERO, job.restart);
@@ -106,7 +116,7 @@ impl Supervised {
             let (began, mut lease) = (Instant::now(), Lease(&node, &guard));
             line.send(&start(&job, &lease, variables(&node, socket))).await;
             match Attendant::new(&mut lease, job.stop_after).attend(&mut line, signals).await? {
-                End::Signalled(code) => return Ok(Some(code)),
+                End::Signalled(code, _) => return Ok(Some(code)),
                 End::Ended(_, Cause::Stopped) => {
                     stopped_under = Some(guard.fence());
                     continue;
@@ -160,7 +170,7 @@ fn conclude(guard: Leading, Ending { failure, advice, exit }: Ending) -> Option<
 fn start(job: &Job, tenure: &impl Tenure, variables: Vec<(String, OsString)>) -> Order {
     let CommandLine { program, arguments } = job.command.clone();
     let (token, until) = (tenure.token(), tenure.deadline());
-    Order::Start { program, arguments, variables, token, until, stop_after: job.stop_after }
+    Order::Start { program, arguments, variables, token, until, stop_after: job.stop_after, leftovers: job.leftovers }
 }
 
 fn variables(node: &Node, socket: Option<&Path>) -> Vec<(String, OsString)> {

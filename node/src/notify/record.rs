@@ -45,6 +45,9 @@ struct Entry {
     sent_at: u64,
     /// True once the call is paged or retracted.
     is_settled: bool,
+    /// True if it was retracted before its page, which a correction then inherits.
+    #[serde(default)]
+    is_cancelled: bool,
 }
 
 impl Record {
@@ -72,17 +75,34 @@ impl Record {
     /// Notes a call that awaits its page.
     pub(super) fn add(&self, call: &Message) {
         let mut contents = lock(&self.contents);
-        contents.calls.insert(call.id.to_string(), Entry { sent_at: call.sent_at.as_millis(), is_settled: false });
+        contents.calls.insert(
+            call.id.to_string(),
+            Entry { sent_at: call.sent_at.as_millis(), is_settled: false, is_cancelled: false },
+        );
         contents.prune();
         let _ = self.changed.try_send(());
     }
 
-    /// Notes that a call was paged or retracted.
+    /// Notes that a call was paged.
     pub(super) fn settle(&self, id: MessageId) {
+        self.end(id, false);
+    }
+
+    /// Notes that a call was retracted.
+    pub(super) fn cancel(&self, id: MessageId) {
+        self.end(id, true);
+    }
+
+    fn end(&self, id: MessageId, is_cancelled: bool) {
         if let Some(entry) = lock(&self.contents).calls.get_mut(&id.to_string()) {
+            entry.is_cancelled = is_cancelled && !entry.is_paged();
             entry.is_settled = true;
             let _ = self.changed.try_send(());
         }
+    }
+
+    pub(super) fn is_paged(&self, id: MessageId) -> bool {
+        lock(&self.contents).calls.get(&id.to_string()).is_some_and(Entry::is_paged)
     }
 
     /// Returns whether a call still needs its page, or `None` if it is older than the record.
@@ -97,6 +117,12 @@ impl Record {
     pub(super) fn unsettled(&self) -> Vec<MessageId> {
         let contents = lock(&self.contents);
         contents.calls.iter().filter(|(_, entry)| !entry.is_settled).filter_map(|(id, _)| id.parse().ok()).collect()
+    }
+}
+
+impl Entry {
+    fn is_paged(&self) -> bool {
+        self.is_settled && !self.is_cancelled
     }
 }
 

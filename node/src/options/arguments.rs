@@ -127,6 +127,10 @@ pub(super) struct Arguments {
     #[structopt(long, value_name = "CMD", parse(try_from_str = command))]
     notify: Option<String>,
 
+    /// The same for each call that an account has not read after 10 s, with its name in FOLKMOOT_PERSON [default: none]
+    #[structopt(long, value_name = "CMD", parse(try_from_str = command))]
+    notify_person: Option<String>,
+
     /// Speak newline-delimited JSON on stdin and stdout instead of the console
     #[structopt(long)]
     pub(super) json: bool,
@@ -185,6 +189,7 @@ impl Arguments {
             discovery,
             checks,
             notify: self.notify,
+            notify_person: self.notify_person,
             origin: if is_configured { Origin::Configured } else { Origin::Default },
         };
         wanted.builder.extras.is_headless = self.headless;

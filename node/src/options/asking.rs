@@ -4,13 +4,14 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use folkmoot::Timestamp;
-use serde_json::{Value, json};
-use structopt::clap::{App, AppSettings, Arg, ArgMatches};
+use serde_json::Value;
+use structopt::clap::{App, AppSettings, ArgMatches};
 use structopt::{StructOpt, StructOptInternal as _};
 
 use super::help::{HELP_WIDTH, SETTINGS};
-use super::values::{count, path, voters};
-use crate::command::{COMMANDS, Definition, Handling};
+use super::operands::{fields, subcommand};
+use super::values::path;
+use crate::command::{COMMANDS, Handling, Report};
 use crate::display::clock;
 use crate::settings::place::{Place, Target};
 
@@ -89,6 +90,9 @@ pub(crate) enum Own {
         /// The name that others see [default: that of the file]
         #[structopt(long, value_name = "NAME")]
         name: Option<String>,
+        /// Send it to this room [default: main]
+        #[structopt(long, value_name = "ROOM")]
+        room: Option<String>,
     },
     /// Save a file that somebody sent
     Fetch {
@@ -129,6 +133,9 @@ pub(crate) struct Export {
     /// Save the files of these messages in this directory, and link to them. The program creates it
     #[structopt(long, value_name = "DIR", parse(try_from_str = path))]
     pub(crate) files: Option<PathBuf>,
+    /// Export only this room, which may be main [default: all rooms]
+    #[structopt(long, value_name = "ROOM")]
+    pub(crate) room: Option<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -164,25 +171,14 @@ impl StructOpt for Asking {
         let question = if let Some(command) =
             COMMANDS.iter().find(|command| command.shell.is_some() && command.form.name == name)
         {
-            let fields = operands(command).filter_map(|(field, kind)| {
-                let text = given.values_of(field)?.collect::<Vec<_>>().join(" ");
-                let value = match kind {
-                    "[N]" => json!(count(&text).ok()),
-                    "COUNT" => json!(voters(&text).ok()),
-                    "[new]" => json!(true),
-                    "NAMES" => json!(text.split_whitespace().collect::<Vec<_>>()),
-                    _ => json!(text),
-                };
-                Some((field, value))
-            });
-            let reply_to = given.value_of("reply-to").map(|id| ("reply_to", json!(id)));
-            let keep = given.is_present("keep").then_some(("keep", json!(true)));
-            // `hook new NAME` has the field `new`, and a member of version 0.1.1 searches only for `words`.
-            let keyword = given.value_of("action").map(|action| (action, json!(given.value_of("name"))));
-            let words = given.values_of("query").map(|words| ("words", json!(words.collect::<Vec<_>>().join(" "))));
-            let fields = fields.chain(reply_to).chain(keep).chain(keyword).chain(words).collect();
-            let (check, stdin) = (given.is_present("check"), given.is_present("stdin"));
-            Question::Command { name: command.form.name, handling: command.handling, fields, check, stdin }
+            let fields = fields(command, given);
+            let check = given.is_present("check");
+            let stdin = given.is_present("stdin");
+            let mut handling = command.handling;
+            if given.is_present("full") {
+                handling.report = Report::History { folds_alerts: false };
+            }
+            Question::Command { name: command.form.name, handling, fields, check, stdin }
         } else {
             Question::Own(Own::from_clap(matches))
         };
@@ -193,55 +189,6 @@ impl StructOpt for Asking {
 /// Adds the commands for a running member to a program.
 pub(super) fn with_commands<'a, 'b>(program: App<'a, 'b>) -> App<'a, 'b> {
     Own::augment_clap(program.subcommands(COMMANDS.iter().filter_map(subcommand)))
-}
-
-/// Pairs each JSON field of a shell command with its placeholder.
-fn operands(command: &Definition) -> impl Iterator<Item = (&'static str, &'static str)> {
-    command.shell.iter().flat_map(|(fields, _)| fields.iter().copied()).zip(command.form.arguments.split(' '))
-}
-
-fn subcommand<'a, 'b>(command: &Definition) -> Option<App<'a, 'b>> {
-    let operand = |(field, kind)| match kind {
-        "[N]" => Arg::with_name(field).value_name("N").validator(|text| count(&text).map(drop)),
-        "COUNT" => Arg::with_name(field).value_name("N").required(true).validator(|text| voters(&text).map(drop)),
-        "[NAME]" => Arg::with_name(field).value_name("NAME"),
-        "[new]" => Arg::with_name(field).possible_value("new"),
-        "[new|revoke" => Arg::with_name(field).possible_values(&["new", "revoke", "confirm"]).requires("name"),
-        "NAME]" => Arg::with_name(field).value_name("NAME"),
-        "[TEXT]" => Arg::with_name(field).value_name("TEXT").multiple(true),
-        "TEXT" => {
-            Arg::with_name(field).value_name(kind).required_unless("stdin").conflicts_with("stdin").multiple(true)
-        }
-        _ => Arg::with_name(field)
-            .value_name(kind.trim_matches(['[', ']']))
-            .required(true)
-            .multiple(["WORDS", "NAMES"].contains(&kind)),
-    };
-    let operand = |(field, kind): (&'static str, &'static str)| operand((field, kind)).help(meaning(kind));
-    let stdin = "--stdin 'Take the text from stdin, as one message'";
-    let options: &[&str] = match command.form.name {
-        "leader" => &["--check 'Print nothing, and end with 0 if this member leads'"],
-        "say" => &[stdin, "--reply-to [MESSAGE] 'Reply to the message with this id or number'"],
-        "msg" => &[stdin, "--keep 'Let the message wait at this member if its recipient is away'"],
-        _ => &[],
-    };
-    let arguments = operands(command).map(operand).chain(options.iter().map(|usage| Arg::from_usage(usage)));
-    Some(arguments.fold(App::new(command.form.name).about(command.shell?.1), App::arg))
-}
-
-/// Describes an operand by its placeholder.
-fn meaning(placeholder: &str) -> &'static str {
-    match placeholder.trim_matches(['[', ']']) {
-        "N" => "The number of messages",
-        "COUNT" => "The number of voters",
-        "NAME" => "The name",
-        "NAMES" => "The names of all voters that are gone",
-        "TEXT" => "The text; several words are joined by spaces",
-        "WORDS" => "The words to look for",
-        "MESSAGE" => "The id or number of the message",
-        "ID" => "The id",
-        _ => "What to do",
-    }
 }
 
 /// The options that may stand before a command, and take a value.

@@ -8,15 +8,18 @@ use structopt::StructOpt;
 use super::help::{HELP_WIDTH, SETTINGS};
 use super::run::{CommandLine, Job, Restart};
 use super::target::TargetOptions;
-use super::values::{seconds, stopping_time};
+use super::values::{seconds, stopping_time, time_limit};
+use crate::platform::orders::Leftovers;
 use crate::settings::place::Target;
 
 const EXIT_CODES: &str = "\
 EXIT CODES:
     That of CMD, or 128 + n if signal n ended it
     1-4  as for `folkmoot status`
-    75   with --no-wait, somebody holds the lock
-    76   the lock was lost, and CMD was stopped
+    75   with --no-wait or --wait, the lock did not become free
+    76   the lock was lost or revoked, and CMD was stopped
+    77   CMD ended with 0, but processes that it left had to be stopped
+    124  CMD was stopped after --max-time
     126  CMD cannot be run
     127  CMD was not found";
 
@@ -24,7 +27,11 @@ EXIT CODES:
 #[derive(Debug)]
 pub(crate) struct Locked {
     pub(crate) name: String,
-    pub(crate) options: LockOptions,
+    /// Without it, the member chooses one that suits its group.
+    pub(crate) ttl: Option<Duration>,
+    /// The longest wait for the lock, which is zero with `--no-wait`.
+    pub(crate) wait: Option<Duration>,
+    pub(crate) max_time: Option<Duration>,
     pub(crate) target: Target,
     pub(crate) job: Job,
 }
@@ -44,11 +51,13 @@ pub(super) struct LockArguments {
     #[structopt(value_name = "NAME")]
     lock: Option<String>,
 
-    /// How long the lock lasts if its member cannot renew it, from 1s to 24h [default: 5s]
+    /// How long the lock lasts if its member cannot renew it, from 1s to 24h [default: 5s, or three times the
+    /// member's --timeout if that is longer]
     #[structopt(long, value_name = "S", parse(try_from_str = seconds))]
     ttl: Option<Duration>,
 
-    /// The time from SIGTERM to SIGKILL, for which the next holder waits [default: 2s]
+    /// The time from SIGTERM to SIGKILL, for which the next holder waits. Processes that CMD leaves behind
+    /// first get as long to finish [default: 2s]
     #[structopt(long, value_name = "S", parse(try_from_str = stopping_time))]
     stop_after: Option<Duration>,
 
@@ -56,18 +65,36 @@ pub(super) struct LockArguments {
     #[structopt(long)]
     no_wait: bool,
 
+    /// Exit with 75 if the lock is not granted within this time, such as 10m [default: no limit]
+    #[structopt(long, value_name = "DURATION", parse(try_from_str = time_limit), conflicts_with = "no-wait")]
+    wait: Option<Duration>,
+
+    /// Stop CMD once it has run for this long, such as 2h, and exit with 124 [default: no limit]
+    #[structopt(long, value_name = "DURATION", parse(try_from_str = time_limit))]
+    max_time: Option<Duration>,
+
+    /// Let processes that CMD leaves behind, such as a daemon, run on without the lock
+    #[structopt(long)]
+    leave_running: bool,
+
     #[structopt(flatten)]
     target: TargetOptions,
 }
 
 impl LockArguments {
     pub(super) fn with(self, command: CommandLine) -> Result<Locked, String> {
-        let Self { lock, ttl, stop_after, no_wait, target } = self;
-        let (name, mut options) = (lock.ok_or("the name of the lock is missing")?, LockOptions::default());
+        let Self { lock, ttl, stop_after, no_wait, wait, max_time, leave_running, target } = self;
+        let name = lock.ok_or("the name of the lock is missing")?;
+        let mut options = LockOptions::default();
         options.ttl = ttl.unwrap_or(options.ttl);
-        (options.stop_after, options.waits) = (stop_after.unwrap_or(options.stop_after), !no_wait);
+        options.stop_after = stop_after.unwrap_or(options.stop_after);
         options.terms(&name, "").map_err(|refusal| refusal.to_string())?;
-        let job = Job { command, restart: Restart::Never, stop_after: options.stop_after };
-        Ok(Locked { name, options, target: target.into(), job })
+        if max_time == Some(Duration::ZERO) {
+            return Err("--max-time must be more than 0: leave it out for no limit".into());
+        }
+        let leftovers = if leave_running { Leftovers::Leave } else { Leftovers::Await };
+        let job = Job { command, restart: Restart::Never, stop_after: options.stop_after, leftovers };
+        let wait = wait.or(no_wait.then_some(Duration::ZERO));
+        Ok(Locked { name, ttl, wait, max_time, target: target.into(), job })
     }
 }

@@ -118,6 +118,11 @@ impl Options {
     /// Returns true if a terminal shows more than plain text. `--no-color` and `NO_COLOR` prevent it: see
     /// <https://no-color.org>.
     pub(crate) fn wants_colours(&self) -> bool {
-        !self.no_color && env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+        !self.no_color && allows_colours()
     }
+}
+
+/// Returns true unless `NO_COLOR` is set.
+pub(crate) fn allows_colours() -> bool {
+    env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
 }

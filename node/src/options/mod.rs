@@ -14,6 +14,7 @@ mod lock;
 mod member;
 mod network;
 mod open;
+mod operands;
 mod page;
 mod restore;
 mod run;
@@ -40,7 +41,7 @@ use self::help::{HELP_WIDTH, SETTINGS, grouped, one_line, without_title};
 pub(crate) use self::invite::InviteOptions;
 use self::lock::LockArguments;
 pub(crate) use self::lock::Locked;
-pub(crate) use self::member::{Mode, Opening, Options};
+pub(crate) use self::member::{Mode, Opening, Options, allows_colours};
 use self::open::OpenArguments;
 pub(crate) use self::restore::RestoreOptions;
 pub(crate) use self::run::{CommandLine, Job, Once, Restart};
@@ -49,6 +50,7 @@ pub(crate) use self::secret::SecretCommand;
 pub(crate) use self::setup::{CheckOptions, InitOptions, host};
 use self::values::path;
 use crate::admission::invitation::InvitationAt;
+use crate::platform::orders::Leftovers;
 use crate::process::exit::Failure;
 use crate::process::program;
 
@@ -261,7 +263,10 @@ fn parse_run(
     extras.program = Some(program.file_name().unwrap_or_default().to_string_lossy().into());
     extras.needs_voters = Some("run --on-leader");
     options.wanted.leave_unattended();
-    Ok(Parsed::Job(options, Job { command, restart: restart.unwrap_or_default(), stop_after }))
+    Ok(Parsed::Job(
+        options,
+        Job { command, restart: restart.unwrap_or_default(), stop_after, leftovers: Leftovers::Stop },
+    ))
 }
 
 /// Parses `folkmoot lock`, whose `command` stood behind `--`.

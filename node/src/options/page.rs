@@ -8,7 +8,7 @@ use structopt::StructOpt;
 
 use super::values::{ip, path, port};
 use crate::process::exit::Failure;
-use crate::settings::public_url::PublicUrl;
+use crate::settings::public_url::{PublicUrl, host_name};
 use crate::settings::{PageSettings, TlsFiles};
 
 #[derive(StructOpt)]
@@ -32,6 +32,10 @@ pub(super) struct PageOptions {
     /// The page's public address, such as that of a reverse proxy, for the URL that guests get [default: none]
     #[structopt(long, value_name = "URL")]
     web_url: Option<PublicUrl>,
+
+    /// A DNS name that leads to several members' pages, for guest URLs and sign-in links [default: none]
+    #[structopt(long, value_name = "HOST", parse(try_from_str = host_name))]
+    web_name: Option<String>,
 
     /// Allow browsers on other machines, although nothing between them and this member is encrypted
     #[structopt(long)]
@@ -64,6 +68,9 @@ impl PageOptions {
         if self.web.is_none() && self.web_url.is_some() {
             return Err(Failure::Arguments("--web-url names a page that is not served: add --web PORT".into()));
         }
+        if self.web.is_none() && self.web_name.is_some() {
+            return Err(Failure::Arguments("--web-name names a page that is not served: add --web PORT".into()));
+        }
         let Some(port) = self.web else { return Ok(None) };
         let ip = self.web_bind.unwrap_or(Ipv4Addr::LOCALHOST.into());
         if !ip.is_loopback() && tls.is_none() && !self.insecure_web {
@@ -78,6 +85,7 @@ impl PageOptions {
             any_port: false,
             advertised,
             url: self.web_url.clone(),
+            shared_name: self.web_name.clone(),
             data_dir,
             tls,
         }))

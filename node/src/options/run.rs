@@ -11,6 +11,7 @@ use structopt::clap::AppSettings;
 use super::arguments::Arguments;
 use super::help::HELP_WIDTH;
 use super::target::TargetOptions;
+use crate::platform::orders::Leftovers;
 use crate::settings::place::Target;
 
 /// The time between SIGTERM and SIGKILL without `--stop-after`.
@@ -57,6 +58,7 @@ pub(crate) struct Job {
     pub(crate) command: CommandLine,
     pub(crate) restart: Restart,
     pub(crate) stop_after: Duration,
+    pub(crate) leftovers: Leftovers,
 }
 
 /// The ends of a job after which it starts again.

@@ -20,6 +20,10 @@ pub(super) struct ServiceOptions {
     #[structopt(long)]
     locks: bool,
 
+    /// Post failed runs and stalled work to the chat, once for the group. It needs --voters
+    #[structopt(long)]
+    announce: bool,
+
     /// Delete the oldest history beyond a size or an age, such as 100MiB or 30d. It needs --voters [default: keep
     /// everything]
     #[structopt(long, value_name = "SIZE|AGE", parse(try_from_str = keep))]
@@ -59,6 +63,7 @@ impl ServiceOptions {
     }
 
     pub(super) fn apply(self, builder: Builder) -> Builder {
+        let builder = builder.announce(self.announce);
         let limit = self.keep.map(|kept| kept.limit);
         let mut builder =
             self.tags.into_iter().fold(builder.voters(self.voters).keep(limit).locks(self.locks), Builder::tag);

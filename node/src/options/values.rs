@@ -155,6 +155,11 @@ pub(super) fn seconds(text: &str) -> Result<Duration, String> {
     seconds_up_to(MAX_SECONDS, text)
 }
 
+/// Reads the longest time to wait or to run, which may be a year.
+pub(super) fn time_limit(text: &str) -> Result<Duration, String> {
+    seconds_up_to(365.0 * MAX_SECONDS, text)
+}
+
 pub(super) fn stopping_time(text: &str) -> Result<Duration, String> {
     seconds_up_to(MAX_STOPPING.as_secs_f64(), text)
 }

@@ -21,9 +21,19 @@ pub(crate) enum Order {
         token: String,
         until: Duration,
         stop_after: Duration,
+        leftovers: Leftovers,
     },
     Extend(Duration),
     Stop,
+}
+
+/// What becomes of the processes that outlive a command which has ended by itself.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Leftovers {
+    Stop,
+    /// They first get the stopping time to finish, as far as the deadline allows.
+    Await,
+    Leave,
 }
 
 /// Each start is answered by `Failed`, or by `Ended` after perhaps the others.
@@ -37,7 +47,7 @@ pub(crate) enum Report {
     Stopping(Duration),
     /// The system does not permit the supervisor to kill some of that.
     Unstoppable,
-    /// No process of the command is left.
+    /// No process of the command is left, except those that may stay.
     Ended { code: u8, cause: Cause },
 }
 
@@ -48,7 +58,7 @@ pub(crate) enum Cause {
     Stopped,
     /// It ended by itself.
     Exited,
-    /// It ended by itself, and left processes behind.
+    /// It ended by itself, and left processes behind that had to be stopped.
     LeftProcesses,
     /// The system suspended it, because it used the terminal from the background.
     UsedTerminal,

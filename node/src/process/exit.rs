@@ -139,10 +139,19 @@ pub(crate) enum Failure {
     Supervisor,
     /// A named lock that ended while its command ran.
     #[error(
-        "the lock `{0}` was lost, so the command was stopped or not started: its member has ended or lost the quorum, \
-         or this process was suspended"
+        "the lock `{0}` was lost, so the command was stopped or not started: its member stayed away or lost the \
+         quorum, or this process was suspended"
     )]
     LockLost(String),
+    /// A named lock that the group took away before its deadline.
+    #[error("the lock `{0}` was revoked, as `folkmoot unlock` does, so the command was stopped")]
+    LockRevoked(String),
+    /// A named lock that was not granted in time.
+    #[error("the lock `{0}` was not granted within --wait, so nothing was run: `folkmoot locks` shows who holds it")]
+    WaitOver(String),
+    /// A command that ran for too long.
+    #[error("the command was stopped, because it has run for --max-time")]
+    MaxTime,
     /// A job whose processes survive SIGKILL.
     #[error("cannot stop the command, which may still be running: end it by hand")]
     Unstoppable,
@@ -244,7 +253,9 @@ impl Failure {
             Self::Service(BuildError::Obstacle(_)) => 4,
             Self::Service(BuildError::OtherVoters(..) | BuildError::Unfixed(_) | BuildError::State(..)) => 6,
             Self::Service(_) => 2,
-            Self::LockLost(_) => 76,
+            Self::WaitOver(_) => 75,
+            Self::LockLost(_) | Self::LockRevoked(_) => 76,
+            Self::MaxTime => 124,
             Self::Command { source, .. } if source.kind() == io::ErrorKind::NotFound => 127,
             Self::Command { .. } => 126,
             Self::Ask(error) => error.exit_code(),

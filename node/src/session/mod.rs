@@ -1,5 +1,6 @@
 //! The session that all interfaces share: join, show events, act on input, leave.
 
+pub(crate) mod seats;
 pub(crate) mod tasks;
 
 use std::any::Any;
@@ -10,7 +11,7 @@ use std::time::{Duration, Instant};
 use folkmoot::internal::Timer;
 use folkmoot::mention::Callee;
 use folkmoot::{Address, ByeReason, Event, Events, Node, StartError, Update, Updates};
-use futures::future::{Either, LocalBoxFuture, select};
+use futures::future::{self, Either, LocalBoxFuture, select};
 use futures::stream::{BoxStream, Fuse, FusedStream as _};
 use futures::{FutureExt as _, StreamExt as _, select};
 use transport::runtime::{sleep_until, timeout};
@@ -31,6 +32,9 @@ const LEAVING: Duration = Duration::from_millis(1900);
 
 /// The part of that time for open questions: `printf '@members\n' | node` gets its answer.
 const LAST_ANSWERS: Duration = Duration::from_secs(1);
+
+/// The part of that time for [`FrontEnd::prepare_to_leave`].
+const PREPARING: Duration = Duration::from_millis(400);
 
 /// The longest wait for the first events, before the session acts on input. They are the member's own arrival and the
 /// leader, and come with the admission. So this bounds a fault only.
@@ -72,8 +76,18 @@ pub(crate) trait FrontEnd {
     /// Shows lines that are due without an event.
     fn handle_timeout(&mut self, _: Instant) {}
 
+    /// Drives the interface's own work, until it has shown a result. Whatever else happens cancels the call.
+    fn work(&mut self) -> impl Future<Output = ()> {
+        future::pending()
+    }
+
     /// Acts on input. Work that may take long goes to `tasks`.
     fn act(&mut self, input: Input, tasks: &mut Tasks) -> impl Future<Output = Option<ExitReason>>;
+
+    /// Takes the last chance to ask the member something, or to write to its data directory.
+    fn prepare_to_leave(&mut self) -> impl Future<Output = ()> {
+        future::ready(())
+    }
 
     /// Shows that the session is over. Nothing follows.
     fn bye(&mut self, why: &ExitReason);
@@ -192,6 +206,7 @@ impl Session {
                         None => continue,
                     }
                 }
+                () = face.work().fuse() => continue,
                 () = signals.next() => return ExitReason::Signal,
                 trouble = self.output.trouble() => return ExitReason::Output(trouble),
                 input = self.input.select_next_some() => input,
@@ -246,6 +261,7 @@ impl Session {
             if polite {
                 let _ = timeout(LAST_ANSWERS, self.answer(face)).await;
             }
+            let _ = timeout(PREPARING, face.prepare_to_leave()).await;
             let _ = timeout(left(), self.part(face)).await;
         };
         let hurry = matches!(select(pin!(parting), signals.next()).await, Either::Right(_));

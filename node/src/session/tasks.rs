@@ -1,9 +1,11 @@
 //! The commands that wait for other members, beside the session.
 
+use std::pin::pin;
+
 use folkmoot::Node;
 use futures::future::{self, BoxFuture};
 use futures::stream::{FuturesUnordered, SelectNextSome};
-use futures::{FutureExt as _, StreamExt as _};
+use futures::{FutureExt as _, StreamExt as _, select_biased};
 
 use crate::command::paging::MAX_BEFORE_PAGE_BYTES;
 use crate::command::{Command, CommandError, Outcome, Reply};
@@ -32,27 +34,53 @@ impl Tasks {
         unread: usize,
         answer: impl FnOnce(&Outcome) + Send + 'static,
     ) -> Option<ExitReason> {
+        let prepare = |outcome| future::ready(Box::new(move || answer(&outcome)) as Answer);
+        self.carry_out_with(command, node, unread, prepare).await
+    }
+
+    /// Does the same for an answer that takes further questions to `prepare`.
+    pub(crate) async fn carry_out_with<F: Future<Output = Answer> + Send>(
+        &mut self,
+        command: Command,
+        node: &Node,
+        unread: usize,
+        prepare: impl FnOnce(Outcome) -> F + Send + 'static,
+    ) -> Option<ExitReason> {
         if command.returns_page() && unread > MAX_BEFORE_PAGE_BYTES {
-            answer(&Err(CommandError::Unread));
+            (prepare(Err(CommandError::Unread)).await)();
         } else if !command.waits() {
             match command.run(node).await {
                 Ok(Reply::Leaving) => return Some(ExitReason::Asked),
-                outcome => answer(&outcome),
+                outcome => (prepare(outcome).await)(),
             }
         } else if self.0.len() < Self::MAX_OPEN {
             let node = node.clone();
             let mut task = async move {
                 let outcome = command.run(&node).await;
-                Box::new(move || answer(&outcome)) as Answer
+                prepare(outcome).await
             }
             .boxed();
             // It begins before the next command, so that the two take effect in their order.
             let answered = (&mut task).now_or_never();
             self.0.push(answered.map_or(task, |answer| future::ready(answer).boxed()));
         } else {
-            answer(&Err(CommandError::Busy(Self::MAX_OPEN)));
+            (prepare(Err(CommandError::Busy(Self::MAX_OPEN))).await)();
         }
         None
+    }
+
+    /// Lets the commands run until `end`, and keeps their answers for [`next`](Self::next).
+    pub(crate) async fn run_until<T>(&mut self, end: impl Future<Output = T>) -> T {
+        let mut end = pin!(end.fuse());
+        let mut answers = Vec::new();
+        let output = loop {
+            select_biased! {
+                output = end => break output,
+                answer = self.next() => answers.push(future::ready(answer).boxed()),
+            }
+        };
+        self.0.extend(answers);
+        output
     }
 
     /// Returns the next answer, once there is one.

@@ -1,7 +1,7 @@
 //! A settings file as systemd reads it for `EnvironmentFile=`, and what it drops or misreads in silence (pure).
 
 /// The options whose values are commands, in which quotes, $ and % may be meant.
-pub(crate) const COMMANDS: [&str; 4] = ["JOB", "HOST_CHECK", "JOB_CHECK", "NOTIFY"];
+pub(crate) const COMMANDS: [&str; 5] = ["JOB", "HOST_CHECK", "JOB_CHECK", "NOTIFY", "NOTIFY_PERSON"];
 
 /// A variable that a service gets.
 #[derive(Clone, PartialEq, Eq, Debug)]

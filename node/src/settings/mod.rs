@@ -39,6 +39,8 @@ pub(crate) struct Wanted {
     pub(crate) checks: CheckCommands,
     /// The shell command that gets the messages which call the member.
     pub(crate) notify: Option<String>,
+    /// The same for the calls of accounts.
+    pub(crate) notify_person: Option<String>,
     /// The search on the local network, if the person wants it.
     pub(crate) discovery: Option<discovery::Settings>,
     pub(crate) origin: Origin,
@@ -86,6 +88,8 @@ pub(crate) struct PageSettings {
     pub(crate) advertised: Option<String>,
     /// The address behind a reverse proxy.
     pub(crate) url: Option<PublicUrl>,
+    /// The DNS name that several members share.
+    pub(crate) shared_name: Option<String>,
     /// The directory that keeps the links.
     pub(crate) data_dir: Option<PathBuf>,
     /// The files for HTTPS.

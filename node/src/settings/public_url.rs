@@ -14,6 +14,25 @@ pub(crate) struct PublicUrl {
     pub(crate) prefix: String,
 }
 
+impl PublicUrl {
+    /// Returns the URL with another host, and with its final slash.
+    pub(crate) fn with_host(&self, host: &str) -> String {
+        format!("{}{}/", self.origin.replacen(&format!("//{}", self.host), &format!("//{host}"), 1), self.prefix)
+    }
+}
+
+/// Checks a DNS name, and returns it as browsers send it.
+pub(crate) fn host_name(text: &str) -> Result<String, String> {
+    let is_label = |label: &str| {
+        (1..=63).contains(&label.len())
+            && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
+    };
+    if text.len() > 253 || !text.split('.').all(is_label) {
+        return Err("give only a DNS name of up to 253 ASCII characters, such as chat.example.org".into());
+    }
+    Ok(text.to_ascii_lowercase())
+}
+
 impl FromStr for PublicUrl {
     type Err = String;
 

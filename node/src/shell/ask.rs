@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 use super::answer::Answer;
 use super::find::find;
 use super::member::Member;
-use super::{fetch, pages, send};
+use super::{fetch, pages, rooms, send};
 use crate::command::paging::USUAL_LINES;
 use crate::command::text::history;
-use crate::command::wire::{Diagnosis, Finding, Leadership, Sent, SentState, Text};
+use crate::command::wire::{Closed, Diagnosis, Finding, Leadership, Sent, SentState, Text};
 use crate::command::{Handling, Report, Wait};
 use crate::options::{Asking, Own, Question};
 use crate::process::exit::{AskError, Failure};
@@ -36,19 +36,23 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
                 Own::Backup { path, from, files } => {
                     super::backup::run(&target, from.as_deref(), &path, files.as_deref(), json)
                 }
-                Own::Send { path, name } => send::run(&target, &path, name.as_deref(), json),
+                Own::Send { path, name, room } => send::run(&target, &path, name.as_deref(), room.as_deref(), json),
                 Own::Fetch { file, output } => fetch::run(&target, &file, &output, json),
                 Own::Export(export) => super::export::run(&target, &export, json),
             };
             done.map(|()| 0)
         }
         Question::Command { name, handling, mut fields, check, stdin } => {
+            rooms::check_arguments(name, &fields)?;
             if stdin {
                 fields["text"] = json!(read_text()?);
             }
             fields["do"] = json!(name);
             fields["shown"] = json!(!json);
             let mut member = find(&target)?;
+            if rooms::are_needed(name, &fields) {
+                rooms::require(&mut member, json)?;
+            }
             let answer = whole_answer(&mut member, &fields, handling)?;
             if handling.report == Report::Events {
                 answer.check()?;
@@ -69,9 +73,9 @@ fn whole_answer(member: &mut Member, command: &Value, handling: Handling) -> Res
         Wait::Briefly => member.ask(command)?,
         Wait::AtLength => member.ask_at_length(command, |_| {})?,
     };
-    if handling.report == Report::History && answer.check().is_ok() {
+    if matches!(handling.report, Report::History { .. }) && answer.check().is_ok() {
         let wanted = command["last"].as_u64().map_or(USUAL_LINES, |last| last.try_into().unwrap_or(usize::MAX));
-        answer.line = pages::complete(member, &answer.line, wanted)?;
+        answer.line = pages::complete(member, &answer.line, wanted, command["room"].as_str())?;
     }
     Ok(answer)
 }
@@ -83,10 +87,16 @@ fn report(answer: &Answer, command: &Value, report: Report) -> Result<u8, Failur
         let lost = || format!("not known to be delivered to {}", command["to"].as_str().unwrap_or_default());
         return Err(AskError::Undelivered(shown.unwrap_or_else(lost)).into());
     }
+    // An older member ignores these fields, and answers as if it had been asked for the URL.
+    if (command["close"] == true || command["open"] == true) && answer.reply::<Closed>().is_err() {
+        let message =
+            "nothing has changed: this member is too old to close or open the guest URL, so upgrade it".into();
+        return Err(AskError::Refused { code: "bad_command".into(), message }.into());
+    }
     if let Some(shown) = shown {
         let text = match report {
-            Report::History => pages::shown(&answer.line, history::last)?,
-            Report::Matches => pages::shown(&answer.line, history::found)?,
+            Report::History { folds_alerts } => pages::shown(&answer.line, history::last, folds_alerts)?,
+            Report::Matches => pages::shown(&answer.line, history::found, false)?,
             _ => shown,
         };
         print(&text)?;

@@ -35,6 +35,10 @@ impl Connection {
         self.is_watched = false;
     }
 
+    pub(super) fn path(&self) -> &Path {
+        &self.path
+    }
+
     pub(super) fn into_stream(self) -> UnixStream {
         self.stream
     }

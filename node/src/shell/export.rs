@@ -1,6 +1,7 @@
 //! `folkmoot export`. It holds one page of the history at a time, however long that is.
 
 mod attachments;
+mod entry;
 #[cfg(test)]
 mod markdown_tests;
 mod render;
@@ -9,9 +10,11 @@ use serde_json::json;
 use serde_json::value::RawValue;
 
 use self::attachments::Attachments;
-use self::render::Entry;
+use self::entry::Entry;
 use super::find::find;
+use super::member::Member;
 use super::pages::unreadable;
+use super::rooms;
 use crate::command::wire::{Page, Status};
 use crate::options::{Export, Format};
 use crate::process::exit::Failure;
@@ -20,29 +23,22 @@ use crate::stdio::{stderr, stdout};
 
 pub(super) fn run(
     target: &Target,
-    &Export { format, since, until, ref files }: &Export,
+    &Export { format, since, until, ref files, ref room }: &Export,
     json: bool,
 ) -> Result<(), Failure> {
     if since.zip(until).is_some_and(|(since, until)| until <= since) {
         return Err(Failure::Arguments("--until is not after --since, so there is nothing to export".into()));
     }
     let format = format.unwrap_or(if json { Format::Jsonl } else { Format::Markdown });
-    let mut question = json!({ "do": "history" });
+    let mut question = json!({ "do": "history", "room": room });
     since.into_iter().for_each(|time| question["since_ms"] = json!(time.as_millis()));
     // All times have one form, in which they compare as text. Authors' clocks may differ, so each message is looked at.
     let [since, until] = [since, until].map(|time| time.map(|time| time.to_string()));
     let is_wanted =
         |at: &String| since.as_ref().is_none_or(|since| since <= at) && until.as_ref().is_none_or(|until| at < until);
     let mut member = find(target)?;
-    let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
+    let mut text = render::head(format, &begin(&mut member, room.as_deref())?);
     let mut attachments = files.as_deref().map(Attachments::create).transpose()?;
-    let mut text = render::head(format, &status.group);
-    if let Some(stranded @ 1..) = status.disk.map(|disk| disk.stranded) {
-        stderr::write(&format!(
-            "the export omits messages that a snapshot or a merge displaced ({stranded}): `folkmoot search` finds them \
-             on this member, and the view former_lines in its history.db lists them"
-        ));
-    }
     let mut next = Some(1);
     while let Some(from) = next {
         question["from"] = json!(from);
@@ -57,9 +53,13 @@ pub(super) fn run(
         }
         next = None;
         for raw in page.entries {
-            let entry: Entry = serde_json::from_str(raw.get()).map_err(unreadable)?;
+            let mut entry: Entry = serde_json::from_str(raw.get()).map_err(unreadable)?;
             next = entry.index.filter(|_| page.more).map(|index| index + 1);
-            if is_wanted(&entry.sent_at) {
+            // A later correction must not take a message out of the record of its incident.
+            if is_wanted(&entry.sent_at) || entry.original.as_ref().is_some_and(|first| is_wanted(&first.sent_at)) {
+                if let Some(id) = entry.acknowledged().filter(|_| format != Format::Jsonl) {
+                    entry.subject = headline(&mut member, id)?;
+                }
                 let file = attachments.as_mut().zip(entry.file.as_ref());
                 let link = file.map(|(attachments, file)| attachments.save(target, file)).transpose()?.flatten();
                 text += &render::entry(format, &entry, link.as_deref(), raw.get());
@@ -79,4 +79,32 @@ pub(super) fn run(
         }
     }
     attachments.map_or(Ok(()), Attachments::finish)
+}
+
+/// Returns the document's title, after warning of messages that it will lack.
+fn begin(member: &mut Member, room: Option<&str>) -> Result<String, Failure> {
+    if room.is_some() {
+        rooms::require(member, false)?;
+    }
+    let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
+    if let Some(stranded @ 1..) = status.disk.map(|disk| disk.stranded) {
+        stderr::write(&format!(
+            "the export omits messages that a snapshot or a merge displaced ({stranded}): `folkmoot search` finds them \
+             on this member, and the view former_lines in its history.db lists them"
+        ));
+    }
+    Ok(match room {
+        Some(room) => format!("{} #{}", status.group, room.trim_start_matches('#')),
+        None => status.group,
+    })
+}
+
+/// Returns the headline of a message, if it is an alert that the member still has. It may lie outside the export.
+fn headline(member: &mut Member, id: &str) -> Result<Option<String>, Failure> {
+    let answer = member.ask(&json!({ "do": "history", "message": id }))?;
+    if answer.failed().is_some_and(|failed| failed.code == "unknown_message") {
+        return Ok(None);
+    }
+    let page: Page<Entry> = answer.reply()?;
+    Ok(page.entries.into_iter().find_map(|entry| entry.alert).map(|alert| alert.headline))
 }

@@ -17,10 +17,10 @@ use crate::settings::{installed, saved};
 use crate::stdio::stderr;
 
 /// The longest wait for a member that has gone. A restart by an upgrade takes less.
-const RESTART_TIMEOUT: Duration = Duration::from_secs(15);
+pub(super) const RESTART_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The pause before each attempt to reach it.
-const RETRY: Duration = Duration::from_millis(250);
+pub(super) const RETRY: Duration = Duration::from_millis(250);
 
 /// What this command's first search found. When it reconnects, it must not move between a real group and a throwaway one.
 static CHOSEN: OnceLock<Choice> = OnceLock::new();

@@ -38,6 +38,20 @@ impl Member {
         Ok(self)
     }
 
+    /// Returns the path of the socket, at which the same member listens again after a restart.
+    pub(super) fn path(&self) -> &Path {
+        self.0.get_ref().path()
+    }
+
+    /// Returns true if the member has closed the connection. No answer may be outstanding.
+    pub(super) fn is_gone(&mut self) -> bool {
+        let _ = self.0.get_ref().set_read_timeout(Some(Duration::from_millis(1)));
+        let is_gone =
+            self.0.fill_buf().map_or_else(|error| error.kind() != io::ErrorKind::WouldBlock, <[u8]>::is_empty);
+        let _ = self.0.get_ref().set_read_timeout(Some(ANSWER_TIMEOUT));
+        is_gone
+    }
+
     /// Returns the bare connection. No answer may be outstanding.
     pub(super) fn into_stream(self) -> socket::UnixStream {
         self.0.into_inner().into_stream()

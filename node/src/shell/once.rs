@@ -1,15 +1,24 @@
 //! `folkmoot run --once`: a command that one member of the group runs for each key.
 
+use std::convert::Infallible;
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::thread;
+use std::time::Duration;
+
 use folkmoot::text::escape;
 use serde_json::{Value, json};
 
 use super::find::{find, through_restart};
+use super::member::Member;
 use crate::command::wire::{Claimed, Concluded, Run, RunState};
 use crate::options::Once;
 use crate::platform::job;
 use crate::process::exit::Failure;
 use crate::settings::place::Target;
 use crate::stdio::stderr;
+
+/// The time between two looks at the connection while the command runs.
+const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Claims the key, and runs the command if the claim is the first. Returns the command's exit code, or else 0.
 ///
@@ -28,18 +37,43 @@ pub(crate) fn run(Once { key, target, command }: Once) -> Result<u8, Failure> {
         stderr::write(&escape(&format!("`{key}` is not run here: {why}")));
         return Ok(0);
     }
-    let ended = job::run_to_end(&command.program, &command.arguments).map_err(failed);
+    let resume = json!({ "do": "resume", "key": key, "claim": claim });
+    let ended = thread::scope(|scope| {
+        let (_running, ended) = mpsc::channel();
+        // Without this thread, the run only looks lost between a restart of the member and its own end.
+        let _ = thread::Builder::new().spawn_scoped(scope, || stay_attached(&mut member, &resume, ended));
+        job::run_to_end(&command.program, &command.arguments).map_err(failed)
+    });
     let finish = json!({ "do": "finish", "code": ended.as_ref().ok(), "withdraw": ended.is_err() });
     let is_confirmed = member
         .ask_patiently(&finish, || find(&target))
         .map(|answer| answer.reply().is_ok_and(|end: Concluded| end.is_confirmed()));
     if let Ok(code) = ended {
         let again = json!({ "do": "finish", "code": code, "key": key, "claim": claim });
-        if !is_confirmed.unwrap_or_else(|_| claim.is_some() && report_again(&again, &target)) {
+        // A member that is leaving answers, but may not live to log the end.
+        let answered = is_confirmed.ok().filter(|is_confirmed| *is_confirmed || !has_left(&mut member));
+        if !answered.unwrap_or_else(|| claim.is_some() && report_again(&again, &target)) {
             stderr::write("the command has ended, but the group has not confirmed that yet; nobody will repeat it");
         }
     }
     ended
+}
+
+/// Tells the member after each restart that the run goes on, until the other end of `ended` is dropped.
+#[expect(clippy::needless_pass_by_value, reason = "a receiver cannot be shared between threads")]
+fn stay_attached(member: &mut Member, resume: &Value, ended: Receiver<Infallible>) {
+    while ended.recv_timeout(WATCH_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+        if member.is_gone()
+            && let Ok(mut next) = Member::connect(member.path())
+            && next.ask(resume).is_ok_and(|answer| answer.check().is_ok())
+        {
+            *member = next;
+        }
+    }
+}
+
+fn has_left(member: &mut Member) -> bool {
+    member.ask(&json!({ "do": "leader" })).and_then(|answer| answer.check()).is_err()
 }
 
 /// Reports the end of a run to the member that has replaced the one which claimed it. Returns true if that is confirmed.

@@ -1,6 +1,7 @@
 //! `folkmoot history` and `folkmoot search`. A member answers with one page at a time, so a long history takes several.
 
 use std::collections::BTreeMap;
+use std::env;
 use std::io::{self, IsTerminal as _};
 use std::ops::Range;
 
@@ -10,11 +11,14 @@ use serde_json::value::{RawValue, to_raw_value};
 
 use super::member::Member;
 use crate::command::paging::MAX_LINES;
-use crate::command::text::history::Row;
+use crate::command::text::format::Ids;
+use crate::command::text::history::{self, Row};
+use crate::command::text::message::View;
 use crate::command::text::paint::Paint;
 use crate::command::text::shown::Shown;
 use crate::command::wire::Page;
-use crate::display::clock;
+use crate::display::clock::{self, Clock};
+use crate::options::allows_colours;
 use crate::process::exit::Failure;
 use crate::stdio::stdout;
 
@@ -22,7 +26,7 @@ use crate::stdio::stdout;
 type RawPage = Page<Box<RawValue>>;
 
 /// Completes a member's `reply` with earlier pages, until it has the last `wanted` messages or all of them.
-pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize) -> Result<String, Failure> {
+pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize, room: Option<&str>) -> Result<String, Failure> {
     let Page { mut entries, more, .. } = parse::<RawPage>(reply)?;
     if !more || wanted <= entries.len() {
         return Ok(reply.into());
@@ -35,7 +39,7 @@ pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize) -> Resul
     let mut window = MAX_LINES as u64;
     while entries.len() <= wanted && end > 1 {
         let start = end.saturating_sub(window).max(1);
-        entries.splice(..0, between(member, start..end)?);
+        entries.splice(..0, between(member, start..end, room)?);
         (end, window) = (start, window * 2);
     }
     let surplus = entries.len().saturating_sub(wanted);
@@ -45,18 +49,24 @@ pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize) -> Resul
     serde_json::to_string(&fields).map_err(unreadable)
 }
 
-/// Formats a reply for a person.
-pub(super) fn shown(reply: &str, format: fn(Vec<Row>, bool) -> Shown) -> Result<String, Failure> {
-    let Page { entries, more, .. } = parse(reply)?;
-    let shown = format(entries, more);
-    let painted = io::stdout().is_terminal().then(|| Paint::new(None).lines(&shown, stdout::columns(), clock::now()));
-    Ok(painted.unwrap_or_else(|| shown.to_string()))
+/// Formats a reply for a person. A pipe gets every text as it is.
+pub(super) fn shown(reply: &str, format: fn(Vec<Row>, bool) -> Shown, folds_alerts: bool) -> Result<String, Failure> {
+    let Page { mut entries, more, .. } = parse::<Page<Row>>(reply)?;
+    if !io::stdout().is_terminal() {
+        return Ok(format(entries, more).to_string());
+    }
+    // `folkmoot fetch` needs a file's whole id.
+    let has_folded = history::condense(&mut entries, &[], View { folds_alerts, ids: Ids::Whole });
+    let has_colours = allows_colours() && env::var_os("TERM").is_some_and(|term| term != "dumb");
+    let text =
+        Paint::new(has_colours.then(Clock::local)).lines(&format(entries, more), stdout::columns(), clock::now());
+    Ok(if has_folded { format!("{text}\n--full shows alerts in full") } else { text })
 }
 
-fn between(member: &mut Member, mut indexes: Range<u64>) -> Result<Vec<Box<RawValue>>, Failure> {
+fn between(member: &mut Member, mut indexes: Range<u64>, room: Option<&str>) -> Result<Vec<Box<RawValue>>, Failure> {
     let mut found = Vec::new();
     while !indexes.is_empty() {
-        let answer = member.ask(&json!({ "do": "history", "from": indexes.start }))?;
+        let answer = member.ask(&json!({ "do": "history", "from": indexes.start, "room": room }))?;
         answer.check()?;
         let Page { entries, more, .. } = parse::<RawPage>(&answer.line)?;
         let last = entries.last().and_then(|entry| index(entry)).filter(|_| more);

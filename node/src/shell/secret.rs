@@ -38,7 +38,13 @@ pub(crate) fn run(command: SecretCommand) -> Result<(), Failure> {
                 Ok(())
             });
         }
-        SecretCommand::Drop { path, id } => return change(SecretFile::open(path)?, |secrets| secrets.drop(id)),
+        SecretCommand::Drop { path, id } => {
+            change(SecretFile::open(path)?, |secrets| secrets.drop(id))?;
+            crate::stdio::stderr::write(
+                "this signs out all guests and accounts, unless `web new` was run under a later secret: `folkmoot doctor` names the accounts to add again",
+            );
+            return Ok(());
+        }
         SecretCommand::Words { path } => {
             let file = SecretFile::open(path)?;
             return print(&file.secrets().first().to_words()).map_err(Failure::Output);

@@ -12,6 +12,7 @@ use super::answer::Answer;
 use super::find::find;
 use super::member::Member;
 use super::progress::{self, Meter};
+use super::rooms;
 use super::streams::{self, REFERENCE};
 use crate::command::text::notices;
 use crate::command::wire::{Kind, Stored};
@@ -31,10 +32,19 @@ struct Snapshot {
     before: Metadata,
 }
 
-pub(super) fn run(target: &Target, path: &Path, name: Option<&str>, json: bool) -> Result<(), Failure> {
+pub(super) fn run(
+    target: &Target,
+    path: &Path,
+    name: Option<&str>,
+    room: Option<&str>,
+    json: bool,
+) -> Result<(), Failure> {
     let mut member = find(target)?.for_transfer()?;
+    if room.is_some() {
+        rooms::require(&mut member, json)?;
+    }
     let answer = match open(path) {
-        Ok(content) => upload(&mut member, path, name, content)?,
+        Ok(content) => upload(&mut member, path, name, room, content)?,
         Err(failed) => streams::refusal(failed),
     };
     if json {
@@ -78,6 +88,7 @@ fn upload(
     member: &mut Member,
     path: &Path,
     name: Option<&str>,
+    room: Option<&str>,
     (mut source, size): Content,
 ) -> Result<Answer, Failure> {
     let is_stdin = path == Path::new("-");
@@ -89,7 +100,8 @@ fn upload(
         member.ask_at_length(&json!({ "do": "events", "ref": "events" }), |_| {})?.check()?;
     }
     let own_name = if is_stdin { "stdin".into() } else { path.file_name().unwrap_or_default().to_string_lossy() };
-    let command = json!({ "do": "upload", "name": name.unwrap_or(&own_name), "size": size, "ref": REFERENCE });
+    let command =
+        json!({ "do": "upload", "name": name.unwrap_or(&own_name), "size": size, "room": room, "ref": REFERENCE });
     let (mut meter, answer) = (Meter::new(), member.ask_at_length(&command, |_| {})?);
     if answer.is_unknown_command() && !is_stdin && name.is_none() {
         let command = json!({ "do": "send", "path": streams::whole(path)?, "ref": REFERENCE });

@@ -24,6 +24,7 @@ use crate::control::{self, Control};
 use crate::discovery::Search;
 use crate::logs::diagnostics;
 use crate::notify;
+use crate::notify::PersonPager;
 use crate::platform::process::{hangups, is_managed, report_ready};
 use crate::process::exit::Failure;
 use crate::session::Member;
@@ -56,12 +57,24 @@ pub(crate) async fn start(mut wanted: Wanted) -> Result<Member, Failure> {
 
 /// Starts a member with the secrets that it was given, and with its control socket and its page.
 async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
-    let Wanted { mut builder, admission, allow_file, control: place, page, consul, checks, notify, discovery, origin } =
-        wanted;
+    let Wanted {
+        mut builder,
+        admission,
+        allow_file,
+        control: place,
+        page,
+        consul,
+        checks,
+        notify,
+        notify_person,
+        discovery,
+        origin,
+    } = wanted;
     let runs_job = builder.extras.program.is_some();
     builder.extras.checks = checks::of(checks, &builder.config, &place)?;
     let (subscriber, calls) = async_channel::bounded(1);
     builder.extras.early_subscriber = notify.is_some().then_some(subscriber);
+    let pager = notify_person.map(|command| PersonPager::attach(command, &mut builder.extras));
     let config = &mut builder.config;
     if config.insecure && config.has_secret() {
         warn!(target: LOG_TARGET, "--insecure does nothing beside a secret: leave it out");
@@ -96,6 +109,7 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
         let events = calls.try_recv().map_err(|_| Failure::Fault)?;
         notify::start(command, events, &node, callee.clone(), config.data_dir.as_deref())?;
     }
+    pager.into_iter().for_each(|pager| pager.start(&node));
     follow_files(secret_file(admission, &origin, &config)?, allow_file, hangups, &node)?;
     if let Some(page) = page {
         page.serve(&node).await?;

@@ -41,7 +41,7 @@ pub(super) fn links(owner: Token, page: SocketAddr, advertised: Option<&str>, tl
         Some(tls) => format!("https://{}:{}/", tls.certified(host), page.port()),
         None => format!("http://{host}:{}/", page.port()),
     };
-    Links { owner: format!("{}#{owner}", url(here)), page: url(others) }
+    Links { owner: format!("{}#{owner}", url(here)), page: url(others.clone()), bookmark: url(others) }
 }
 
 /// Writes the links into the data directory, for a person without a terminal and for the next run.

@@ -43,7 +43,7 @@ pub(super) enum Content {
         text: Full<Bytes>,
         _unread: Option<Share>,
     },
-    Events(EventStream),
+    Events(Box<EventStream>),
     /// A file or a part of one, and the length of that.
     File(Download, u64),
     /// Content that ends as soon as its reader is revoked.
@@ -104,7 +104,7 @@ pub(super) fn json(status: StatusCode, line: String, unread: Option<Share>) -> R
 
 /// Returns a stream of events.
 pub(super) fn events(events: EventStream) -> Response<Content> {
-    let mut answer = new(StatusCode::OK, "text/event-stream", Content::Events(events));
+    let mut answer = new(StatusCode::OK, "text/event-stream", Content::Events(events.into()));
     // Otherwise nginx holds events back until its buffer is full.
     answer.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
     answer

@@ -57,14 +57,16 @@ impl Caller {
 #[derive(Clone)]
 pub(super) struct Pass {
     pub(super) caller: Caller,
+    /// What the caller has shown, unless another member has forwarded the request.
+    pub(super) token: Option<Token>,
     node: Node,
     /// True if the request is `leave`, whose reply follows the revocation that it asks for.
     pub(super) is_leaving: Cell<bool>,
 }
 
 impl Pass {
-    pub(super) fn new(caller: Caller, node: &Node) -> Self {
-        Self { caller, node: node.clone(), is_leaving: Cell::new(false) }
+    pub(super) fn new(caller: Caller, token: Option<Token>, node: &Node) -> Self {
+        Self { caller, token, node: node.clone(), is_leaving: Cell::new(false) }
     }
 
     pub(super) fn is_valid(&self) -> bool {

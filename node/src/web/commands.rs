@@ -10,11 +10,12 @@ use std::time::Duration;
 
 use chat::TAG_GUEST_COMMAND;
 use folkmoot::internal::Asked;
-use folkmoot::{Attachment, Guest, MessageId, MessageKey, Name, NameRefusal, Node, Person, Token, UserRefusal};
+use folkmoot::{Attachment, Guest, MessageId, MessageKey, Name, NameRefusal, Node, PeerId, Person, Token, UserRefusal};
 use futures::FutureExt as _;
 use futures::executor::LocalSpawner;
+use futures::future::Either;
 use futures::task::LocalSpawnExt as _;
-use serde::de::IgnoredAny;
+use member::personal::Report;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use transport::OtherEnd;
@@ -22,6 +23,8 @@ use transport::OtherEnd;
 use super::callers::{Caller, Pass};
 use super::journal::Journal;
 use super::latest::Latest;
+use super::older;
+use super::own::{Own, Personal};
 use super::seats::{Seat, Seats};
 use super::tally::Tally;
 use crate::command::json::{Object, Request, Wishes, answer, error, failure, outcome, outcome_with_mentions};
@@ -30,7 +33,6 @@ use crate::command::text::format;
 use crate::command::typed::Typed;
 use crate::command::wire::{Kind, Text};
 use crate::command::{self, BadCommand, Command, CommandError, Outcome, Permission, Reply, plain, reports};
-use crate::display::links::links;
 
 /// The most questions of guests that wait for other members, or for the disk.
 const MAX_OPEN: usize = 64;
@@ -38,36 +40,14 @@ const MAX_OPEN: usize = 64;
 /// The longest wait for the member that serves a guest. It may itself wait 5 s for a third.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The commands that only the page has.
-#[derive(Deserialize)]
-#[serde(rename_all = "lowercase")]
-enum Own {
-    /// Brings somebody with the link for others into the chat, or a guest whose name was taken while they were away.
-    Join { name: String },
-    /// Does what the console does with that line. The reply has the console's text as `shown`.
-    Type { line: String, command: Option<bool>, to: Option<IgnoredAny>, key: Option<String>, reply_to: Option<String> },
-    /// Acknowledges a private message, for a client that has promised receipts.
-    Seen { message: String },
-}
-
-impl Own {
-    /// With `#[serde(tag = "do")]`, serde would build a tree of all fields, at up to 70 times the size of the line.
-    fn parse(line: &str) -> serde_json::Result<Self> {
-        #[derive(Deserialize)]
-        struct Tag {
-            r#do: String,
-        }
-        let tag: Tag = serde_json::from_str(line)?;
-        serde_json::from_str(&format!("{{{}:{line}}}", json!(tag.r#do)))
-    }
-}
-
 /// What one member asks of the member that serves a guest.
 #[derive(Serialize, Deserialize)]
 enum Forwarded {
     /// A command, as the guest sent it.
     Command(String),
     Upload(Upload),
+    /// The same with the text of its message, which has a label. Members before 0.1.3 cannot read this.
+    LabelledUpload(Upload, String),
 }
 
 /// A file that is stored, and needs its message.
@@ -96,72 +76,134 @@ impl Commands {
     /// Carries out a command from an address, or from another member. Returns its reply or its error as a line of JSON.
     pub(super) async fn act(&self, pass: &Pass, from: Option<SocketAddr>, line: &str) -> String {
         let (caller, Request { mut wishes, command: mut parsed }) = (&pass.caller, Request::parse(line));
+        if let Some(done) = Personal::answer(line, pass, &self.node) {
+            return done
+                .map_or_else(|refused| failure(&wishes, &refused), |fields| answer(Kind::Reply, &wishes, fields));
+        }
         match (caller, Own::parse(line)) {
-            (Caller::Newcomer(_) | Caller::Guest(_), Ok(Own::Join { name })) => {
+            (Caller::Newcomer(_) | Caller::Guest(_), Some(Own::Join { name })) => {
                 return match self.join(caller, &name, from).await {
                     Ok(fields) => answer(Kind::Reply, &wishes, fields),
                     Err(refused) => failure(&wishes, &refused),
                 };
             }
             (Caller::Newcomer(_), _) => return error(&wishes, "no_name", &"say first who you are: join"),
-            (_, Ok(Own::Seen { message })) => {
-                if let (Some(reader), Ok(id)) = (caller.reader(), message.parse()) {
-                    self.journal.borrow_mut().acknowledge_message(reader, id);
-                }
-                if let (Caller::Guest(guest), Some(_)) = (caller, from) {
-                    self.forward(guest, &Forwarded::Command(line.into())).await;
+            (_, Some(Own::WhoIs { name })) => {
+                return match self.node.people().find(name).await {
+                    Ok(id) => answer(Kind::Reply, &wishes, Object([("id", json!(id.to_string()))])),
+                    Err(unknown) => failure(&wishes, &unknown.into()),
+                };
+            }
+            (_, Some(Own::Seen { message })) => {
+                if let Ok(id) = message.parse() {
+                    self.acknowledge(caller, id, from, line).await;
                 }
                 return answer(Kind::Reply, &wishes, Object([]));
             }
-            (_, Ok(Own::Type { line, command, to: None, key, reply_to })) => {
+            (_, Some(Own::Type(draft))) if draft.to.is_none() => {
                 wishes.shown = true;
                 let shown = |text| answer(Kind::Reply, &wishes, Text { shown: Some(text) });
-                parsed = match plain::read(&line, command, &plain::known_names(&line, &self.node).await) {
-                    Ok(Typed::Nothing) => return shown(String::new()),
-                    Ok(Typed::Help) => return shown(format::help()),
-                    Ok(Typed::Invite) if matches!(caller, Caller::Owner) => return shown(plain::invite(&self.node)),
-                    Ok(Typed::Invite) => Ok(Command::Invite { seconds: command::DAY }),
-                    Ok(Typed::Command(Command::Say { text })) => {
-                        Request::parse(
-                            &json!({ "do": "say", "text": text, "key": key, "reply_to": reply_to }).to_string(),
-                        )
-                        .command
-                    }
-                    Ok(Typed::Command(Command::Post { text, reply_to, .. })) => {
-                        Ok(Command::Post { text, reply_to, key: key.and_then(|key| key.parse().ok()) })
-                    }
-                    Ok(Typed::Command(command)) => Ok(command),
-                    Err(invalid) => Err(BadCommand::Invalid(invalid)),
-                };
+                parsed =
+                    match plain::read(&draft.line, draft.command, &plain::known_names(&draft.line, &self.node).await) {
+                        Ok(Typed::Nothing) => return shown(String::new()),
+                        Ok(Typed::Help) => return shown(format::help()),
+                        Ok(Typed::Invite) if matches!(caller, Caller::Owner) => {
+                            return shown(plain::invite(&self.node));
+                        }
+                        Ok(Typed::Invite) => Ok(Command::Invite { seconds: command::DAY }),
+                        Ok(Typed::Command(command)) => draft.complete(command),
+                        Err(invalid) => Err(BadCommand::Invalid(invalid)),
+                    };
             }
             _ => {}
         }
         pass.is_leaving.set(matches!(parsed, Ok(Command::Leave)));
         let done = match (parsed, caller) {
-            (Ok(command), Caller::Guest(guest)) if command.permission() == Permission::Personal && from.is_some() => {
-                if !matches!(command, Command::Waiting | Command::Leave)
-                    && let Ok(seat) = self.seats.visit(guest.person, from)
-                {
-                    seat.pace().await;
-                }
-                match self.forward(guest, &Forwarded::Command(line.into())).await {
-                    Some(Some(answer)) => return answer,
-                    Some(None) if !command.is_repeatable() => Err(CommandError::Unanswered),
-                    _ => self.run(caller, command, from).await,
-                }
-            }
+            (Ok(command), Caller::Guest(guest)) => match self.act_as(guest, command, from, line).await {
+                Either::Left(done) => done,
+                Either::Right(answer_of_home) => return answer_of_home,
+            },
             (Ok(command), _) => self.run(caller, command, from).await,
             (Err(bad), _) => Err(bad.into()),
         };
         outcome_with_mentions(&wishes, &done, &self.node).await
     }
 
-    /// Sends the message for a file that the owner or a guest has uploaded.
-    pub(super) async fn announce(&self, caller: &Caller, from: Option<SocketAddr>, upload: Upload) -> String {
-        if let (Caller::Guest(guest), Some(_)) = (caller, from)
-            && let Some(Some(answer)) = self.forward(guest, &Forwarded::Upload(upload.clone())).await
+    /// Carries out a guest's command here, or returns the answer of their home.
+    async fn act_as(
+        &self,
+        guest: &Guest,
+        command: Command,
+        from: Option<SocketAddr>,
+        line: &str,
+    ) -> Either<Outcome, String> {
+        let moderates = command.is_moderation() && self.node.lobby().guests().moderator(guest.person).is_some();
+        let is_personal = command.permission() == Permission::Personal;
+        let is_seen = moderates || is_personal && !matches!(command, Command::Waiting | Command::Leave);
+        if is_seen
+            && from.is_some()
+            && let Ok(seat) = self.seats.visit(guest.person, from)
         {
-            return answer;
+            seat.pace().await;
+        }
+        // The home may be too old to know the role, and none of this needs it.
+        if moderates {
+            return Either::Left(command.moderate(guest.person, &self.node).await);
+        }
+        let mut forwarded = None;
+        if is_personal && let Some(home) = self.home(guest.person, from).await {
+            let mut line = line.to_owned();
+            if self.node.is_at_older_member(guest.person).await {
+                match older::translate(command.clone(), &line, &self.node).await {
+                    Ok(translated) => line = translated,
+                    Err(refused) => return Either::Left(Err(refused)),
+                }
+            }
+            forwarded = Some(self.forward(guest.person, home, &Forwarded::Command(line)).await);
+        }
+        Either::Left(match forwarded {
+            Some(Some(answer)) => return Either::Right(answer),
+            Some(None) if !command.is_repeatable() => Err(CommandError::Unanswered),
+            _ => self.run(&Caller::Guest(guest.clone()), command, from).await,
+        })
+    }
+
+    /// Takes the receipt for a private message. Behind a load balancer, it may be one that only the home has.
+    async fn acknowledge(&self, caller: &Caller, id: MessageId, from: Option<SocketAddr>, line: &str) {
+        if let Some(reader) = caller.reader() {
+            self.journal.borrow_mut().acknowledge_message(reader, id);
+        }
+        if let Caller::Guest(guest) = caller {
+            self.node.report_for(guest.person, Report::Received(id));
+            if from.is_some()
+                && let Some(home) = self.home(guest.person, from).await
+            {
+                self.forward(guest.person, home, &Forwarded::Command(line.into())).await;
+            }
+        }
+    }
+
+    /// Sends the message for a file that the owner or a guest has uploaded.
+    pub(super) async fn announce(
+        &self,
+        caller: &Caller,
+        from: Option<SocketAddr>,
+        upload: Upload,
+        text: &str,
+    ) -> String {
+        if let Caller::Guest(guest) = caller
+            && let Some(home) = self.home(guest.person, from).await
+        {
+            let forwarded = if text == upload.file.text() {
+                Forwarded::Upload(upload.clone())
+            } else if self.node.is_at_older_member(guest.person).await {
+                return failure(&Wishes::default(), &older::unable("send a file to a room"));
+            } else {
+                Forwarded::LabelledUpload(upload.clone(), text.into())
+            };
+            if let Some(answer) = self.forward(guest.person, home, &forwarded).await {
+                return answer;
+            }
         }
         let Upload { file, copies, key, reply_to } = upload;
         let speaker = self.node.speaker().with_key(key).replying_to(reply_to);
@@ -169,9 +211,9 @@ impl Commands {
             let message = match caller {
                 Caller::Guest(guest) => {
                     let user = self.seats.take(&*self.seats.visit(guest.person, from)?, &guest.name).await?;
-                    speaker.for_user(&user).announce(&file).await?
+                    speaker.for_user(&user).announce(&file, text).await?
                 }
-                _ => speaker.announce(&file).await?,
+                _ => speaker.announce(&file, text).await?,
             };
             Ok(Reply::Stored { file: file.clone(), message, copies })
         };
@@ -182,28 +224,40 @@ impl Commands {
     pub(super) async fn serve(&self, asked: Asked) {
         let Ok((person, forwarded)) = overlay::decode::<(Person, Forwarded)>(&asked.content) else { return };
         let line = async {
-            let pass = Pass::new(Caller::Guest(self.node.lobby().guests().get(person)?), &self.node);
-            let work = match &forwarded {
-                Forwarded::Command(line) => self.act(&pass, None, line).boxed_local(),
-                Forwarded::Upload(upload) => self.announce(&pass.caller, None, upload.clone()).boxed_local(),
+            let pass = Pass::new(Caller::Guest(self.node.lobby().guests().get(person)?), None, &self.node);
+            let work = async {
+                match forwarded {
+                    Forwarded::Command(line) => self.act(&pass, None, &line).await,
+                    Forwarded::Upload(upload) => {
+                        self.announce(&pass.caller, None, upload.clone(), &upload.file.text()).await
+                    }
+                    Forwarded::LabelledUpload(upload, text) => self.announce(&pass.caller, None, upload, &text).await,
+                }
             };
-            pass.authorize(&self.seats, work).await
+            pass.authorize(&self.seats, work.boxed_local()).await
         };
         let line = line.await.unwrap_or_else(|| error(&Wishes::default(), "left", &"this guest's token is revoked"));
         self.node.exchange().answer(&asked, line.as_bytes());
     }
 
-    /// Asks the member that serves a guest, if another reachable one does. The inner `None` means that no answer came.
-    async fn forward(&self, guest: &Guest, forwarded: &Forwarded) -> Option<Option<String>> {
+    /// Returns the member that serves a guest, if another reachable one does.
+    ///
+    /// A command that is not `from` a client has been forwarded already. It follows a guest who has moved on since, or it
+    /// would take them back.
+    async fn home(&self, person: Person, from: Option<SocketAddr>) -> Option<PeerId> {
         let exchange = self.node.exchange();
-        let is_seated =
-            |members: Vec<folkmoot::Member>| members.iter().any(|member| Person::of(member.id) == guest.person);
-        if !exchange.peers().contains(&guest.home) || !self.node.present().await.is_ok_and(is_seated) {
-            return None;
-        }
-        let content = overlay::encode(&(guest.person, forwarded)).ok()?;
-        let answer = exchange.ask(guest.home, (TAG_GUEST_COMMAND, &content), FORWARD_TIMEOUT).await;
-        Some(answer.and_then(|answer| String::from_utf8(answer.into()).ok()))
+        // The pass has the home from the time of the request, which that very request may have changed.
+        let guest = self.node.lobby().guests().get(person).filter(|guest| exchange.peers().contains(&guest.home))?;
+        let is_seated = |members: Vec<folkmoot::Member>| members.iter().any(|member| Person::of(member.id) == person);
+        let may_be_moving = from.is_none() || self.seats.get(person).is_some_and(|seat| seat.is_shared());
+        (may_be_moving || self.node.present().await.is_ok_and(is_seated)).then_some(guest.home)
+    }
+
+    /// Asks a guest's home. Returns `None` if no answer came.
+    async fn forward(&self, person: Person, home: PeerId, forwarded: &Forwarded) -> Option<String> {
+        let content = overlay::encode(&(person, forwarded)).ok()?;
+        let answer = self.node.exchange().ask(home, (TAG_GUEST_COMMAND, &content), FORWARD_TIMEOUT).await?;
+        String::from_utf8(answer.into()).ok()
     }
 
     /// Carries out a command for the owner, or as a guest.
@@ -212,7 +266,7 @@ impl Commands {
         match (caller, command) {
             (_, Command::Events) => invalid("the events are at /events"),
             // A browser must never name a path on this machine.
-            (_, Command::Send { .. } | Command::Fetch { .. }) => {
+            (_, command) if matches!(command.inner(), Command::Send { .. } | Command::Fetch { .. }) => {
                 invalid("on the page, drop or paste a file to send it, and click one to save it")
             }
             (Caller::Guest(_), Command::Status) => {
@@ -220,8 +274,7 @@ impl Commands {
             }
             // Passes are checked against this view of the guests. The driver may already know the URL that replaces it.
             (Caller::Guest(_), Command::Web) => {
-                let (links, token) = links().zip(self.node.lobby().guests().link()).ok_or(CommandError::NoPage)?;
-                Ok(command::web(&links.page, token, None))
+                command::people::web(&self.node, self.node.lobby().guests().link().ok_or(CommandError::NoPage)?)
             }
             (Caller::Guest(_), question) if question.permission() == Permission::Question => self.ask(question).await,
             (Caller::Guest(guest), command) => {
@@ -243,6 +296,9 @@ impl Commands {
             lobby.revoke(guest.person).await?;
             self.seats.review();
             return Ok(Reply::Leaving);
+        }
+        if matches!(command, Command::Room(_)) {
+            return Err(CommandError::Invalid("only members and moderators change rooms: ask one of them".into()));
         }
         if command.permission() == Permission::MembersOnly {
             return Err(command::members_only(&self.node).await);
@@ -278,7 +334,9 @@ impl Commands {
         let known = if let Caller::Guest(guest) = caller { Some(guest.person) } else { None };
         // Without this look, each attempt at a name that is taken would use up one of the URL's guests.
         if self.seats.is_taken(&name, known).await {
-            return Err(refuse(NameRefusal::InUse));
+            let in_use = refuse(NameRefusal::InUse);
+            let is_reserved = self.node.lobby().guests().reserved(given).is_some_and(|it| Some(it.person()) != known);
+            return Err(if is_reserved { CommandError::Reserved(name) } else { in_use });
         }
         let token = match caller {
             Caller::Newcomer(link) => {

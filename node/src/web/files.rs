@@ -14,10 +14,14 @@ pub(super) struct File {
 pub(super) const PROBE: &str = "/probe.js";
 
 macro_rules! files {
-    ($($module:literal)*) => {
+    ($($sheet:literal)*; $($module:literal)*) => {
         [
             File { path: "/", kind: "text/html; charset=utf-8", text: include_str!("../../page/index.html") },
-            File { path: "/page.css", kind: "text/css; charset=utf-8", text: include_str!("../../page/page.css") },
+            $(File {
+                path: concat!("/", $sheet, ".css"),
+                kind: "text/css; charset=utf-8",
+                text: include_str!(concat!("../../page/", $sheet, ".css")),
+            },)*
             $(File {
                 path: concat!("/", $module, ".js"),
                 kind: "text/javascript; charset=utf-8",
@@ -28,10 +32,13 @@ macro_rules! files {
 }
 
 static FILES: &[File] = &files!(
-    "alerts" "api" "attachment" "attention" "calls" "clock" "complete" "compose" "connection" "dom" "emphasis" "events"
-    "files" "group" "guess" "hits" "log" "markup" "message" "notifications" "notifier" "outbox" "page" "photo" "picture"
-    "presence" "probe" "proposals" "reading" "search" "session" "sound" "storage" "syntax" "text" "ticker" "topic" "unread"
-    "whispers"
+    "messages" "narrow" "page";
+    "account" "alerts" "api" "attachment" "attention" "calls" "clock" "complete" "compose" "connection" "conversations"
+    "dom" "drafts" "drawer" "emphasis" "episodes" "events" "files" "forms" "group" "guess" "history" "hits" "identity"
+    "lines" "links" "log" "markup" "message" "navigation" "notifications" "notifier" "outbox" "page" "people" "photo"
+    "picker" "picture" "presence" "private" "probe" "proposals" "reactions" "reading" "receipts" "recipients" "refusal"
+    "roomlist" "roommenu" "rooms" "roster" "search" "session" "signin" "signout" "sound" "start" "storage" "syntax"
+    "text" "ticker" "timeline" "topic" "unread" "whispers"
 );
 
 /// Returns the file at a path.

@@ -38,7 +38,8 @@ impl Refusal {
 #[derive(Debug)]
 pub(super) struct Guard {
     names: Vec<String>,
-    public: Option<PublicUrl>,
+    /// The public URL, and the same under the shared name.
+    public: Vec<PublicUrl>,
     /// Its certificate names further hosts.
     tls: Option<Tls>,
 }
@@ -46,12 +47,20 @@ pub(super) struct Guard {
 impl Guard {
     pub(super) fn new(mut names: Vec<String>, public: Option<PublicUrl>, tls: Option<Tls>) -> Self {
         names.extend(public.iter().map(|url| url.host.clone()));
-        Self { names, public, tls }
+        Self { names, public: public.into_iter().collect(), tls }
+    }
+
+    /// Also accepts a name that several members share, directly or through their proxies.
+    pub(super) fn with_shared_name(mut self, name: Option<&str>) -> Self {
+        let shared = self.public.first().zip(name).and_then(|(url, name)| url.with_host(name).parse().ok());
+        self.public.extend::<Option<PublicUrl>>(shared);
+        self.names.extend(name.map(Into::into));
+        self
     }
 
     /// Returns a path without the prefix of the public URL, which a proxy may or may not have removed.
     pub(super) fn route<'a>(&self, path: &'a str) -> &'a str {
-        let rest = self.public.as_ref().and_then(|url| path.strip_prefix(&url.prefix));
+        let rest = self.public.first().and_then(|url| path.strip_prefix(&url.prefix));
         rest.filter(|rest| rest.starts_with('/')).unwrap_or(path)
     }
 
@@ -67,7 +76,7 @@ impl Guard {
                 || url.origin.ends_with(&format!("//{host}"))
                 || only(headers, ORIGIN) == Some(&url.origin)
         };
-        headers.keys().any(|name| is_mark(name.as_str())) || self.public.as_ref().is_some_and(is_public)
+        headers.keys().any(|name| is_mark(name.as_str())) || self.public.iter().any(is_public)
     }
 
     /// Checks that a request means this member, and comes from its own page or from a program. `local` is the address
@@ -90,8 +99,7 @@ impl Guard {
         // A proxy may encrypt the page.
         let is_ours = |origin: &str| {
             let own = origin.strip_prefix("http://").or_else(|| origin.strip_prefix("https://"));
-            own.is_some_and(|own| own.eq_ignore_ascii_case(host))
-                || self.public.as_ref().is_some_and(|url| url.origin == origin)
+            own.is_some_and(|own| own.eq_ignore_ascii_case(host)) || self.public.iter().any(|url| url.origin == origin)
         };
         if request.headers.contains_key(ORIGIN) && !only(&request.headers, ORIGIN).is_some_and(is_ours) {
             return Err(Refusal::new(StatusCode::FORBIDDEN, "pages of other origins may ask for nothing here"));

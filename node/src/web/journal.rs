@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::task::Waker;
 
-use folkmoot::{MessageId, Node, Person, PrivateLine};
+use folkmoot::{MessageId, Node, Person};
+use member::personal::{Device, Report};
 
 /// The most bytes of events that wait for slow or broken streams. A stream that is further behind begins anew.
 const MAX_BYTES: usize = 4 * 1024 * 1024;
@@ -36,6 +37,8 @@ pub(super) enum Reader {
 struct Entry {
     /// The only reader; `None`: everybody reads it.
     only: Option<Reader>,
+    /// The only kind of device at which they do.
+    device: Option<Device>,
     line: String,
 }
 
@@ -43,9 +46,18 @@ struct Entry {
 #[derive(Debug)]
 pub(super) enum Receipt {
     /// Tell its sender.
-    Guest(PrivateLine),
+    Guest(Node, Person, MessageId),
     /// Tell the member, which may be keeping it.
     Owner(Node, MessageId),
+}
+
+impl Receipt {
+    pub(super) fn send(self) {
+        match self {
+            Self::Guest(node, guest, id) => node.report_for(guest, Report::Received(id)),
+            Self::Owner(node, id) => node.mark_seen(id),
+        }
+    }
 }
 
 /// The events, and the streams that wait for more.
@@ -78,8 +90,17 @@ impl Journal {
 
     /// Adds an event. Streams go on after [`Journal::wake`].
     pub(super) fn push(&mut self, only: Option<Reader>, line: String) {
-        self.bytes += line.len() + OVERHEAD;
-        self.entries.push_back(Entry { only, line });
+        self.add(Entry { only, device: None, line });
+    }
+
+    /// Adds an event for a guest, and perhaps for only one kind of their devices.
+    pub(super) fn push_to(&mut self, guest: Person, device: Option<Device>, line: String) {
+        self.add(Entry { only: Some(Reader::Guest(guest)), device, line });
+    }
+
+    fn add(&mut self, entry: Entry) {
+        self.bytes += entry.line.len() + OVERHEAD;
+        self.entries.push_back(entry);
         while self.bytes > MAX_BYTES {
             let Some(oldest) = self.entries.pop_front() else { return };
             self.bytes -= oldest.line.len() + OVERHEAD;
@@ -125,11 +146,7 @@ impl Journal {
     /// Acknowledges a reader's private messages before the event `next`.
     pub(super) fn acknowledge(&mut self, reader: Reader, next: u64) {
         while let Some((&key, _)) = self.unseen.range((reader, 0)..(reader, next)).next() {
-            match self.unseen.remove(&key) {
-                Some(Receipt::Guest(line)) => line.accept(),
-                Some(Receipt::Owner(node, id)) => node.mark_seen(id),
-                None => {}
-            }
+            self.unseen.remove(&key).into_iter().for_each(Receipt::send);
         }
     }
 
@@ -137,8 +154,7 @@ impl Journal {
     pub(super) fn acknowledge_message(&mut self, reader: Reader, id: MessageId) {
         let mut own = self.unseen.range((reader, 0)..(reader, self.end()));
         let is_it = |receipt: &Receipt| match receipt {
-            Receipt::Guest(line) => line.private().id == id,
-            Receipt::Owner(_, other) => *other == id,
+            Receipt::Guest(.., other) | Receipt::Owner(_, other) => *other == id,
         };
         if let Some((&(_, number), _)) = own.rfind(|(_, receipt)| is_it(receipt)) {
             self.acknowledge(reader, number + 1);
@@ -165,7 +181,7 @@ impl Journal {
 
     /// Returns the next events for a reader from a number on, in the form of a stream, and the number to go on with.
     /// `None`: the stream ends, because the member has left or the next event is gone.
-    pub(super) fn read(&self, reader: Reader, from: u64) -> Option<(String, u64)> {
+    pub(super) fn read(&self, reader: Reader, device: Device, from: u64) -> Option<(String, u64)> {
         let skipped = usize::try_from(from.checked_sub(self.first)?).ok()?;
         let (mut part, mut next) = (String::new(), from);
         for entry in self.entries.iter().skip(skipped) {
@@ -173,7 +189,9 @@ impl Journal {
                 break;
             }
             next += 1;
-            if entry.only.is_none_or(|only| only == reader) && !entry.line.is_empty() {
+            let is_for_it =
+                entry.only.is_none_or(|only| only == reader) && entry.device.is_none_or(|only| only == device);
+            if is_for_it && !entry.line.is_empty() {
                 part.push_str(&self.event(next, &entry.line));
             }
         }
@@ -222,11 +240,14 @@ mod tests {
         journal.push(Some(dora), "two".into());
         journal.push(Some(Reader::Owner), "three".into());
         let owners = "id: ab-1\ndata: one\n\nid: ab-3\ndata: three\n\n";
-        assert_eq!(journal.read(Reader::Owner, 0), Some((owners.into(), 3)));
-        assert_eq!(journal.read(dora, 1), Some(("id: ab-2\ndata: two\n\n".into(), 3)));
-        assert_eq!(journal.read(dora, 2), Some((String::new(), 3)));
+        assert_eq!(journal.read(Reader::Owner, Device::Sole, 0), Some((owners.into(), 3)));
+        assert_eq!(journal.read(dora, Device::Sole, 1), Some(("id: ab-2\ndata: two\n\n".into(), 3)));
+        assert_eq!(journal.read(dora, Device::Sole, 2), Some((String::new(), 3)));
         journal.close();
-        assert_eq!((journal.read(dora, 2), journal.read(dora, 1).map(|(_, next)| next)), (None, Some(3)));
+        assert_eq!(
+            (journal.read(dora, Device::Sole, 2), journal.read(dora, Device::Sole, 1).map(|(_, next)| next)),
+            (None, Some(3))
+        );
     }
 
     #[test]
@@ -245,8 +266,8 @@ mod tests {
         let line = "x".repeat(1024 * 1024);
         (0..9).for_each(|_| journal.push(None, line.clone()));
         assert!(journal.bytes <= MAX_BYTES && journal.end() == 9);
-        assert_eq!((journal.read(Reader::Owner, 0), journal.resume("7-0")), (None, None));
-        assert_eq!(journal.read(Reader::Owner, 8).unwrap().1, 9);
+        assert_eq!((journal.read(Reader::Owner, Device::Sole, 0), journal.resume("7-0")), (None, None));
+        assert_eq!(journal.read(Reader::Owner, Device::Sole, 8).unwrap().1, 9);
     }
 
     #[test]
@@ -262,7 +283,7 @@ mod tests {
     fn a_long_backlog_comes_in_parts() {
         let mut journal = Journal::new(7);
         (0..100).for_each(|_| journal.push(None, "x".repeat(1000)));
-        let (part, next) = journal.read(Reader::Owner, 0).unwrap();
+        let (part, next) = journal.read(Reader::Owner, Device::Sole, 0).unwrap();
         assert!(part.len() < 2 * PART && next < 20, "{} bytes, {next}", part.len());
     }
 }

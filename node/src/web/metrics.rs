@@ -7,8 +7,8 @@ use std::time::Instant;
 
 use folkmoot::internal::capacity;
 use folkmoot::{
-    AuditReport, Bottleneck, Capacity, Defects, Event, Link, LockStatus, Member, MessageId, Name, Node, PeerId, Status,
-    Syncs, Traffic, Via, WorkState, WorkStatus,
+    AuditReport, Bottleneck, Capacity, Defects, Event, FindingKind, Link, LockStatus, Member, MessageId, Name, Node,
+    PeerId, Status, Syncs, Traffic, Via, WorkState, WorkStatus,
 };
 use prometheus_client::encoding::prometheus_text::{CONTENT_TYPE, encode};
 use prometheus_client::encoding::{EncodeMetric, MetricEncoder, NoLabelSet};
@@ -20,6 +20,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use super::process;
+use crate::display::concerns;
 
 /// The most of this member's lines whose confirmation is timed at once. One more takes the place of the oldest: that may
 /// have been confirmed in an event that came too fast, or in a snapshot.
@@ -77,6 +78,7 @@ pub(super) struct Scrape<'a> {
     pub(super) defects: &'a Defects,
     pub(super) audit: Option<AuditReport>,
     pub(super) locks: Option<LockStatus>,
+    pub(super) runs: folkmoot::RunCounts,
     pub(super) is_ready: bool,
     pub(super) streams: usize,
     /// True if the caller may know names. Otherwise ids take their place.
@@ -216,6 +218,9 @@ impl Scrape<'_> {
             |link: &Link| Some((vec![("peer", self.label(&link.name, link.id))], link.round_trip?.as_secs_f64()));
         let trips = status.links.iter().filter_map(trip);
         several(registry, "link_rtt_seconds", "The last round trip over a link", trips);
+        let pagers = [("notify", FindingKind::NotifyFailed), ("notify-person", FindingKind::PagingFailed)];
+        let failing = pagers.map(|(option, kind)| (vec![("option", option.to_owned())], concerns::has(kind).into()));
+        several(registry, "pager_failing", "1 while a paging command fails or may have missed calls", failing);
         self.fill_links(registry);
         self.fill_work(registry);
         self.fill_bottlenecks(registry);
@@ -316,6 +321,10 @@ impl Scrape<'_> {
         several(registry, "work_member_state", "1 for the state of each member in reach", states);
         let restarts = labelled.map(|(peer, member)| (vec![peer], member.restarts.into()));
         sums(registry, "work_restarts", "Failures of each member's work", restarts);
+        let failed = [(Vec::new(), self.runs.failed)];
+        sums(registry, "runs_failed", "The group's runs of once-keys that ended with another code than 0", failed);
+        let lost = [(Vec::new(), self.runs.lost)];
+        sums(registry, "runs_lost", "The group's runs of once-keys whose end nobody reported", lost);
     }
 
     fn label(&self, name: &Name, id: PeerId) -> String {

@@ -25,7 +25,12 @@ mod journal;
 mod latest;
 mod metrics;
 mod news;
+mod older;
+mod opening;
+mod own;
 mod process;
+mod records;
+mod refusals;
 mod seats;
 mod server;
 mod serving;
@@ -81,8 +86,9 @@ impl Page {
     }
 
     fn guard(&self) -> guard::Guard {
-        let PageSettings { advertised, url, .. } = &self.settings;
+        let PageSettings { advertised, url, shared_name, .. } = &self.settings;
         guard::Guard::new(advertised.iter().map(|host| host.to_lowercase()).collect(), url.clone(), self.tls.clone())
+            .with_shared_name(shared_name.as_deref())
     }
 
     /// Serves the page of a member until it leaves.
@@ -92,14 +98,22 @@ impl Page {
     /// The system gives no thread.
     pub(crate) async fn serve(self, node: &Node) -> Result<(), Failure> {
         let guard = self.guard();
-        let PageSettings { advertised, url, data_dir, .. } = self.settings;
+        let PageSettings { advertised, url, shared_name, data_dir, .. } = self.settings;
         let (kept, lobby) = (address::kept_tokens(data_dir.as_deref()), node.lobby());
         let owner = kept.map_or_else(|| Token(rand::random()), |(owner, _)| owner);
         let mut links = address::links(owner, self.listener.local(), advertised.as_deref(), self.tls.as_ref());
         if let Some(url) = &url {
             links.page = format!("{}{}/", url.origin, url.prefix);
         }
-        let host = links.page.parse().map(|page: PublicUrl| page.host).unwrap_or_default();
+        let own = links.page.parse::<PublicUrl>().ok();
+        links.bookmark = own
+            .as_ref()
+            .zip(shared_name.as_ref())
+            .map_or_else(|| links.page.clone(), |(own, name)| own.with_host(name));
+        if let Some(name) = shared_name.filter(|name| self.tls.as_ref().is_some_and(|tls| !tls.covers(name))) {
+            tracing::warn!(target: LOG_TARGET, "the certificate is not valid for --web-name {name}, so browsers will refuse people's links: add that name to it");
+        }
+        let host = own.map(|page| page.host).unwrap_or_default();
         if url.is_none() && self.tls.as_ref().is_some_and(|tls| !tls.covers(&host)) {
             tracing::warn!(
                 target: LOG_TARGET,

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use folkmoot::mention::Audience;
-use folkmoot::{Event, Leader, PeerId, Person, Report, Update};
+use folkmoot::{Event, Leader, Node, PeerId, Person, Report, Update};
 use serde_json::json;
 
 use super::journal::Reader;
@@ -26,6 +26,10 @@ pub(super) struct News {
 }
 
 impl News {
+    pub(super) fn new(node: &Node) -> Self {
+        Self { form: EventLines::new(0, None, node), ..Self::default() }
+    }
+
     /// Sets the people who can be mentioned. Events keep them up to date from here on.
     pub(super) fn set_audience(&mut self, audience: Audience) {
         self.form.audience = Some(audience);

@@ -1,7 +1,7 @@
 //! The guests at this member's page.
 //!
-//! A guest's token works at every member, but the guest is a user of only one: the member where their stream of events is
-//! open. A browser loses that stream whenever its phone sleeps, so a guest stays in the chat for a while without one.
+//! A guest's token works at every member, but the guest is a user of only one: their home, where a stream of theirs
+//! is open. A browser loses that stream whenever its phone sleeps, so a guest stays in the chat for a while without one.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -10,18 +10,19 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use async_channel::{Receiver, Sender};
-use folkmoot::internal::Budget;
-use folkmoot::{Event, Name, NameRefusal, Node, Person, PrivateLines, User, UserRefusal};
-use futures::StreamExt as _;
+use folkmoot::internal::{Budget, Connected};
+use folkmoot::{Ended, Name, NameRefusal, Node, Person, User, UserRefusal};
 use futures::executor::LocalSpawner;
 use futures::lock::Mutex;
 use futures::task::LocalSpawnExt as _;
+use member::personal::Device;
 use secure::TokenBucket;
 use transport::{OtherEnd, runtime};
 
-use super::journal::{Journal, Reader, Receipt};
+use super::journal::Journal;
+use super::records::RecordFeed;
 use crate::command::CommandError;
-use crate::command::json::{EventLines, Object, audience, line};
+use crate::command::json::{Object, line};
 
 /// The most guests at one page.
 const MAX_USERS: usize = 1_000;
@@ -51,8 +52,11 @@ pub(super) struct Seat {
     user: RefCell<Option<User>>,
     /// Held while the guest becomes that.
     joining: Mutex<()>,
-    /// The number of open streams.
-    streams: Cell<usize>,
+    /// The version of the guest's seat to which their sharing devices have been [settled](Seats::settle).
+    settled: Cell<Option<u64>>,
+    pub(super) record: RecordFeed,
+    /// The open streams.
+    streams: RefCell<Vec<Device>>,
     /// The time since which there is none, and no request.
     absent_since: Cell<Instant>,
     budget: RefCell<Budget>,
@@ -72,7 +76,11 @@ pub(super) struct Seats {
 
 /// An open stream of a guest, who does not leave meanwhile.
 #[derive(Debug)]
-pub(super) struct Presence(Rc<Seat>);
+pub(super) struct Presence {
+    seat: Rc<Seat>,
+    device: Device,
+    _connected: Connected,
+}
 
 impl Seats {
     pub(super) fn new(node: Node, journal: Rc<RefCell<Journal>>, spawner: LocalSpawner) -> Self {
@@ -94,7 +102,19 @@ impl Seats {
         let (user, joining, streams, uploading) = Default::default();
         let (absent_since, budget) = (now.into(), Budget::new(now).into());
         let acts = TokenBucket::new(ACTS_A_SECOND, ACTS_AT_ONCE, now).into();
-        let seat = Rc::new(Seat { person, from, user, joining, streams, absent_since, budget, acts, uploading });
+        let seat = Rc::new(Seat {
+            person,
+            from,
+            user,
+            joining,
+            settled: Cell::new(None),
+            record: RecordFeed::new(person),
+            streams,
+            absent_since,
+            budget,
+            acts,
+            uploading,
+        });
         self.seats.borrow_mut().insert(person, seat.clone());
         Ok(seat)
     }
@@ -106,18 +126,11 @@ impl Seats {
             return Ok(user);
         }
         let other = OtherEnd { kind: "web", address: seat.from, name: name.as_str() };
-        let (user, lines) = self.admit(seat.person, name).await.map_err(|refusal| {
+        let user = self.admit(seat.person, name).await.map_err(|refusal| {
             other.rejected(&refusal);
             CommandError::of_name(name.to_string(), refusal)
         })?;
         other.accepted();
-        // The task ends with the user.
-        let _ = self.spawner.spawn_local(deliver(
-            lines,
-            self.node.clone(),
-            self.journal.clone(),
-            Reader::Guest(seat.person),
-        ));
         seat.user.replace(Some(user.clone()));
         self.review();
         Ok(user)
@@ -132,12 +145,59 @@ impl Seats {
             if home != Some(self.node.id())
                 && seat.release(if home.is_some() { "it moved" } else { "its token is revoked" })
             {
-                journal.push(Some(Reader::Guest(*person)), line("moved", Object([])));
+                journal.push_to(*person, Some(Device::Sole), line("moved", Object([])));
             }
             home.is_some()
         });
         journal.wake();
         self.reviews.replace(async_channel::bounded(1));
+    }
+
+    /// Returns the seats with a sharing device whose guests may have moved since they were last settled.
+    pub(super) fn unsettled(&self) -> Vec<Rc<Seat>> {
+        let guests = self.node.lobby().guests();
+        let has_moved = |seat: &&Rc<Seat>| {
+            let version = guests.get(seat.person).map(|guest| guest.version);
+            seat.settled.replace(version) != version
+        };
+        self.seats.borrow().values().filter(|seat| seat.is_shared()).filter(has_moved).cloned().collect()
+    }
+
+    /// Admits a guest whose home this member has become. Tells their devices if it can serve them neither way.
+    pub(super) async fn settle(&self, seat: &Seat) {
+        let Some(guest) = self.node.lobby().guests().get(seat.person) else { return };
+        let is_cut_off = if guest.home != self.node.id() {
+            self.node.is_at_older_member(seat.person).await
+        } else if self.take(seat, &guest.name).await.is_err() {
+            seat.settled.set(None);
+            self.is_taken(&guest.name, Some(seat.person)).await
+        } else {
+            false
+        };
+        if is_cut_off {
+            let mut journal = self.journal.borrow_mut();
+            journal.push_to(seat.person, Some(Device::Sharing), line("moved", Object([])));
+            journal.wake();
+        }
+    }
+
+    /// Passes the changes of a guest's record on to their streams, or those of all guests.
+    pub(super) fn follow_records(&self, only: Option<Person>) {
+        let seats = self.seats.borrow();
+        for (_, seat) in only.map_or_else(|| seats.range(..), |person| seats.range(person..=person)) {
+            let seat = seat.clone();
+            let node = self.node.clone();
+            let journal = self.journal.clone();
+            let _ = self.spawner.spawn_local(async move { _ = seat.record.advance(None, &node, &journal).await });
+        }
+    }
+
+    pub(super) fn get(&self, person: Person) -> Option<Rc<Seat>> {
+        self.seats.borrow().get(&person).cloned()
+    }
+
+    pub(super) fn is_home_of(&self, person: Person) -> bool {
+        self.node.lobby().guests().get(person).is_some_and(|guest| guest.home == self.node.id())
     }
 
     /// Gives a guest their name back after their visit at another member has ended, which may have held it.
@@ -161,7 +221,7 @@ impl Seats {
     /// Takes the guests out of the chat that have been away for too long.
     pub(super) fn handle_timeout(&self, now: Instant) {
         self.seats.borrow_mut().retain(|_, seat| {
-            let stays = seat.streams.get() > 0 || now < seat.absent_since.get() + ABSENCE;
+            let stays = !seat.streams.borrow().is_empty() || now < seat.absent_since.get() + ABSENCE;
             if !stays {
                 seat.release("its browser is gone");
             }
@@ -169,24 +229,30 @@ impl Seats {
         });
     }
 
-    async fn admit(&self, person: Person, name: &Name) -> Result<(User, PrivateLines), UserRefusal> {
+    async fn admit(&self, person: Person, name: &Name) -> Result<User, UserRefusal> {
         let (lobby, deadline) = (self.node.lobby(), Instant::now() + HANDOVER_TIMEOUT);
         lobby.host(person, name.clone()).await?;
         loop {
             match lobby.seat(person, name.clone()).await {
                 Err(UserRefusal::Name(NameRefusal::InUse))
-                    if Instant::now() < deadline && !self.is_taken(name, Some(person)).await => {}
-                outcome => return outcome,
+                    if Instant::now() < deadline
+                        && self.is_home_of(person)
+                        && !self.is_taken(name, Some(person)).await => {}
+                // A guest's private messages go to their record instead.
+                outcome => return outcome.map(|(user, _)| user),
             }
             runtime::sleep(HANDOVER_TIMEOUT / 100).await;
         }
     }
 
-    /// Returns true if somebody other than `person` has a name, or a member may return to it.
+    /// Returns true if somebody other than `person` has a name, has reserved it, or is a member that may return to it.
     pub(super) async fn is_taken(&self, name: &Name, person: Option<Person>) -> bool {
         let (key, present) = (name.key(), self.node.present().await.unwrap_or_default());
         present.iter().any(|member| member.name.key() == key && Some(Person::of(member.id)) != person)
-            || self.node.lobby().absent_owner(name.clone()).await.is_some()
+            || match self.node.lobby().guests().reserved(name.as_str()) {
+                Some(account) => Some(account.person()) != person,
+                None => self.node.lobby().absent_owner(name.clone()).await.is_some(),
+            }
     }
 }
 
@@ -216,9 +282,15 @@ impl Seat {
     }
 
     /// Notes an open stream.
-    pub(super) fn attend(self: &Rc<Self>) -> Presence {
-        self.streams.set(self.streams.get() + 1);
-        Presence(self.clone())
+    pub(super) async fn attend(self: &Rc<Self>, device: Device, node: &Node) -> Result<Presence, Ended> {
+        let _connected = node.connect_device(self.person, device).await?;
+        self.streams.borrow_mut().push(device);
+        Ok(Presence { seat: self.clone(), device, _connected })
+    }
+
+    /// Returns true if a device here relies on the guest's home, wherever that is.
+    pub(super) fn is_shared(&self) -> bool {
+        self.streams.borrow().contains(&Device::Sharing)
     }
 
     /// Takes the guest out of the chat. Returns false if they were no user of this member.
@@ -230,22 +302,22 @@ impl Seat {
     }
 }
 
-impl Drop for Presence {
-    fn drop(&mut self) {
-        let left = self.0.streams.get() - 1;
-        self.0.streams.set(left);
-        self.0.absent_since.set(Instant::now());
+impl Presence {
+    pub(super) fn device(&self) -> Device {
+        self.device
+    }
+
+    pub(super) fn seat(&self) -> &Seat {
+        &self.seat
     }
 }
 
-/// Puts private lines to a guest into the journal, until the guest leaves this member.
-async fn deliver(mut lines: PrivateLines, node: Node, journal: Rc<RefCell<Journal>>, to: Reader) {
-    while let Some(line) = lines.next().await {
-        let mut form = EventLines::for_page(audience(&node).await);
-        let mut journal = journal.borrow_mut();
-        let shown = form.of(&Event::Private(line.private().clone()));
-        shown.for_each(|shown| journal.push(Some(to), shown));
-        journal.await_receipt(to, Receipt::Guest(line));
-        journal.wake();
+impl Drop for Presence {
+    fn drop(&mut self) {
+        let mut streams = self.seat.streams.borrow_mut();
+        if let Some(at) = streams.iter().position(|device| *device == self.device) {
+            streams.remove(at);
+        }
+        self.seat.absent_since.set(Instant::now());
     }
 }

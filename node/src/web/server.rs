@@ -5,14 +5,13 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use folkmoot::{Ended, Event, Node, Person, Status, Token, Update};
+use folkmoot::{Event, Node, Status, Token, Update};
 use futures::future::try_join5;
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
-use hyper::header::{HeaderMap, IF_NONE_MATCH};
+use hyper::header::IF_NONE_MATCH;
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
-use serde_json::json;
 use transport::runtime;
 
 use super::answer::{self, Content};
@@ -24,13 +23,11 @@ use super::journal::{Journal, Reader, Receipt};
 use super::latest::Latest;
 use super::metrics::{Metrics, Scrape};
 use super::news::News;
-use super::seats::Presence;
-use super::stream::{EventStream, Opening};
+use super::opening::Opener;
+use super::refusals::{CLOSED, FULL, GONE, NO_NAME, NO_TOKEN};
 use super::tally::Tally;
 use super::{downloads, files, hooks, uploads};
-use crate::command::CommandError;
-use crate::command::json::{self, Object, Ways, line, ready};
-use crate::command::paging::MAX_PAGE_BYTES;
+use crate::command::json;
 
 /// The longest command, in bytes: as on stdin.
 const MAX_BODY_BYTES: usize = 1024 * 1024;
@@ -40,36 +37,6 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The longest time that a healthy member needs for an answer about itself.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// The most bytes of beginnings of streams that users have not taken yet. A class that opens the page at once has room.
-const MAX_OPENING_BYTES: usize = 64 << 20;
-
-/// The questions whose replies begin a stream, so that a page shows everything at once.
-const OPENING: [&str; 6] = [
-    r#"{"do":"topic","ref":"topic"}"#,
-    r#"{"do":"waiting","ref":"waiting"}"#,
-    r#"{"do":"history","last":100,"ref":"history"}"#,
-    r#"{"do":"proposals","ref":"proposals"}"#,
-    r#"{"do":"leaders","ref":"leaders"}"#,
-    r#"{"do":"status","ref":"status"}"#,
-];
-
-/// The header with which a client promises to acknowledge each private message.
-const RECEIPTS: &str = "folkmoot-receipts";
-
-/// A page that was loaded from a member before 0.1.3 knows no codes. It recognises this refusal by its first four words,
-/// and those about names by their last.
-const NO_TOKEN: Refusal =
-    Refusal::new(StatusCode::UNAUTHORIZED, "this needs the token of a link: open the page by its link")
-        .with_code("no_token");
-const NO_NAME: Refusal = Refusal::new(StatusCode::FORBIDDEN, "say first who you are: join").with_code("no_name");
-const CROWDED: Refusal =
-    Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "too many browsers open the page at once: try again in a moment");
-const NAME_TAKEN: Refusal =
-    Refusal::new(StatusCode::FORBIDDEN, "somebody took your name while you were away: join").with_code("name_in_use");
-const FULL: Refusal =
-    Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "this member has too many users: open the page of another");
-const GONE: Refusal = Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "this member does not answer, or has left");
 
 /// The two ends of a connection.
 #[derive(Clone, Copy, Debug)]
@@ -118,8 +85,9 @@ impl Server {
     ) -> Response<Content> {
         let (head, body) = request.into_parts();
         let is_here = ends.is_here() && !self.guard.is_forwarded(&head);
+        let token = guard::token(&head.headers);
         let find = |token| Caller::find(token, is_here, self.owner, &self.node.lobby().guests());
-        let pass = guard::token(&head.headers).and_then(find).map(|caller| Pass::new(caller, &self.node));
+        let pass = token.and_then(find).map(|caller| Pass::new(caller, token, &self.node));
         if let Some(pass) = &pass {
             recognize(pass.caller.clone());
         }
@@ -172,14 +140,18 @@ impl Server {
         body: Incoming,
         ends: Ends,
     ) -> Result<Response<Content>, Refusal> {
-        let (pass, path) = (pass.ok_or(NO_TOKEN)?, self.guard.route(head.uri.path()));
+        let is_link = || guard::token(&head.headers).is_some_and(|token| self.node.lobby().guests().is_link(token));
+        let pass = pass.ok_or_else(|| if is_link() { CLOSED } else { NO_TOKEN })?;
+        let path = self.guard.route(head.uri.path());
         let work = async {
             if path == "/do" {
                 return self.act(&pass, body, ends).await;
             }
             let reader = pass.caller.reader().ok_or(NO_NAME)?;
             if path == "/events" {
-                return self.stream(&pass, reader, &head.headers, ends).await;
+                let Self { commands, news, streams, openings, .. } = self;
+                let opener = Opener { commands, news, streams, openings, pass: &pass, reader, from: ends.remote };
+                return opener.open(&head.headers, ends.number).await.map(answer::events);
             }
             self.charge(&pass.caller, 0, ends).await?;
             if path == "/files" {
@@ -235,6 +207,7 @@ impl Server {
             defects: &defects,
             audit,
             locks: details.locks,
+            runs: details.runs,
             is_ready: unready.is_none(),
             streams,
             names,
@@ -246,57 +219,6 @@ impl Server {
     /// Returns the member's status, unless the member hangs or has left.
     async fn status(&self) -> Option<Rc<Status>> {
         runtime::timeout(ANSWER_TIMEOUT, self.latest.status()).await?.ok()
-    }
-
-    /// Opens a stream of events. It goes on where the reader's last one broke, or begins with the present state.
-    async fn stream(
-        &self,
-        pass: &Pass,
-        reader: Reader,
-        headers: &HeaderMap,
-        ends: Ends,
-    ) -> Result<Response<Content>, Refusal> {
-        let presence = self.seat(&pass.caller, ends).await?;
-        let last_id = headers.get("last-event-id").and_then(|id| id.to_str().ok());
-        let next = last_id.and_then(|id| self.journal.borrow().resume(id));
-        let (opening, next) = match next {
-            Some(next) => (Opening::default(), next),
-            None if reader != Reader::Owner && self.openings.sum() > MAX_OPENING_BYTES => return Err(CROWDED),
-            None => {
-                // The others must notice it while the text is made.
-                let _coming = (reader != Reader::Owner).then(|| self.openings.add(MAX_PAGE_BYTES));
-                let (text, next) = self.opening(pass, reader, ends.remote).await.map_err(|_| GONE)?;
-                let unread = (reader != Reader::Owner).then(|| self.openings.add(text.len()));
-                (Opening { text, unread }, next)
-            }
-        };
-        let shares = (self.streams.add(1), presence);
-        Ok(answer::events(EventStream::new(
-            self.journal.clone(),
-            ends.number,
-            reader,
-            (opening, next),
-            shares,
-            headers.contains_key(RECEIPTS),
-        )))
-    }
-
-    /// Returns the first lines of a new stream, and the number of the event behind them.
-    async fn opening(&self, pass: &Pass, reader: Reader, from: SocketAddr) -> Result<(String, u64), Ended> {
-        // What changes from here on is in the stream as well. To read of a change twice does no harm.
-        let next = self.journal.borrow().end();
-        // No history has private lines, and they may have come while nobody read them.
-        let private = self.journal.borrow().private(reader);
-        let mut lines = vec![ready(&self.node, &self.node.present().await?, Ways::default())];
-        let person = if let Reader::Guest(person) = reader { person } else { Person::of(self.node.id()) };
-        let (you, away) = (json!(person.to_string()), json!(self.node.away().await?));
-        lines.push(line("you", Object([("person", you), ("guest", json!(reader != Reader::Owner)), ("away", away)])));
-        lines.extend(self.news.borrow().lines().map(str::to_owned));
-        lines.extend(private);
-        for question in OPENING {
-            lines.push(self.commands.act(pass, Some(from), question).await);
-        }
-        Ok((self.journal.borrow().opening(&lines, next), next))
     }
 
     async fn act(&self, pass: &Pass, body: Incoming, ends: Ends) -> Result<Response<Content>, Refusal> {
@@ -315,22 +237,6 @@ impl Server {
             self.commands.seats.visit(guest.person, Some(ends.remote)).map_err(|_| FULL)?.pay(bytes).await;
         }
         Ok(())
-    }
-
-    /// Makes a guest who opens a stream a user of this member.
-    async fn seat(&self, caller: &Caller, ends: Ends) -> Result<Option<Presence>, Refusal> {
-        let Caller::Guest(guest) = caller else { return Ok(None) };
-        let seat = self.commands.seats.visit(guest.person, Some(ends.remote)).map_err(|_| FULL)?;
-        let presence = seat.attend();
-        match self.commands.seats.take(&seat, &guest.name).await {
-            Ok(_) => Ok(Some(presence)),
-            Err(CommandError::NameRefused { .. })
-                if self.commands.seats.is_taken(&guest.name, Some(guest.person)).await =>
-            {
-                Err(NAME_TAKEN)
-            }
-            Err(_) => Err(GONE),
-        }
     }
 }
 

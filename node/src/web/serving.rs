@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use async_channel::{Receiver, Sender};
 use folkmoot::internal::descriptors;
-use folkmoot::{Ended, Event, Node, Person, Token, Update, Updates};
+use folkmoot::{Account, Ended, Event, Node, Person, Token, Update, Updates};
 use futures::StreamExt as _;
 use futures::executor::LocalSpawner;
 use futures::task::LocalSpawnExt as _;
@@ -67,7 +67,7 @@ pub(super) async fn run(
 async fn server(node: Node, owner: Token, guard: Guard, spawner: LocalSpawner) -> Result<Server, Ended> {
     let status = node.status().await?;
     let leader = status.leader.as_ref().map(|leader| leader.id);
-    let mut news = News::default();
+    let mut news = News::new(&node);
     news.set_audience(audience(&node).await);
     news.handle_event(&Event::Leader(status.leader.clone()));
     news.handle_event(&Event::Quorum { held: status.quorum, missing: status.missing });
@@ -90,14 +90,24 @@ async fn server(node: Node, owner: Token, guard: Guard, spawner: LocalSpawner) -
 }
 
 /// Puts all events into the journal, until the member leaves.
-async fn follow(mut updates: Updates, server: &Server, changes: &Sender<()>) {
+async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>) {
+    let accounts = || Vec::from_iter(server.node.lobby().guests().accounts().map(Account::person));
+    let mut known = Vec::new();
     while let Some(first) = updates.next().await {
         let mut has_lagged = false;
         for update in std::iter::once(first).chain(updates.all_ready().take(EVENTS_AT_ONCE)) {
             // A flood may have pushed out the news of a revocation.
             if matches!(update, Update::Guests | Update::Pages | Update::Event(Event::Lagged { .. })) {
                 server.commands.seats.review();
+                settle_seats(server);
                 let _ = changes.try_send(());
+                // The very next message may mention a new account.
+                if std::mem::replace(&mut known, accounts()) != known {
+                    refresh_audience(server).await;
+                }
+            }
+            if let Update::Record(person) = update {
+                server.commands.seats.follow_records(Some(person));
             }
             if let Update::Moving(Event::Left { id, .. }) = &update {
                 server.commands.seats.reclaim_name(Person::of(*id));
@@ -107,14 +117,26 @@ async fn follow(mut updates: Updates, server: &Server, changes: &Sender<()>) {
         }
         // The lost events may have brought new names.
         if has_lagged {
-            let audience = audience(&server.node).await;
-            server.news.borrow_mut().set_audience(audience);
+            refresh_audience(server).await;
+            server.commands.seats.follow_records(None);
         }
         server.journal.borrow_mut().wake();
         // All connections share this thread. Without a turn during a flood, they would lose their place in the journal.
         runtime::yield_now().await;
     }
     server.journal.borrow_mut().close();
+}
+
+async fn refresh_audience(server: &Server) {
+    let audience = audience(&server.node).await;
+    server.news.borrow_mut().set_audience(audience);
+}
+
+fn settle_seats(server: &Rc<Server>) {
+    for seat in server.commands.seats.unsettled() {
+        let own = server.clone();
+        let _ = server.commands.spawner.spawn_local(async move { own.commands.seats.settle(&seat).await });
+    }
 }
 
 /// Keeps the list of pages and the file with the guest URL up to date.
@@ -174,10 +196,11 @@ async fn attend(
     doors.borrow_mut().close(ends.number);
 }
 
-/// Takes users out of the chat whose browsers do not come back.
+/// Takes users out of the chat whose browsers do not come back, and tries again to admit those who need it.
 async fn sweep(server: Rc<Server>) {
     loop {
         runtime::sleep(SWEEP_INTERVAL).await;
         server.commands.seats.handle_timeout(Instant::now());
+        settle_seats(&server);
     }
 }

@@ -9,9 +9,10 @@ use std::time::Duration;
 
 use hyper::body::{Body, Bytes, Frame};
 use hyper::rt::{Sleep, Timer as _};
+use member::personal::Device;
 
 use super::connection::Clock;
-use super::journal::{Journal, Reader};
+use super::journal::{Journal, Reader, Receipt};
 use super::seats::Presence;
 use super::tally::Share;
 
@@ -27,6 +28,8 @@ pub(super) struct Opening {
     pub(super) text: String,
     /// The place of the text in the sum of those that users have not taken yet.
     pub(super) unread: Option<Share>,
+    /// The receipt for the private messages in the text.
+    pub(super) receipt: Option<Receipt>,
 }
 
 /// An open stream of events.
@@ -34,6 +37,7 @@ pub(super) struct EventStream {
     journal: Rc<RefCell<Journal>>,
     number: u64,
     reader: Reader,
+    device: Device,
     /// The number of the next event.
     next: u64,
     opening: Opening,
@@ -55,7 +59,8 @@ impl EventStream {
         sends_receipts: bool,
     ) -> Self {
         let beat = Clock.sleep(BEAT_INTERVAL);
-        Self { journal, number, reader, next, opening, beat, _shares: shares, sends_receipts }
+        let device = shares.1.as_ref().map_or(Device::Sole, Presence::device);
+        Self { journal, number, reader, device, next, opening, beat, _shares: shares, sends_receipts }
     }
 }
 
@@ -73,9 +78,10 @@ impl Body for EventStream {
         this.opening.unread = None;
         let mut journal = this.journal.borrow_mut();
         if !this.sends_receipts {
+            this.opening.receipt.take().into_iter().for_each(Receipt::send);
             journal.acknowledge(this.reader, this.next);
         }
-        let Some((part, next)) = journal.read(this.reader, this.next) else { return Poll::Ready(None) };
+        let Some((part, next)) = journal.read(this.reader, this.device, this.next) else { return Poll::Ready(None) };
         this.next = next;
         if !part.is_empty() {
             return frame(part.into());

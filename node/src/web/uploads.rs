@@ -39,7 +39,7 @@ struct Body {
     pass: Pass,
 }
 
-/// Answers `PUT /files?name=NAME`, whose query may also have `key` and `reply_to`.
+/// Answers `PUT /files?name=NAME`, whose query may also have `key`, `reply_to` and `room`.
 pub(super) async fn answer(
     (commands, uploads): (&Commands, &Slots),
     (pass, from): (&Pass, SocketAddr),
@@ -73,8 +73,16 @@ pub(super) async fn answer(
         ));
     };
     let name = field("name").unwrap_or_default();
+    let room = field("room");
     let body = Body { incoming, rest: Bytes::new(), pass: pass.clone() };
-    let offer = Offer { author: guest.unwrap_or(Person::of(commands.node.id())), name: &name, size, reply_to, key };
+    let offer = Offer {
+        author: guest.unwrap_or(Person::of(commands.node.id())),
+        name: &name,
+        size,
+        reply_to,
+        key,
+        room: room.as_deref(),
+    };
     let stored = match Stored::store(&commands.node, offer, body, false).await {
         Ok(stored) => stored,
         // No path comes from the browser, so this is the member's own disk.
@@ -87,7 +95,7 @@ pub(super) async fn answer(
         }
     };
     let upload = Upload { file: stored.file.clone(), copies: stored.copies, key, reply_to };
-    let line = commands.announce(&pass.caller, Some(from), upload).await;
+    let line = commands.announce(&pass.caller, Some(from), upload, &stored.text).await;
     let status = status(&line);
     if status.is_success() {
         stored.finish();
@@ -102,7 +110,9 @@ fn status(line: &str) -> StatusCode {
         None if answer["event"] == "reply" => StatusCode::OK,
         Some("too_large") => StatusCode::PAYLOAD_TOO_LARGE,
         Some("quota" | "disk_failed") => StatusCode::INSUFFICIENT_STORAGE,
-        Some("bad_file" | "unknown_message") => StatusCode::BAD_REQUEST,
+        Some("bad_file" | "unknown_message" | "bad_command" | "bad_name" | "unknown_room" | "archived_room") => {
+            StatusCode::BAD_REQUEST
+        }
         Some("name_in_use") => StatusCode::CONFLICT,
         _ => StatusCode::SERVICE_UNAVAILABLE,
     }

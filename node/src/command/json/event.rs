@@ -15,6 +15,7 @@ use super::line::{Object, Wishes, error, line};
 use super::mentions::{self, Marked};
 use crate::command::fields::{Annotated, KeptFields, TopicFields};
 use crate::command::text::notices;
+use crate::command::text::rooms::RoomFields;
 
 /// The lines for the events of one member, in order.
 #[derive(Debug, Default)]
@@ -25,17 +26,15 @@ pub(crate) struct EventLines {
     pub(crate) me: Option<Callee>,
     /// For the page: the people whose mentions each message lists.
     pub(crate) audience: Option<Audience>,
+    /// The member by whose rooms messages are read.
+    pub(crate) node: Option<Node>,
     /// The message of the last update, if that was a takedown. Its retraction needs no second line.
     taken_down: Option<MessageId>,
 }
 
 impl EventLines {
-    pub(crate) fn new(epoch: u64, me: Callee) -> Self {
-        Self { epoch, me: Some(me), ..Self::default() }
-    }
-
-    pub(crate) fn for_page(audience: Audience) -> Self {
-        Self { audience: Some(audience), ..Self::default() }
+    pub(crate) fn new(epoch: u64, me: Option<Callee>, node: &Node) -> Self {
+        Self { epoch, me, node: Some(node.clone()), ..Self::default() }
     }
 
     /// Returns the lines for an update.
@@ -43,9 +42,7 @@ impl EventLines {
         let (mut rest, none) = (None, Annotation::default());
         let taken_down = self.taken_down.take();
         let first = match update {
-            Update::Event(Event::Message(message)) if self.audience.is_none() && !self.is_mentioned(message) => {
-                Some(line("message", message))
-            }
+            Update::Event(Event::Message(message)) if self.is_plain(message) => Some(line("message", message)),
             Update::Event(Event::Message(message)) => Some(self.message(message, &none)),
             Update::Annotated(message, annotation) => Some(self.message(message, annotation)),
             Update::Moving(left @ Event::Left { id, name, reason, detail }) => {
@@ -81,6 +78,11 @@ impl EventLines {
                 Some(line("lease", Object([("held", json!(held)), ("fence", json!(fence))])))
             }
             Update::Topic(topic) => Some(line("topic", TopicFields::from(topic))),
+            Update::Room(room) => Some(line("room", RoomFields::from(room))),
+            Update::Edited(id, replaced) => {
+                let replaces = replaced.iter().map(|id| text(id)).collect();
+                Some(line("edited", Object([("id", text(id)), ("replaces", replaces)])))
+            }
             Update::Guests | Update::Pages => None,
             _ => None,
         };
@@ -97,8 +99,15 @@ impl EventLines {
             #[serde(skip_serializing_if = "std::ops::Not::not")]
             mention: bool,
         }
-        let fields = Fields { message, annotation: annotation.into(), mention: self.is_mentioned(message) };
+        let rooms = self.node.as_ref().map(|node| node.rooms().known()).unwrap_or_default();
+        let annotation = Annotated::new(annotation, rooms.read(message, annotation));
+        let fields = Fields { message, annotation, mention: self.is_mentioned(message) };
         line("message", self.marked(fields, &message.text, message.from_id))
+    }
+
+    /// Returns true if a message needs no fields beyond its own, which are much quicker to write.
+    fn is_plain(&self, message: &Message) -> bool {
+        self.audience.is_none() && !message.text.starts_with('[') && !self.is_mentioned(message)
     }
 
     fn marked<F>(&self, fields: F, text: &str, author: PeerId) -> Marked<F> {

@@ -33,7 +33,8 @@ pub(super) struct MentionFields {
 pub(crate) async fn audience(node: &Node) -> Audience {
     let present = node.present().await.unwrap_or_default();
     let away = node.away().await.unwrap_or_default();
-    Audience::new(present.into_iter().map(|member| (member.id, member.name)), away)
+    let reserved = node.lobby().guests().accounts().map(|account| account.name.clone()).collect();
+    Audience::new(present.into_iter().map(|member| (member.id, member.name)), away).with_reserved(reserved)
 }
 
 /// Like [`outcome`], with the mentions of each message that the reply has or confirms.
@@ -57,6 +58,11 @@ pub(crate) async fn outcome_with_mentions(wishes: &Wishes, done: &Outcome, node:
         }
         _ => outcome(wishes, done, node),
     }
+}
+
+/// Adds the mentions of a text to the fields of its event.
+pub(crate) fn with_mentions<F: Serialize>(fields: F, audience: &Audience, text: &str) -> impl Serialize + use<F> {
+    Marked { fields, mentions: Some(find(audience, text, None)) }
 }
 
 pub(super) fn find(audience: &Audience, text: &str, author: Option<PeerId>) -> Vec<MentionFields> {

@@ -44,7 +44,8 @@ impl Request {
         let wishes = Wishes { reference, shown: fields.get("shown") == Ok(true) };
         let command = fields.get::<String>("do").map_err(BadCommand::Invalid).and_then(|name| {
             let has_recipient = fields.0.get("to").is_some_and(|to| to.get() != "null");
-            if has_recipient && ["say", "reply", "propose", "type"].contains(&&*name) {
+            if has_recipient && ["say", "reply", "propose", "type", "edit", "react", "unreact", "ack"].contains(&&*name)
+            {
                 return Err(BadCommand::Invalid(format!(
                     "nothing was sent: {name:?} goes to everyone, so use \"msg\" with the field \"to\""
                 )));
@@ -53,7 +54,14 @@ impl Request {
                 let why = "nothing was sent: a file goes to everyone, and there are no private files";
                 return Err(BadCommand::Invalid(why.into()));
             }
-            command::read(&name, &mut fields)
+            let command = command::read(&name, &mut fields)?;
+            if !command.takes_room() {
+                return Ok(command);
+            }
+            Ok(match fields.option("room").map_err(BadCommand::Invalid)? {
+                Some(room) => Command::InRoom(room, command.into()),
+                None => command,
+            })
         });
         Self { wishes, command }
     }
@@ -100,6 +108,18 @@ impl Arguments for Fields {
 
     fn name_if_any(&mut self, field: &str) -> Result<Option<String>, String> {
         self.optional(field)
+    }
+
+    fn one_of(&mut self, fields: &[&'static str]) -> Result<Option<&'static str>, String> {
+        let mut chosen = None;
+        for field in fields {
+            if self.switch(field)?
+                && let Some(other) = chosen.replace(*field)
+            {
+                return Err(format!("the fields {other:?} and {field:?} exclude each other"));
+            }
+        }
+        Ok(chosen)
     }
 
     fn names(&mut self, field: &str) -> Result<Vec<String>, String> {

@@ -4,28 +4,28 @@ use chat::file::size;
 use folkmoot::text::escape;
 use folkmoot::{FileSpace, HeldFile, Line, Post};
 
-use super::format::table;
+use super::format::{Ids, table};
 
 /// Formats one row for each message that brings a file, because each must be retracted to free its space.
-pub(crate) fn space(FileSpace { used, quota, files, more, .. }: &FileSpace) -> String {
+pub(crate) fn space(FileSpace { used, quota, files, more, .. }: &FileSpace, ids: Ids) -> String {
     let total = format!("{} of {} are used", size(*used), size(*quota));
     if files.is_empty() {
         return total;
     }
     let heads = ["size", "message", "from", "name", "id"].map(String::from);
-    let rows: Vec<_> = [heads].into_iter().chain(files.iter().flat_map(rows)).collect();
+    let rows: Vec<_> = [heads].into_iter().chain(files.iter().flat_map(|file| rows(file, ids))).collect();
     let cut = if *more { "; smaller files are not listed" } else { "" };
     format!("{}\n{total}{cut}; `retract` frees a file's space at all members, and `discard` at this one", table(&rows))
 }
 
-fn rows(file: &HeldFile) -> Vec<[String; 5]> {
+fn rows(file: &HeldFile, ids: Ids) -> Vec<[String; 5]> {
     let row = |Post { line: Line { index, message }, annotation, .. }: &Post| {
         let number = index.map_or_else(|| message.id.to_string(), |index| format!("#{index}"));
         let name = annotation.file.as_ref().map(|file| escape(file.name.as_str()).into_owned()).unwrap_or_default();
-        [size(file.size), number, message.from.to_string(), name, file.id.to_string()]
+        [size(file.size), number, message.from.to_string(), name, ids.of_file(file.id)]
     };
     if file.posts.is_empty() {
-        return vec![[size(file.size), "not here".into(), String::new(), String::new(), file.id.to_string()]];
+        return vec![[size(file.size), "not here".into(), String::new(), String::new(), ids.of_file(file.id)]];
     }
     file.posts.iter().map(row).collect()
 }

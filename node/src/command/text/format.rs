@@ -11,14 +11,12 @@ use folkmoot::{
     Row, Status, Timestamp, WorkState, WorkStatus,
 };
 
+pub(crate) use super::ids::Ids;
 use super::phrases::{count, list};
-use super::shown::{Said, Shown};
+use super::shown::{Body, Said, Shown};
 use super::wrap;
 use crate::command::typed;
 use crate::display::announcement;
-
-/// The length of a short id, in characters.
-const SHORT_ID: usize = 8;
 
 /// Formats an event for the member `me`. Returns `None` if the event has no line.
 pub(crate) fn event(event: &Event, me: PeerId) -> Option<Shown> {
@@ -50,14 +48,16 @@ pub(crate) fn event(event: &Event, me: PeerId) -> Option<Shown> {
 }
 
 fn said(from: &Name, after: &'static str, text: &str, at: Timestamp) -> Shown {
-    let (name, text) = (from.to_string(), text.to_owned());
-    Shown::Said(Said { before: "", name, after, text, at, calls: false, index: None })
+    let name = from.to_string();
+    let body = Body::new(text);
+    Shown::Said(Said { room: String::new(), before: "", name, after, body, at, calls: false, index: None })
 }
 
 /// Formats a private message that this member sent, after its delivery.
 pub(crate) fn delivered(to: &str, text: &str, at: Timestamp) -> Shown {
-    let (name, text) = (escape(to).into_owned(), text.to_owned());
-    Shown::Said(Said { before: "you -> ", name, after: "", text, at, calls: false, index: None })
+    let name = escape(to).into_owned();
+    let body = Body::new(text);
+    Shown::Said(Said { room: String::new(), before: "you -> ", name, after: "", body, at, calls: false, index: None })
 }
 
 /// Returns the command with which others join a member that is alone.
@@ -69,19 +69,6 @@ pub(crate) fn way_in(address: &Address, group: &str) -> Shown {
     Shown::Command(format!("**others join with: {program} --name NAME --leader {address}{group}**"))
 }
 
-/// Returns the end of an id, which tells members apart. Ids of members that started together begin alike.
-fn short(id: PeerId) -> String {
-    let id = id.to_string();
-    id.get(id.len().saturating_sub(SHORT_ID)..).unwrap_or(&id).to_owned()
-}
-
-/// How a table shows ids. Scripts need them whole.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Ids {
-    Short,
-    Whole,
-}
-
 /// Formats the answer to `@members`.
 pub(crate) fn members(list: &Members, me: PeerId, ids: Ids, now: Timestamp) -> String {
     let heads = ["name", "id", "address", "via", "priority", "leads", "member for", ""].map(String::from);
@@ -90,7 +77,7 @@ pub(crate) fn members(list: &Members, me: PeerId, ids: Ids, now: Timestamp) -> S
         let this = if member.id == me { "(you)" } else { "" };
         [
             member.name.to_string(),
-            if ids == Ids::Short { short(member.id) } else { member.id.to_string() },
+            ids.of_member(member.id),
             escape(member.address.as_str()).into_owned(),
             member.via.as_str().into(),
             member.priority.to_string(),
@@ -318,12 +305,12 @@ pub(super) fn table<const COLUMNS: usize>(rows: &[[String; COLUMNS]]) -> String 
 }
 
 /// Returns the time from one moment to another. It is zero if the clocks disagree about their order.
-fn between(from: Timestamp, to: Timestamp) -> Duration {
+pub(crate) fn between(from: Timestamp, to: Timestamp) -> Duration {
     Duration::from_millis(to.as_millis().saturating_sub(from.as_millis()))
 }
 
 /// Formats a duration in its two greatest units.
-fn span(length: Duration) -> String {
+pub(crate) fn span(length: Duration) -> String {
     let seconds = length.as_secs();
     let (days, hours, minutes) = (seconds / 86_400, seconds / 3_600 % 24, seconds / 60 % 60);
     match (days, hours, minutes) {

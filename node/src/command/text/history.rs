@@ -1,34 +1,48 @@
 //! Pages of the history as a person reads them (pure).
 
-use folkmoot::{Index, Line, Post, Posts};
-use serde::Deserialize;
+use std::collections::BTreeMap;
 
-use super::notices;
-use super::shown::Shown;
-use crate::command::wire::File;
+use folkmoot::{Index, Post, Posts};
+
+pub(crate) use super::message::Row;
+use super::message::{Cells, View};
+use super::shown::{Body, Shown};
 
 /// The mark before a line that has no place yet.
 const NO_PLACE: &str = "·";
 
-/// The fields of a message that the table shows, named as in JSON.
-#[derive(Debug, Deserialize)]
-pub(crate) struct Row {
-    pub(crate) index: Option<u64>,
-    sent_at: String,
-    from: String,
-    text: String,
-    file: Option<File>,
-}
+/// The console's line below a table with folded alerts.
+pub(crate) const UNFOLD: Shown = Shown::Heading("**/show #N unfolds an alert**");
 
 pub(crate) fn rows(page: &Posts) -> Vec<Row> {
-    let row = |Post { line: Line { index, message }, annotation, .. }: &Post| Row {
-        index: index.map(Index::number),
-        sent_at: message.sent_at.to_string(),
-        from: message.from.to_string(),
-        text: message.text.clone(),
-        file: annotation.file.as_ref().map(File::from),
+    page.posts.iter().map(Row::from).collect()
+}
+
+/// Gives rows the form that they have on a terminal. `targets` are further messages to which they may react. Returns true
+/// if that hides a part of an alert.
+pub(crate) fn condense(rows: &mut [Row], targets: &[Row], view: View) -> bool {
+    let mut by_id = BTreeMap::new();
+    by_id.extend(rows.iter().chain(targets).flat_map(|row| row.ids().map(move |id| (id, row))));
+    // Without an index, nobody could ask for the rest.
+    let folds = |row: &Row| view.folds_alerts && row.index.is_some();
+    let cells = |row: &Row| match row.as_reaction(|| Some(by_id.get(row.reply_to.as_ref()?)?.quote())) {
+        Some(line) => Cells { author: String::new(), body: Body::verbatim(line) },
+        None => row.for_terminal(View { folds_alerts: folds(row), ..view }),
     };
-    page.posts.iter().map(row).collect()
+    let condensed: Vec<_> = rows.iter().map(cells).collect();
+    for (row, cells) in rows.iter_mut().zip(condensed) {
+        row.condensed = Some(cells);
+    }
+    rows.iter().any(|row| folds(row) && row.has_details())
+}
+
+/// Formats the answer to `/show`: all of an alert, or a person's message with the marks that they typed.
+pub(crate) fn whole(post: &Post) -> Shown {
+    let mut row = Row::from(post);
+    let mut cells = row.for_terminal(View::WHOLE);
+    cells.body.is_verbatim = post.parts().alert.is_none();
+    row.condensed = Some(cells);
+    Shown::Messages(None, table(vec![row]))
 }
 
 /// Formats the answer to `@history`.
@@ -43,22 +57,41 @@ pub(crate) fn found(rows: Vec<Row>, more: bool) -> Shown {
     Shown::Messages(rows.is_empty().then_some("no confirmed line has all these words").or(note), table(rows))
 }
 
+/// Formats the calls that a terminal's user has missed, and says if there are or may be more.
+pub(crate) fn missed(calls: Vec<Post>, unlisted: usize, unsearched_before: Option<Index>) -> Vec<Shown> {
+    let mut lines = Vec::new();
+    let count = |count, kind| format!("{count} {kind}{}", if count == 1 { "" } else { "s" });
+    if !calls.is_empty() {
+        lines.push(Shown::Answer(format!("**you may have missed {}:**", count(calls.len() + unlisted, "call"))));
+        let mut rows = rows(&Posts::new(calls, false));
+        let has_folded = condense(&mut rows, &[], View::BRIEF);
+        lines.push(Shown::Messages(None, table(rows)));
+        lines.extend(has_folded.then_some(UNFOLD));
+    }
+    if unlisted > 0 {
+        lines.push(Shown::Answer(format!("**and {}: try @search or @history N**", count(unlisted, "older call"))));
+    }
+    if let Some(index) = unsearched_before {
+        lines.push(Shown::News(format!("**messages before #{index} could not be checked for missed calls**")));
+    }
+    lines
+}
+
 /// Formats each line as a row: its place, its time by the author's clock, the author and the text.
-fn table(rows: Vec<Row>) -> Vec<(String, String)> {
+fn table(rows: Vec<Row>) -> Vec<(String, Body)> {
     let place = |index: Option<u64>| index.map_or_else(|| NO_PLACE.to_owned(), |index| format!("#{index}"));
     let width = rows.iter().map(|row| place(row.index).chars().count()).max().unwrap_or_default();
-    let row = |Row { index, sent_at, from, text, file }| {
-        let text =
-            file.map_or_else(|| text.clone(), |file| notices::with_fetch(&text, folkmoot::text::escape(&file.id)));
+    let row = |mut row: Row| {
+        let Cells { author, body } = row.condensed.take().unwrap_or_else(|| row.for_pipe());
         // The time ends with the seconds: nobody reads the rest.
-        (format!("{:>width$}  {:.19}Z  [{from}]", place(index), sent_at.replace('T', " ")), text)
+        (format!("{:>width$}  {:.19}Z {author}", place(row.index), row.sent_at.replace('T', " ")), body)
     };
     rows.into_iter().map(row).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use folkmoot::{Message, Page, PeerId, Timestamp};
+    use folkmoot::{Line, Message, Page, PeerId, Timestamp};
 
     use super::*;
 

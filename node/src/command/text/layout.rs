@@ -65,7 +65,7 @@ impl Layout {
 }
 
 /// Expands the tabs of a line, and writes out what could control the terminal or reverse the order of letters.
-fn printable(line: &str) -> String {
+pub(super) fn printable(line: &str) -> String {
     let sets_direction =
         |c| matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202c}' | '\u{2066}'..='\u{2069}');
     let (mut shown, mut cell) = (String::new(), 0);

@@ -1,13 +1,20 @@
 //! Events and replies as text for people, on any front end.
 
+mod emphasis;
 pub(crate) mod files;
 pub(crate) mod format;
 pub(crate) mod history;
+mod ids;
 pub(crate) mod layout;
 pub(crate) mod locks;
+pub(crate) mod message;
 pub(crate) mod notices;
 pub(crate) mod paint;
+pub(crate) mod people;
 pub(crate) mod phrases;
 pub(crate) mod proposals;
+pub(crate) mod rooms;
+pub(crate) mod runs;
 pub(crate) mod shown;
+pub(crate) mod styled;
 mod wrap;

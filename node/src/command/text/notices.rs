@@ -4,6 +4,7 @@ use chat::file::size;
 use folkmoot::text::escape;
 use folkmoot::{Attachment, Finding, Hook, Kept, KeptState, Name, Stage, Topic, Transfer};
 
+use super::ids::Ids;
 use super::phrases::list;
 use super::shown::Shown;
 
@@ -23,6 +24,15 @@ pub(crate) fn waiting(all: &[Kept]) -> String {
     let row =
         |Kept { to, sent_at, state, .. }: &Kept| format!("{sent_at}  to {to}: {}", format!("{state:?}").to_lowercase());
     if all.is_empty() { "no message waits".into() } else { all.iter().map(row).collect::<Vec<_>>().join("\n") }
+}
+
+/// The refusal of a private answer to somebody who cannot return under the same identity.
+pub(crate) const SENDER_GONE: &str =
+    "nothing was sent: the sender has left or restarted; @msg NAME TEXT writes to whoever has that name now";
+
+/// Announces a guest or a gateway's client with a name that another had last. It may be one person with a new browser.
+pub(crate) fn namesake(name: &Name) -> Shown {
+    Shown::News(format!("**{name} is joining the chat as a new guest, and may not be the earlier {name}**"))
 }
 
 /// Returns the clause about members that lack a change, or nothing.
@@ -65,7 +75,10 @@ pub(crate) fn new_topic(topic: &Topic) -> String {
 }
 
 pub(crate) fn hooks(all: &[Hook]) -> String {
-    let row = |Hook { name, by, created, .. }: &Hook| format!("{name}  created by {by} at {created}");
+    let row = |Hook { name, by, created, room, .. }: &Hook| {
+        let room = room.as_ref().map(|room| format!(", posts to #{room}")).unwrap_or_default();
+        format!("{name}  created by {by} at {created}{room}")
+    };
     if all.is_empty() {
         "there is no hook: @hook new NAME creates one".into()
     } else {
@@ -84,9 +97,9 @@ pub(crate) fn hook_created(urls: &[String], is_any_local: bool, names: &[Name]) 
     Shown::Command(format!("{}\n**{advice}{reach}{}**", urls.join("\n"), unreached(names)))
 }
 
-pub(crate) fn stored(file: &Attachment, copies: usize) -> String {
+pub(crate) fn stored(file: &Attachment, copies: usize, ids: Ids) -> String {
     let holders = if copies == 1 { "this member alone".into() } else { format!("{copies} members") };
-    format!("{} is stored at {holders}: {}", file.name.as_str(), file.id)
+    format!("{} is stored at {holders}: {}", file.name.as_str(), ids.of_file(file.id))
 }
 
 /// Returns the text of a file's message together with the command that saves the file.

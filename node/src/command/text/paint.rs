@@ -11,7 +11,8 @@ use fnv::FnvHasher;
 use folkmoot::{Index, Name, Timestamp};
 
 use super::layout::Layout;
-use super::shown::{Said, Shown};
+use super::shown::{Body, Said, Shown};
+use super::styled::{self, BOLD, PLAIN};
 use super::wrap;
 use crate::display::clock::Clock;
 
@@ -25,14 +26,12 @@ const MIN_FOR_TIMES: usize = 40;
 const NAME_COLOURS: [u8; 10] = [167, 166, 100, 28, 30, 32, 63, 134, 164, 198];
 
 const DIM: &str = "\x1b[2m";
-const BOLD: &str = "\x1b[1m";
-const PLAIN: &str = "\x1b[0m";
 const BELL: char = '\x07';
 
 /// The look of a terminal.
 #[derive(Clone, Debug)]
 pub(crate) struct Paint {
-    /// The clock for the times. Without one there are no colours, times or bells.
+    /// The clock for the times. Without one there are no colours, styles, times or bells.
     clock: Option<Clock>,
 }
 
@@ -50,8 +49,7 @@ impl Paint {
             (Shown::Said(said), Some(clock)) => Timed::new(columns, said.index, clock.at(said.at)).said(said),
             (Shown::Said(said), None) => numbered(said, columns),
             (Shown::Messages(note, messages), _) => {
-                let rows =
-                    messages.iter().map(|(head, text)| message(head, text, columns, indent_below(head, columns)));
+                let rows = messages.iter().map(|(head, body)| self.message(head, body, columns));
                 note.map(String::from).into_iter().chain(rows).collect::<Vec<_>>().join("\n")
             }
             (Shown::News(_), Some(clock)) => Timed::new(columns, None, clock.at(now)).news(&text),
@@ -59,17 +57,22 @@ impl Paint {
             _ => text.lines().map(|line| untimed(line, columns)).collect::<Vec<_>>().join("\n"),
         }
     }
-}
 
-fn message(head: &str, text: &str, columns: usize, indent: usize) -> String {
-    Layout { columns, margin: 0, indent }.rows(head, text).join(&format!("\n{:indent$}", ""))
+    /// Returns a message in a table.
+    fn message(&self, head: &str, body: &Body, columns: usize) -> String {
+        let indent = indent_below(head, columns);
+        let layout = Layout { columns, margin: 0, indent };
+        let rows =
+            if self.clock.is_some() { styled::rows(layout, head, body, "") } else { layout.rows(head, &body.plain()) };
+        rows.join(&format!("\n{:indent$}", ""))
+    }
 }
 
 /// Returns a plain line of the conversation, with its index at the right edge.
 fn numbered(said: &Said, columns: usize) -> String {
     let label =
         said.index.map(|index| format!(" #{index}")).filter(|label| 2 * label.len() < columns).unwrap_or_default();
-    let mut rows = Layout { columns, margin: label.len(), indent: INDENT }.rows(&said.head(), &said.text);
+    let mut rows = Layout { columns, margin: label.len(), indent: INDENT }.rows(&said.head(), &said.body.plain());
     if let Some(first) = rows.first_mut().filter(|_| !label.is_empty()) {
         let room = columns.saturating_sub(wrap::width(first));
         *first += &format!("{label:>room$}");
@@ -113,7 +116,8 @@ impl Timed {
     /// Paints a line of the conversation.
     fn said(&self, said: &Said) -> String {
         let head = said.head();
-        let rows = Layout { columns: self.columns, margin: self.edge(), indent: INDENT }.rows(&head, &said.text);
+        let layout = Layout { columns: self.columns, margin: self.edge(), indent: INDENT };
+        let rows = styled::rows(layout, &head, &said.body, if said.calls { BOLD } else { "" });
         let words = |text: &str| if said.calls { format!("{BOLD}{text}{PLAIN}") } else { text.to_owned() };
         // The row may end at the blank between the name and the words.
         let first = rows.first().and_then(|row| row.split_at_checked(head.len()));
@@ -153,8 +157,8 @@ impl Timed {
 
 /// Returns the name in its brackets, in colour.
 fn coloured_head(said: &Said) -> String {
-    let Said { before, name, after, .. } = said;
-    format!("[{before}\x1b[38;5;{}m{name}{PLAIN}{after}]", colour(name))
+    let Said { room, before, name, after, .. } = said;
+    format!("{room}[{before}\x1b[38;5;{}m{name}{PLAIN}{after}]", colour(name))
 }
 
 /// Returns a name's colour, which is the same on every terminal.

@@ -5,7 +5,16 @@ use super::*;
 const NOON: Timestamp = Timestamp::from_millis(1_769_860_800_000);
 
 fn said(name: &str, text: &str, calls: bool) -> Shown {
-    Shown::Said(Said { before: "", name: name.into(), after: "", text: text.into(), at: NOON, calls, index: None })
+    Shown::Said(Said {
+        room: String::new(),
+        before: "",
+        name: name.into(),
+        after: "",
+        body: Body::new(text),
+        at: NOON,
+        calls,
+        index: None,
+    })
 }
 
 fn news(text: &str) -> Shown {

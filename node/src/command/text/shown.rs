@@ -1,9 +1,10 @@
 //! The lines that a person reads. `Display` formats them plain, as they go through pipes.
 
+use std::borrow::Cow;
 use std::fmt;
 
 use folkmoot::text::escape;
-use folkmoot::{Index, Timestamp};
+use folkmoot::{AlertState, Index, Timestamp};
 
 /// One line, or several that belong together. The text of a message is raw; all other text is already escaped.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -11,7 +12,7 @@ pub(crate) enum Shown {
     /// A line of the conversation.
     Said(Said),
     /// Messages from the history below an optional note. Each is a head, which is a row of a table, and a text.
-    Messages(Option<&'static str>, Vec<(String, String)>),
+    Messages(Option<&'static str>, Vec<(String, Body)>),
     /// News of the chat: a line between asterisks.
     News(String),
     /// A heading above lines with times of their own.
@@ -27,6 +28,8 @@ pub(crate) enum Shown {
 /// A line of the conversation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Said {
+    /// The room before the brackets, which only a terminal shows there.
+    pub(crate) room: String,
     /// The text before the name in brackets.
     pub(crate) before: &'static str,
     /// The name of the other member.
@@ -34,7 +37,7 @@ pub(crate) struct Said {
     /// The text behind the name in brackets.
     pub(crate) after: &'static str,
     /// The text.
-    pub(crate) text: String,
+    pub(crate) body: Body,
     /// The time of the message, by the author's clock.
     pub(crate) at: Timestamp,
     /// True if the text calls the reader by name.
@@ -43,15 +46,25 @@ pub(crate) struct Said {
     pub(crate) index: Option<Index>,
 }
 
+/// The text of a message.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Body {
+    /// The state of the alert whose headline this is.
+    pub(crate) state: Option<AlertState>,
+    pub(crate) text: String,
+    /// True if asterisks and underscores give no emphasis.
+    pub(crate) is_verbatim: bool,
+}
+
 impl fmt::Display for Shown {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Said(said) => {
-                write!(f, "{} {}", said.head(), escape(&said.text))?;
+                write!(f, "{} {}", said.head(), escape(&said.body.plain()))?;
                 said.index.map_or(Ok(()), |index| write!(f, "  #{index}"))
             }
             Self::Messages(note, messages) => {
-                let rows = messages.iter().map(|(head, text)| format!("{head} {}", escape(text)));
+                let rows = messages.iter().map(|(head, body)| format!("{head} {}", escape(&body.plain())));
                 f.write_str(&note.map(String::from).into_iter().chain(rows).collect::<Vec<_>>().join("\n"))
             }
             Self::Heading(text) => f.write_str(text),
@@ -61,8 +74,31 @@ impl fmt::Display for Shown {
 }
 
 impl Said {
-    /// Returns the name in its brackets.
+    /// Returns the room, and the name in its brackets.
     pub(crate) fn head(&self) -> String {
-        format!("[{}{}{}]", self.before, self.name, self.after)
+        format!("{}[{}{}{}]", self.room, self.before, self.name, self.after)
+    }
+}
+
+impl Body {
+    pub(crate) fn new(text: impl Into<String>) -> Self {
+        Self { state: None, text: text.into(), is_verbatim: false }
+    }
+
+    pub(crate) fn verbatim(text: String) -> Self {
+        Self { state: None, text, is_verbatim: true }
+    }
+
+    /// Returns the state and the text with all its marks.
+    pub(super) fn plain(&self) -> Cow<'_, str> {
+        self.state.map_or(Cow::Borrowed(&self.text), |state| format!("{}{}", badge(state), self.text).into())
+    }
+}
+
+/// Returns what precedes a headline. The states differ in shape and word, for those who see no colours.
+pub(super) fn badge(state: AlertState) -> &'static str {
+    match state {
+        AlertState::Firing => "▲ FIRING ",
+        AlertState::Resolved => "✓ RESOLVED ",
     }
 }

@@ -3,22 +3,9 @@
 
 use chat::markup::{Span, spans};
 use folkmoot::text;
-use serde::Deserialize;
 
-use crate::command::wire::File;
+use super::entry::Entry;
 use crate::options::Format;
-
-/// A message, as the reply to `history` has it.
-#[derive(Deserialize)]
-pub(super) struct Entry {
-    pub(super) index: Option<u64>,
-    pub(super) sent_at: String,
-    id: String,
-    from: String,
-    text: String,
-    reply_to: Option<String>,
-    pub(super) file: Option<File>,
-}
 
 const HTML_HEAD: &str = r#"<!doctype html>
 <html lang="en">
@@ -33,10 +20,10 @@ div { white-space: pre-wrap; overflow-wrap: anywhere; unicode-bidi: plaintext; b
 </style>
 "#;
 
-pub(super) fn head(format: Format, group: &str) -> String {
+pub(super) fn head(format: Format, title: &str) -> String {
     match format {
-        Format::Markdown => format!("# {}\n\n", markdown(group).replace(" #", " \\#").replace("\t#", "\t\\#")),
-        Format::Html => format!("{HTML_HEAD}<title>{0}</title>\n<main>\n<h1>{0}</h1>\n", html(group)),
+        Format::Markdown => format!("# {}\n\n", markdown(title).replace(" #", " \\#").replace("\t#", "\t\\#")),
+        Format::Html => format!("{HTML_HEAD}<title>{0}</title>\n<main>\n<h1>{0}</h1>\n", html(title)),
         Format::Jsonl => String::new(),
     }
 }
@@ -47,7 +34,7 @@ pub(super) fn foot(format: Format) -> &'static str {
 
 /// `link` leads to the copy of its file, and `json` is the same entry as the member wrote it.
 pub(super) fn entry(format: Format, entry: &Entry, link: Option<&str>, json: &str) -> String {
-    let Entry { index, sent_at, id, from, text, reply_to, file } = entry;
+    let Entry { index, sent_at, file, room, replaces, original, .. } = entry;
     let place = index.map_or("unconfirmed".into(), |index| format!("#{index}"));
     let escape = if format == Format::Html { html } else { markdown };
     let file = match (file, link) {
@@ -57,25 +44,41 @@ pub(super) fn entry(format: Format, entry: &Entry, link: Option<&str>, json: &st
         (Some(file), Some(link)) => format!(" · [file {}]({link})", escape(&file.id)),
         (file, _) => file.as_ref().map(|file| format!(" · file {}", escape(&file.id))).unwrap_or_default(),
     };
-    let about = format!("{} · {place}{file}", escape(sent_at));
+    let room = room.as_ref().map(|room| format!(" · in #{}", escape(room))).unwrap_or_default();
+    let edited = match original {
+        _ if replaces.is_empty() => String::new(),
+        Some(original) => format!(" · edited, first sent {}", escape(&original.sent_at)),
+        None => " · edited".into(),
+    };
+    let about = format!("{} · {place}{room}{edited}{file}", escape(sent_at));
     match format {
         Format::Jsonl => format!("{json}\n"),
-        Format::Markdown => {
-            let reply = reply_to.as_ref().map(|id| format!(" · in reply to {}", markdown(id))).unwrap_or_default();
-            format!(
-                "**{}** · {about} · {}{reply}\n\n> {}\n\n",
-                markdown(from),
-                markdown(id),
-                markdown_text(text).replace('\n', "\n> ")
-            )
-        }
-        Format::Html => {
-            let reply =
-                reply_to.as_ref().map(|id| format!(r##" · <a href="#{}">in reply</a>"##, html(id))).unwrap_or_default();
-            let head = format!("<b><bdi>{}</bdi></b> <small>{about}{reply}</small>", html(from));
-            format!("<article id=\"{}\">{head}<div>{}</div></article>\n", html(id), html_text(text))
-        }
+        Format::Markdown => markdown_entry(entry, &about),
+        Format::Html => html_entry(entry, &about),
     }
+}
+
+/// A reaction stands outside the quote, where no message can imitate it.
+fn markdown_entry(entry: &Entry, about: &str) -> String {
+    let earlier: String = entry.replaces.iter().map(|id| format!(" · replaces {}", markdown(id))).collect();
+    let reply = entry.reply_to.as_ref().map(|id| format!(" · in reply to {}", markdown(id))).unwrap_or_default();
+    let body = match entry.action() {
+        Some(action) => markdown(&action),
+        None => format!("> {}", markdown_text(entry.body()).replace('\n', "\n> ")),
+    };
+    format!("**{}** · {about} · {}{earlier}{reply}\n\n{body}\n\n", markdown(&entry.from), markdown(&entry.id))
+}
+
+fn html_entry(entry: &Entry, about: &str) -> String {
+    // Replies may link to any version.
+    let earlier: String = entry.replaces.iter().map(|id| format!(r#"<span id="{}"></span>"#, html(id))).collect();
+    let reply = entry.reply_to.as_ref().map(|id| format!(r##" · <a href="#{}">in reply</a>"##, html(id)));
+    let head = format!("<b><bdi>{}</bdi></b> <small>{about}{}</small>", html(&entry.from), reply.unwrap_or_default());
+    let body = match entry.action() {
+        Some(action) => format!("<br><i>{}</i>", html(&action)),
+        None => format!("<div>{}</div>", html_text(entry.body())),
+    };
+    format!("<article id=\"{}\">{earlier}{head}{body}</article>\n", html(&entry.id))
 }
 
 fn html_text(text: &str) -> String {

@@ -4,8 +4,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use folkmoot::internal::capacity::WARN_FROM;
-use folkmoot::{FindingKind, GatewayToken, LockError, Node};
+use folkmoot::{GatewayToken, LockError, Node};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use hyper::StatusCode;
 use hyper::body::{Body as _, Incoming};
@@ -17,13 +16,16 @@ use transport::runtime;
 use uuid::Uuid;
 
 use super::super::guard::{self, Guard};
-use super::super::tally::{Share, Tally};
+use super::super::tally::Tally;
 use super::answer::{self, Answer};
 use super::request::{Call, Refusal, parse};
-use crate::display::concerns;
+use crate::session::seats::{Purpose, Seats};
 
-/// The most reads that block at once.
+/// The most reads that block at once, beside a reserve.
 const MAX_BLOCKED: usize = 256;
+
+/// The same for a read of a key that a session holds. It leaves connections free for writes and renewals.
+const MAX_BLOCKED_ON_LOCKS: usize = 640;
 
 /// The longest time from the head of a request to the end of its body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -32,13 +34,19 @@ pub(super) struct Server {
     node: Arc<OnceLock<Node>>,
     guard: Guard,
     token: Option<GatewayToken>,
-    blocked: Tally,
+    blocked: Seats,
     unread: Tally,
 }
 
 impl Server {
     pub(super) fn new(node: Arc<OnceLock<Node>>, guard: Guard, token: Option<GatewayToken>) -> Self {
-        Self { node, guard, token, blocked: Tally::default(), unread: Tally::default() }
+        Self {
+            node,
+            guard,
+            token,
+            blocked: Seats::new("the Consul API", "blocking reads", MAX_BLOCKED),
+            unread: Tally::default(),
+        }
     }
 
     /// Checks and reads a request to the address `local`.
@@ -96,6 +104,9 @@ impl Server {
         self.guard.check_origin(head).map_err(|refusal| Refusal(refusal.status, refusal.why.into()))?;
         let given = head.headers.get("x-consul-token").map(|token| token.as_bytes());
         let given = given.or_else(|| guard::bearer(&head.headers).map(str::as_bytes));
+        let mut parameters = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes());
+        let in_query = parameters.find(|(name, _)| name == "token");
+        let given = given.or(in_query.as_ref().map(|(_, token)| token.as_bytes()));
         if self.token.as_ref().is_some_and(|token| !token.is(given.unwrap_or_default())) {
             let why =
                 "Permission denied: give the token of --consul-token-file in X-Consul-Token, or as a bearer token";
@@ -106,45 +117,33 @@ impl Server {
 
     /// A blocking read is a row of short ones, each of which proves that there still is a quorum.
     async fn read(&self, node: &Node, query: Query, blocking: Option<(u64, Duration)>) -> Result<Found, Refusal> {
-        if blocking.is_some() && self.blocked.sum() >= MAX_BLOCKED {
-            let why = format!("{MAX_BLOCKED} reads are blocked at this member already: watch a prefix, or ask another");
-            return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, why));
-        }
-        let _counted = blocking.map(|_| BlockedRead::new(&self.blocked));
-        let (began, (known, wait)) = (Instant::now(), blocking.unwrap_or_default());
+        let began = Instant::now();
+        let (known, wait) = blocking.unwrap_or_default();
+        let mut seat = blocking.and_then(|_| self.blocked.take(purpose(&query)));
         loop {
             let request = match wait.saturating_sub(began.elapsed()) {
-                Duration::ZERO => Request::Read(query.clone()),
+                left if left.is_zero() || seat.is_none() => Request::Read(query.clone()),
                 left => Request::Watch(query.clone(), known, left),
             };
-            if let Response::Found(found) = node.ask_keyspace(request).await? {
+            let Response::Found(found) = node.ask_keyspace(request).await? else { continue };
+            if seat.is_some() || wait.is_zero() || known < found.index {
                 return Ok(found);
+            }
+            // `consul lock` watches the key that it holds, and kills its command if that fails.
+            let is_held = found.items.iter().any(|item| item.holder.is_some());
+            seat = is_held.then(|| self.blocked.take_below(MAX_BLOCKED_ON_LOCKS, purpose(&query))).flatten();
+            if seat.is_none() {
+                let why =
+                    format!("{MAX_BLOCKED} reads are blocked at this member already: watch a prefix, or ask another");
+                return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, why));
             }
         }
     }
 }
 
-/// Counts a blocking read until it is answered or abandoned, and keeps `doctor` informed.
-struct BlockedRead<'a> {
-    all: &'a Tally,
-    _share: Share,
-}
-
-impl<'a> BlockedRead<'a> {
-    fn new(all: &'a Tally) -> Self {
-        Self::report(all.sum() + 1);
-        Self { all, _share: all.add(1) }
-    }
-
-    fn report(count: usize) {
-        let is_near = count as f64 >= WARN_FROM * MAX_BLOCKED as f64;
-        let problem = || format!("the Consul API is serving {count} of at most {MAX_BLOCKED} blocking reads");
-        concerns::set_quietly(FindingKind::NearLimit, is_near.then(problem));
-    }
-}
-
-impl Drop for BlockedRead<'_> {
-    fn drop(&mut self) {
-        Self::report(self.all.sum() - 1);
+fn purpose(query: &Query) -> Purpose {
+    match query {
+        Query::Key(key) | Query::Tree(key) => ("the path", format!("kv/{key}")),
+        _ => ("the path", "session".into()),
     }
 }

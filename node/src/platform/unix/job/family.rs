@@ -1,12 +1,19 @@
 //! All processes that a command has started, including those that left its process group.
 
 use std::collections::HashSet;
+use std::ffi::CStr;
 use std::fs;
 use std::time::Duration;
 
 use rustix::io::Errno;
 use rustix::process::{self, Pid, Signal, WaitOptions, WaitStatus};
 use transport::clock::uptime;
+
+/// The name by which the program knows that it is the supervisor. `pkill folkmoot` does not match it.
+pub(super) const SUPERVISOR: &CStr = c"job-supervisor";
+
+/// The unit of the times in `/proc`.
+const MILLIS_PER_TICK: u64 = 10;
 
 /// The processes of a command that descends from this process, which has no other children that matter.
 pub(super) struct Family {
@@ -45,6 +52,8 @@ impl Family {
         let after_head = |id: &Pid| Pid::as_raw(Some(*id)).wrapping_sub(Pid::as_raw(self.head)).cast_unsigned();
         ids.sort_by_key(|id| (!self.seen.contains(id), after_head(id)));
         let all = ids.into_iter().take_while(|_| uptime() < until).filter_map(read);
+        // A nested `folkmoot lock` asks its own command to end.
+        let all = all.filter(|process| !process.is_supervisor || signals.contains(&Signal::KILL));
         for found in descendants_among(process::getpid(), all) {
             self.seen.insert(found.id);
             if Some(found.group) != self.head {
@@ -91,9 +100,12 @@ impl Family {
 pub(super) struct Process {
     pub(super) id: Pid,
     parent: Pid,
-    group: Pid,
+    pub(super) group: Pid,
+    is_supervisor: bool,
     /// It is 0 if the session began in another namespace.
     session: u32,
+    /// The uptime at which it started.
+    pub(super) started: Duration,
 }
 
 /// Returns the descendants of this process that are in another session.
@@ -107,6 +119,12 @@ pub(super) fn daemons() -> impl Iterator<Item = Pid> {
 /// Returns the descendants of a process, parents first. Without `/proc` there are none.
 pub(super) fn descendants(of: Pid) -> Vec<Process> {
     descendants_among(of, all_ids().into_iter().filter_map(read)).collect()
+}
+
+/// Returns the descendants of this process, without the `spared` ones, nested supervisors, and all below those.
+pub(super) fn unsupervised(spared: &[Pid]) -> Vec<Process> {
+    let all = all_ids().into_iter().filter(|id| !spared.contains(id)).filter_map(read);
+    descendants_among(process::getpid(), all.filter(|process| !process.is_supervisor)).collect()
 }
 
 /// Yields each descendant of a process as soon as it and its ancestors have appeared in `all`.
@@ -139,11 +157,14 @@ fn parse(stat: &[u8]) -> Option<Process> {
     let stat = String::from_utf8_lossy(stat);
     let pid = |text: &str| Pid::from_raw(text.parse().ok().filter(|id| *id > 0)?);
     let (id, mut fields) = (pid(stat.split(' ').next()?)?, fields(&stat)?);
+    let name = stat.split_once('(')?.1.rsplit_once(") ")?.0;
     Some(Process {
         id,
+        is_supervisor: name.as_bytes() == SUPERVISOR.to_bytes(),
         parent: pid(fields.next()?)?,
         group: pid(fields.next()?)?,
         session: fields.next()?.parse().ok()?,
+        started: Duration::from_millis(fields.nth(15)?.parse::<u64>().ok()?.saturating_mul(MILLIS_PER_TICK)),
     })
 }
 
@@ -159,14 +180,24 @@ mod tests {
     #[test]
     fn a_name_cannot_pass_for_the_fields_behind_it() {
         let [id, parent, group] = [70, 8, 9].map(|id| Pid::from_raw(id).expect("positive"));
-        assert_eq!(parse(b"70 (a) S 1 2 \xff) S 8 9 9 0"), Some(Process { id, parent, group, session: 9 }));
+        assert_eq!(
+            parse(b"70 (a) S 1 2 \xff) S 8 9 9 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 300 0"),
+            Some(Process { id, parent, group, is_supervisor: false, session: 9, started: Duration::from_secs(3) })
+        );
         assert_eq!(parse(b"2 (kthreadd) S 0 0 0"), None);
     }
 
     #[test]
     fn descendants_are_found_in_any_order_without_reading_further() {
         let pid = |id| Pid::from_raw(id).expect("positive");
-        let process = |(id, parent)| Process { id: pid(id), parent: pid(parent), group: pid(id), session: 1 };
+        let process = |(id, parent)| Process {
+            id: pid(id),
+            parent: pid(parent),
+            group: pid(id),
+            is_supervisor: false,
+            session: 1,
+            started: Duration::ZERO,
+        };
         let mut all = [(3, 4), (9, 1), (4, 7), (7, 5), (8, 3), (10, 9)].map(process).into_iter();
         let found: Vec<_> = descendants_among(pid(5), &mut all).take(4).map(|process| process.id).collect();
         assert_eq!(found, [7, 4, 3, 8].map(pid));

@@ -2,33 +2,29 @@
 
 mod check;
 mod family;
+mod foreground;
 mod input;
 mod program;
 mod sentinel;
 mod supervisor;
 
 use std::env;
-use std::ffi::{CStr, OsStr, OsString};
-use std::io::{self, IsTerminal as _};
+use std::ffi::OsStr;
+use std::io;
 use std::os::fd::{AsFd as _, OwnedFd};
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
-use std::process::{Child, Command, ExitStatus};
+use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
-use async_signal::{Signal, Signals};
-use futures::StreamExt as _;
 use rustix::process::{self, Pid};
-use transport::runtime::block_on;
 
 pub(crate) use self::check::run_check;
-use self::family::Family;
+use self::family::{Family, SUPERVISOR};
+pub(crate) use self::foreground::run_to_end;
 pub(crate) use self::program::find;
-use super::process::{heed_children, ignores_hangup};
-
-/// The name by which the program knows that it is the supervisor. `pkill folkmoot` does not match it.
-const SUPERVISOR: &CStr = c"job-supervisor";
+use super::process::heed_children;
 
 /// Starts this program again as a supervisor, and returns the connection to it. The job reads this process's stdin if it
 /// `passes_stdin`, and otherwise nothing.
@@ -58,31 +54,6 @@ pub(crate) async fn stop_orphans(head: Option<u32>, kill_at: Duration) -> bool {
 pub(crate) fn kill_group(head: u32) {
     let head = head.try_into().ok().and_then(Pid::from_raw);
     let _ = head.map(|head| process::kill_process_group(head, process::Signal::KILL));
-}
-
-/// Runs a command in the foreground, and returns its exit code.
-pub(crate) fn run_to_end(program: &OsStr, arguments: &[OsString]) -> io::Result<u8> {
-    heed_children()?;
-    // A handler would keep the command from inheriting an ignored SIGHUP.
-    let hangup = (!ignores_hangup()).then_some(Signal::Hup);
-    let signals = Signals::new([Signal::Child, Signal::Int, Signal::Quit, Signal::Term].into_iter().chain(hangup))?;
-    block_on(wait(program::spawn(program, arguments, |_| {})?, signals))
-}
-
-/// Waits for the command, passes signals on to it, and returns its exit code in the shell's form.
-async fn wait(mut child: Child, mut signals: Signals) -> io::Result<u8> {
-    loop {
-        if let Some(status) = child.try_wait()? {
-            return Ok(shell_code(status));
-        }
-        let signal = match signals.next().await.transpose()? {
-            Some(Signal::Child) | None => None,
-            // A terminal sends these to the command as well.
-            Some(Signal::Int | Signal::Quit) if io::stdin().is_terminal() => None,
-            Some(signal) => process::Signal::from_named_raw(signal as i32),
-        };
-        signal.into_iter().for_each(|signal| _ = process::kill_process(Pid::from_child(&child), signal));
-    }
 }
 
 fn shell_code(status: ExitStatus) -> u8 {

@@ -16,7 +16,7 @@ use transport::runtime::{block_on, sleep, timeout};
 use super::family::Family;
 use super::sentinel::Sentinel;
 use super::{input, program};
-use crate::platform::orders::{Cause, Line, Order, Report};
+use crate::platform::orders::{Cause, Leftovers, Line, Order, Report};
 
 /// The longest time between two looks at the clock, whose timers stand still while the machine sleeps.
 const MAX_NAP: Duration = Duration::from_millis(250);
@@ -41,7 +41,9 @@ pub(super) fn run() -> io::Result<()> {
         let mut signals = Signals::new([Child, Hup, Int, Quit, Term])?;
         let mut line = Line::new(stream);
         while let Some(order) = line.heard.next().await {
-            let Order::Start { program, arguments, variables, token, until, stop_after } = order else { continue };
+            let Order::Start { program, arguments, variables, token, until, stop_after, leftovers } = order else {
+                continue;
+            };
             let prepare = |command: &mut Command| {
                 command
                     .envs(variables.iter().cloned())
@@ -55,7 +57,7 @@ pub(super) fn run() -> io::Result<()> {
                 Some(Ok(child)) => {
                     sentinel.guard(Some((child.id(), &token)));
                     line.send(&Report::Started(child.id())).await;
-                    watch(Family::of(Some(child.id())), until, stop_after, &mut line, &mut signals).await
+                    watch(Family::of(Some(child.id())), until, stop_after, leftovers, &mut line, &mut signals).await
                 }
                 Some(Err(error)) => Report::Failed(error.raw_os_error().unwrap_or_default()),
                 None => Report::Ended { code: 0, cause: Cause::Stopped },
@@ -72,18 +74,23 @@ async fn watch(
     mut family: Family,
     mut until: Duration,
     stop_after: Duration,
+    leftovers: Leftovers,
     line: &mut Line<Order>,
     signals: &mut Signals,
 ) -> Report {
-    while family.code().is_none() && !family.has_used_terminal() && has_time(&mut until, line) {
-        select_biased! {
-            order = line.heard.next() => match order {
-                Some(Order::Extend(later)) => until = later,
-                _ => break,
-            },
-            _ = signals.next().fuse() => _ = family.reap(),
-            () = sleep(until.saturating_sub(uptime()).min(MAX_NAP)).fuse() => {}
+    let mut may_run = true;
+    while may_run && family.code().is_none() && !family.has_used_terminal() {
+        may_run = nap(MAX_NAP, &mut family, &mut until, line, signals).await;
+    }
+    match (family.code(), leftovers) {
+        (Some(code), Leftovers::Leave) => return Report::Ended { code, cause: Cause::Exited },
+        (Some(_), Leftovers::Await) => {
+            let end = uptime() + stop_after;
+            while may_run && !family.reap() && uptime() < end {
+                may_run = nap(STOPPING_NAP, &mut family, &mut until, line, signals).await;
+            }
         }
+        _ => {}
     }
     let cause = cause(&mut family, until, signals).await;
     let kill_at = until.min(uptime()) + stop_after;
@@ -95,6 +102,28 @@ async fn watch(
         }
     }
     Report::Ended { code: family.code().unwrap_or_default(), cause }
+}
+
+/// Waits for an order or the end of a process, for `most` at the longest. Returns false if the job must stop.
+async fn nap(
+    most: Duration,
+    family: &mut Family,
+    until: &mut Duration,
+    line: &mut Line<Order>,
+    signals: &mut Signals,
+) -> bool {
+    if !has_time(until, line) {
+        return false;
+    }
+    select_biased! {
+        order = line.heard.next() => match order {
+            Some(Order::Extend(later)) => *until = later,
+            _ => return false,
+        },
+        _ = signals.next().fuse() => _ = family.reap(),
+        () = sleep(until.saturating_sub(uptime()).min(most)).fuse() => {}
+    }
+    true
 }
 
 /// Returns true if the deadline lies ahead. One that has passed is first moved by the extensions that have already arrived,

@@ -1,0 +1,61 @@
+// This person's own sign-in: adding a device, signing out, and leaving for good.
+
+import { Unanswered, act } from './api.js';
+import { disconnect, isAlive } from './connection.js';
+import { $, ask, make } from './dom.js';
+import { me, onPeople } from './group.js';
+import { showSignInLink } from './links.js';
+import { attempt } from './log.js';
+import { guest, signOut } from './session.js';
+import { leftovers, signOutEverywhere } from './signout.js';
+
+async function addDevice() {
+  const link = await attempt({ do: 'device' });
+  if (link) await showSignInLink('Add a device', me.name, link);
+}
+
+async function signOutHere() {
+  const agrees = await ask('Sign out here?', [
+    make('p', {}, 'This browser forgets your sign-in, private messages and drafts. Your other devices stay signed in.'),
+    make('p', {}, 'To come back as the same person, you need your sign-in link, which “Add a device” shows.'),
+  ], 'Sign out');
+  if (!agrees || !guest) return;
+  disconnect();
+  const clearing = signOutEverywhere(guest.token, isAlive);
+  signOut();
+  $('main').hidden = true;
+  const missed = await clearing;
+  await ask(missed.length ? 'You are not signed out everywhere' : 'You are signed out', leftovers(missed));
+  location.reload();
+}
+
+/** Leaves the chat. The owner's page is the member itself, and ends with it. */
+export async function leave() {
+  const what = me.isOwner
+    ? 'Your member ends, and its page too. The others chat on.'
+    : 'This revokes your sign-in on every device, and deletes your private messages. To leave only this browser, use “Sign out here”.';
+  if (!(await ask(me.isOwner ? 'Leave the chat?' : 'Leave on every device?', [make('p', {}, what)], 'Leave'))) return;
+  // Leaving ends the stream, often before the reply arrives.
+  const reply = await act({ do: 'leave' }).catch(error => {
+    if (!(error instanceof Unanswered)) throw error;
+  });
+  if (me.isOwner) return;
+  // The member refuses a second request if the first has revoked the token.
+  if (!reply && (await act({ do: 'leave' }).catch(error => error)) instanceof Unanswered) {
+    const risk = 'The chat does not answer, so your sign-in may still be valid. To end it, type /exit again once the chat is back.';
+    if (!(await ask('Sign out on this page only?', [make('p', {}, risk)], 'Sign out'))) return;
+  }
+  signOut();
+  location.reload();
+}
+
+// Signing out needs no connection.
+$('#sign-out').hidden = !guest;
+onPeople(() => {
+  const roles = [me.account && me.account !== me.name && `account ${me.account}`, me.isModerator && 'moderator'].filter(Boolean);
+  $('#you h2').replaceChildren('You are ', make('bdi', {}, me.name), ' ', make('small', {}, roles.join(', ')));
+  $('#add-device').hidden = !me.hasRecord;
+  $('#sign-out').hidden = !guest;
+});
+$('#add-device').addEventListener('click', addDevice);
+$('#sign-out').addEventListener('click', signOutHere);

@@ -1,0 +1,112 @@
+// Managing people. The owner has the accounts and the guest URL, and a moderator can remove guests.
+
+import { act, reason } from './api.js';
+import { $, ask, button, face, find, make } from './dom.js';
+import { away, isMe, mayModerate, me, members, onPeople, showPeople } from './group.js';
+import { showSignInLink } from './links.js';
+import { list } from './text.js';
+
+/** @typedef {{ person: string, name: string, nick: string | null, role: string, here: boolean, lapsed: boolean }} Person */
+
+const dialog = find(HTMLDialogElement, '#manage');
+const form = find(HTMLFormElement, '#add-person');
+
+let isClosed = false;
+
+/** What the list shows, as JSON. Drawing it again would take the focus away. */
+let shown = '';
+
+/** @param {string} text */
+const tell = (text, isWrong = false) => Object.assign($('#outcome'), { textContent: text, className: isWrong ? 'wrong' : '' });
+
+/** @param {{ unreached?: string[] }} reply */
+const delay = ({ unreached }) => (unreached?.length ? ` This has not reached ${list(unreached)} yet.` : '');
+
+/**
+ * Makes a change, and shows its outcome and the state after it.
+ * @param {() => Promise<unknown>} change
+ */
+async function perform(change) {
+  tell('');
+  await change().catch(error => tell(reason(error), true));
+  await refresh();
+}
+
+async function add() {
+  const name = find(HTMLInputElement, '#add-person [name=person]').value.trim();
+  const moderator = find(HTMLInputElement, '#add-person [name=moderator]').checked;
+  const reply = await act({ do: 'person', add: name, moderator });
+  form.reset();
+  away.add(reply.name);
+  showPeople();
+  tell(`${reply.name} is added.${delay(reply)}`);
+  await showSignInLink(`Sign-in link for ${reply.name}, shown only once`, reply.name, reply);
+}
+
+/**
+ * @param {string} name
+ * @param {string} id
+ */
+async function remove(name, id) {
+  const rest = me.isOwner ? 'Their messages and files stay.' : 'Their files are taken down.';
+  if (!(await ask(`Remove ${name}?`, [make('p', {}, `This signs ${name} out on every device. ${rest}`)], 'Remove'))) return;
+  const reply = await act(me.isOwner ? { do: 'person', remove: id } : { do: 'remove', name: id });
+  tell(`${name} is removed.${reply.closed ? '' : ' While the guest URL is open, they can join again by it.'}${delay(reply)}`);
+  $('#manage .buttons button').focus();
+}
+
+async function toggleUrl() {
+  const closes = !isClosed;
+  const reply = await act({ do: 'web', [closes ? 'close' : 'open']: true });
+  if (Boolean(reply.closed) !== closes) throw new Error(`The guest URL is still ${closes ? 'open' : 'closed'}.`);
+  const admitting = closes ? [...new Set([...(reply.older ?? []), ...(reply.unreached ?? [])])] : [];
+  if (admitting.length) tell(`Members that are older or out of reach still admit guests: ${list(admitting)}.`, true);
+  else tell(delay(reply));
+}
+
+/** @param {Person} person */
+function describe({ person, name, nick, role, here, lapsed }) {
+  const state = lapsed ? 'link ended: add again' : here ? 'here' : 'away';
+  return { id: person, name, about: [role, nick && nick !== name && `now called ${nick}`, state].filter(Boolean).join(' · ') };
+}
+
+/** @param {{ id: string, name: string, about?: string }[]} people */
+function display(people) {
+  if (shown === JSON.stringify(people)) return;
+  shown = JSON.stringify(people);
+  $('#manage ul').replaceChildren(...people.map(({ id, name, about = '' }) => {
+    const remover = button('Remove', () => perform(() => remove(name, id)));
+    remover.ariaLabel = `Remove ${name}`;
+    return make('li', { className: 'row' }, face(name), make('span', {}, make('bdi', {}, name), make('small', {}, about)), remover);
+  }));
+  if (!people.length) $('#manage ul').append(make('li', {}, me.isOwner ? 'There are no accounts or guests yet.' : 'No other guest is here.'));
+}
+
+async function refresh() {
+  // Only the member knows who has an account, so it decides whom a moderator can remove.
+  if (!me.isOwner) return display([...members.values()].filter(({ id, via }) => via !== 'peer' && !isMe(id)));
+  const reply = await act({ do: 'person' }).catch(error => void tell(reason(error), true));
+  if (!reply) return;
+  isClosed = reply.closed;
+  $('#door span').textContent = isClosed ? 'The guest URL admits nobody new.' : 'Anybody with the guest URL can join.';
+  $('#door button').textContent = isClosed ? 'Open the URL' : 'Close the URL';
+  $('#door').hidden = false;
+  display(reply.people.map(describe));
+}
+
+onPeople(() => {
+  $('#manage-people').hidden = !mayModerate();
+  if (dialog.open) refresh();
+});
+$('#manage-people').addEventListener('click', () => {
+  form.hidden = !me.isOwner;
+  tell(me.isOwner ? '' : 'A moderator can remove guests who have no account.');
+  refresh();
+  dialog.showModal();
+});
+form.addEventListener('submit', event => {
+  event.preventDefault();
+  perform(add);
+});
+$('#door button').addEventListener('click', () => perform(toggleUrl));
+$('#manage .buttons button').addEventListener('click', () => dialog.close());

@@ -1,0 +1,63 @@
+// Giving and withdrawing reactions, and the dialog that offers them.
+
+/** @import { Message } from './api.js' */
+import { act, newKey, reason } from './api.js';
+import { authorOf, isOwn } from './calls.js';
+import { $, ask, button, closeOnBackdrop, find, make } from './dom.js';
+import { onAction } from './message.js';
+import { ACK, reactionsTo } from './reactions.js';
+import { list } from './text.js';
+
+const COMMON = ['👍', '👎', '👀', '✅', '❤️', '🎉', '🙏', '😄', '🔥'];
+
+/** The dialog's least distance from the edges of the window, in pixels. */
+const MARGIN = 8;
+
+const picker = find(HTMLDialogElement, '#picker');
+const other = find(HTMLInputElement, '#picker input');
+
+/** @param {string} emoji An emoji is the same with and without its variation selector. */
+const bare = emoji => emoji.replaceAll('\ufe0f', '');
+
+/**
+ * @param {Message} message
+ * @param {string} emoji
+ */
+const hasGiven = (message, emoji) => [...reactionsTo(message)].some(([each, given]) => bare(each) === bare(emoji) && given.some(isOwn));
+
+/**
+ * @param {Message} message
+ * @param {string} emoji
+ */
+const toggle = (message, emoji) => act({ do: hasGiven(message, emoji) ? 'unreact' : 'react', message: message.id, with: emoji, key: newKey() });
+
+/**
+ * @param {Message} message
+ * @param {HTMLElement} opener
+ */
+function pick(message, opener) {
+  /** @param {string} emoji */
+  const choose = emoji => toggle(message, emoji).then(() => picker.close(), error => ($('#picker .wrong').textContent = reason(error)));
+  $('#picker div').replaceChildren(...[...COMMON, ACK].map(value =>
+    Object.assign(button(value === ACK ? 'Ack' : value, () => choose(value)), { value, ariaPressed: String(hasGiven(message, value)) })));
+  // A touch screen has no tooltips that would tell who has reacted.
+  $('#picker ul').replaceChildren(...[...reactionsTo(message)].flatMap(([emoji, given]) =>
+    (given.length ? make('li', {}, `${emoji} ${list(given.map(authorOf))}`) : [])));
+  $('#picker .wrong').textContent = '';
+  other.value = '';
+  $('#picker form').onsubmit = event => {
+    event.preventDefault();
+    choose(other.value.trim());
+  };
+  const { left, bottom } = opener.getBoundingClientRect();
+  // The focus returns to where it was, and the button will be hidden by then.
+  opener.closest('li')?.focus({ preventScroll: true });
+  picker.showModal();
+  picker.style.left = `${Math.max(MARGIN, Math.min(left, innerWidth - picker.offsetWidth - MARGIN))}px`;
+  picker.style.top = `max(${MARGIN}px, min(${bottom}px, 100% - ${picker.offsetHeight + MARGIN}px))`;
+}
+
+onAction('react', pick);
+// A complaint at the end of the conversation may be out of sight.
+onAction('toggle', (message, { value }) => toggle(message, value).catch(error => ask('That did not work', [make('p', {}, reason(error))])));
+closeOnBackdrop(picker);

@@ -1,0 +1,98 @@
+// Sign-in links. Anybody can send one, so the page names its person and asks before it signs in.
+
+import { $, ask, make } from './dom.js';
+import { PERSONAL, guestOf, storeGuest, storedGuest } from './identity.js';
+import { refusalOf } from './refusal.js';
+import { leftovers, signOutEverywhere } from './signout.js';
+import { parseJson, sessionStorage } from './storage.js';
+
+/**
+ * @typedef {{ kind?: string, name?: string, person?: string, account?: string | null }} Bearer
+ *   `kind` is that of the reply, or the refusal. Older members and proxies leave it open.
+ */
+
+/** The longest wait for an answer, and the pause before another try, in ms. */
+const PATIENCE = 10_000, RETRY = 1000;
+
+const clearAddress = () => history.replaceState(null, '', location.pathname + location.search);
+
+/** @param {Bearer} bearer */
+const nameOf = ({ name, account }) => (account && account !== name ? `${account} (now called ${name})` : name);
+
+/**
+ * Asks whose a token is, until the member answers.
+ * @param {string} [token]
+ * @returns {Promise<Bearer>}
+ */
+async function identify(token) {
+  if (!token) return {};
+  const headers = { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' };
+  for (;;) {
+    const request = new AbortController();
+    setTimeout(() => request.abort(), PATIENCE);
+    try {
+      const response = await fetch('do', { method: 'POST', headers, body: '{"do":"whoami"}', signal: request.signal });
+      if (response.ok) return parseJson(await response.text()) ?? {};
+      if (response.status < 500) return { kind: (await refusalOf(response)) ?? undefined };
+    } catch {
+      // The banner says that the page is still loading.
+    }
+    await new Promise(resolve => setTimeout(resolve, RETRY));
+  }
+}
+
+/** Deals with a link that is not for the session to take: it removes such a link from the address bar and from the tab. */
+export async function examineLink() {
+  const given = location.hash.slice(1);
+  const kept = parseJson(sessionStorage.getItem('tab')) ?? {};
+  const link = given || kept.link;
+  const stored = storedGuest();
+  if (!link || link.startsWith('moved=') || link === stored?.link || (kept.guest && link === kept.link)) return;
+  const [bearer, current, former] = await Promise.all([link, stored?.token, guestOf(link)?.token].map(identify));
+  const isShared = bearer.kind === 'newcomer' || bearer.kind === 'closed';
+  const isInvalid = Boolean(given) && bearer.kind === 'stranger';
+  // Somebody who is signed in stays so, whichever bookmark they open.
+  const staysSignedIn = current.kind === 'guest' && former.kind !== 'guest' && (isShared || isInvalid);
+  if (bearer.kind !== 'guest' && !staysSignedIn) return;
+  clearAddress();
+  const isForStored = staysSignedIn || link === stored?.token;
+  if (kept.link === link || (isForStored && kept.link !== stored?.link)) sessionStorage.removeItem('tab');
+  $('#loading').hidden = true;
+  if (isInvalid) await ask('This link is not valid any more', [make('p', {}, `You are still signed in as ${nameOf(current)}.`)]);
+  else if (!isForStored) await offer(link, bearer, current);
+  $('#loading').hidden = false;
+}
+
+/**
+ * @param {string} token
+ * @param {Bearer} bearer its person
+ * @param {Bearer} current whoever is signed in
+ */
+async function offer(token, bearer, current) {
+  const replaced = current.kind === 'guest' ? storedGuest() : null;
+  const loss = `This signs ${nameOf(current)} out of this browser. Coming back takes their own sign-in link.`;
+  const agrees = await ask(`Sign in as ${nameOf(bearer)}?`, [
+    make('p', {}, 'Go on only if this is you. Whoever else has this link can read your private messages.'),
+    replaced ? make('p', { className: 'wrong' }, loss) : '',
+  ], 'Sign in');
+  if (!agrees) return;
+  const missed = replaced ? await signOutEverywhere(replaced.token) : [];
+  sessionStorage.removeItem('tab');
+  storeGuest({ link: PERSONAL + bearer.person, token });
+  if (missed.length) await ask(`${nameOf(current)} is not signed out everywhere`, leftovers(missed));
+}
+
+/** Returns a form that opens a link at this origin. An app on a phone's home screen has no other way to get one. */
+export function pasteForm() {
+  const input = make('input', { ariaLabel: 'Sign-in link', placeholder: 'Paste your link', autocomplete: 'off', spellcheck: false });
+  const complaint = make('small', { role: 'alert', className: 'wrong' });
+  const form = make('form', { className: 'paste' }, input, make('button', {}, 'Open link'), complaint);
+  form.onsubmit = event => {
+    event.preventDefault();
+    const token = input.value.trim().match(/(?:^|#)([\da-f]{32})\b/i)?.[1];
+    if (!token) return void (complaint.textContent = 'That is not a whole link. It ends with # and 32 letters and digits.');
+    input.value = '';
+    location.replace(`#${token}`);
+  };
+  return form;
+}

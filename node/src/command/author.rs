@@ -1,0 +1,141 @@
+//! What the member or one of its users writes, and how a person's way of naming a message becomes its id.
+
+use std::collections::BTreeSet;
+
+use folkmoot::{
+    AlertState, Kept, KeptState, MessageId, MessageKey, Name, Node, Person, Post, Query, Reaction, Speaker, User, text,
+};
+
+use super::arguments::Target;
+use super::error::CommandError;
+use super::messages::posts;
+use super::paging::MAX_LINES;
+use super::reply::{Outcome, Reply};
+use super::text::rooms::RoomReply;
+
+/// What a retraction cannot do.
+const TEXT_STAYS: &str = "members' disks, log files, terminals and members of version 0.1.0 keep the text, so change any \
+                          password in it";
+
+/// The number of messages among which `ack` looks for the latest alert.
+const ALERT_WINDOW: usize = 1000;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Author<'a> {
+    node: &'a Node,
+    speaker: Speaker<'a>,
+    room: Option<&'a str>,
+}
+
+impl<'a> Author<'a> {
+    pub(crate) fn new(node: &'a Node, user: Option<&'a User>, room: Option<&'a str>) -> Self {
+        let speaker = node.speaker().in_room(room);
+        Self { node, speaker: user.map_or(speaker, |user| speaker.for_user(user)), room }
+    }
+
+    pub(super) async fn post(self, text: &str, reply_to: Option<Target>, key: Option<MessageKey>) -> Outcome {
+        let reply_to = match reply_to {
+            Some(target) => Some(self.resolve(target).await?),
+            None => None,
+        };
+        if let Some(id) = reply_to
+            && let Some(author) = self.speaker.private_author(id).await?
+        {
+            return self.keep(author.to_string(), text.into()).await;
+        }
+        Ok(Reply::Said { message: self.speaker.with_key(key).replying_to(reply_to).say(text).await? })
+    }
+
+    pub(super) async fn keep(self, to: String, text: String) -> Outcome {
+        let Kept { id: message, state, to: name, .. } = self.speaker.keep(&to, &text).await?;
+        let to = if Name::id_in(&to).is_some() { name.to_string() } else { to };
+        Ok(Reply::Sent { message, delivered: state == KeptState::Delivered, state: Some(state), to, text })
+    }
+
+    pub(super) async fn waiting(self) -> Outcome {
+        Ok(Reply::Waiting { messages: self.speaker.kept().await? })
+    }
+
+    pub(super) async fn retract(self, target: Target) -> Outcome {
+        self.take_down(Person::of(self.speaker.id()), target).await
+    }
+
+    pub(super) async fn take_down(self, by: Person, target: Target) -> Outcome {
+        let message = self.resolve(target).await?;
+        Ok(Reply::Retracted { message, unreached: self.speaker.retract_as(by, message).await?, notice: TEXT_STAYS })
+    }
+
+    pub(super) async fn edit(self, target: Target, text: &str) -> Outcome {
+        let (message, unreached) = self.speaker.edit(self.resolve(target).await?, text).await?;
+        Ok(Reply::Room(RoomReply::Edited { message, unreached }))
+    }
+
+    pub(super) async fn react(self, target: Target, with: &str, is_on: bool, key: Option<MessageKey>) -> Outcome {
+        let target = self.resolve(target).await?;
+        let speaker = self.speaker.with_key(key);
+        let sent = if is_on { speaker.react(target, with).await } else { speaker.unreact(target, with).await };
+        Ok(Reply::Said { message: sent? })
+    }
+
+    pub(super) async fn ack(self, target: Option<Target>, key: Option<MessageKey>) -> Outcome {
+        let post = self.find(target).await?;
+        let target = post.line.message.id;
+        let parts = post.parts();
+        let headline = parts.alert.map_or_else(|| text::quote(parts.body).into(), |alert| alert.text);
+        let message = self.speaker.with_key(key).react(target, Reaction::ACK).await?;
+        Ok(Reply::Room(RoomReply::Acked { message, target, headline }))
+    }
+
+    /// Returns a public message, or without a target the latest alert.
+    pub(crate) async fn find(self, target: Option<Target>) -> Result<Post, CommandError> {
+        let Some(target) = target else { return self.latest_alert().await };
+        let id = self.resolve(target).await?;
+        Ok(self.speaker.find_subject(id).await?)
+    }
+
+    async fn resolve(self, target: Target) -> Result<MessageId, CommandError> {
+        match target {
+            Target::Id(id) => Ok(id),
+            Target::Index(index) => {
+                let found = self.node.archive().find_at(index).await?;
+                found
+                    .map(|post| post.line.message.id)
+                    .ok_or_else(|| CommandError::NoMessage(format!("there is no message #{index}")))
+            }
+            Target::OwnLast => self.own_last().await,
+        }
+    }
+
+    async fn own_last(self) -> Result<MessageId, CommandError> {
+        let me = Person::of(self.speaker.id());
+        let is_own = |post: &Post| Person::of(post.line.message.from_id) == me && post.parts().reaction.is_none();
+        let latest = posts(self.node, self.room, Query::Last(MAX_LINES)).await?.posts;
+        let own = latest.into_iter().rfind(is_own).map(|post| post.line.message);
+        let private = self.speaker.sent_privately().await?.into_values().max();
+        // Somebody who wants a private message back must not lose an earlier public one.
+        if private.is_some() && private >= own.as_ref().map(|message| message.sent_at) {
+            let why =
+                "your last message was private and cannot be retracted or edited: name a public one by its number";
+            return Err(CommandError::NoMessage(why.into()));
+        }
+        own.map(|message| message.id)
+            .ok_or_else(|| CommandError::NoMessage("none of the latest messages is yours".into()))
+    }
+
+    /// Returns the latest alert that still fires, or else the latest whose sender gives no state.
+    async fn latest_alert(self) -> Result<Post, CommandError> {
+        let mut superseded = BTreeSet::new();
+        let mut stateless = None;
+        for post in posts(self.node, self.room, Query::Last(ALERT_WINDOW)).await?.posts.into_iter().rev() {
+            let Some(alert) = post.parts().alert.filter(|alert| superseded.insert(alert.series.clone())) else {
+                continue;
+            };
+            match alert.state {
+                Some(AlertState::Firing) => return Ok(post),
+                Some(AlertState::Resolved) => {}
+                None => stateless = stateless.or(Some(post)),
+            }
+        }
+        stateless.ok_or_else(|| CommandError::NoMessage("none of the latest messages is an open alert".into()))
+    }
+}

@@ -1,0 +1,88 @@
+//! The commands by which a client of the control socket holds a guard, a named lock or a run.
+
+use std::time::Duration;
+
+use folkmoot::{LockOptions, MessageId, RunKey, RunName};
+use keyspace::SessionId;
+
+use super::arguments::{Arguments, parse};
+
+/// A command about something that a connection holds until it ends. Only the control socket carries these out.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Held {
+    Lead,
+    Lock(LockRequest),
+    /// The hold that another connection was granted, by its handle.
+    Resume(SessionId, Promises),
+    /// The end of the work under such a hold.
+    ReleaseEarlier(SessionId),
+    Alive,
+    /// The end of the work under a guard, with the reason if it has failed.
+    Release(Option<String>),
+    Once(RunName),
+    /// The run that another connection has won, by its key and claim.
+    ResumeRun(RunName, MessageId),
+    /// The exit code of a run, or `None` if it never began.
+    Finish(Option<u8>),
+    /// The exit code of a run that another connection has won, with its key and claim.
+    FinishEarlier(RunKey, MessageId, u8),
+}
+
+/// What a client that asks for a named lock promises to do.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Promises {
+    /// It sends `alive` regularly while it holds the lock.
+    pub(crate) heartbeat: bool,
+    /// It begins no work before its first `alive` is answered.
+    pub(crate) handshake: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct LockRequest {
+    pub(crate) name: String,
+    /// It replaces the TTL of the options. Without it, the member chooses one that suits its group.
+    pub(crate) ttl: Option<Duration>,
+    pub(crate) options: LockOptions,
+    pub(crate) promises: Promises,
+}
+
+pub(super) fn lock(given: &mut dyn Arguments) -> Result<Held, String> {
+    let ttl = given.number("ttl_ms")?.map(Duration::from_millis);
+    let mut options = LockOptions::default();
+    options.stop_after = given.number("stop_after_ms")?.map_or(options.stop_after, Duration::from_millis);
+    options.waits = !given.switch("no_wait")?;
+    let promises = Promises { heartbeat: given.switch("heartbeat")?, handshake: given.switch("handshake")? };
+    Ok(Held::Lock(LockRequest { name: given.text("name")?, ttl, options, promises }))
+}
+
+pub(super) fn resume(given: &mut dyn Arguments) -> Result<Held, String> {
+    if let Some(claim) = given.option("claim")? {
+        return Ok(Held::ResumeRun(parse(&given.text("key")?, "a key")?, parse(&claim, "a claim")?));
+    }
+    let promises = Promises { heartbeat: given.switch("heartbeat")?, handshake: false };
+    Ok(Held::Resume(handle(&given.text("handle")?)?, promises))
+}
+
+pub(super) fn release(given: &mut dyn Arguments) -> Result<Held, String> {
+    match given.option("handle")? {
+        Some(text) => handle(&text).map(Held::ReleaseEarlier),
+        None => given.option("failed").map(Held::Release),
+    }
+}
+
+pub(super) fn finish(given: &mut dyn Arguments) -> Result<Held, String> {
+    if given.switch("withdraw")? {
+        return Ok(Held::Finish(None));
+    }
+    let code = given.number("code")?.and_then(|code| code.try_into().ok());
+    let code = code.ok_or("the field \"code\" is a number from 0 to 255")?;
+    Ok(match given.option("claim")? {
+        Some(claim) => Held::FinishEarlier(parse(&given.text("key")?, "a key")?, parse(&claim, "a claim")?, code),
+        None => Held::Finish(Some(code)),
+    })
+}
+
+/// The error does not repeat the text, which may be most of a real handle.
+fn handle(text: &str) -> Result<SessionId, String> {
+    text.parse().map(SessionId).map_err(|_| "a handle is the 32 hexadecimal digits in the reply to `lock`".into())
+}

@@ -1,0 +1,89 @@
+//! The commands `person` and `web`.
+
+use std::collections::BTreeSet;
+
+use folkmoot::{Account, Guest, Name, NameRefusal, Node, Person, Token};
+
+use super::arguments::PeopleCommand;
+use super::error::CommandError;
+use super::reply::{Outcome, Reply};
+use super::text::people::{Listed, PeopleReply};
+use super::wire::Closed;
+use crate::display::links::links;
+use crate::display::qr;
+
+impl PeopleCommand {
+    pub(super) async fn run(self, node: &Node) -> Outcome {
+        let is_closed = || node.lobby().guests().is_closed();
+        Ok(Reply::People(match self {
+            Self::List => PeopleReply::Listed { people: list(node).await?, closed: is_closed() },
+            Self::Add { name, is_moderator } => add(node, name, is_moderator).await?,
+            Self::Remove(name) => {
+                PeopleReply::Removed { unreached: node.people().remove(&name).await?, closed: is_closed(), name }
+            }
+            Self::SetClosed(closes) => PeopleReply::Switched {
+                spread: node.people().set_closed(closes).await?,
+                state: Closed { closed: is_closed() },
+            },
+        }))
+    }
+}
+
+/// Returns the guest URL of this member's page.
+pub(crate) fn web(node: &Node, token: Token) -> Outcome {
+    Ok(web_reply(node, links().ok_or(CommandError::NoPage)?.for_guests(token), None, Vec::new()))
+}
+
+/// Replaces the guest URL, which ends the accounts too.
+pub(super) async fn new_web(node: &Node) -> Outcome {
+    let page = any_page(node).await?;
+    let mut accounts: Vec<_> = node.lobby().guests().accounts().map(|account| account.name.clone()).collect();
+    accounts.sort_by_key(Name::key);
+    let (token, unreached) = node.lobby().replace_link().await?;
+    Ok(web_reply(node, format!("{page}#{token}"), Some(unreached), accounts))
+}
+
+fn web_reply(node: &Node, link: String, unreached: Option<Vec<Name>>, accounts: Vec<Name>) -> Reply {
+    let closed = node.lobby().guests().is_closed();
+    Reply::Web { qr: qr::rows(&link).unwrap_or_default(), link, unreached, closed, accounts }
+}
+
+async fn add(node: &Node, given: String, moderator: bool) -> Result<PeopleReply, CommandError> {
+    let name: Name =
+        given.parse().map_err(|invalid| CommandError::of_name(given, NameRefusal::Invalid(invalid).into()))?;
+    let page = any_page(node).await?;
+    let (token, spread) = node.people().add(name.clone(), moderator).await?;
+    let url = format!("{page}#{token}");
+    Ok(PeopleReply::Added {
+        name,
+        token: token.to_string(),
+        qr: qr::rows(&url).unwrap_or_default(),
+        url,
+        moderator,
+        spread,
+    })
+}
+
+/// Lists the accounts, and then the plain guests.
+async fn list(node: &Node) -> Result<Vec<Listed>, CommandError> {
+    let here: BTreeSet<_> = node.present().await?.iter().map(|member| Person::of(member.id)).collect();
+    let guests = node.lobby().guests();
+    let describe = |person: Person, name: Name, role| {
+        let nick = guests.get(person).map(|guest| guest.name);
+        Listed { person: person.to_string(), name, role, here: here.contains(&person), lapsed: nick.is_none(), nick }
+    };
+    let of_account = |account: &Account| {
+        describe(account.person(), account.name.clone(), if account.is_moderator { "moderator" } else { "account" })
+    };
+    let plain = guests.iter().filter(|guest| guests.account(guest.person).is_none());
+    let mut people: Vec<_> = guests.accounts().chain(guests.lapsed_accounts()).map(of_account).collect();
+    people.extend(plain.map(|Guest { person, name, .. }| describe(person, name, "guest")));
+    people.sort_by_cached_key(|listed| (listed.role == "guest", listed.name.key()));
+    Ok(people)
+}
+
+/// Returns the URL for people's links. A member without a page names another's.
+async fn any_page(node: &Node) -> Result<String, CommandError> {
+    let other = node.lobby().pages().await?.pop().map(|(_, url)| url);
+    links().map(|links| links.bookmark.clone()).or(other).ok_or(CommandError::NoPage)
+}

@@ -1,0 +1,211 @@
+//! What a terminal makes of a message: its room apart, an alert folded, a reaction in words (pure).
+
+use std::iter::once;
+
+use folkmoot::text::escape;
+use folkmoot::{AlertState, Annotation, Index, Message, Parts, Post, mention};
+use serde::{Deserialize, Deserializer};
+
+use super::format::Ids;
+use super::shown::Body;
+use super::{emphasis, notices};
+use crate::command::wire::File;
+
+/// The most characters of a message that a reply quotes.
+const MAX_QUOTED: usize = 64;
+
+/// The same for a reaction, whose line should fit 80 columns.
+const MAX_REACTED_TO: usize = 36;
+
+/// The same for the line of a folded alert that calls somebody.
+const MAX_CALL: usize = 160;
+
+/// The part of a message that is parsed for a quote, in characters.
+const MAX_PARSED: usize = 200;
+
+/// How much of a message a terminal shows.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct View {
+    pub(crate) folds_alerts: bool,
+    pub(crate) ids: Ids,
+}
+
+/// The fields of a message that people read, named as in JSON. Older members lack the optional ones.
+#[derive(Debug, Deserialize)]
+pub(crate) struct Row {
+    pub(crate) index: Option<u64>,
+    pub(super) sent_at: String,
+    pub(super) reply_to: Option<String>,
+    #[serde(default)]
+    id: String,
+    from: String,
+    text: String,
+    file: Option<File>,
+    room: Option<String>,
+    #[serde(default)]
+    label: String,
+    reaction: Option<Reaction>,
+    #[serde(default)]
+    replaces: Vec<String>,
+    alert: Option<Alert>,
+    /// Its form on a terminal, if it is shown on one.
+    #[serde(skip)]
+    pub(super) condensed: Option<Cells>,
+}
+
+/// What follows the index and the time in a table of messages.
+#[derive(Debug)]
+pub(super) struct Cells {
+    /// Begins with a space, unless it is empty.
+    pub(super) author: String,
+    pub(super) body: Body,
+}
+
+/// A message as replies and reactions name it. Its text is not escaped.
+#[derive(Clone, Debug)]
+pub(crate) struct Quote {
+    pub(crate) author: String,
+    pub(crate) text: String,
+}
+
+#[derive(Debug, Deserialize)]
+struct Reaction {
+    with: String,
+    on: bool,
+}
+
+#[derive(Debug, Deserialize)]
+struct Alert {
+    #[serde(default, deserialize_with = "known_state")]
+    state: Option<AlertState>,
+    headline: String,
+}
+
+impl View {
+    pub(crate) const BRIEF: Self = Self { folds_alerts: true, ids: Ids::Short };
+    pub(crate) const WHOLE: Self = Self { folds_alerts: false, ids: Ids::Whole };
+}
+
+impl Row {
+    pub(crate) fn new(message: &Message, annotation: &Annotation, parts: Parts<'_>) -> Self {
+        Self {
+            index: None,
+            sent_at: message.sent_at.to_string(),
+            reply_to: annotation.reply_to.map(|id| id.to_string()),
+            id: message.id.to_string(),
+            from: message.from.to_string(),
+            text: message.text.clone(),
+            file: annotation.file.as_ref().map(File::from),
+            room: parts.room.map(|room| room.to_string()),
+            label: parts.label.into(),
+            reaction: parts.reaction.map(|reaction| Reaction { with: reaction.with, on: reaction.is_on }),
+            replaces: annotation.replaces.iter().map(ToString::to_string).collect(),
+            alert: parts.alert.map(|alert| Alert { state: alert.state, headline: alert.text }),
+            condensed: None,
+        }
+    }
+
+    /// Returns what precedes the author's brackets. No text can imitate it there.
+    pub(crate) fn room_mark(&self) -> String {
+        self.room.as_ref().map(|room| format!("#{} ", escape(room))).unwrap_or_default()
+    }
+
+    /// Returns what follows the author's name.
+    pub(crate) fn edit_mark(&self) -> &'static str {
+        if self.replaces.is_empty() { "" } else { ", edited" }
+    }
+
+    pub(crate) fn body(&self, view: View) -> Body {
+        match &self.alert {
+            Some(alert) if view.folds_alerts && (alert.state.is_some() || self.has_details()) => {
+                let more = match self.further_lines() {
+                    0 => String::new(),
+                    1 => " [+1 line]".into(),
+                    count => format!(" [+{count} lines]"),
+                };
+                let call = self.folded_call(alert).map(|line| format!("\n{}", cut(line, MAX_CALL))).unwrap_or_default();
+                Body { state: alert.state, ..Body::new(format!("{}{more}{call}", alert.headline)) }
+            }
+            _ => self.with_file(self.unlabelled(), view.ids),
+        }
+    }
+
+    /// Returns true for an alert that says more than its headline.
+    pub(crate) fn has_details(&self) -> bool {
+        self.alert.as_ref().is_some_and(|alert| self.further_lines() > 0 || alert.headline.ends_with('…'))
+    }
+
+    pub(crate) fn quote(&self) -> Quote {
+        let start = cut(self.alert.as_ref().map_or(self.unlabelled(), |alert| &alert.headline), MAX_PARSED);
+        let plain =
+            if self.file.is_some() { start } else { emphasis::runs(&start).iter().map(|run| run.text).collect() };
+        let line = plain.split_whitespace().collect::<Vec<_>>().join(" ");
+        Quote { author: self.from.clone(), text: cut(&line, MAX_QUOTED) }
+    }
+
+    /// If this is a reaction, returns a line that says who reacted to what. It is not escaped.
+    pub(crate) fn as_reaction(&self, target: impl FnOnce() -> Option<Quote>) -> Option<String> {
+        let Reaction { with, on } = self.reaction.as_ref()?;
+        let action = match (with.as_str(), on) {
+            (folkmoot::Reaction::ACK, true) => "acknowledged".into(),
+            (_, true) => format!("reacted {with} to"),
+            (_, false) => format!("withdrew {with} from"),
+        };
+        let target = target().map(|Quote { author, text }| format!("{author}: {}", cut(&text, MAX_REACTED_TO)));
+        Some(format!("**{} {action} {}**", self.from, target.as_deref().unwrap_or("an earlier message")))
+    }
+
+    /// Returns the ids of all its versions.
+    pub(super) fn ids(&self) -> impl Iterator<Item = &String> {
+        once(&self.id).chain(&self.replaces)
+    }
+
+    pub(super) fn for_terminal(&self, view: View) -> Cells {
+        Cells { author: format!(" {}[{}{}]", self.room_mark(), self.from, self.edit_mark()), body: self.body(view) }
+    }
+
+    pub(super) fn for_pipe(&self) -> Cells {
+        Cells { author: format!(" [{}]", self.from), body: self.with_file(&self.text, Ids::Whole) }
+    }
+
+    fn with_file(&self, text: &str, ids: Ids) -> Body {
+        match &self.file {
+            Some(file) => Body::verbatim(notices::with_fetch(text, ids.of_file(escape(&file.id)))),
+            None => Body::new(text),
+        }
+    }
+
+    fn unlabelled(&self) -> &str {
+        self.text.strip_prefix(&self.label).filter(|body| !body.is_empty()).unwrap_or(&self.text)
+    }
+
+    /// Returns the first line below an alert's headline that calls somebody, who should see why their terminal rings.
+    fn folded_call(&self, alert: &Alert) -> Option<&str> {
+        let calls = |line: &&str| mention::calling_words(line).iter().any(|word| !alert.headline.contains(word));
+        self.unlabelled().trim().lines().skip(1).filter(|line| mention::may_mention(line)).find(calls)
+    }
+
+    fn further_lines(&self) -> usize {
+        self.unlabelled().lines().filter(|line| !line.trim().is_empty()).skip(1).count()
+    }
+}
+
+impl From<&Post> for Row {
+    fn from(post: &Post) -> Self {
+        let index = post.line.index.map(Index::number);
+        Self { index, ..Self::new(&post.line.message, &post.annotation, post.parts()) }
+    }
+}
+
+fn cut(text: &str, most: usize) -> String {
+    text.char_indices().nth(most).map_or_else(|| text.into(), |(end, _)| format!("{}…", &text[..end]))
+}
+
+/// A state from a later release counts as none.
+fn known_state<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<AlertState>, D::Error> {
+    Ok(match Option::<String>::deserialize(deserializer)?.as_deref() {
+        Some("firing") => Some(AlertState::Firing),
+        Some("resolved") => Some(AlertState::Resolved),
+        _ => None,
+    })
+}

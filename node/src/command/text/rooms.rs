@@ -1,0 +1,107 @@
+//! The replies about rooms, acknowledgements and edits, for programs and for people.
+
+use folkmoot::text::{self, escape};
+use folkmoot::{MessageId, Name, Room};
+use serde::{Serialize, Serializer};
+
+use super::notices;
+
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+pub(crate) enum RoomReply {
+    Listed {
+        #[serde(serialize_with = "of_rooms")]
+        rooms: Vec<Room>,
+    },
+    Shown {
+        /// `None` for the main room.
+        #[serde(serialize_with = "of_any_room")]
+        room: Option<Room>,
+    },
+    Changed {
+        #[serde(serialize_with = "of_room")]
+        room: Room,
+        unreached: Vec<Name>,
+    },
+    HookMoved {
+        name: String,
+        room: String,
+        unreached: Vec<Name>,
+    },
+    Acked {
+        #[serde(serialize_with = "text::display")]
+        message: MessageId,
+        #[serde(serialize_with = "text::display")]
+        target: MessageId,
+        headline: String,
+    },
+    Edited {
+        #[serde(serialize_with = "text::display")]
+        message: MessageId,
+        unreached: Vec<Name>,
+    },
+}
+
+/// A room in a reply or an event.
+#[derive(Serialize)]
+pub(crate) struct RoomFields<'a> {
+    name: &'a str,
+    topic: &'a str,
+    archived: bool,
+    by: &'a Name,
+    changed_at: String,
+}
+
+impl RoomReply {
+    pub(crate) fn text(&self) -> String {
+        match self {
+            Self::Listed { rooms } if rooms.is_empty() => {
+                "there is only the main room: `room new NAME` creates another".into()
+            }
+            Self::Listed { rooms } => rooms.iter().fold("#main".into(), |list, room| list + "\n" + &describe(room)),
+            Self::Shown { room } => room.as_ref().map_or_else(|| "#main".into(), describe),
+            Self::Changed { room, unreached } => {
+                let state = if room.is_archived { "archived; its alerts go to #main" } else { "open" };
+                format!("the room #{} is {state}{}", room.name, notices::unreached(unreached))
+            }
+            Self::HookMoved { name, room, unreached } => {
+                let room = escape(room.trim_start_matches('#'));
+                format!("the hook {} posts to #{room}{}", escape(name), notices::unreached(unreached))
+            }
+            Self::Acked { headline, .. } => format!("you have taken: {}", escape(headline)),
+            Self::Edited { unreached, .. } => {
+                format!("edited; disks, log files and terminals keep the earlier text{}", notices::unreached(unreached))
+            }
+        }
+    }
+}
+
+impl<'a> From<&'a Room> for RoomFields<'a> {
+    fn from(room: &'a Room) -> Self {
+        Self {
+            name: room.name.as_str(),
+            topic: &room.topic,
+            archived: room.is_archived,
+            by: &room.by,
+            changed_at: room.at.to_string(),
+        }
+    }
+}
+
+pub(crate) fn describe(room: &Room) -> String {
+    let state = if room.is_archived { " (archived)" } else { "" };
+    let colon = if room.topic.is_empty() { "" } else { ": " };
+    format!("#{}{state}{colon}{}", room.name, escape(&room.topic))
+}
+
+fn of_room<S: Serializer>(room: &Room, serializer: S) -> Result<S::Ok, S::Error> {
+    RoomFields::from(room).serialize(serializer)
+}
+
+fn of_any_room<S: Serializer>(room: &Option<Room>, serializer: S) -> Result<S::Ok, S::Error> {
+    room.as_ref().map(RoomFields::from).serialize(serializer)
+}
+
+fn of_rooms<S: Serializer>(rooms: &[Room], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(rooms.iter().map(RoomFields::from))
+}

@@ -1,0 +1,127 @@
+//! Carries out commands for a terminal, whose answers are briefer than a pipe's, and which keeps a refused draft.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use folkmoot::text::escape;
+use folkmoot::{KeepError, MessageId, Name, Node, Posts, runtime};
+use futures::channel::oneshot;
+
+use super::printer::Printer;
+use super::undelivered::Undelivered;
+use crate::command::text::format::Ids;
+use crate::command::text::message::{Row, View};
+use crate::command::text::rooms::RoomReply;
+use crate::command::text::shown::Shown;
+use crate::command::text::{files, history, notices};
+use crate::command::{Author, Command, CommandError, Outcome, Reply, Target, reply};
+use crate::display::clock::now;
+use crate::process::exit::ExitReason;
+use crate::session::tasks::{Answer, Tasks};
+
+/// How long the next prompt waits to learn whether an edit or a topic is refused. An open prompt cannot be given a draft.
+const REFUSAL_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The most messages that are looked up for the reactions on one page.
+const MAX_LOOKUPS: usize = 200;
+
+#[derive(Clone)]
+pub(super) struct Answers {
+    pub(super) node: Node,
+    pub(super) printer: Printer,
+    pub(super) undelivered: Undelivered,
+}
+
+/// What the console does after a line.
+pub(super) enum Next {
+    Prompt,
+    /// Prompts with the same line, if the terminal can edit one.
+    KeepDraft,
+    Leave(ExitReason),
+}
+
+impl Answers {
+    pub(super) async fn carry_out(&self, command: Command, tasks: &mut Tasks) -> Next {
+        let may_wait = matches!(command, Command::Keep { .. } | Command::Post { .. });
+        let is_answer = matches!(&command, Command::Keep { to, .. } if Name::id_in(to).is_some());
+        let has_draft = matches!(
+            command.inner(),
+            Command::Say { .. }
+                | Command::Post { .. }
+                | Command::Edit { .. }
+                | Command::Topic(Some(_))
+                | Command::Room(_)
+        );
+        let (report, refused) = oneshot::channel();
+        let answers = self.clone();
+        let prepare = move |outcome: Outcome| async move {
+            let mut lines = answers.lines(&outcome, is_answer).await;
+            if outcome.is_err() && has_draft && report.send(()).is_err() {
+                lines.push(Shown::Answer("the Up key brings back what you typed".into()));
+            }
+            Box::new(move || {
+                if let Ok(Reply::Sent { message, state: Some(state), .. }) = outcome {
+                    answers.undelivered.handle_state(message, state);
+                }
+                lines.iter().for_each(|line| answers.printer.show(line));
+            }) as Answer
+        };
+        if let Some(reason) = tasks.carry_out_with(command, &self.node, self.printer.waiting(), prepare).await {
+            return Next::Leave(reason);
+        }
+        if may_wait {
+            self.undelivered.refresh(&self.node).await;
+        }
+        if has_draft && tasks.run_until(runtime::timeout(REFUSAL_TIMEOUT, refused)).await == Some(Ok(())) {
+            return Next::KeepDraft;
+        }
+        Next::Prompt
+    }
+
+    async fn lines(&self, outcome: &Outcome, is_answer: bool) -> Vec<Shown> {
+        match outcome {
+            Err(CommandError::Keep(KeepError::Unknown(_))) if is_answer => {
+                vec![Shown::Complaint(notices::SENDER_GONE.into())]
+            }
+            Ok(Reply::History { posts, .. }) => self.page(posts, View::BRIEF, history::last).await,
+            // The words may stand anywhere in an alert.
+            Ok(Reply::Found(posts)) => {
+                self.page(posts, View { folds_alerts: false, ..View::BRIEF }, history::found).await
+            }
+            Ok(Reply::Files(space)) => vec![Shown::Answer(files::space(space, Ids::Short))],
+            Ok(Reply::Stored { file, copies, .. }) => vec![Shown::Answer(notices::stored(file, *copies, Ids::Short))],
+            // The reaction's own line says the same.
+            Ok(Reply::Room(RoomReply::Acked { .. })) => Vec::new(),
+            _ => reply::shown(outcome, &self.node, Ids::Short, now()).into_iter().collect(),
+        }
+    }
+
+    async fn page(&self, page: &Posts, view: View, format: fn(Vec<Row>, bool) -> Shown) -> Vec<Shown> {
+        let mut missing = BTreeSet::new();
+        for post in page.posts.iter().rev() {
+            missing.remove(&post.line.message.id);
+            missing.extend(post.parts().reaction.and(post.annotation.reply_to));
+        }
+        let mut targets = Vec::new();
+        for id in missing.into_iter().take(MAX_LOOKUPS) {
+            targets.extend(self.node.archive().find(id).await.ok().flatten().as_ref().map(Row::from));
+        }
+        let mut rows = history::rows(page);
+        let hint = history::condense(&mut rows, &targets, view).then_some(history::UNFOLD);
+        [format(rows, page.more)].into_iter().chain(hint).collect()
+    }
+}
+
+/// Returns the answer to `/show`.
+///
+/// # Errors
+///
+/// There is no such message.
+pub(super) async fn show(given: &str, last_folded: Option<MessageId>, node: &Node) -> Result<Shown, String> {
+    let target = match given {
+        "" => Target::Id(last_folded.ok_or("no alert is folded: name a message by its number, as in /show #12")?),
+        given => given.parse()?,
+    };
+    let found = Author::new(node, None, None).find(Some(target)).await;
+    found.map(|post| history::whole(&post)).map_err(|error| escape(&error.to_string()).into())
+}

@@ -1,0 +1,172 @@
+//! What the console does only for a person at a terminal: it lists missed calls, and asks before a likely mistake.
+
+use std::pin::pin;
+use std::time::Instant;
+
+use folkmoot::mention::Callee;
+use folkmoot::{Event, Name, Node, Update, text};
+use futures::FutureExt as _;
+use futures::future::{self, Either, LocalBoxFuture, select};
+
+use super::missed::MissedCalls;
+use super::privacy::{Doubt, Privacy};
+use super::shorthand::{self, Expanded};
+use super::terminal::Terminal;
+use super::undelivered::Undelivered;
+use crate::command::Command;
+use crate::command::plain::known_names;
+use crate::command::text::shown::Shown;
+use crate::command::typed::{self, Typed};
+
+pub(super) struct Attendant {
+    pub(super) terminal: Terminal,
+    pub(super) missed: MissedCalls,
+    pub(super) undelivered: Undelivered,
+    node: Node,
+    privacy: Privacy,
+    /// The warning that the last input got.
+    warned: Option<Warned>,
+    /// The request for the names of those who are away, while it is open.
+    away: Option<LocalBoxFuture<'static, Vec<Name>>>,
+}
+
+#[derive(PartialEq, Eq)]
+enum Warned {
+    Sending { draft: String, doubt: Doubt },
+    Leaving,
+}
+
+/// Why a draft was not carried out.
+pub(super) struct Refusal {
+    pub(super) reason: String,
+    pub(super) keeps_draft: bool,
+}
+
+impl Attendant {
+    pub(super) async fn new(node: Node, terminal: Terminal) -> Self {
+        let data_dir = node.details().await.ok().and_then(|details| details.disk).map(|disk| disk.path);
+        let missed = MissedCalls::open(node.clone(), data_dir.as_deref(), Instant::now()).await;
+        let undelivered = Undelivered::new(data_dir.is_some());
+        undelivered.refresh(&node).await;
+        terminal.present.begin(node.admitted_with(), node.id());
+        terminal.present.set_away(node.away().await.unwrap_or_default());
+        let privacy = Privacy::new(node.admitted_with());
+        Self { terminal, missed, undelivered, node, privacy, warned: None, away: None }
+    }
+
+    /// Follows an update, and returns a hint to show below it.
+    pub(super) fn handle(&mut self, update: &Update, callee: &Callee, now: Instant) -> Option<Shown> {
+        self.missed.handle(update, callee, now);
+        match update {
+            Update::Kept(kept) => self.undelivered.handle_state(kept.id, kept.state),
+            Update::Guests | Update::Moving(_) | Update::Event(Event::Left { .. } | Event::Renamed { .. }) => {
+                let node = self.node.clone();
+                self.away = Some(async move { node.away().await.unwrap_or_default() }.boxed_local());
+            }
+            _ => {}
+        }
+        let event = update.event()?;
+        self.terminal.present.follow(&event, self.node.id());
+        self.privacy.handle(&event, self.terminal.began_answer(), now)
+    }
+
+    /// Waits for a result of the work in the background, and returns its lines. Cancelling this loses nothing.
+    pub(super) async fn next(&mut self) -> Vec<Shown> {
+        let away = self.away.as_mut().map_or(Either::Right(future::pending()), Either::Left);
+        let names = match select(pin!(self.missed.next()), away).await {
+            Either::Left((lines, _)) => return lines,
+            Either::Right((names, _)) => names,
+        };
+        self.away = None;
+        self.terminal.present.set_away(names);
+        Vec::new()
+    }
+
+    /// Returns what a draft asks for.
+    ///
+    /// # Errors
+    ///
+    /// The draft is invalid, or the person must first read a warning.
+    pub(super) async fn read(&mut self, draft: &str, names: &[Name]) -> Result<Typed, Refusal> {
+        let warned = self.warned.take();
+        let (command, doubt) = match typed::answer(draft, names) {
+            Some(text) => self.answer(text)?,
+            None => match self.parse(draft, names).await? {
+                Typed::Command(Command::Leave) => {
+                    self.warned = warned;
+                    return Ok(Typed::Command(Command::Leave));
+                }
+                Typed::Command(command) => {
+                    let doubt = self.privacy.doubt(&command, draft);
+                    (command, doubt)
+                }
+                other => return Ok(other),
+            },
+        };
+        if let Some(doubt) = doubt {
+            let again = if self.terminal.moves_cursor { "press Enter again" } else { "enter the same line again" };
+            let reason = format!("{}\nnothing was sent: {again} to send it as it is", doubt.warning);
+            let warning = Some(Warned::Sending { draft: draft.into(), doubt });
+            if warning != warned {
+                self.warned = warning;
+                return Err(self.hold(reason));
+            }
+        }
+        self.privacy.handle_sent(&command, draft);
+        Ok(Typed::Command(command))
+    }
+
+    /// Notes an input that is not [read](Self::read) here. A warning is overruled only by the very next input.
+    pub(super) fn forget_warning(&mut self) {
+        self.warned = None;
+    }
+
+    /// Returns a warning if leaving would strand private messages, unless the person has just read it.
+    pub(super) async fn warn_of_leaving(&mut self, is_sending: bool) -> Option<String> {
+        if self.warned.replace(Warned::Leaving) == Some(Warned::Leaving) {
+            return None;
+        }
+        self.undelivered.refresh(&self.node).await;
+        if is_sending {
+            self.undelivered.settle(&self.node).await;
+        }
+        self.undelivered.warning()
+    }
+
+    fn answer(&self, text: &str) -> Result<(Command, Option<Doubt>), Refusal> {
+        let Some(to) = self.privacy.recipient(self.terminal.began_answer()) else {
+            return Err(self.hold("nothing was sent: there is no private message to answer; use @msg NAME TEXT".into()));
+        };
+        if text.trim().is_empty() {
+            return Err(Refusal { reason: format!("/r TEXT answers {} privately", to.name), keeps_draft: false });
+        }
+        Ok((Command::Keep { to: to.id.to_string(), text: text.into() }, to.doubt))
+    }
+
+    async fn parse(&self, draft: &str, names: &[Name]) -> Result<Typed, Refusal> {
+        let expanded = shorthand::expand(draft, names, &self.node).await;
+        let Expanded { line, room } = expanded.map_err(|reason| self.hold(reason))?;
+        match typed::parse_among(&line, self.terminal.began_command(), names) {
+            // A person's message waits for somebody who is away. Scripts must ask for that.
+            Ok(Typed::Command(Command::Msg { to, text })) => {
+                if known_names("@", &self.node).await.iter().all(|name| name.key() != Name::key_of(&to)) {
+                    let to = text::quote(&to);
+                    return Err(self.hold(format!("there is no member `{to}` here now: nothing was sent")));
+                }
+                Ok(Typed::Command(Command::Keep { to, text }))
+            }
+            Ok(Typed::Command(command)) => Ok(Typed::Command(command.in_room(room))),
+            Ok(typed) => Ok(typed),
+            Err(reason) if shorthand::arguments(draft, &["edit", "room"], names).is_some() => Err(self.hold(reason)),
+            Err(reason) => Err(match self.privacy.recipient(None).filter(|_| typed::private_start(draft).is_some()) {
+                Some(to) => self.hold(format!("{reason}\n/r TEXT answers {} privately", to.name)),
+                None => Refusal { reason, keeps_draft: draft.trim_end().contains('\n') },
+            }),
+        }
+    }
+
+    /// Refuses a draft, and keeps it if the terminal can edit one.
+    fn hold(&self, reason: String) -> Refusal {
+        Refusal { reason, keeps_draft: self.terminal.moves_cursor }
+    }
+}

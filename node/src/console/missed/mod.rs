@@ -1,0 +1,184 @@
+//! The calls that a terminal's user has missed: mentions, `@all` and replies.
+//!
+//! A search follows the confirmed history, and lists each call that did not get a fair showing as a live message. So it
+//! does not matter whether the terminal was closed, suspended, cut off or flooded.
+
+mod record;
+mod search;
+
+use std::collections::VecDeque;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use folkmoot::mention::Callee;
+use folkmoot::{Event, HistoryError, Index, Message, MessageId, Node, Reaction, Timestamp, Update, text};
+use futures::FutureExt as _;
+use futures::future::{self, LocalBoxFuture};
+
+use self::record::{Position, Record, RecordFile};
+use self::search::{Findings, Search};
+use crate::command::text::history;
+use crate::command::text::shown::Shown;
+use crate::display::clock;
+
+/// The silence that ends a burst of messages. A list that is printed earlier would scroll away too.
+const QUIET: Duration = Duration::from_secs(1);
+
+/// The longest wait for that silence, and the pause after a search that has failed.
+const MAX_DELAY: Duration = Duration::from_secs(10);
+
+/// A call counts as missed if this many messages follow it in the same burst.
+const BURIED_AFTER: usize = 100;
+
+pub(super) struct MissedCalls {
+    node: Node,
+    started_at: Timestamp,
+    record: Record,
+    file: Option<RecordFile>,
+    /// The last messages of the present burst. Those that may be calls have their id.
+    burst: VecDeque<Option<MessageId>>,
+    /// The last confirmation that the console has seen. Later messages may still be on their way to it.
+    confirmed: Option<Index>,
+    /// True if the history may end with messages that never reach the console.
+    has_gap: bool,
+    due: Option<Due>,
+    running: Option<LocalBoxFuture<'static, Result<Findings, HistoryError>>>,
+    has_failed: bool,
+}
+
+/// The time of the next search.
+#[derive(Clone, Copy)]
+struct Due {
+    at: Instant,
+    latest: Instant,
+}
+
+impl MissedCalls {
+    pub(super) async fn open(node: Node, data_dir: Option<&Path>, now: Instant) -> Self {
+        let file = data_dir.map(RecordFile::new);
+        let record = match &file {
+            Some(file) => file.read().await,
+            None => Record::default(),
+        };
+        Self {
+            node,
+            started_at: clock::now(),
+            record,
+            file,
+            burst: VecDeque::new(),
+            confirmed: None,
+            has_gap: true,
+            due: Some(Due { at: now, latest: now }),
+            running: None,
+            has_failed: false,
+        }
+    }
+
+    /// Notes an update that the console shows.
+    pub(super) fn handle(&mut self, update: &Update, callee: &Callee, now: Instant) {
+        match update {
+            Update::Event(Event::Message(message)) => self.note(message, callee.is_mentioned(message)),
+            Update::Annotated(message, annotation) => {
+                let is_reply = annotation.reply_to.is_some() && Reaction::of(&message.text, annotation).is_none();
+                self.note(message, is_reply || callee.is_mentioned(message));
+            }
+            Update::Event(Event::Confirmed { index, .. }) => self.confirmed = Some(*index),
+            Update::Event(Event::Unconfirmed { was, .. }) => {
+                // Another history has other messages from there on.
+                let shared = Position { index: was.number() - 1, message: None };
+                self.record.searched = self.record.searched.map(|searched| searched.min(shared));
+                self.running = None;
+                self.has_gap = true;
+            }
+            Update::Event(Event::Skipped { .. } | Event::Lagged { .. }) | Update::Omitted(_) => self.has_gap = true,
+            _ => return,
+        }
+        let latest = self.due.map_or(now + MAX_DELAY, |due| due.latest);
+        self.due = Some(Due { at: latest.min(now + QUIET), latest });
+    }
+
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        self.due.filter(|_| self.running.is_none()).map(|due| due.at)
+    }
+
+    /// Begins a search if one is due.
+    pub(super) fn handle_timeout(&mut self, callee: &Callee, now: Instant) {
+        if self.poll_timeout().is_none_or(|due| now < due) {
+            return;
+        }
+        self.due = None;
+        if self.end_burst() {
+            self.save();
+        }
+        let has_gap = std::mem::take(&mut self.has_gap);
+        let search = Search {
+            node: self.node.clone(),
+            callee: callee.clone(),
+            started_at: self.started_at,
+            after: self.record.searched,
+            through: self.confirmed.filter(|_| !has_gap),
+            shown: self.record.shown.iter().copied().collect(),
+        };
+        self.running = Some(search.run().boxed_local());
+    }
+
+    /// Waits for a search to end, and returns the lines to show. Cancelling this loses nothing.
+    pub(super) async fn next(&mut self) -> Vec<Shown> {
+        let Some(running) = &mut self.running else { return future::pending().await };
+        let outcome = running.await;
+        self.running = None;
+        let had_failed = std::mem::replace(&mut self.has_failed, outcome.is_err());
+        match outcome {
+            Ok(findings) => self.report(findings),
+            Err(error) => {
+                let at = Instant::now() + MAX_DELAY;
+                self.due = Some(Due { at, latest: at });
+                self.has_gap = true;
+                let complaint = format!("cannot look for missed calls yet: {}", text::escape(&error.to_string()));
+                if had_failed { Vec::new() } else { vec![Shown::Complaint(complaint)] }
+            }
+        }
+    }
+
+    /// Waits until the data directory, if there is one, records what was shown.
+    pub(super) async fn finish(&mut self) {
+        self.end_burst();
+        self.save();
+        if let Some(file) = self.file.take() {
+            file.close().await;
+        }
+    }
+
+    fn note(&mut self, message: &Message, may_call: bool) {
+        if !message.earlier {
+            self.burst.push_back(may_call.then_some(message.id));
+        }
+        if self.burst.len() > BURIED_AFTER {
+            self.burst.pop_front();
+        }
+    }
+
+    /// Records the last calls of the burst as shown. Returns true if there were any.
+    fn end_burst(&mut self) -> bool {
+        let has_calls = self.burst.iter().any(Option::is_some);
+        self.record.add(self.burst.drain(..).flatten());
+        has_calls
+    }
+
+    fn report(&mut self, Findings { mut calls, unlisted, unsearched_before, reached }: Findings) -> Vec<Shown> {
+        calls.retain(|call| !self.burst.contains(&Some(call.line.message.id)));
+        let is_first = self.record.searched.replace(reached).is_none();
+        self.record.add(calls.iter().map(|call| call.line.message.id));
+        let lines = history::missed(calls, unlisted, unsearched_before);
+        if is_first || !lines.is_empty() {
+            self.save();
+        }
+        lines
+    }
+
+    fn save(&mut self) {
+        if let Some(file) = &mut self.file {
+            file.write(&self.record);
+        }
+    }
+}

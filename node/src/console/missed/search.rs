@@ -1,0 +1,202 @@
+//! One search for calls, backwards through the history.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use folkmoot::mention::Callee;
+use folkmoot::{HistoryError, Index, Message, MessageId, Node, Person, Post, Query, Reaction, Timestamp, runtime};
+
+use super::record::Position;
+
+/// The most messages that one search reads.
+const MAX_SEARCHED: usize = 1_000_000;
+
+/// The most calls listed of each [`Kind`].
+const MAX_LISTED: usize = 50;
+
+/// The most messages from before the searched part that are looked up, to see whom the replies to them call.
+const MAX_LOOKUPS: usize = 1000;
+
+/// The messages read at once. The member does its other work between pages.
+const PAGE: usize = 256;
+
+/// The time between two looks at a history that catches up. It also lets the console print the latest messages first.
+const PAUSE: Duration = Duration::from_millis(200);
+
+pub(super) struct Search {
+    pub(super) node: Node,
+    pub(super) callee: Callee,
+    /// When this terminal started.
+    pub(super) started_at: Timestamp,
+    /// Where the last search ended. Without one, the user's last message before this start shows when they were here.
+    pub(super) after: Option<Position>,
+    /// The last index to read, or `None` for the whole history.
+    pub(super) through: Option<Index>,
+    pub(super) shown: BTreeSet<MessageId>,
+}
+
+pub(super) struct Findings {
+    /// The latest calls, in the order of the history.
+    pub(super) calls: Vec<Post>,
+    /// The number of further calls.
+    pub(super) unlisted: usize,
+    /// The index before which there may be calls that the search could not find.
+    pub(super) unsearched_before: Option<Index>,
+    pub(super) reached: Position,
+}
+
+/// Each kind of call has its own room in the list, so that a storm of alerts does not displace a colleague's request.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Kind {
+    Personal,
+    FromHook,
+    ToEveryone,
+}
+
+#[derive(Default)]
+struct Candidates {
+    calls: BTreeMap<Index, Kind>,
+    /// The replies to each message whose author is not known yet.
+    replies: BTreeMap<MessageId, Vec<Index>>,
+    newest: Option<Position>,
+    unsearched_before: Option<Index>,
+}
+
+impl Search {
+    pub(super) async fn run(self) -> Result<Findings, HistoryError> {
+        let end = match self.through {
+            Some(index) => index.number(),
+            None => self.catch_up().await?,
+        };
+        let start = self.start(end).await?;
+        let mut found = self.read(start.index, end).await?;
+        self.look_up_replies(&mut found).await?;
+        let mut findings = Findings {
+            calls: Vec::new(),
+            unlisted: 0,
+            unsearched_before: found.unsearched_before,
+            reached: found.newest.unwrap_or(start),
+        };
+        let mut counts = BTreeMap::<Kind, usize>::new();
+        for (index, kind) in found.calls.into_iter().rev() {
+            let count = counts.entry(kind).or_default();
+            *count += 1;
+            if *count > MAX_LISTED {
+                findings.unlisted += 1;
+                continue;
+            }
+            // Reading it again leaves out a call that was retracted during the search.
+            let page = self.node.archive().posts(Query::From(index, 1)).await?;
+            findings.calls.extend(page.posts.into_iter().filter(|post| post.line.index == Some(index)));
+        }
+        findings.calls.reverse();
+        Ok(findings)
+    }
+
+    /// Waits until this member has the history, and returns its length.
+    async fn catch_up(&self) -> Result<u64, HistoryError> {
+        // This waits for the retractions, as the latest messages do before the console gets them.
+        self.node.archive().posts(Query::Last(1)).await?;
+        loop {
+            runtime::sleep(PAUSE).await;
+            if !self.node.archive().is_catching_up().await {
+                return Ok(self.node.status().await?.confirmed);
+            }
+        }
+    }
+
+    /// Returns the end of the last search, or the beginning if that search was in another history.
+    async fn start(&self, end: u64) -> Result<Position, HistoryError> {
+        let beginning = Position { index: 0, message: None };
+        let Some(after) = self.after else { return Ok(beginning) };
+        let Some(message) = after.message.filter(|_| self.through.is_none()) else { return Ok(after) };
+        let has_moved = match self.node.archive().find(message).await? {
+            Some(post) => post.line.index != Index::new(after.index),
+            None => end < after.index,
+        };
+        Ok(if has_moved { beginning } else { after })
+    }
+
+    /// Reads the messages after `start` and up to `end`, the last first.
+    async fn read(&self, start: u64, end: u64) -> Result<Candidates, HistoryError> {
+        let mut found = Candidates::default();
+        let Some(mut before) = Index::new(end + 1).filter(|_| start < end) else { return Ok(found) };
+        let mut searched = 0;
+        while searched < MAX_SEARCHED {
+            let most = (before.number() - start).min(PAGE as u64) as usize;
+            let page = self.node.archive().posts(Query::Before(before, most)).await?;
+            for post in page.posts.iter().rev() {
+                let Some(index) = post.line.index else { continue };
+                if index.number() <= start {
+                    return Ok(found);
+                }
+                let message = &post.line.message;
+                found.newest.get_or_insert(Position { index: index.number(), message: Some(message.id) });
+                if self.after.is_none() && message.sent_at < self.started_at && self.is_own(message) {
+                    return Ok(found);
+                }
+                self.examine(post, index, &mut found);
+                before = index;
+            }
+            if !page.more || page.posts.is_empty() {
+                let wanted = Index::new(start + 1).unwrap_or(Index::FIRST);
+                if let Err(HistoryError::Gone(first)) = self.node.entries(wanted, 0).await {
+                    found.unsearched_before = Index::new(first);
+                }
+                return Ok(found);
+            }
+            searched += page.posts.len();
+        }
+        found.unsearched_before = Some(before);
+        Ok(found)
+    }
+
+    fn examine(&self, post: &Post, index: Index, found: &mut Candidates) {
+        let message = &post.line.message;
+        let annotation = &post.annotation;
+        let versions = annotation.replaces.iter().chain([&message.id]);
+        let replies: Vec<_> = versions.filter_map(|id| found.replies.remove(id)).flatten().collect();
+        if self.is_own(message) {
+            found.calls.extend(replies.into_iter().map(|reply| (reply, Kind::Personal)));
+        } else if !self.shown.contains(&message.id) && Reaction::of(&message.text, annotation).is_none() {
+            let was_shown = annotation.replaces.iter().any(|id| self.shown.contains(id));
+            // Every reply counts as shown, whomever it called, so a mention in its correction may be the first.
+            if self.callee.is_mentioned(message) && (!was_shown || annotation.reply_to.is_some()) {
+                found.calls.insert(index, self.kind_of(message));
+            }
+            if let Some(original) = annotation.reply_to.filter(|_| !was_shown) {
+                found.replies.entry(original).or_default().push(index);
+            }
+        }
+    }
+
+    async fn look_up_replies(&self, found: &mut Candidates) -> Result<(), HistoryError> {
+        // The first of a message's replies is its latest.
+        let mut open = BTreeMap::new();
+        open.extend(found.replies.iter().map(|(original, replies)| (replies[0], *original)));
+        for original in open.values().rev().take(MAX_LOOKUPS) {
+            if self.node.archive().find(*original).await?.is_some_and(|post| self.is_own(&post.line.message)) {
+                found.calls.extend(found.replies[original].iter().map(|reply| (*reply, Kind::Personal)));
+            }
+        }
+        let unchecked = open.keys().rev().nth(MAX_LOOKUPS).and_then(|reply| Index::new(reply.number() + 1));
+        found.unsearched_before = found.unsearched_before.max(unchecked);
+        Ok(())
+    }
+
+    fn kind_of(&self, call: &Message) -> Kind {
+        if !folkmoot::mention::mentions(&call.text, self.callee.name()) {
+            Kind::ToEveryone
+        } else if Person::of(call.from_id) == Person::HOOK {
+            Kind::FromHook
+        } else {
+            Kind::Personal
+        }
+    }
+
+    /// Without a data directory, only the name connects the user with their earlier runs.
+    fn is_own(&self, message: &Message) -> bool {
+        message.from_id == self.node.id()
+            || Person::of(message.from_id) != Person::HOOK && message.from.key() == self.callee.name().key()
+    }
+}

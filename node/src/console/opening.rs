@@ -1,0 +1,82 @@
+//! What comes before the conversation: the question for a name, and the greeting.
+
+use std::pin::pin;
+
+use folkmoot::{Name, StartError, text};
+use futures::channel::mpsc;
+use futures::future::{Either, select};
+
+use super::printer::Printer;
+use super::terminal::Terminal;
+use crate::command::plain::invitation;
+use crate::command::text::format;
+use crate::command::text::shown::Shown;
+use crate::display::links::links;
+use crate::options::Options;
+use crate::process::exit::Failure;
+use crate::process::signals::Signals;
+use crate::session::{self, Member, Start};
+use crate::stdio::stdin::Input;
+use crate::stdio::stdout::Output;
+
+/// Joins the group, and asks the person for names until the group accepts one. Returns `None` if the person leaves.
+pub(super) async fn admit(
+    start: Start,
+    options: &Options,
+    terminal: &Terminal,
+    typed: &mut mpsc::Receiver<Input>,
+    output: &Output,
+    printer: &Printer,
+    signals: &mut Signals,
+) -> Result<Option<Member>, Failure> {
+    let mut given = options.name.clone();
+    loop {
+        let answered = match given.take() {
+            Some(given) => Some(given),
+            None => match select(pin!(terminal.answer("Your name: ", typed)), signals.next()).await {
+                Either::Left((answered, _)) => answered,
+                Either::Right(_) => None,
+            },
+        };
+        let Some(answered) = answered else { return Ok(None) };
+        let name: Name = match answered.trim().parse() {
+            Ok(name) => name,
+            Err(reason) => {
+                printer.complain(format!("`{}` is not a name: {reason}", text::escape(&answered)));
+                continue;
+            }
+        };
+        match session::admit(start, options.wanted_as(name), signals, output).await {
+            Err(Failure::Start(refused @ StartError::NameRefused { .. })) => {
+                printer.complain(text::escape(&refused.to_string()));
+            }
+            outcome => return outcome,
+        }
+    }
+}
+
+/// Prints the gateway's address, since the system may have chosen the port. On a terminal, tells a person who is
+/// alone how others join.
+pub(super) fn greet(member: &Member, printer: &Printer, is_on_terminal: bool) {
+    let node = &member.node;
+    if let Some(address) = node.gateway() {
+        printer.show(&Shown::News(format!("**clients may connect to {address}**")));
+    }
+    if member.has_created_group {
+        let command = format!("folkmoot open {}", text::escape(node.group()));
+        printer.show(&Shown::News(format!("**others run `{command}`, and paste the invitation below**")));
+        invitation(node).iter().for_each(|shown| printer.show(shown));
+    }
+    if !is_on_terminal {
+        return;
+    }
+    if let Some(links) = links() {
+        printer.show(&Shown::Command(format!("**your page: {}** (@web lets others in)", links.owner)));
+    }
+    if node.admitted_with().len() == 1 && !member.has_created_group {
+        let has_secret = node.access().invitation().is_some();
+        let by_invitation = || Shown::News("**@invite prints a line with which others join**".into());
+        let way_in = || format::way_in(node.address(), node.group());
+        printer.show(&if has_secret { by_invitation() } else { way_in() });
+    }
+}

@@ -1,0 +1,78 @@
+//! The user's private messages that still wait, and what leaving does to them.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use folkmoot::{Kept, KeptState, MessageId, Node, runtime};
+
+use crate::command::text::format::{between, span};
+use crate::display::clock::now;
+
+/// The time that messages on their way get to arrive, before the user is asked about them.
+const GRACE: Duration = Duration::from_secs(1);
+
+const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+
+/// A copy of the member's list, because a member that has ended cannot be asked. Clones share it.
+#[derive(Clone)]
+pub(super) struct Undelivered {
+    messages: Arc<Mutex<Vec<Kept>>>,
+    has_disk: bool,
+}
+
+impl Undelivered {
+    pub(super) fn new(has_disk: bool) -> Self {
+        Self { messages: Arc::default(), has_disk }
+    }
+
+    pub(super) async fn refresh(&self, node: &Node) {
+        if let Ok(mut all) = node.speaker().kept().await {
+            all.retain(|kept| kept.state == KeptState::Waiting);
+            *self.lock() = all;
+        }
+    }
+
+    /// Waits a moment for the list to empty.
+    pub(super) async fn settle(&self, node: &Node) {
+        let deadline = Instant::now() + GRACE;
+        while !self.lock().is_empty() && Instant::now() < deadline {
+            runtime::sleep(LOOK_INTERVAL).await;
+            self.refresh(node).await;
+        }
+    }
+
+    pub(super) fn handle_state(&self, id: MessageId, state: KeptState) {
+        self.lock().retain(|kept| kept.id != id || state == KeptState::Waiting);
+    }
+
+    /// Returns the warning for somebody who can still stay, if a message waits.
+    pub(super) fn warning(&self) -> Option<String> {
+        let list = self.list(if self.has_disk {
+            "if you leave, these private messages stay undelivered until you start again"
+        } else {
+            "if you leave, these private messages are lost, because this member has no data directory"
+        })?;
+        Some(format!("{list}\nto leave anyway, repeat @exit, Ctrl-C or Ctrl-D"))
+    }
+
+    /// Returns the last words of a member that has left, if a message waits.
+    pub(super) fn farewell(&self, can_return: bool) -> Option<String> {
+        self.list(match (self.has_disk, can_return) {
+            (true, true) => "still undelivered, and waiting for your next start",
+            (true, false) => "still undelivered, and lost unless this member can rejoin",
+            (false, _) => "undelivered, and now lost",
+        })
+    }
+
+    fn list(&self, heading: &str) -> Option<String> {
+        let messages = self.lock();
+        let row = |kept: &Kept| {
+            format!("\n  your message to {}, written {} ago", kept.to, span(between(kept.sent_at, now())))
+        };
+        (!messages.is_empty()).then(|| format!("{heading}:{}", messages.iter().map(row).collect::<String>()))
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<Kept>> {
+        self.messages.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,131 @@
+//! The subcommands that come from the table of commands: their operands and options, and the JSON fields for them.
+
+use serde_json::{Value, json};
+use structopt::clap::{App, Arg, ArgMatches};
+
+use super::values::{count, voters};
+use crate::command::Definition;
+
+/// Returns the subcommand for a command, if the shell has one.
+pub(super) fn subcommand<'a, 'b>(command: &Definition) -> Option<App<'a, 'b>> {
+    let name = command.form.name;
+    let mut subcommand = App::new(name).about(command.shell?.1);
+    for (field, placeholder) in operands(command) {
+        subcommand = subcommand.arg(operand(field, placeholder).help(meaning(placeholder)));
+    }
+    Some(subcommand.args(&own_arguments(name)))
+}
+
+/// Returns the JSON fields for the arguments of a subcommand.
+pub(super) fn fields(command: &Definition, given: &ArgMatches<'_>) -> Value {
+    let words = |name| given.values_of(name).map(|words| words.collect::<Vec<_>>().join(" "));
+    let mut fields = json!({});
+    for (field, placeholder) in operands(command) {
+        let Some(text) = words(field) else { continue };
+        fields[field] = match placeholder {
+            "[N]" => json!(count(&text).ok()),
+            "COUNT" => json!(voters(&text).ok()),
+            "NAMES" => json!(text.split_whitespace().collect::<Vec<_>>()),
+            _ => json!(text),
+        };
+    }
+    // A member of version 0.1.1 searches only for `words`.
+    let texts =
+        [("reply-to", "reply_to"), ("query", "words"), ("room", "room"), ("topic", "topic"), ("alert", "message")];
+    for (argument, field) in texts {
+        if let Some(text) = words(argument) {
+            fields[field] = json!(text);
+        }
+    }
+    let flags = ["keep", "moderator"].into_iter().filter(|flag| given.is_present(flag));
+    for switch in flags.chain(given.value_of("switch")) {
+        fields[switch] = json!(true);
+    }
+    // `hook new NAME` has the field `new`.
+    if let Some(action) = given.value_of("action") {
+        fields[action] = given.value_of("name").map_or(json!(true), |name| json!(name));
+    }
+    fields
+}
+
+/// Pairs each JSON field of a shell command with its placeholder.
+fn operands(command: &Definition) -> impl Iterator<Item = (&'static str, &'static str)> {
+    command.shell.iter().flat_map(|(fields, _)| fields.iter().copied()).zip(command.form.arguments.split(' '))
+}
+
+fn operand(field: &'static str, placeholder: &'static str) -> Arg<'static, 'static> {
+    let operand = Arg::with_name(field);
+    match placeholder {
+        "[N]" => operand.value_name("N").validator(|text| count(&text).map(drop)),
+        "COUNT" => operand.value_name("N").required(true).validator(|text| voters(&text).map(drop)),
+        "[NAME]" => operand.value_name("NAME"),
+        "[new|close|open]" => operand.value_name("action").possible_values(&["new", "close", "open"]),
+        "[TEXT]" => operand.value_name("TEXT").multiple(true),
+        "TEXT" => operand.value_name("TEXT").required_unless("stdin").conflicts_with("stdin").multiple(true),
+        _ => operand
+            .value_name(placeholder.trim_matches(['[', ']']))
+            .required(true)
+            .multiple(["WORDS", "NAMES"].contains(&placeholder)),
+    }
+}
+
+/// Returns a subcommand's options, and those operands that the console's form does not describe.
+fn own_arguments(command: &str) -> Vec<Arg<'static, 'static>> {
+    let option = Arg::from_usage;
+    let stdin = option("--stdin 'Take the text from stdin, as one message'");
+    let room = |help| Arg::with_name("room").long("room").value_name("ROOM").help(help);
+    let filter = room("Look only in this room, which may be main [default: all rooms]");
+    let action = |actions: &[&'static str]| Arg::with_name("action").possible_values(actions).help("What to do");
+    let name = Arg::with_name("name").value_name("NAME").help(meaning("NAME"));
+    match command {
+        "leader" => vec![option("--check 'Print nothing, and end with 0 if this member leads'")],
+        "say" => vec![
+            stdin,
+            option("--reply-to [MESSAGE] 'Reply to the message with this id or number'"),
+            room("Say it in this room [default: main, or that of --reply-to]"),
+        ],
+        "msg" => vec![stdin, option("--keep 'Let the message wait at this member if its recipient is away'")],
+        "edit" => vec![stdin],
+        "history" => vec![filter, option("--full 'Do not fold alerts to their headlines in a terminal'")],
+        "search" | "files" => vec![filter],
+        "topic" => vec![room("The room whose topic is meant [default: main]")],
+        "ack" => vec![
+            Arg::with_name("alert").value_name("MESSAGE").help(meaning("MESSAGE")),
+            room("Take the latest alert of this room").conflicts_with("alert"),
+        ],
+        "person" => vec![
+            action(&["add", "remove", "list"]),
+            name.required_ifs(&[("action", "add"), ("action", "remove")]),
+            option(
+                "--moderator 'Let the new account manage rooms and topics, take messages down and remove plain guests'",
+            ),
+        ],
+        "hook" => vec![
+            action(&["new", "move", "revoke", "confirm"]).requires("name"),
+            name,
+            room("With new or move, the room for its alerts, which may be main").required_if("action", "move"),
+        ],
+        "room" => vec![
+            action(&["list", "new", "archive", "reopen"]),
+            name.required_ifs(&[("action", "new"), ("action", "archive"), ("action", "reopen")]),
+            Arg::with_name("topic").value_name("TOPIC").multiple(true).help("The topic of a new room"),
+        ],
+        _ => Vec::new(),
+    }
+}
+
+/// Describes an operand by its placeholder.
+fn meaning(placeholder: &str) -> &'static str {
+    match placeholder.trim_matches(['[', ']']) {
+        "N" => "The number of messages",
+        "COUNT" => "The number of voters",
+        "NAME" => "The name",
+        "NAMES" => "The names of all voters that are gone",
+        "TEXT" => "The text; several words are joined by spaces",
+        "WORDS" => "The words to look for",
+        "MESSAGE" => "The id or number of the message",
+        "EMOJI" => "One emoji, +1, -1 or ack",
+        "ID" => "The id",
+        _ => "What to do",
+    }
+}

@@ -1,0 +1,43 @@
+//! What the shell checks before it gives a command that concerns rooms.
+
+use serde_json::{Value, json};
+
+use super::answer::Answer;
+use super::member::Member;
+use crate::command::BadCommand;
+use crate::command::json::{Wishes, failure};
+use crate::process::exit::Failure;
+use crate::stdio::stdout;
+
+const TOO_OLD: &str = "nothing was done: this member is too old for rooms, reactions and edits, so upgrade it";
+
+/// Fails unless the member knows rooms. An older one ignores the field `room`, and would succeed in the wrong room.
+/// With `json`, the refusal is printed like any other.
+pub(super) fn require(member: &mut Member, json: bool) -> Result<(), Failure> {
+    let mut answer = member.ask(&json!({ "do": "room", "name": "main" }))?;
+    if answer.is_unknown_command() {
+        let wishes = Wishes { reference: None, shown: false };
+        answer = Answer::of(failure(&wishes, &BadCommand::Unknown(TOO_OLD.into()).into()));
+    }
+    if json && answer.failed().is_some() {
+        stdout::print(&answer.line)?;
+    }
+    Ok(answer.check()?)
+}
+
+/// Returns true if only a member that knows rooms can carry out this command.
+pub(super) fn are_needed(name: &str, fields: &Value) -> bool {
+    fields.get("room").is_some() || ["room", "react", "unreact", "ack", "edit"].contains(&name)
+}
+
+/// Refuses the arguments that a command's action has no use for, which clap cannot express.
+pub(super) fn check_arguments(name: &str, fields: &Value) -> Result<(), Failure> {
+    let has = |field| fields.get(field).is_some();
+    let why = match name {
+        "hook" if has("room") && !has("new") && !has("move") => "only `hook new` and `hook move` take --room",
+        "room" if fields["list"].is_string() => "`room list` takes no name",
+        "room" if has("topic") && !has("new") => "name one room at a time; only `room new` takes a topic",
+        _ => return Ok(()),
+    };
+    Err(Failure::Arguments(why.into()))
+}

@@ -1,0 +1,136 @@
+//! The beginning of a stream of events: its guest's place in the chat, and the present state.
+
+use std::cell::RefCell;
+use std::net::SocketAddr;
+
+use folkmoot::{Ended, Guest, Person};
+use hyper::header::HeaderMap;
+use member::personal::Device;
+use serde_json::json;
+
+use super::callers::{Caller, Pass};
+use super::commands::Commands;
+use super::guard::Refusal;
+use super::journal::Reader;
+use super::news::News;
+use super::records::Backlog;
+use super::refusals::{CROWDED, FULL, GONE, NAME_TAKEN};
+use super::seats::Presence;
+use super::stream::{EventStream, Opening};
+use super::tally::Tally;
+use crate::command::CommandError;
+use crate::command::json::{Object, Ways, line, ready};
+use crate::command::paging::MAX_PAGE_BYTES;
+
+/// The most bytes of beginnings of streams that users have not taken yet. A class that opens the page at once has room.
+const MAX_OPENING_BYTES: usize = 64 << 20;
+
+/// The questions whose replies begin a stream, so that a page shows everything at once.
+const OPENING: [&str; 7] = [
+    r#"{"do":"room","ref":"rooms"}"#,
+    r#"{"do":"topic","ref":"topic"}"#,
+    r#"{"do":"waiting","ref":"waiting"}"#,
+    r#"{"do":"history","last":100,"ref":"history"}"#,
+    r#"{"do":"proposals","ref":"proposals"}"#,
+    r#"{"do":"leaders","ref":"leaders"}"#,
+    r#"{"do":"status","ref":"status"}"#,
+];
+
+/// The header with which a client promises to acknowledge each private message.
+const RECEIPTS: &str = "folkmoot-receipts";
+
+/// The header of a [sharing](Device::Sharing) device.
+const DEVICES: &str = "folkmoot-devices";
+
+/// One request for a stream.
+pub(super) struct Opener<'a> {
+    pub(super) commands: &'a Commands,
+    pub(super) news: &'a RefCell<News>,
+    pub(super) streams: &'a Tally,
+    pub(super) openings: &'a Tally,
+    pub(super) pass: &'a Pass,
+    pub(super) reader: Reader,
+    pub(super) from: SocketAddr,
+}
+
+impl Opener<'_> {
+    /// Opens the stream of a connection. It goes on where the reader's last one broke, or begins with the present state.
+    pub(super) async fn open(self, headers: &HeaderMap, connection: u64) -> Result<EventStream, Refusal> {
+        let Commands { journal, seats, .. } = self.commands;
+        let device =
+            if headers.get(DEVICES).is_some_and(|value| value == "1") { Device::Sharing } else { Device::Sole };
+        let mut last_id = headers.get("last-event-id").and_then(|id| id.to_str().ok());
+        let mut presence = None;
+        if let Caller::Guest(guest) = &self.pass.caller {
+            // Any member but the home may have dropped its copy of the record during the break.
+            last_id.take_if(|_| {
+                device == Device::Sharing && seats.get(guest.person).is_none_or(|seat| seat.user().is_none())
+            });
+            presence = Some(self.seat(guest, device).await?);
+        }
+        let next = last_id.and_then(|id| journal.borrow().resume(id));
+        let start = match next {
+            Some(next) => (Opening::default(), next),
+            None if presence.is_some() && self.openings.sum() > MAX_OPENING_BYTES => return Err(CROWDED),
+            None => self.describe(presence.as_ref()).await.map_err(|_| GONE)?,
+        };
+        let shares = (self.streams.add(1), presence);
+        Ok(EventStream::new(journal.clone(), connection, self.reader, start, shares, headers.contains_key(RECEIPTS)))
+    }
+
+    /// Makes a guest a user of this member, unless their device can share them with their home.
+    async fn seat(&self, guest: &Guest, device: Device) -> Result<Presence, Refusal> {
+        let Commands { node, seats, .. } = self.commands;
+        let seat = seats.visit(guest.person, Some(self.from)).map_err(|_| FULL)?;
+        let presence = seat.attend(device, node).await.map_err(|_| GONE)?;
+        if device == Device::Sharing && !node.place_guest(guest.person).await.map_err(|_| GONE)? {
+            return Ok(presence);
+        }
+        match seats.take(&seat, &guest.name).await {
+            Ok(_) => Ok(presence),
+            // Another member has taken the guest at the same moment, and won.
+            Err(_) if device == Device::Sharing && !seats.is_home_of(guest.person) => Ok(presence),
+            Err(CommandError::NameRefused { .. }) if seats.is_taken(&guest.name, Some(guest.person)).await => {
+                Err(NAME_TAKEN)
+            }
+            Err(_) => Err(GONE),
+        }
+    }
+
+    /// Returns the first lines of a new stream, and the number of the event behind them.
+    async fn describe(&self, guest: Option<&Presence>) -> Result<(Opening, u64), Ended> {
+        let Commands { node, journal, .. } = self.commands;
+        // Other requests must notice this one while its text is made.
+        let _coming = guest.map(|_| self.openings.add(MAX_PAGE_BYTES));
+        let Backlog { lines: private, receipt, next } = match guest {
+            Some(guest) => guest.seat().record.advance(Some(guest.device()), node, journal).await?,
+            None => {
+                Backlog { lines: journal.borrow().private(self.reader), receipt: None, next: journal.borrow().end() }
+            }
+        };
+        // What changes from here on is in the stream as well. To read of a change twice does no harm.
+        let mut lines = vec![ready(node, &node.present().await?, Ways::default()), self.you().await?];
+        lines.extend(self.news.borrow().lines().map(str::to_owned));
+        lines.extend(private);
+        for question in OPENING {
+            lines.push(self.commands.act(self.pass, Some(self.from), question).await);
+        }
+        let text = journal.borrow().opening(&lines, next);
+        Ok((Opening { unread: guest.map(|_| self.openings.add(text.len())), text, receipt }, next))
+    }
+
+    async fn you(&self) -> Result<String, Ended> {
+        let node = &self.commands.node;
+        let person = if let Reader::Guest(person) = self.reader { person } else { Person::of(node.id()) };
+        let guests = node.lobby().guests();
+        let fields = [
+            ("person", json!(person.to_string())),
+            ("guest", json!(self.reader != Reader::Owner)),
+            ("away", json!(node.away().await?)),
+            ("account", json!(guests.reserved_for(person))),
+            ("moderator", json!(guests.moderator(person).is_some())),
+            ("devices", json!(self.reader != Reader::Owner)),
+        ];
+        Ok(line("you", Object(fields)))
+    }
+}

@@ -1,0 +1,158 @@
+//! The commands that only the page has, and the answers to those that concern the caller alone.
+
+use folkmoot::{Node, RoomName, Timestamp};
+use member::personal::Report;
+use serde::Deserialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde_json::{Value, json};
+
+use super::callers::{Caller, Pass};
+use crate::command::json::Request;
+use crate::command::{BadCommand, Command, CommandError};
+use crate::display::links::links;
+use crate::display::qr;
+
+/// The most messages in one `read`.
+const MAX_READ_AT_ONCE: usize = 200;
+
+/// The longest key of a conversation, in bytes.
+const MAX_CONVERSATION_BYTES: usize = 64;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Own {
+    /// Brings somebody with the link for others into the chat, or a guest whose name was taken while they were away.
+    Join { name: String },
+    /// Does what the console does with that line. The reply has the console's text as `shown`.
+    Type(Draft),
+    /// Acknowledges a private message, for a client that has promised receipts.
+    Seen { message: String },
+    /// Says whom a private message to a name would reach.
+    WhoIs { name: String },
+}
+
+/// A typed line, with what the page knows about it.
+#[derive(Deserialize)]
+pub(super) struct Draft {
+    pub(super) line: String,
+    pub(super) command: Option<bool>,
+    pub(super) to: Option<IgnoredAny>,
+    key: Option<String>,
+    reply_to: Option<String>,
+    room: Option<String>,
+}
+
+/// The commands that any member answers, wherever the caller's home is.
+#[derive(Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Personal {
+    /// Says whose token this is, without bringing them into the chat.
+    WhoAmI {},
+    /// Returns the link that signs the caller in on another device.
+    Device {},
+    Read {
+        room: Option<String>,
+        index: Option<u64>,
+        time: Option<f64>,
+        messages: Option<Vec<String>>,
+    },
+    Mute {
+        conversation: String,
+        muted: bool,
+    },
+}
+
+impl Draft {
+    /// Completes the command that the line has turned out to be. Only now can it get a room: a label in front of `@msg`
+    /// would make that public.
+    pub(super) fn complete(self, command: Command) -> Result<Command, BadCommand> {
+        let key = self.key.as_ref().and_then(|key| key.parse().ok());
+        let command = match command {
+            Command::Say { text } => {
+                let say = json!({ "do": "say", "text": text, "key": self.key, "reply_to": self.reply_to });
+                Request::parse(&say.to_string()).command?
+            }
+            Command::Post { text, reply_to, .. } => Command::Post { text, reply_to, key },
+            Command::React { message, with, is_on, .. } => Command::React { message, with, is_on, key },
+            Command::Ack { message, .. } => Command::Ack { message, key },
+            other => other,
+        };
+        Ok(command.in_room(self.room))
+    }
+}
+
+impl Own {
+    pub(super) fn parse(line: &str) -> Option<Self> {
+        parse(line, &["join", "type", "seen", "whois"])?.ok()
+    }
+}
+
+impl Personal {
+    /// Returns the fields of the reply, if a line is one of these commands.
+    pub(super) fn answer(line: &str, pass: &Pass, node: &Node) -> Option<Result<Value, CommandError>> {
+        let command = parse::<Self>(line, &["whoami", "device", "read", "mute"])?;
+        let command = command.map_err(|error| format!("a field is missing or not what it should be: {error}"));
+        Some(command.and_then(|command| command.run(pass, node)).map_err(CommandError::Invalid))
+    }
+
+    fn run(self, pass: &Pass, node: &Node) -> Result<Value, String> {
+        let guest = match (&pass.caller, &self) {
+            (Caller::Guest(guest), _) => guest,
+            (Caller::Owner, Self::WhoAmI {}) => return Ok(json!({ "kind": "owner", "name": node.name() })),
+            (Caller::Newcomer(_), Self::WhoAmI {}) => return Ok(json!({ "kind": "newcomer" })),
+            _ => return Err("only guests and accounts have devices: `person add NAME` creates an account".into()),
+        };
+        match self {
+            Self::WhoAmI {} => {
+                let guests = node.lobby().guests();
+                return Ok(json!({
+                    "kind": "guest", "name": guest.name, "person": guest.person.to_string(),
+                    "account": guests.reserved_for(guest.person), "moderator": guests.moderator(guest.person).is_some(),
+                }));
+            }
+            Self::Device {} => {
+                let url =
+                    links().zip(pass.token).map(|(links, token)| links.for_guests(token)).ok_or("there is no page")?;
+                return Ok(json!({ "qr": qr::rows(&url), "url": url }));
+            }
+            Self::Read { room, index, time, messages } => {
+                let room = room.map(|room| room_key(&room, node)).transpose()?;
+                let ids: Result<Vec<_>, _> = messages.iter().flatten().map(|id| id.parse()).collect();
+                let ids = ids.ok().filter(|ids| ids.len() <= MAX_READ_AT_ONCE);
+                let ids =
+                    ids.ok_or(format!("the field \"messages\" takes the ids of up to {MAX_READ_AT_ONCE} messages"))?;
+                if !ids.is_empty() {
+                    node.report_for(guest.person, Report::Read(ids));
+                }
+                let time = Timestamp::from_millis(time.unwrap_or(0.0) as u64);
+                let index = index.unwrap_or(0);
+                let position =
+                    room.map_or(Report::Position(index, time), |room| Report::RoomPosition(room, index, time));
+                node.report_for(guest.person, position);
+            }
+            Self::Mute { conversation, .. } if conversation.len() > MAX_CONVERSATION_BYTES => {
+                return Err(format!("the key of a conversation has at most {MAX_CONVERSATION_BYTES} bytes"));
+            }
+            Self::Mute { conversation, muted } => node.report_for(guest.person, Report::Mute(conversation, muted)),
+        }
+        Ok(json!({}))
+    }
+}
+
+fn room_key(given: &str, node: &Node) -> Result<String, String> {
+    let rooms = node.rooms().known();
+    let room = rooms.find(given).map_err(|error| error.to_string())?;
+    Ok(room.map_or(RoomName::MAIN, |room| room.name.as_str()).into())
+}
+
+/// Parses a command if it has one of some names.
+///
+/// With `#[serde(tag = "do")]`, serde would build a tree of all fields, at up to 70 times the size of the line.
+fn parse<T: DeserializeOwned>(line: &str, names: &[&str]) -> Option<serde_json::Result<T>> {
+    #[derive(Deserialize)]
+    struct Tag {
+        r#do: String,
+    }
+    let Tag { r#do: name } = serde_json::from_str(line).ok()?;
+    names.contains(&name.as_str()).then(|| serde_json::from_str(&format!("{{\"{name}\":{line}}}")))
+}

@@ -1,0 +1,129 @@
+//! A guest's record as events: the whole of it for a new stream, and each change once for those that are open.
+
+use std::cell::RefCell;
+
+use folkmoot::mention::Audience;
+use folkmoot::{Ended, MessageId, Node, Person, Private, Timestamp};
+use futures::lock::Mutex;
+use member::personal::{Changes, Device, Entry, EntryState, Marks};
+use serde::Serialize;
+use serde_json::json;
+
+use super::journal::{Journal, Reader, Receipt};
+use crate::command::json::{Object, audience, line, with_mentions};
+
+/// The way of one guest's record into the journal.
+#[derive(Debug)]
+pub(super) struct RecordFeed {
+    person: Person,
+    /// The version of the record that the journal has.
+    version: Mutex<Option<u64>>,
+}
+
+/// The private part of a stream's opening.
+pub(super) struct Backlog {
+    pub(super) lines: Vec<String>,
+    pub(super) receipt: Option<Receipt>,
+    /// The number of the journal's first event that is not among them.
+    pub(super) next: u64,
+}
+
+struct Line {
+    text: String,
+    /// True if only a sharing device knows what to do with it.
+    needs_sharing: bool,
+    /// The message whose sender waits for a receipt.
+    awaited: Option<MessageId>,
+}
+
+#[derive(Serialize)]
+struct Fields<'a, const N: usize> {
+    #[serde(flatten)]
+    private: &'a Private,
+    #[serde(flatten)]
+    more: Object<N>,
+}
+
+impl RecordFeed {
+    pub(super) fn new(person: Person) -> Self {
+        Self { person, version: Mutex::default() }
+    }
+
+    /// Puts the latest changes into the journal. Returns the backlog for the device that is `opening` a stream, if any.
+    pub(super) async fn advance(
+        &self,
+        opening: Option<Device>,
+        node: &Node,
+        journal: &RefCell<Journal>,
+    ) -> Result<Backlog, Ended> {
+        let mut version = self.version.lock().await;
+        let after = [version.unwrap_or(0), if opening.is_some() { 0 } else { u64::MAX }];
+        let [news, all] = node.record_changes(self.person, after).await?;
+        let audience =
+            if news.added.is_empty() && all.added.is_empty() { Audience::default() } else { audience(node).await };
+        let receipt = |id| Receipt::Guest(node.clone(), self.person, id);
+
+        // At first no stream is open but one that resumes after a long break, which lacks only the undelivered messages.
+        let is_first = version.is_none();
+        *version = (*version).max(Some(news.version));
+        let mut journal = journal.borrow_mut();
+        for line in lines(&news, &audience).filter(|line| !is_first || line.awaited.is_some()) {
+            journal.push_to(self.person, line.needs_sharing.then_some(Device::Sharing), line.text);
+            if let Some(id) = line.awaited {
+                journal.await_receipt(Reader::Guest(self.person), receipt(id));
+            }
+            journal.wake();
+        }
+
+        let mut backlog = Backlog { lines: Vec::new(), receipt: None, next: journal.end() };
+        for line in lines(&all, &audience).filter(|line| !line.needs_sharing || opening == Some(Device::Sharing)) {
+            backlog.lines.push(line.text);
+            backlog.receipt = line.awaited.map(receipt).or(backlog.receipt);
+        }
+        Ok(backlog)
+    }
+}
+
+fn lines(changes: &Changes, audience: &Audience) -> impl Iterator<Item = Line> {
+    let updated = changes.updated.iter().filter(|entry| entry.is_own || entry.state == EntryState::Read);
+    let states = updated.map(|entry| {
+        line("private_state", Object([("id", json!(entry.id.to_string())), ("state", json!(entry.state))]))
+    });
+    let others =
+        changes.marks.iter().map(reading).chain(states).map(|text| Line { text, needs_sharing: true, awaited: None });
+    others.chain(changes.added.iter().map(|entry| message(entry, audience)))
+}
+
+fn message(entry: &Entry, audience: &Audience) -> Line {
+    let private = &entry.private();
+    let is_read = entry.state == EntryState::Read;
+    let text = if entry.is_own {
+        let more = Object([("to_id", json!(entry.to_id.to_string())), ("state", json!(entry.state))]);
+        line("private_sent", with_mentions(Fields { private, more }, audience, &private.text))
+    } else {
+        line(
+            "private",
+            with_mentions(Fields { private, more: Object([("read", json!(is_read))]) }, audience, &private.text),
+        )
+    };
+    let awaited = (!entry.is_own && entry.state == EntryState::Waiting).then_some(entry.id);
+    Line { text, needs_sharing: entry.is_own || is_read, awaited }
+}
+
+fn reading(marks: &Marks) -> String {
+    let messages: Vec<_> = marks.read.keys().map(ToString::to_string).collect();
+    let muted: Vec<_> = marks.mutes.iter().filter(|(_, (_, is_muted))| *is_muted).map(|(key, _)| key).collect();
+    let position = |(index, time): &(u64, Timestamp)| json!({ "index": index, "time": time.as_millis() });
+    let rooms = marks.rooms.iter().map(|(room, mark)| (room, position(mark))).collect();
+    let time = marks.time.as_millis();
+    line(
+        "reading",
+        Object([
+            ("index", json!(marks.index)),
+            ("time", json!(time)),
+            ("messages", json!(messages)),
+            ("muted", json!(muted)),
+            ("rooms", rooms),
+        ]),
+    )
+}
