@@ -236,7 +236,7 @@ asyncio.run(main())"""
         heard = asyncio.Queue()
 
         async def old_member(reader, writer):
-            until = time.clock_gettime(folkmoot._lease.CLOCK) + 100
+            until = time.clock_gettime(folkmoot._guard.CLOCK) + 100
             reply = {"event": "reply", "id": "1", "name": "old", "address": "", "fence": "1", "until": until}
             with contextlib.closing(writer):
                 async for line in reader:

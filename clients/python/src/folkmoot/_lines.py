@@ -6,6 +6,7 @@ import os
 from collections.abc import AsyncIterator
 from contextlib import ExitStack, asynccontextmanager, closing, suppress
 from itertools import count
+from socket import socket as Socket
 from typing import Any, TypeAlias
 
 from ._errors import CommandError, Ended
@@ -16,6 +17,9 @@ Event: TypeAlias = dict[str, Any]
 
 # A member keeps at most 16 MiB for a reader, so no line is longer.
 MAX_LINE_BYTES = 16 << 20
+
+# The pause before another attempt to connect while the member's listen backlog is full.
+BACKLOG_SECONDS = 0.02
 
 
 async def read(reader: asyncio.StreamReader) -> Event | None:
@@ -30,23 +34,37 @@ async def read(reader: asyncio.StreamReader) -> Event | None:
 class Connection:
     """A connection to a control socket, which answers one command at a time."""
 
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    def __init__(self, socket: Socket, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self._socket = socket
         self.reader = reader
         self._writer = writer
         self._turn = asyncio.Lock()
         self._references = count()
         self._process = os.getpid()
+        self._knows_rooms = False
 
     @property
     def is_inherited(self) -> bool:
         """True in a forked child, where the connection is dead."""
         return os.getpid() != self._process
 
+    def has_ended(self) -> bool:
+        """Returns True if either side has hung up, even if the event loop has not noticed yet."""
+        if self._writer.is_closing() or self.reader.at_eof():
+            return True
+        try:
+            self._socket.send(b"")
+        except OSError as error:
+            return isinstance(error, ConnectionError)
+        return False
+
     async def ask(self, command: str, /, **fields: object) -> Event:
         """Sends a command and returns its reply."""
         if self.is_inherited:
             raise Ended("this node belongs to the parent process: attach to its control socket instead")
         async with self._turn:
+            if fields.get("room") is not None or (command == "hook" and "move" in fields):
+                await self._require_rooms()
             return await self.reply(command, self.send(command, **fields))
 
     def send(self, command: str, /, **fields: object) -> int:
@@ -79,18 +97,43 @@ class Connection:
             self._writer.write_eof()
         self._writer.close()
 
+    async def _require_rooms(self) -> None:
+        """Fails at a member before 0.1.3, which ignores the field `room` and would succeed in the wrong room."""
+        if self._knows_rooms:
+            return
+        try:
+            await self.reply("room", self.send("room", name="main"))
+        except CommandError as error:
+            if error.code != "bad_command":
+                raise
+            raise CommandError("this member is too old for rooms, so upgrade it", error.code) from None
+        self._knows_rooms = True
+
 
 @asynccontextmanager
 async def connect(path: str) -> AsyncIterator[Connection]:
-    """Connects to a control socket."""
+    """Connects to a control socket for the length of a block."""
+    with closing(await open_connection(path)) as connection:
+        yield connection
+
+
+async def open_connection(path: str) -> Connection:
+    """Returns a connection to a control socket, which the caller must close."""
     with ExitStack() as unconnected:
         try:
             socket = unconnected.enter_context(private_socket())
             socket.setblocking(False)
-            await asyncio.get_running_loop().sock_connect(socket, path)
+            await enter_backlog(socket, path)
             reader, writer = await asyncio.open_unix_connection(sock=socket, limit=MAX_LINE_BYTES)
         except OSError as error:
             raise Ended(f"no member answers at {path}: {error}") from error
         unconnected.pop_all()
-    with closing(Connection(reader, writer)) as connection:
-        yield connection
+    return Connection(socket, reader, writer)
+
+
+async def enter_backlog(socket: Socket, path: str) -> None:
+    """Connects once the listener has room. The loop's `sock_connect` mistakes a full backlog for success."""
+    while True:
+        with suppress(BlockingIOError):
+            return socket.connect(path)
+        await asyncio.sleep(BACKLOG_SECONDS)

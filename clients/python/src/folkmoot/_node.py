@@ -7,23 +7,37 @@ from collections.abc import AsyncGenerator, AsyncIterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from functools import partial
 
-from ._lease import Leases, acquire_lease, acquire_lock
+from ._commands import Commands
+from ._guard import acquire_lease
+from ._lease import Leases
 from ._lines import Connection, Event, connect, read
+from ._locks import LockRequest
 
 # The most events that wait for `Node.events`. Beyond that the oldest are dropped, and an error event says so.
 MAX_WAITING_EVENTS = 10_000
 
 
+class Default(int):
+    """A default value that can be told apart from the same number given by a caller."""
+
+
+# The least that a member chooses. It chooses more if its `timeout` calls for that.
+DEFAULT_TTL = Default(5)
+
+
 class Node:
     """A member of a group: see `start` and `attach`. Its methods raise `CommandError` or `Ended`."""
 
-    def __init__(self, control: str, commands: Connection, events: asyncio.StreamReader, status: Event) -> None:
+    def __init__(
+        self, control: str, commands: Connection, events: asyncio.StreamReader, status: Event, *, may_restart: bool
+    ) -> None:
         self.control: str = control
         self.id: str = status["id"]
         self.name: str = status["name"]
         self.address: str = status["address"]
-        self._commands = commands
-        self._leases = Leases(control)
+        self._may_restart = may_restart
+        self._commands = Commands(control, commands, may_restart=may_restart)
+        self._leases = Leases()
         self._waiting: deque[Event] = deque(maxlen=MAX_WAITING_EVENTS)
         self._dropped = 0
         self._news = asyncio.Event()
@@ -34,17 +48,52 @@ class Node:
         """Carries out any command of the JSON interface, and returns the reply."""
         return await self._commands.ask(command, **fields)
 
-    async def say(self, text: str, *, reply_to: str | None = None) -> str:
-        """Sends a message to everyone, and returns its id."""
-        return str((await self.ask("say", text=text, reply_to=reply_to))["message"])
+    async def say(self, text: str, *, reply_to: str | None = None, room: str | None = None) -> str:
+        """Sends a message to everyone, and returns its id. Without a room, a reply goes to that of `reply_to`."""
+        return str((await self.ask("say", text=text, reply_to=reply_to, room=room))["message"])
+
+    async def edit(self, message: str, text: str) -> str:
+        """Replaces the text of one of this member's messages, and returns the id of the correction."""
+        return str((await self.ask("edit", message=message, text=text))["message"])
+
+    async def react(self, message: str, emoji: str) -> str:
+        """Reacts to a message with one emoji or `ack`, and returns the id of the reaction."""
+        return str((await self.ask("react", message=message, **{"with": emoji}))["message"])
+
+    async def unreact(self, message: str, emoji: str) -> str:
+        """Withdraws a reaction to a message, and returns the id of the withdrawal."""
+        return str((await self.ask("unreact", message=message, **{"with": emoji}))["message"])
+
+    async def ack(self, message: str | None = None, *, room: str | None = None) -> Event:
+        """Takes an alert, by default the latest that is not resolved.
+
+        The reply has the alert's `headline`, and its id as `target`.
+        """
+        return await self.ask("ack", room=room, **({} if message is None else {"message": message}))
 
     async def msg(self, to: str, text: str) -> bool:
         """Sends a private message. Returns True if it is known to be delivered."""
         return bool((await self.ask("msg", to=to, text=text))["delivered"])
 
-    async def history(self, last: int = 20) -> list[Event]:
-        """Returns the last messages, the oldest first, as far as they fit one page."""
-        return list((await self.ask("history", last=last))["entries"])
+    async def history(self, last: int = 20, *, room: str | None = None) -> list[Event]:
+        """Returns the last messages of one room or of all, the oldest first, as far as they fit one page."""
+        return list((await self.ask("history", last=last, room=room))["entries"])
+
+    async def rooms(self) -> list[Event]:
+        """Returns the rooms other than `main`, each with `name`, `topic`, `archived`, `by` and `changed_at`."""
+        return list((await self.ask("room"))["rooms"])
+
+    async def create_room(self, name: str, *, topic: str | None = None) -> Event:
+        """Creates a room and returns it. If it exists, a `CommandError` says `name_in_use` or `archived_room`."""
+        return dict((await self.ask("room", new=name, topic=topic))["room"])
+
+    async def archive_room(self, name: str) -> Event:
+        """Makes a room read-only, and returns it."""
+        return dict((await self.ask("room", archive=name))["room"])
+
+    async def reopen_room(self, name: str) -> Event:
+        """Opens an archived room again, and returns it."""
+        return dict((await self.ask("room", reopen=name))["room"])
 
     async def members(self) -> list[Event]:
         """Returns the leader's list of members."""
@@ -76,24 +125,46 @@ class Node:
         An `Exception` that leaves the body counts as a failure of the work, and the group learns the name of its type.
         After three quick failures in a row the member rests, and another gets the work.
         """
-        return self._leases.hold("the lease", acquire_lease)
+        return self._leases.hold("the lease", partial(acquire_lease, self.control))
 
     def lock(
-        self, name: str, *, ttl: float = 5, stop_after: float = 2, wait: bool = True
+        self, name: str, *, ttl: float = DEFAULT_TTL, stop_after: float = 2, wait: bool = True
     ) -> AbstractAsyncContextManager[str]:
         """Waits for a named lock, yields its fencing token, and releases it however the body ends. It is not reentrant.
 
-        If the member ends, or cannot renew the lock for `ttl` seconds, the body is cancelled at its next `await` and
-        `LeaseLost` is raised. The next holder waits for the body to end, up to `stop_after` seconds.
+        If the member cannot renew the lock for `ttl` seconds, or it is revoked, the body is cancelled at its next
+        `await` and `LeaseLost` is raised. The next holder waits for the body to end, up to `stop_after` seconds.
+        Unless `ttl` is given, it is 5 or three times the member's `timeout`, whichever is more.
+
+        Under `attach`, the body outlasts a restart of the member that is over before the lock expires. Under `start`,
+        the lock is lost as soon as the member ends.
 
         With `wait=False`, a lock that is held raises a `CommandError` with the code `held`.
         """
-        times = {"ttl_ms": round(ttl * 1000), "stop_after_ms": round(stop_after * 1000)}
-        return self._leases.hold(f"the lock {name!r}", partial(acquire_lock, name=name, no_wait=not wait, **times))
+        request = LockRequest(
+            control=self.control,
+            may_restart=self._may_restart,
+            name=name,
+            ttl=None if ttl is DEFAULT_TTL else ttl,
+            stop_after=stop_after,
+            wait=wait,
+        )
+        return self._leases.hold(f"the lock {name!r}", request.acquire)
 
     async def locks(self) -> list[Event]:
-        """Returns the named locks that are held, each with `name`, `holder`, `fence`, `expired` and `waiting`."""
+        """Returns the held locks, each with `name`, `holder`, `fence`, `expired`, `waiting` and perhaps `revoked`."""
         return list((await self.ask("locks"))["locks"])
+
+    async def unlock(self, name: str) -> Event:
+        """Revokes a lock, and returns its `name`, its `holder` and `wait_ms`, the longest time until it is free.
+
+        Raises a `CommandError` with the code `not_held`, or `needs_upgrade` in a group below level 3.
+        """
+        return await self.ask("unlock", name=name)
+
+    async def runs(self) -> list[Event]:
+        """Returns the runs of once-keys, the oldest first, each with `key`, `runner`, `since`, `state` and `code`."""
+        return list((await self.ask("runs"))["runs"])
 
     async def _read(self, reader: asyncio.StreamReader) -> None:
         while event := await read(reader):
@@ -103,10 +174,10 @@ class Node:
 
 
 @asynccontextmanager
-async def serve(control: str, events: asyncio.StreamReader) -> AsyncIterator[Node]:
+async def serve(control: str, events: asyncio.StreamReader, *, may_restart: bool) -> AsyncIterator[Node]:
     """Yields the member behind a control socket, whose events come from a reader."""
     async with connect(control) as commands:
-        node = Node(control, commands, events, await commands.ask("status"))
+        node = Node(control, commands, events, await commands.ask("status"), may_restart=may_restart)
         try:
             yield node
         finally:
@@ -114,14 +185,18 @@ async def serve(control: str, events: asyncio.StreamReader) -> AsyncIterator[Nod
                 try:
                     await node._leases.close()
                 finally:
+                    node._commands.close()
                     node._reading.cancel()
                     await asyncio.wait([node._reading])
 
 
 @asynccontextmanager
 async def attach(control: str | os.PathLike[str]) -> AsyncIterator[Node]:
-    """Uses a member that already runs, through its control socket. It stays in its group afterwards."""
+    """Uses a member that already runs, through its control socket. It stays in its group afterwards.
+
+    Commands, locks and once-runs carry on after a restart of the member, whereas `events` and `leading` end with it.
+    """
     async with connect(os.fspath(control)) as following:
         await following.ask("events")
-        async with serve(os.fspath(control), following.reader) as node:
+        async with serve(os.fspath(control), following.reader, may_restart=True) as node:
             yield node

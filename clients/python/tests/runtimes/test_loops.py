@@ -17,12 +17,13 @@ PARTS = 2
 
 # Python only warns if sitecustomize fails, so this checks the runtime. The omitted test needs an installed wheel.
 SUITE = f"""
-import asyncio, os, sys, unittest, test_client
+import asyncio, os, sys, unittest, test_client, test_restarts, test_rooms
 with asyncio.Runner() as runner:
     assert os.environ["TEST_RUNTIME"] in type(runner.get_loop()).__module__ + os.fork.__module__
 del test_client.ClientTest.test_the_package_carries_its_own_version_of_the_program
-names = ["ClientTest." + name for name in unittest.TestLoader().getTestCaseNames(test_client.ClientTest)]
-unittest.main(test_client, names[int(sys.argv.pop()) :: {PARTS}], verbosity=2)
+cases = [test_client.ClientTest, test_restarts.RestartTest, test_restarts.ProtocolTest, test_rooms.RoomsTest]
+names = [test.id() for case in cases for test in unittest.TestLoader().loadTestsFromTestCase(case)]
+unittest.main("__main__", names[int(sys.argv.pop()) :: {PARTS}], verbosity=2)
 """
 
 
@@ -42,3 +43,4 @@ class LoopTest(unittest.TestCase):
             with self.subTest(case):
                 code, log = run.result()
                 self.assertEqual(code, 0, log)
+                self.assertNotIn("Ran 0 tests", log)
