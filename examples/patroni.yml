@@ -20,6 +20,8 @@ bootstrap:
     ttl: 30
     loop_wait: 5
     retry_timeout: 10
+    # Without Folkmoot, the primary stays for as long as it reaches every other Patroni.
+    failsafe_mode: true
     # The key `history` grows with each failover, and a value holds at most 60 KiB.
     max_timelines_history: 100
     # A commit waits for a standby, and only that standby may be promoted.

@@ -164,6 +164,33 @@ groups:
           summary: The members of {{ $labels.group }} have {{ $value }} different commands
           description: Only the leader's command runs. Give all members the same one, or each job its own group.
 
+      # Every member counts all runs of the group, so these two ring even if the run's own host is dead.
+      - alert: FolkmootRunHasFailed
+        expr: max by (group) (increase(folkmoot_runs_failed_total[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A run of {{ $labels.group }} has failed in the last hour
+          description: Nobody repeats it. Look at folkmoot runs for its key, host and exit code.
+
+      - alert: FolkmootRunIsLost
+        expr: max by (group) (increase(folkmoot_runs_lost_total[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A run of {{ $labels.group }} was lost in the last hour
+          description: It may be half done, and nobody repeats it. Look at folkmoot runs for its key and host.
+
+      # Send this one by another way than the chat, whose pager is what has failed.
+      - alert: FolkmootPagerIsFailing
+        expr: folkmoot_pager_failing == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The --{{ $labels.option }} command of {{ $labels.instance }} has failed
+          description: Run folkmoot doctor at that member, and look for the command's output in its log.
+
       - alert: FolkmootIsNearALimit
         expr: folkmoot_limit_used_ratio >= 0.8
         for: 5m

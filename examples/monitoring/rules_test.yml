@@ -245,3 +245,54 @@ tests:
         alertname: FolkmootHistoryDiverged
       - eval_time: 5m
         alertname: FolkmootDiskIsDamaged
+
+  # A run fails, and later bob dies during another. Restarts reset the counters, which raises no alert.
+  - interval: 1m
+    input_series:
+      - series: folkmoot_runs_failed_total{group="crew", instance="alice"}
+        values: 2x4 3x70 0x10
+      - series: folkmoot_runs_failed_total{group="crew", instance="bob"}
+        values: 0x4 1x4 _x10 0x65
+      - series: folkmoot_runs_lost_total{group="crew", instance="alice"}
+        values: 0x10 1x64 0x10
+      - series: folkmoot_runs_lost_total{group="crew", instance="bob"}
+        values: 0x9 _x10 0x65
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: FolkmootRunHasFailed
+      - eval_time: 5m
+        alertname: FolkmootRunHasFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, group: crew }
+            exp_annotations:
+              summary: A run of crew has failed in the last hour
+              description: Nobody repeats it. Look at folkmoot runs for its key, host and exit code.
+      - eval_time: 10m
+        alertname: FolkmootRunIsLost
+      - eval_time: 11m
+        alertname: FolkmootRunIsLost
+        exp_alerts:
+          - exp_labels: { severity: warning, group: crew }
+            exp_annotations:
+              summary: A run of crew was lost in the last hour
+              description: It may be half done, and nobody repeats it. Look at folkmoot runs for its key and host.
+      - eval_time: 80m
+        alertname: FolkmootRunHasFailed
+      - eval_time: 80m
+        alertname: FolkmootRunIsLost
+
+  - name: a pager that keeps failing is reported, but not one whose retry works
+    interval: 1m
+    input_series:
+      - series: folkmoot_pager_failing{group="crew", instance="alice", option="notify-person"}
+        values: 0 1 0 1x5
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: FolkmootPagerIsFailing
+      - eval_time: 5m
+        alertname: FolkmootPagerIsFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, group: crew, instance: alice, option: notify-person }
+            exp_annotations:
+              summary: The --notify-person command of alice has failed
+              description: Run folkmoot doctor at that member, and look for the command's output in its log.

@@ -17,6 +17,8 @@ from trio import TrioCase, attempt, eventually, free_port, get, kill
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples/patroni.yml"
 TTL = int(re.search(r"ttl: (\d+)", EXAMPLE.read_text())[1])
+# In seconds. It is longer than the ttl, and than the retry_timeout after which Patroni would demote the primary.
+OUTAGE = 45
 
 
 class Host:
@@ -88,7 +90,13 @@ class Host:
     def reign(self):
         """Returns what a lost lock or a demotion would change."""
         [key] = json.loads(get(self.member.consul_port, "/v1/kv/service/main/leader"))
-        return key["Session"], key["CreateIndex"], self.sql("select pg_postmaster_start_time()")
+        return key["Session"], key["CreateIndex"], self.started()
+
+    def started(self):
+        return self.sql("select pg_postmaster_start_time()")
+
+    def failsafe_hosts(self):
+        return json.loads(get(self.member.consul_port, "/v1/kv/service/main/failsafe?raw") or "{}")
 
     def insert(self):
         """Returns a new row if its commit is acknowledged."""
@@ -126,14 +134,33 @@ class Patroni(TrioCase):
         self.assertTrue(leader.leads())
         leader.kill()
         # By then, a session that the new leader failed to renew would have ended.
-        end = time.monotonic() + 1.5 * TTL
-
-        def has_outlasted():
-            self.assertTrue(primary.insert(), "the primary refused a row")
-            return time.monotonic() > end
-
-        eventually("the primary outlasts its ttl", has_outlasted)
+        self.assert_takes_rows(primary, 1.5 * TTL)
         self.assertEqual(primary.reign(), reign)
+
+    def test_failsafe_mode_keeps_the_primary_without_a_quorum(self):
+        leader, second, third = self.roles()
+        primary, *standbys = self.cluster(second, third, leader)
+        eventually("Patroni has listed all hosts", lambda: len(primary.failsafe_hosts()) == 3)
+        started = primary.started()
+        leader.kill()
+        third.kill()
+        self.assert_takes_rows(primary, OUTAGE)
+        self.assertFalse(second.serves())
+
+        leader.start()
+        third.start()
+        self.until_serving(self.members)
+        self.assert_takes_rows(primary, TTL)
+        self.assertEqual(primary.started(), started)
+        self.assertEqual(get(leader.consul_port, "/v1/kv/service/main/leader?raw"), primary.name)
+        self.assertFalse(any(standby.is_primary() for standby in standbys))
+
+    def test_failsafe_mode_keeps_the_primary_without_its_member(self):
+        primary, *standbys = self.cluster(*self.roles())
+        eventually("Patroni has listed all hosts", lambda: len(primary.failsafe_hosts()) == 3)
+        primary.member.kill()
+        self.assert_takes_rows(primary, OUTAGE)
+        self.assertFalse(any(standby.is_primary() for standby in standbys))
 
     def test_no_acknowledged_row_is_lost_when_the_host_of_the_primary_and_the_leader_dies(self):
         former, *standbys = hosts = self.cluster(*self.roles())
@@ -150,6 +177,12 @@ class Patroni(TrioCase):
         former.start()
         eventually("the former primary catches up", lambda: rows <= former.rows())
         self.assertFalse(former.is_primary())
+
+    def assert_takes_rows(self, primary, seconds):
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            self.assertTrue(primary.insert(), "the primary refused a row")
+            time.sleep(0.2)
 
     def cluster(self, *members):
         """Returns a running host for each member. The first has the primary."""

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::consul_client::Api;
 use crate::release::{V0_1_1, V0_1_2};
-use crate::trio::{NAMES, Trio, stop};
+use crate::trio::{NAMES, Trio, start, stop};
 
 #[test]
 fn a_group_at_level_1_rolls_forward_and_back_and_can_be_raised_while_mixed() {
@@ -49,7 +49,7 @@ fn a_group_at_level_2_rolls_forward_and_back_with_its_hooks_keys_sessions_and_lo
         hooks.add(&trio, 0);
         let session = apis[0].session(r#"{"TTL":"1h"}"#);
         for (step, (at, version, signal)) in steps(&released).enumerate() {
-            // A holder ends with its member, so the lock is held at one that stays.
+            // A holder ends with a member of 0.1.2, so the lock is held at one that stays.
             let other = (at + 1) % 3;
             let mut holder = connect(&trio, other);
             let first = holder.ask(&json!({"do": "lock", "name": "mail", "ttl_ms": 600_000})).unwrap();
@@ -73,6 +73,36 @@ fn a_group_at_level_2_rolls_forward_and_back_with_its_hooks_keys_sessions_and_lo
 #[test]
 fn a_group_that_is_founded_with_a_member_of_0_1_2_starts_at_level_2() {
     until_level(&Trio::found([program::node(), &V0_1_2.node(), program::node()]), 2);
+}
+
+#[test]
+fn a_lock_and_the_once_keys_last_from_a_mixed_group_into_level_3() {
+    let released = V0_1_2.node();
+    let mut trio = Trio::found_with([&released, program::node(), program::node()], |_| "--locks".into());
+    let mut command = program::clean(program::node());
+    command.args(["lock", "mail", "--ttl", "1m", "--control"]).arg(trio.path("bob.sock"));
+    let holder = start("holder", command.args(["--", "sh", "-c", "echo running; cat"]));
+    holder.line("its start", |line| line == "running");
+    eventually("its age is known", || trio.ask("carol", "locks")["since"]["mail"].is_string());
+    trio.restart(1, program::node(), Signal::TERM);
+    assert_eq!(trio.ask("bob", "upgrade")["level"], 2);
+    assert!(trio.run("bob", "unlock mail").stderr.concat().contains("needs level 3"));
+
+    trio.restart(0, program::node(), Signal::TERM);
+    until_level(&trio, 2);
+    eventually("the upgrade is accepted", || trio.ask("carol", "upgrade")["level"] == 3);
+    until_level(&trio, 3);
+    trio.restart(1, program::node(), Signal::KILL);
+    NAMES.iter().for_each(|name| trio.claim_the_used_keys(name));
+    assert!(holder.is_running());
+    assert_eq!((trio.run("alice", "unlock mail").code, holder.exit_code()), (0, 76));
+
+    let joining = format!("--port 0 --secret-file secret --leader {}", trio.address(0));
+    let newcomer = start("dave", &mut trio.member("dave", &released, &joining));
+    newcomer.complaint("with the version", |line| line.contains("it speaks version 903"));
+    stop(trio.voter(2), Signal::KILL);
+    let rolled_back = start("carol", &mut trio.member("carol", &released, "--port 0 --data-dir carol"));
+    rolled_back.complaint("with the schema", |line| line.contains("(tables 7, known 6)"));
 }
 
 /// Upgrades voters that leave, and downgrades killed ones. The leader is second, so each version leads the other.

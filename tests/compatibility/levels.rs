@@ -83,7 +83,7 @@ fn a_blank_voter_of_the_release_waits_in_vain_and_a_new_group_says_why() {
         launch.with("--voters", 1).with("--data-dir", home.path().join(folder).display())
     };
     mesh.start(voter(mesh.launch("alice"), "alice")).ready();
-    eventually("the group is at level 2", || mesh.peer("alice").ask(json!({"do": "status"}))["level"] == 2);
+    eventually("the group is at level 3", || mesh.peer("alice").ask(json!({"do": "status"}))["level"] == 3);
     let bob = mesh.start(voter(mesh.through_first("bob"), "bob").using(&V0_1_1.node()));
     bob.process().complaint("that it waits", |line| line.contains("to found the group"));
     until_it_warns_of_the_release(mesh.peer("alice").process());
@@ -121,12 +121,12 @@ fn raise(trio: &mut Trio) {
     let raised = trio.run("bob", "upgrade");
     assert!(raised.code == 0 && raised.stdout.concat().contains("no way back"), "{raised:?}");
     for name in NAMES {
-        until_level_2(trio, name);
+        until_level_3(trio, name);
         eventually("the recommendation ends", || !recommends_the_upgrade(trio, name));
     }
     trio.claim_the_used_keys("carol");
     trio.claim_a_key(&NAMES);
-    assert_eq!(reply(&trio.run("alice", "upgrade --json"))["level"], 2, "a second upgrade does no harm");
+    assert_eq!(reply(&trio.run("alice", "upgrade --json"))["level"], 3, "a second upgrade does no harm");
 }
 
 /// The newcomer dials only alice, because a member warns once a minute and the others have yet to.
@@ -177,13 +177,13 @@ fn keep_the_level_on_disk(trio: &Trio) {
         let before = stored(&trio.path(name));
         let options = format!("--port 0 --data-dir {name}");
         let refused = Outcome::of(name, &mut trio.member(name, &V0_1_1.node(), &options));
-        assert!(refused.code == 6 && refused.stderr.concat().contains("(tables 6, known 5)"), "{refused:?}");
+        assert!(refused.code == 6 && refused.stderr.concat().contains("(tables 7, known 5)"), "{refused:?}");
         assert!(stored(&trio.path(name)) == before, "the release has changed {name}'s store");
     }
     for name in ["carol", "restored"] {
         let options = format!("--port 0 --secret-file secret --data-dir {name}");
         let _alone = start(name, &mut trio.member(name, program::node(), &options));
-        until_level_2(trio, name);
+        until_level_3(trio, name);
     }
 }
 
@@ -210,12 +210,14 @@ fn assert_work_is_unknown(trio: &Trio, name: &str) {
 }
 
 fn assert_both_report_the_refusal(released: &Process, current: &Process) {
-    released.complaint("with the version", |line| line.contains("it speaks version 902 of the protocol"));
+    released.complaint("with the version", |line| line.contains("it speaks version 903 of the protocol"));
     until_it_warns_of_the_release(current);
 }
 
 fn until_it_warns_of_the_release(current: &Process) {
-    current.complaint("with the remedy", |line| line.contains("version 0.1.1") && line.contains("level 2: upgrade it"));
+    current.complaint("with the remedy", |line| {
+        line.contains("version 0.1.2 or older") && line.contains("level 3: upgrade it")
+    });
 }
 
 fn recommends_the_upgrade(trio: &Trio, name: &str) -> bool {
@@ -225,7 +227,7 @@ fn recommends_the_upgrade(trio: &Trio, name: &str) -> bool {
 
 fn until_it_takes_part(trio: &mut Trio, name: &str) {
     until_it_follows_alice(trio, name);
-    until_level_2(trio, name);
+    until_level_3(trio, name);
     trio.claim_a_key(&[name, "alice"]);
 }
 
@@ -235,8 +237,8 @@ fn until_it_follows_alice(trio: &Trio, name: &str) {
     });
 }
 
-fn until_level_2(trio: &Trio, name: &str) {
-    eventually(&format!("{name} is at level 2"), || trio.ask(name, "status")["level"] == 2);
+fn until_level_3(trio: &Trio, name: &str) {
+    eventually(&format!("{name} is at level 3"), || trio.ask(name, "status")["level"] == 3);
 }
 
 fn reply(outcome: &Outcome) -> Value {

@@ -13,8 +13,8 @@ fn the_release_is_kept_out_of_a_group_at_level_1() {
 }
 
 #[test]
-fn the_release_is_kept_out_of_a_group_at_level_2() {
-    keep_out(program::node(), "version 0.1.1 or older");
+fn the_release_is_kept_out_of_a_group_at_level_3() {
+    keep_out(program::node(), "version 0.1.2 or older");
 }
 
 /// The `first` program founds the group, and so sets its level. The current one then runs it, and gives the `warning`.

@@ -49,6 +49,13 @@ fn every_relative_link_leads_to_a_file_and_a_heading_that_exist() {
     assert!(followed > 50, "only {followed} links were found: look at how this test finds them");
 }
 
+#[test]
+fn the_guide_shows_the_very_script_that_is_tested_with_ntfy() {
+    let [guide, script] =
+        ["docs/guide/people.md", "examples/ntfy/page.sh"].map(|path| Document::read(program::root().join(path)).text);
+    assert!(guide.contains(&format!("```sh\n{script}```")), "copy examples/ntfy/page.sh into docs/guide/people.md");
+}
+
 /// Returns the targets of the links in a line of Markdown, code aside.
 fn links(line: &str) -> Vec<String> {
     let text: String = line.split('`').step_by(2).collect();

@@ -24,7 +24,7 @@ END
 }
 
 readonly HOSTS=(alpha beta gamma laptop) SUITE=bookworm
-readonly PACKAGES=adduser,dbus,iproute2,openssh-server,procps,sudo,systemd,systemd-container,systemd-sysv
+readonly PACKAGES=adduser,ca-certificates,curl,dbus,iproute2,jq,openssh-server,procps,sudo,systemd,systemd-container,systemd-sysv
 
 fail() {
   printf 'hosts.sh: %s\n' "$1" >&2

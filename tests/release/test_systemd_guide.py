@@ -1,6 +1,7 @@
 """The on-call guide, word for word, on hosts with real systemd."""
 
 import re
+import shutil
 
 from hosts import RELEASED, ROOT, SERVERS, HostsCase, eventually, package, released_package
 
@@ -39,6 +40,10 @@ class OnCallGuide(HostsCase):
         self.restore()
         self.hosts["alpha"].run(f"sudo folkmoot fetch {file_id} --output - | cmp - dump")
         self.follow("Upgrade")
+        self.provide_names_and_ntfy()
+        tokens = self.sign_in_five_people()
+        self.page_ben()
+        self.remove_eli(tokens)
         self.remove()
         self.assertEqual({title for title, blocks in self.guide.items() if blocks}, set(), "these have not run")
 
@@ -154,13 +159,57 @@ class OnCallGuide(HostsCase):
         self.hosts["alpha"].run("sudo folkmoot say restored")
         self.until_confirmed(self.servers, "restored")
 
-    def remove(self):
-        self.follow("Remove")
+    def provide_names_and_ntfy(self):
+        """Sets up what the guide expects its reader to have. The hosts reach nothing but each other."""
+        alpha, _, gamma = self.servers
+        alpha.run(
+            "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=chat -addext 'subjectAltName=DNS:*.example.org'"
+            " -keyout chat.key -out chat.crt; scp chat.* beta:; scp chat.* gamma:"
+        )
+        names = "".join(f"10.78.0.{n} {name}.example.org chat.example.org\n" for n, name in enumerate(SERVERS, 1))
         for host in self.servers:
+            host.run("sudo tee -a /etc/hosts", names + "10.78.0.3 ntfy.example.org\n")
+            host.run("sudo cp chat.crt /usr/local/share/ca-certificates/; sudo update-ca-certificates")
+        shutil.copy(shutil.which("ntfy"), self.work / "share/ntfy")
+        gamma.run(
+            "sudo systemd-run --same-dir /share/ntfy serve --listen-https :443 --cert-file chat.crt"
+            " --key-file chat.key --visitor-request-limit-exempt-hosts 10.78.0.0/24"
+        )
+        eventually("ntfy listens", lambda: alpha.succeeds("curl --fail https://ntfy.example.org/v1/health"))
+
+    def sign_in_five_people(self):
+        title = "Five people on their phones"
+        self.step(title)
+        self.step(title)
+        self.until_quorum(self.servers, "oncall")
+        printed = re.findall(r"https://chat\.example\.org:8443/#(\w+)\n\*\*this link is (\w+)'s", self.step(title))
+        tokens = {name: token for token, name in printed}
+        self.assertEqual(self.signed_in(tokens, "chat"), ["ana", "ben", "cy", "dee", "eli"])
+        return tokens
+
+    def page_ben(self):
+        poll = 'while read -r name url; do curl -fsS "$url/raw?poll=1" | sed "s/^/$name /"; done <oncall.topics'
+        self.step("An alert pages Ben")
+        pages = eventually("somebody is paged", lambda: self.hosts["alpha"].run(poll))
+        self.assertEqual(pages, "ben monitor[hook]: db1 is out of disk, @ben\n")
+
+    def remove_eli(self, tokens):
+        self.assertIn(f"```\n{self.step('Eli leaves')}```", (ROOT / GUIDE).read_text())
+        for name in SERVERS:
+            self.assertEqual(self.signed_in(tokens, name), ["ana", "ben", "cy", "dee"])
+
+    def signed_in(self, tokens, site):
+        ask = f"""curl --fail https://{site}.example.org:8443/do --json '{{"do":"whoami"}}' --oauth2-bearer """
+        return [name for name, token in tokens.items() if self.hosts["alpha"].succeeds(ask + token)]
+
+    def remove(self):
+        settings = ["chat.crt", "chat.key", "oncall.env", "oncall.secret", "oncall.topics"]
+        for host in self.servers:
+            host.run("sudo apt-get purge --yes folkmoot")
             self.assertFalse(host.succeeds("pgrep --uid folkmoot"))
             self.assertEqual(host.run("systemctl --failed --no-legend"), "")
             left = host.run("sudo find /usr /etc -xdev -ipath '*folkmoot*' ! -type d | sort")
-            self.assertEqual(left.split(), ["/etc/folkmoot/oncall.env", "/etc/folkmoot/oncall.secret"])
+            self.assertEqual(left.split(), [f"/etc/folkmoot/{name}" for name in settings])
             host.run("sudo test -s /var/lib/folkmoot/oncall/history.db")
 
     def step(self, title, file_id="ID"):

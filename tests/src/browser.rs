@@ -60,11 +60,16 @@ impl Browser {
         let mut browser = Self { port, session: String::new(), _driver: driver };
         let session = browser.command("POST", "/session", &wanted);
         session["sessionId"].as_str().expect("a session has an id").clone_into(&mut browser.session);
-        // The window of a browser is never as narrow as a phone, but its page may be.
-        let screen = json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": width < 600});
-        browser.develop("Emulation.setDeviceMetricsOverride", &screen);
+        browser.resize((width, height));
         browser.act("/url", &json!({"url": url}));
         Some(browser)
+    }
+
+    /// Gives the page another size.
+    pub fn resize(&self, (width, height): (u32, u32)) {
+        // The window of a browser is never as narrow as a phone, but its page may be.
+        let screen = json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": width < 600});
+        self.develop("Emulation.setDeviceMetricsOverride", &screen);
     }
 
     /// Runs a script in the page, and returns what it returns.

@@ -197,13 +197,25 @@ impl Visitor {
     ///
     /// There is no answer.
     pub fn try_follow(&self, last_id: &str) -> Result<EventStream, String> {
+        self.open_stream(&format!("Last-Event-ID: {last_id}"))
+    }
+
+    /// Opens a stream as one of a guest's several devices.
+    ///
+    /// # Panics
+    ///
+    /// The member refuses.
+    pub fn follow_as_device(&self) -> EventStream {
+        self.open_stream("Folkmoot-Devices: 1").unwrap_or_else(|refusal| panic!("{refusal}"))
+    }
+
+    fn open_stream(&self, header: &str) -> Result<EventStream, String> {
         let (port, token) = (self.port, &self.token);
         let mut stream = TcpStream::connect(("127.0.0.1", port)).expect("the page accepts connections");
         stream.set_read_timeout(Some(PATIENCE)).expect("a socket that is open takes its settings");
         // In this version of HTTP the content is not cut into chunks.
         let head = format!("GET /events HTTP/1.0\r\nHost: localhost:{port}\r\nAuthorization: Bearer {token}\r\n");
-        let last_id = format!("Last-Event-ID: {last_id}\r\n\r\n");
-        stream.write_all((head + &last_id).as_bytes()).expect("a new connection takes a few bytes");
+        stream.write_all(format!("{head}{header}\r\n\r\n").as_bytes()).expect("a new connection takes a few bytes");
         let mut reader = BufReader::with_capacity(1 << 12, stream);
         let mut line = String::new();
         reader.read_line(&mut line).expect("a stream begins");
@@ -281,6 +293,19 @@ impl EventStream {
                 return event;
             }
         }
+    }
+
+    /// Returns the events up to and including the first that is as wanted.
+    ///
+    /// # Panics
+    ///
+    /// There is none.
+    pub fn through(&mut self, what: &str, wanted: impl Fn(&Value) -> bool) -> Vec<Value> {
+        let mut events = Vec::new();
+        while !events.last().is_some_and(&wanted) {
+            events.push(self.until(what, |_| true).1);
+        }
+        events
     }
 
     /// Skips events until somebody says this.

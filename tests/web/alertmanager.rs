@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use crate::{has, mesh};
 
-const PROGRAM: &str = "prometheus-alertmanager";
+pub(crate) const PROGRAM: &str = "prometheus-alertmanager";
 
 /// The hook of each receiver, and what the example has in the place of its token.
 const HOOKS: [(&str, &str); 2] = [("alerts", "/TOKEN"), ("alerts-slack", "/SLACK_TOKEN")];
@@ -74,7 +74,7 @@ json!({"labels": {"alertname": "DiskFull", "severity": severity}, "annotations":
 }
 
 /// Starts Alertmanager with a new hook for each receiver.
-fn start(mesh: &Cluster, home: &Path, port: u16, group_interval: &str) -> Process {
+pub(crate) fn start(mesh: &Cluster, home: &Path, port: u16, group_interval: &str) -> Process {
     let example = fs::read_to_string(program::root().join("examples/alertmanager.yml")).unwrap();
     let mut config = example
         .replace("group_wait: 10s", "group_wait: 0s")
@@ -98,7 +98,7 @@ fn start(mesh: &Cluster, home: &Path, port: u16, group_interval: &str) -> Proces
 }
 
 /// Reports full disks, as Prometheus would.
-fn fire(port: u16, disks: Range<u32>) {
+pub(crate) fn fire(port: u16, disks: Range<u32>) {
     let alert = |disk: u32| {
         json!({
             "labels": {"alertname": "DiskFull", "instance": format!("db{disk}"), "severity": "critical"},

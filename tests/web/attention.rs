@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use crate::browsing::{DESK, join, open};
 use crate::https::Certificate;
 use crate::mesh;
+use crate::working::click;
 
 const LAPTOP: (u32, u32) = (1280, 720);
 
@@ -24,6 +25,7 @@ const WARNING: &str = "Alerts may be off";
 /// Notes each notification in a cookie, which all ports of a host share, so that the list follows the page.
 const NOTE_NOTIFICATIONS: &str = "{
   const note = (title, {tag, body}) => {
+    (window.notified ??= []).push(body ?? '');
     const earlier = document.cookie.replace('notified=', '');
     if (tag !== 'probe') document.cookie = `notified=${earlier}${tag === 'moved' ? title : body}|`;
   };
@@ -184,6 +186,7 @@ fn a_hostile_alert_is_inert_and_cannot_pass_for_a_person() {
         "attachments": [{"title": "the end", "title_link": "javascript:window.hurt=5", "image_url": "data:,x"}],
     });
     assert_eq!(Hook::create(alice, "prom").post_as(alice, "application/json", &alert.to_string()).status, 200);
+    click(&browser, ".headline");
     browser.shows("the end");
     browser.shows("<script>window.hurt = 1</script>");
     assert_eq!(browser.run("return window.hurt ?? document.querySelectorAll('#log script, #log img').length"), 0);
@@ -192,6 +195,20 @@ fn a_hostile_alert_is_inert_and_cannot_pass_for_a_person() {
     assert_eq!(links, json!(["https://bank.example/", "https://evil.example/"].map(|url| [url, url])));
     let byline = "return ['bdi', '.badge'].map(part => document.querySelector(`.line.hook ${part}`).textContent)";
     assert_eq!(browser.run(byline), json!(["prom", "hook"]));
+}
+
+/// Permits notifications at one origin or everywhere, and turns them on. The page lists their texts in `notified`.
+pub(crate) fn turn_notifications_on(browser: &Browser, permitted: Option<String>) {
+    let mut permission = json!({"permissions": ["notifications"]});
+    if let Some(origin) = permitted {
+        permission["origin"] = json!(origin);
+    }
+    browser.develop("Browser.grantPermissions", &permission);
+    browser.develop("Page.addScriptToEvaluateOnNewDocument", &json!({"source": NOTE_NOTIFICATIONS}));
+    browser.run(NOTE_NOTIFICATIONS);
+    browser.run("document.querySelector('#alerts').click(); document.querySelector('[name=notify]').click()");
+    browser.until("localStorage.notify === 'on'");
+    browser.run("document.querySelector('#ask').close()");
 }
 
 /// Three voters whose pages have a certificate.
@@ -216,16 +233,7 @@ impl Background {
         let browser = join(peer, "dora", DESK)?;
         browser.types("#text", "Hello\n");
         place_of(peer, &peer.hears("Hello").text("id"));
-        let mut permission = json!({"permissions": ["notifications"]});
-        if let Some(origin) = permitted {
-            permission["origin"] = json!(origin);
-        }
-        browser.develop("Browser.grantPermissions", &permission);
-        browser.develop("Page.addScriptToEvaluateOnNewDocument", &json!({"source": NOTE_NOTIFICATIONS}));
-        browser.run(NOTE_NOTIFICATIONS);
-        browser.run("document.querySelector('#alerts').click(); document.querySelector('[name=notify]').click()");
-        browser.until("localStorage.notify === 'on'");
-        browser.run("document.querySelector('#ask').close()");
+        turn_notifications_on(&browser, permitted);
         let tab = browser.tab();
         browser.new_tab("about:blank");
         Some(Self { browser, tab })

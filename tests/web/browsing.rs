@@ -39,6 +39,30 @@ pub(crate) fn lines(browser: &Browser) -> Vec<String> {
     serde_json::from_value(texts).expect("they are texts")
 }
 
+/// An expression for the texts of the open private conversation.
+pub(crate) const PRIVATE_LINES: &str = "[...document.querySelectorAll('#whispers p')].map(line => line.textContent)";
+
+/// Opens a private conversation from the list, once it is there.
+pub(crate) fn converse(browser: &Browser, name: &str) {
+    let entry =
+        format!("[...document.querySelectorAll('.conversation bdi')].find(bdi => bdi.textContent === '{name}')");
+    browser.until(&entry);
+    browser.run(&format!("{entry}.click()"));
+}
+
+/// Returns true if a text is anywhere in the page, also out of sight.
+pub(crate) fn holds(browser: &Browser, text: &str) -> bool {
+    browser.run(&format!("return document.body.textContent.includes({})", json!(text))) == true
+}
+
+/// Types `/exit`, and agrees to what the page says of it.
+pub(crate) fn exit(browser: &Browser) {
+    browser.run("document.querySelector('#text').value = ''");
+    browser.types("#text", "/exit\n");
+    browser.shows("revokes your sign-in on every device");
+    browser.run("document.querySelector('#ask [value=yes]').click()");
+}
+
 #[test]
 fn a_line_said_elsewhere_appears_in_the_browser() {
     let mesh = mesh(&["alice", "bob"]);
@@ -148,7 +172,7 @@ fn a_phone_has_room_for_the_page_and_a_keyboard_reaches_everything() {
                    !(element.ariaLabel || element.textContent.trim() || element.hidden)).map(element => element.outerHTML)";
     assert_eq!(browser.run(unnamed), json!([]), "a screen reader can name everything");
     let reached = tabbed(&browser);
-    for wanted in ["text", "to", "invite"] {
+    for wanted in ["text", "everyone", "invite", "manage-people"] {
         assert!(reached.contains(&json!(wanted)), "{wanted}: {reached:?}");
     }
     let phone = join(mesh.peer("bob"), "dora", PHONE).expect("there is a browser");

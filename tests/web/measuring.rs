@@ -20,7 +20,7 @@ const POLL: Duration = Duration::from_millis(100);
 const SCRAPED: Duration = Duration::from_secs(30);
 
 /// The names on which dashboards and alerts of others depend.
-const METRICS: [&str; 39] = [
+const METRICS: [&str; 40] = [
     "folkmoot_info",
     "folkmoot_is_leader",
     "folkmoot_has_leader",
@@ -46,6 +46,7 @@ const METRICS: [&str; 39] = [
     "folkmoot_events_lagged_total",
     "folkmoot_disk_fit",
     "folkmoot_clients",
+    "folkmoot_pager_failing",
     "folkmoot_ready",
     "folkmoot_work_expected",
     "folkmoot_work_running",

@@ -9,7 +9,7 @@ use mesh_tests::http::Visitor;
 use mesh_tests::places::place_of;
 use serde_json::{Value, json};
 
-use crate::browsing::{DESK, join, open};
+use crate::browsing::{DESK, converse, join, open};
 use crate::mesh;
 
 /// Removes `mentions` from all that the page reads, as a member before 0.1.3 would send it.
@@ -62,6 +62,7 @@ fn private_messages_are_highlighted_for_the_owner_a_guest_and_their_author() {
     let mut owner = Visitor::owner(member).follow("");
     let Some(guest) = join(member, "Weiß", DESK) else { return };
     member.ask(json!({"do": "msg", "to": "Weiß", "text": "@WEISS"}));
+    converse(&guest, "Strauß");
     assert_eq!(highlights(&guest, ".line.private"), json!({"calls": true, "marks": [["@WEISS", true]]}));
     guest.types("#text", "/msg strauss hi @STRAUSS\n");
     assert_eq!(highlights(&guest, ".private.own"), json!({"calls": false, "marks": [["@STRAUSS", false]]}));

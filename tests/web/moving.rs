@@ -11,7 +11,7 @@ use mesh_tests::places::{history, place_of, until_nobody_misses, until_voters};
 use mesh_tests::{Launch, Peer};
 use serde_json::json;
 
-use crate::browsing::{DESK, join, lines};
+use crate::browsing::{DESK, PRIVATE_LINES, converse, exit, holds, join, lines};
 use crate::mesh;
 
 #[test]
@@ -61,13 +61,15 @@ fn a_guest_types_on_while_one_member_after_the_other_dies_or_hangs() {
         until_nobody_misses(&mesh);
     }
     place_of(mesh.live()[0], &mesh.live()[0].say("end"));
-    said.extend(["end".into(), "psst".into()]);
+    said.push("end".into());
     said.sort();
     browser.shows("end");
     let mut shown = lines(&browser);
     shown.sort();
     assert_eq!(shown, said);
-    assert_eq!(history(mesh.live()[0]).len(), said.len() - 1);
+    assert_eq!(history(mesh.live()[0]).len(), said.len());
+    converse(&browser, "bob");
+    browser.until(&format!("{PRIVATE_LINES}.join() === 'psst'"));
 }
 
 fn open_tab(browser: &Browser, link: &str) {
@@ -119,7 +121,7 @@ fn neither_a_guest_who_leaves_nor_one_who_is_removed_leaves_anything_to_the_next
         alice.ask(json!({"do": "msg", "to": name, "text": "psst"}));
         browser.shows("psst");
         if name == "dora" {
-            browser.types("#text", "/exit\n");
+            exit(&browser);
         } else {
             alice.ask(json!({"do": "remove", "name": name}));
             browser.shows("Join again");
@@ -128,7 +130,7 @@ fn neither_a_guest_who_leaves_nor_one_who_is_removed_leaves_anything_to_the_next
         browser.until_anywhere("document.querySelector('#join').open");
         browser.types("#join input", &format!("{next}\n"));
         browser.until(&format!("document.querySelector('.person:disabled')?.textContent.includes('{next}')"));
-        assert_eq!(lines(&browser), [""; 0]);
+        assert!(!holds(&browser, "psst"));
     }
 }
 
@@ -160,12 +162,11 @@ fn the_address_of_a_move_shows_nothing_private_once_its_guest_has_left() {
     alice.kill();
     browser.until_anywhere(&format!("location.port === '{port}' && document.querySelector('#people li')"));
     let address = browser.run("return performance.getEntriesByType('navigation')[0].name");
-    browser.run("document.querySelector('#text').value = ''");
-    browser.types("#text", "/exit\n");
+    exit(&browser);
     browser.until_anywhere("document.querySelector('#join').open");
     browser.new_tab(address.as_str().unwrap());
     browser.shows("Join again");
-    assert_eq!(lines(&browser), [""; 0]);
+    assert!(!holds(&browser, "psst"));
     assert_eq!(browser.run("return document.querySelector('#text').value"), "");
 }
 

@@ -5,7 +5,7 @@ use mesh_tests::places::{eventually_within, place_of};
 use mesh_tests::{Cluster, PATIENCE};
 use serde_json::json;
 
-use crate::browsing::{PHONE, join};
+use crate::browsing::{PHONE, exit, join};
 use crate::mesh;
 use crate::working::{GIF, click, drop_file};
 
@@ -46,7 +46,7 @@ fn a_refusal_is_recognised_by_its_code_and_that_of_an_older_member_by_its_text()
     let mesh = mesh(&["alice"]);
     let Some(browser) = join(mesh.peer("alice"), "dora", PHONE) else { return };
     let verdicts = browser.run(
-        "return Promise.all([import('/api.js'), import('/session.js')]).then(([{refusalOf}, {tab}]) =>
+        "return Promise.all([import('/refusal.js'), import('/session.js')]).then(([{refusalOf}, {tab}]) =>
            Promise.all(['unknown', tab.link].map(async token => {
              const real = await fetch('events', {headers: {Authorization: `Bearer ${token}`}});
              const reworded = new Response('other words', real);
@@ -101,7 +101,7 @@ fn a_guest_who_leaves_during_an_outage_is_warned_and_can_still_sign_out() {
     let mesh = mesh(&["alice"]);
     let Some(browser) = join(mesh.peer("alice"), "dora", PHONE) else { return };
     disconnect(&browser);
-    browser.types("#text", "/exit\n");
+    exit(&browser);
     browser.until_anywhere("document.body.innerText.includes('may still be valid')");
     click(&browser, "#ask [value=yes]");
     browser.until_anywhere("document.querySelector('#join').open");
@@ -127,7 +127,10 @@ fn unanswered_commands_and_private_lines_are_shown_after_a_reload() {
     let mesh = mesh(&["alice"]);
     let Some(browser) = join(mesh.peer("alice"), "dora", PHONE) else { return };
     browser.types("#text", "@msg alice arrived\n");
-    browser.until("document.querySelector('.line.private')");
+    browser.shows("Sent privately to alice");
+    click(&browser, "#menu");
+    browser.shows("You: arrived");
+    click(&browser, "#drawer button");
     intercept(&browser, "path === 'do' ? new Promise(() => {}) : direct(path, options)");
     let typed = "@msg alice one\n@msg alice two\n/nick dorothy";
     browser.types("#text", &format!("{typed}\n"));

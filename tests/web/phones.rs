@@ -9,7 +9,7 @@ use mesh_tests::browser::Browser;
 use mesh_tests::http::Visitor;
 use serde_json::json;
 
-use crate::browsing::{PHONE, join, lines};
+use crate::browsing::{PHONE, PRIVATE_LINES, converse, join};
 use crate::mesh;
 use crate::working::{click, drop_file};
 
@@ -122,9 +122,9 @@ fn a_chosen_file_survives_an_outage_of_the_phone_and_is_reported_after_a_move() 
     browser.run(
         "const ask = fetch, { postMessage } = Worker.prototype;
          window.fetch = () => Promise.reject(new TypeError('offline'));
-         Worker.prototype.postMessage = function (data) {
+         Worker.prototype.postMessage = function (data, ports) {
            if (data.length) Object.assign(window, { fetch: ask, isBack: true });
-           postMessage.call(this, data);
+           postMessage.call(this, data, ports);
          };
          dispatchEvent(new Event('online'))",
     );
@@ -147,15 +147,11 @@ fn a_private_message_keeps_its_place_on_a_phone_whose_clock_is_wrong() {
            static now() { return Right.now() - 86400000; }
          }",
     );
-    alice.say("question");
-    let typo = alice.say("typo");
-    browser.shows("typo");
-    browser.types("#text", "@msg alice answer\n");
-    browser.until("document.querySelector('.line.private')");
-    // A retraction makes the page sort its lines.
-    alice.ask(json!({"do": "retract", "message": typo}));
-    browser.until("!document.body.innerText.includes('typo')");
-    assert_eq!(lines(&browser), ["question", "answer"]);
+    alice.ask(json!({"do": "msg", "to": "dora", "text": "question"}));
+    converse(&browser, "alice");
+    browser.types("#text", "answer\n");
+    browser.shows("delivered");
+    assert_eq!(browser.run(&format!("return {PRIVATE_LINES}")), json!(["question", "answer"]));
 }
 
 /// Whether accents stack depends on the fonts that are installed, so a tall box stands in for them.

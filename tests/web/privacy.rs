@@ -4,8 +4,9 @@ use mesh_tests::browser::Browser;
 use mesh_tests::{Peer, Seed};
 use serde_json::{Value, json};
 
-use crate::browsing::{DESK, join, open};
+use crate::browsing::{DESK, converse, exit, holds, join, open};
 use crate::mesh;
+use crate::working::click;
 
 /// Opens a page that has the functions of `photos.js`.
 fn open_with_photos(peer: &Peer) -> Option<Browser> {
@@ -32,8 +33,8 @@ fn reply_to(browser: &Browser, text: &str) {
 }
 
 /// Returns the label of the chosen readers, and the draft.
-fn draft(browser: &Browser) -> Value {
-    browser.run("return [document.querySelector('#to :checked').text, document.querySelector('#text').value]")
+pub(crate) fn draft(browser: &Browser) -> Value {
+    browser.run("return [document.querySelector('#to').textContent, document.querySelector('#text').value]")
 }
 
 #[test]
@@ -91,18 +92,23 @@ fn a_private_reply_reaches_the_person_and_not_the_next_holder_of_the_name() {
     browser.shows("bob is now called robert");
     carol.ask(json!({"do": "nick", "name": "bob"}));
     browser.shows("carol is now called bob");
-    for (line, answer) in [("the code?", "it is 4711"), ("it is 4711", "or 4712")] {
-        reply_to(&browser, line);
+    for answer in ["it is 4711", "or 4712"] {
+        converse(&browser, "robert");
         assert_eq!(draft(&browser), json!(["Only robert", ""]));
         browser.types("#text", &format!("{answer}\n"));
         bob.wait(answer, |event| event.is("private") && event["text"] == answer);
-        browser.run("const to = document.querySelector('#to'); to.value = ''; to.dispatchEvent(new Event('change'))");
+        click(&browser, "#everyone");
     }
+    browser.types("#text", "/msg bob or 4713\n");
+    browser.shows("bob may not be the person you mean");
+    click(&browser, "#ask .buttons .quiet");
+    browser.shows("Nothing was sent");
+    assert_eq!(draft(&browser), json!(["Everyone", "/msg bob or 4713"]));
     assert_eq!(carol.count(|event| event.is("private") || event.is("message")), 0);
 }
 
 #[test]
-fn a_reply_keeps_the_draft_and_gives_a_private_one_no_other_readers() {
+fn each_conversation_keeps_its_own_draft_and_nothing_in_a_private_one_goes_public() {
     let mesh = mesh(&["alice", "bob", "carol"]);
     let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
     mesh.peer("bob").say("in public");
@@ -110,14 +116,25 @@ fn a_reply_keeps_the_draft_and_gives_a_private_one_no_other_readers() {
         mesh.peer(name).ask(json!({"do": "msg", "to": "alice", "text": format!("from {name}")}));
     }
     reply_to(&browser, "in public");
-    browser.types("#text", "4711");
-    reply_to(&browser, "from bob");
-    browser.until("document.querySelector('#replying').hidden");
-    for (line, readers) in [("in public", "everyone"), ("from carol", "carol")] {
-        reply_to(&browser, line);
-        browser.shows(&format!("Your draft is for bob alone, and this reply goes to {readers}"));
-        assert_eq!(draft(&browser), json!(["Only bob", "4711"]));
+    browser.types("#text", "for all");
+    for name in ["bob", "carol"] {
+        converse(&browser, name);
+        assert_eq!(draft(&browser), json!([format!("Only {name}"), ""]));
+        browser.until("document.querySelector('#replying').hidden");
+        browser.types("#text", &format!("for {name}"));
     }
+    browser.run("window.isOld = true; location.reload()");
+    browser.until_anywhere("!window.isOld && document.querySelector('#people li')");
+    assert_eq!(draft(&browser), json!(["Only carol", "for carol"]));
+    click(&browser, "#everyone");
+    assert_eq!(draft(&browser), json!(["Everyone", "for all"]));
+    browser.until("!document.querySelector('#replying').hidden");
+    converse(&browser, "bob");
+    browser.types("#text", "\n@carol is late\n@all of it\n/reply #1 no\n/topic secret\n");
+    for text in ["for bob", "@carol is late", "@all of it", "/reply #1 no", "/topic secret"] {
+        mesh.peer("bob").wait(text, |event| event.is("private") && event["text"] == text);
+    }
+    assert_eq!(mesh.peer("carol").count(|event| event["from"] == "alice"), 0);
 }
 
 #[test]
@@ -138,6 +155,7 @@ fn the_owner_acknowledges_private_messages_only_in_a_visible_tab() {
         whisper(text);
         browser.shows(text);
     }
+    converse(&browser, "bob");
     assert_eq!(browser.run("return seen"), json!([]));
     // After the reload, the messages come with the stream's opening.
     browser.develop("Page.addScriptToEvaluateOnNewDocument", &json!({"source": hide_and_record}));
@@ -199,6 +217,7 @@ fn the_question_before_a_retraction_quotes_the_message() {
 fn a_private_message_behind_a_dialog_is_acknowledged_only_once_that_closes() {
     let mesh = mesh(&["alice", "bob"]);
     let Some(browser) = open(mesh.peer("alice"), DESK) else { return };
+    click(&browser, ".person:enabled");
     browser.run(
         "const ask = fetch;
          window.isSeen = false;
@@ -226,7 +245,7 @@ fn a_tab_that_missed_a_sign_out_gives_the_next_guest_nothing_of_the_last() {
     browser.types("#text", "my excuse");
     // This is all that remains of a second tab that the browser has unloaded.
     let kept = browser.run("return sessionStorage.getItem('tab')");
-    browser.run("document.querySelector('#text').value = '/exit'; document.querySelector('#compose').requestSubmit()");
+    exit(&browser);
     browser.until_anywhere("document.querySelector('#join')?.open");
     browser.types("#join input", "emil\n");
     browser.until("document.querySelector('#people li')");
@@ -234,7 +253,7 @@ fn a_tab_that_missed_a_sign_out_gives_the_next_guest_nothing_of_the_last() {
     browser.develop("Page.addScriptToEvaluateOnNewDocument", &json!({"source": source}));
     browser.run("window.isOld = true; location.reload()");
     browser.until_anywhere("!window.isOld && document.querySelector('#people li')");
-    assert_eq!(browser.run("return document.body.textContent.includes('your mark')"), false);
+    assert!(!holds(&browser, "your mark"));
     assert_eq!(draft(&browser), json!(["Everyone", ""]));
 }
 
@@ -253,17 +272,19 @@ fn a_private_draft_does_not_pass_to_the_next_holder_of_the_name() {
     bob.ask(json!({"do": "nick", "name": "robert"}));
     carol.wait("the free name", |event| event.is("renamed") && event["to"] == "robert");
     carol.ask(json!({"do": "nick", "name": "bob"}));
-    browser.shows("carol is now called bob");
+    browser.until("document.querySelector('#log').textContent.includes('carol is now called bob')");
     browser.run("release()");
     bob.wait("the message", |event| event.is("private"));
     browser.shows("first");
     bob.kill();
-    browser.shows("robert is gone");
+    browser.shows("Away: messages wait");
     carol.wait("the departure", |event| event.is("left"));
     carol.ask(json!({"do": "nick", "name": "robert"}));
     browser.until("document.querySelector('#people').textContent.includes('robert')");
     browser.types("#text", "second\n");
-    browser.shows("robert may not be the person you chose");
-    assert_eq!(draft(&browser), json!(["Only robert", "second"]));
+    browser.shows("robert may not be the person you mean");
+    click(&browser, "#ask .buttons .quiet");
+    browser.shows("Nothing was sent");
+    assert_eq!(draft(&browser), json!(["Only the former robert", "second"]));
     assert_eq!(carol.count(|event| event.is("private")), 0);
 }

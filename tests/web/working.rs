@@ -7,7 +7,7 @@ use mesh_tests::places::place_of;
 use mesh_tests::{Cluster, program};
 use serde_json::json;
 
-use crate::browsing::{DESK, PHONE, join, lines, open};
+use crate::browsing::{DESK, PHONE, converse, join, lines, open};
 use crate::mesh;
 
 /// A picture of one pixel.
@@ -16,6 +16,18 @@ pub(crate) const GIF: &str = "GIF89a\x01\0\x01\0\0\0\0,\0\0\0\0\x01\0\x01\0\0\x0
 pub(crate) fn click(browser: &Browser, selector: &str) {
     browser.until(&format!("document.querySelector('{selector}')?.checkVisibility()"));
     browser.run(&format!("document.querySelector('{selector}').click()"));
+}
+
+/// Switches to a part of a phone's page, through the drawer.
+pub(crate) fn view(browser: &Browser, part: &str) {
+    click(browser, "#menu");
+    click(browser, &format!("nav [data-view={part}]"));
+}
+
+/// Returns the source of axe-core. Without it, the test says that it is skipped.
+pub(crate) fn axe() -> Option<String> {
+    let source = fs::read_to_string(program::root().join(".ci/page/node_modules/axe-core/axe.min.js"));
+    source.inspect_err(|_| testkit::skip("axe-core is missing (scripts/check page)".to_owned())).ok()
 }
 
 pub(crate) fn drop_file(browser: &Browser, name: &str, content: &str) {
@@ -110,6 +122,7 @@ fn a_private_message_shows_that_it_waits_and_that_it_is_delivered() {
     mesh.peer("bob").tell(json!({"do": "leave"}));
     browser.shows("is leaving");
     browser.types("#text", "@msg bob psst\n");
+    converse(&browser, "bob");
     browser.shows("waiting");
     mesh.join("bob").wait("the message", |event| event.is("private"));
     browser.shows("delivered");
@@ -158,18 +171,17 @@ fn a_phone_follows_under_its_keyboard_and_keeps_its_draft_and_counts_private_mes
     );
     browser.run("location.reload()");
     browser.until("document.querySelector('#people li') && document.querySelector('#text').value === 'にほん'");
-    click(&browser, "nav [data-view=group]");
+    view(&browser, "group");
     alice.ask(json!({"do": "msg", "to": "dora", "text": "psst"}));
-    browser.until("document.title.startsWith('(1)') && document.querySelector('.unread.private')");
-    click(&browser, "nav [data-view=chat]");
-    browser.until("document.title === 'Folkmoot'");
+    browser.until("document.title.startsWith('(1)') && document.querySelector('#conversations li .tally')");
+    view(&browser, "chat");
+    converse(&browser, "alice");
+    browser.until("document.title === 'Folkmoot' && document.querySelector('.unread.private')");
 }
 
 #[test]
 fn axe_finds_nothing_serious_on_a_phone_or_a_desktop_in_light_or_dark() {
-    let Ok(axe) = fs::read_to_string(program::root().join(".ci/page/node_modules/axe-core/axe.min.js")) else {
-        return testkit::skip("axe-core is missing (scripts/check page)".to_owned());
-    };
+    let Some(axe) = axe() else { return };
     let mesh = mesh(&["alice", "bob"]);
     let bob = mesh.peer("bob");
     let question = bob.say("@dora see https://example.org and `ls`\n```\ncode\n```");
@@ -184,7 +196,13 @@ fn axe_finds_nothing_serious_on_a_phone_or_a_desktop_in_light_or_dark() {
         for scheme in ["light", "dark"] {
             let feature = json!({"name": "prefers-color-scheme", "value": scheme});
             browser.develop("Emulation.setEmulatedMedia", &json!({"features": [feature]}));
-            for button in ["nav [data-view=chat]", "nav [data-view=group]", "nav [data-view=proposals]", "#alerts"] {
+            for button in [
+                "#everyone",
+                "#conversations li button",
+                "nav [data-view=group]",
+                "nav [data-view=proposals]",
+                "#alerts",
+            ] {
                 let found = browser.run(&format!(
                     "document.querySelector('#ask').close(); document.querySelector('{button}').click();
                      return axe.run().then(({{violations}}) => violations

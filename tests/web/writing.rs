@@ -15,12 +15,12 @@ fn a_private_draft_follows_a_rename_and_stays_when_its_reader_leaves() {
     let carol = mesh.peer("carol");
     browser.run("document.querySelector('.person:enabled').click()");
     carol.ask(json!({"do": "nick", "name": "zoe"}));
-    browser.shows("is now called");
+    browser.shows("Only zoe");
     browser.types("#text", "first\n");
     carol.wait("the message", |event| event.is("private"));
     browser.shows("first");
     carol.kill();
-    browser.shows("is gone");
+    browser.shows("Away: messages wait");
     browser.types("#text", "second\n");
     browser.shows("nothing was sent");
     browser.until("document.querySelector('#text').value === 'second'");

@@ -120,7 +120,9 @@ fn the_command_makes_a_file_changes_it_and_overwrites_none() {
     assert_eq!(told(&["id", path]), [&new[..], &old].concat());
     let words = told(&["words", path]);
     assert_eq!(words[0].split(' ').count(), 24);
-    told(&["drop", path, &old[0]]);
+    let dropped = node(&["secret", "drop", path, &old[0]]);
+    assert_eq!((dropped.code, dropped.stderr.len()), (0, 1), "{dropped:?}");
+    assert!(dropped.stderr[0].contains("signs out all guests and accounts"), "{dropped:?}");
     refused(&["drop", path, &old[0]], "there is no secret");
     assert_eq!(told(&["id", path]), new);
     refused(&["id"], "see node secret --help");

@@ -1,6 +1,7 @@
 //! The program as a person and a shell meet it: arguments, consoles, streams, and the script that starts a mesh.
 
 mod arguments;
+mod attending;
 mod console;
 mod control;
 mod history;
@@ -9,3 +10,5 @@ mod platforms;
 mod script;
 mod streams;
 mod terminal;
+mod terminal_messages;
+mod terminal_rooms;

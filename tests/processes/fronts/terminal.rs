@@ -219,13 +219,13 @@ fn numbered(speaker: &Peer, text: &str, reader: &mut PtySession, pattern: &str) 
 }
 
 /// The console in a terminal without colours, of 80 columns.
-fn terminal(launch: &Launch) -> PtySession {
+pub(super) fn terminal(launch: &Launch) -> PtySession {
     let mut command = launch.command();
     command.env("NO_COLOR", "1");
     session(command)
 }
 
-fn session(mut command: Command) -> PtySession {
+pub(super) fn session(mut command: Command) -> PtySession {
     command.env("TERM", "xterm");
     spawn_command(command, PATIENCE_MS).expect("a terminal can be had")
 }

@@ -138,4 +138,5 @@ fn only_a_program_with_the_token_gets_in() {
         assert_eq!(receive(api.begin("PUT kv/k", &headers, "")).unwrap().status, status, "{headers}");
         assert_eq!(trio.status(0)["locks"]["keys"], u8::from(status == 200));
     }
+    assert_eq!([token, "wrong"].map(|given| api.call(&format!("GET kv/k?token={given}"), "").status), [200, 403]);
 }

@@ -26,7 +26,10 @@ fn commands_take_turns_through_a_killed_leader() {
     waiting(&["bob", "carol"]);
     assert!(quitter.signal(Signal::TERM) && alice.signal(Signal::KILL));
     waiting(&["carol"]);
-    assert_eq!(trio.ask(2, &["locks"]).stdout, ["lock  holder  waiting", "a     bob     carol"]);
+    eventually("its age is known", || trio.json(2, "locks")["since"]["a"].is_string());
+    let table = trio.ask(2, &["locks"]).stdout;
+    assert_eq!(table[0], "lock  holder  waiting  age");
+    assert!(table[1].starts_with("a     bob     carol    ") && table[1].ends_with(" s"), "{table:?}");
     assert!(second.stdout().is_empty());
     first.write(b"3\n");
     assert_eq!((first.exit_code(), second.exit_code()), (3, 0));
@@ -114,6 +117,35 @@ fn a_waiter_outlasts_the_restart_of_its_member_and_an_interrupt_ends_it_as_a_she
 }
 
 #[test]
+fn processes_that_a_command_leaves_may_finish_and_are_not_cut_short_in_silence() {
+    let trio = Trio::new();
+    let _alice = solo(&trio, &[]);
+    let code = |options: &[&str], script| spawn("lock", &mut locked(&trio, 0, options, script)).exit_code();
+    // This outlasts the TTL, so the lock must be renewed meanwhile.
+    assert_eq!(code(&["--ttl", "2", "--stop-after", "1m"], "(sleep 3; touch whole) &"), 0);
+    assert!(trio.path("whole").exists());
+    assert_eq!(code(&["--stop-after", "0.2"], "setsid sleep 600 &"), 77);
+    assert_eq!(code(&["--stop-after", "0.2"], "sleep 600 & exit 3"), 3);
+    assert_eq!(code(&["--leave-running"], "mkfifo in; (read line <in; touch alive) >/dev/null 2>&1 &"), 0);
+    assert_eq!(code(&["--no-wait"], "echo >in"), 0);
+    eventually("the daemon has lived", || trio.path("alive").exists());
+}
+
+#[test]
+fn the_wait_and_the_command_can_be_limited() {
+    let trio = Trio::new();
+    let _alice = solo(&trio, &[]);
+    let holder = spawn("holder", &mut locked(&trio, 0, &[], "echo running; cat"));
+    holder.line("its start", |line| line == "running");
+    fails(&spawn("waiter", &mut locked(&trio, 0, &["--wait", "300ms", "--ttl", "1h"], "true")), 75, "within --wait");
+    let options = ["--wait", "1h", "--max-time", "300ms", "--ttl", "1h"];
+    let limited = spawn("limited", &mut locked(&trio, 0, &options, "trap 'exit 0' TERM; sleep 600 & wait"));
+    holder.close_stdin();
+    fails(&limited, 124, "--max-time");
+    assert_eq!(trio.json(0, "locks")["locks"], json!([]));
+}
+
+#[test]
 fn bad_arguments_are_refused_before_any_member_is_asked() {
     let trio = Trio::new();
     for (words, program, code, why) in [
@@ -121,6 +153,9 @@ fn bad_arguments_are_refused_before_any_member_is_asked() {
         (&["lock", "a\r"], "true", 2, "control characters"),
         (&["lock", "a", "--ttl", "0.5"], "true", 2, "from 1s to 24h"),
         (&["lock", "a", "--stop-after", "61"], "true", 2, "0 to 60"),
+        (&["lock", "a", "--wait", "soon"], "true", 2, "`soon` is not a time"),
+        (&["lock", "a", "--wait", "1", "--no-wait"], "true", 2, "cannot be used with"),
+        (&["lock", "a", "--max-time", "0"], "true", 2, "more than 0"),
         (&["lock", "a"], "./missing", 127, "cannot run"),
         (&["lock", "a"], "true", 4, "no member listens"),
     ] {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use std::{fs, io, thread};
 
 use mesh_tests::places::eventually_within;
-use mesh_tests::{Process, Seed, program};
+use mesh_tests::{Control, Process, Seed, program};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -40,7 +40,7 @@ fn keys_are_linearizable_and_locked_jobs_never_overlap() {
     homes.iter().for_each(|home| fs::create_dir(home).unwrap());
     thread::scope(|scope| {
         let (_contending, end) = mpsc::channel();
-        scope.spawn(move || contend(site, dice, &end));
+        scope.spawn(move || contend(site, scope, dice, &end));
         clients.run(site.hosts, "get", for_clients, || {
             (0..faults::count(4)).for_each(|_| fleet.suffer());
             let before: Vec<_> = homes.iter().map(|home| journal::latest(home)).collect();
@@ -60,20 +60,65 @@ fn keys_are_linearizable_and_locked_jobs_never_overlap() {
     assert_eq!(clients.objection(), None);
 }
 
-/// Keeps two contenders for each lock at random hosts, until the sender of `end` is gone. Some jobs outlast an expiry.
-fn contend(site: &Site, mut dice: SmallRng, end: &Receiver<()>) {
+/// Keeps two contenders for each lock at random hosts, until the sender of `end` is gone. Some jobs outlast an expiry,
+/// and some are revoked.
+fn contend<'a>(site: &'a Site, scope: &'a thread::Scope<'a, '_>, mut dice: SmallRng, end: &Receiver<()>) {
     let mut contenders: [Option<Process>; 2 * LOCKS] = Default::default();
+    let mut ends = Vec::new();
     while end.recv_timeout(RESPAWN) == Err(RecvTimeoutError::Timeout) {
+        if dice.random_bool(0.2) {
+            let socket = site.path(&format!("{}.sock", site.hosts.choose(&mut dice).unwrap()));
+            let unlock = json!({ "do": "unlock", "name": format!("lock{}", dice.random_range(0..LOCKS)) });
+            // The member may be down or paused, so nobody waits for its answer.
+            let _ = Control::connect(&socket).and_then(|mut member| member.send(&unlock));
+        }
         for (nth, slot) in
             contenders.iter_mut().enumerate().filter(|(_, it)| !it.as_ref().is_some_and(Process::is_running))
         {
+            if let Some(ended) = slot {
+                ends.push((ended.ended().and_then(|status| status.code()), freed_token(ended)));
+            }
             let (name, host) = (format!("lock{}", nth % LOCKS), site.hosts.choose(&mut dice).unwrap());
             let mut command = program::clean(program::node());
             command.current_dir(site.path(&name)).env("FOLKMOOT_NAME", host);
-            command.args(["lock", &name, "--ttl", ["1", "3"][nth % 2], "--control", &format!("../{host}.sock")]);
-            command.args(["--", "sh", "-c", JOB, "obeys", &dice.random_range(0..8).to_string()]);
+            command.args([
+                "lock",
+                &name,
+                "--ttl",
+                ["1", "3", "5"][dice.random_range(0..3)],
+                "--control",
+                &format!("../{host}.sock"),
+            ]);
+            command.args([
+                "--",
+                "sh",
+                "-c",
+                &format!("echo $FOLKMOOT_FENCE{JOB}"),
+                "obeys",
+                &dice.random_range(0..8).to_string(),
+            ]);
             *slot = Some(spawn(&name, &mut command));
         }
+        if let Some(host) = site.hosts.choose(&mut dice).filter(|_| dice.random_bool(0.3)) {
+            let freed: Vec<_> = ends.iter().filter_map(|(_, token)| token.clone()).collect();
+            scope.spawn(move || assert_free(site, host, &freed));
+        }
+    }
+    let count = |code| ends.iter().filter(|(ended, _)| *ended == Some(code)).count();
+    let freed = ends.iter().filter(|(_, token)| token.is_some()).count();
+    println!("completed: {}, of which released: {freed}; lost or revoked: {}", count(0), count(76));
+}
+
+/// Returns the token of a contender whose command has ended, unless it says that it could not release the lock.
+fn freed_token(ended: &Process) -> Option<String> {
+    ended.stdout().pop().filter(|_| ended.exit_code() == 0 && !ended.stderr().concat().contains("not confirmed"))
+}
+
+/// Checks that none of these tokens holds a lock, if the host answers.
+fn assert_free(site: &Site, host: &str, tokens: &[String]) {
+    let listed = query(&site.path(&format!("{host}.sock")), "locks");
+    for lock in listed["locks"].as_array().into_iter().flatten() {
+        assert!(!tokens.iter().any(|token| lock["fence"] == *token), "{lock} is held for a command that has ended");
     }
 }
 

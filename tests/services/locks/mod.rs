@@ -2,10 +2,13 @@
 
 mod api;
 mod command;
+mod crowding;
 mod enabling;
 mod faults;
 pub(crate) mod http;
 mod library;
+mod resuming;
+mod signals;
 
 use std::process::Command;
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use mesh_tests::places::eventually;
-use mesh_tests::{PATIENCE, Process, program};
+use mesh_tests::{PATIENCE, Process, http, ports, program};
 use rustix::process::Signal;
 use serde_json::json;
 
@@ -50,6 +50,60 @@ fn the_end_of_a_run_is_recorded_although_its_member_has_restarted() {
     let _bob = trio.start(1, &[]);
     assert_eq!((runner.exit_code(), runner.stderr()), (4, vec![]));
     fails(&once(&trio, 2, "backup", "exit 1"), 0, "it ended with 4");
+}
+
+#[test]
+fn a_run_is_not_lost_in_a_restart_but_is_once_its_caller_dies() {
+    let trio = Trio::new();
+    let [alice, bob, _carol] = trio.found(&[]);
+    let runner = once(&trio, 1, "backup", "echo began; cat");
+    runner.line("its beginning", |line| line == "began");
+    let until = |state: &str| eventually(state, || trio.json(2, "runs")["runs"][0]["state"] == state);
+    bob.signal(Signal::TERM);
+    bob.exit_code();
+    until("lost");
+    let _bob = trio.start(1, &[]);
+    until("running");
+    assert!(!alice.stderr().concat().contains("is lost"));
+    runner.signal(Signal::KILL);
+    runner.close_stdin();
+    until("lost");
+    alice.complaint("of the loss", |line| line.contains("the run `backup` at bob is lost"));
+}
+
+#[test]
+fn a_failed_run_shows_in_every_members_list_log_and_metrics_and_once_in_the_chat() {
+    let trio = Trio::new();
+    let pages = [(); 3].map(|()| ports::free());
+    let members = [0, 1, 2].map(|at| trio.start(at, &["--voters", "3", "--announce", "--web", &pages[at].to_string()]));
+    eventually("all are ready", || (0..3).all(|at| trio.json(at, "runs")["current"] == true));
+    assert_eq!(once(&trio, 1, "mail-1", "true").exit_code(), 0);
+    assert_eq!(once(&trio, 2, "backup-1", "exit 3").exit_code(), 3);
+    let text = "the run `backup-1` at carol has failed with 3";
+    for (at, member) in members.iter().enumerate() {
+        let runs = trio.json(at, "runs")["runs"].take();
+        let fields = |nth: usize| json!(["key", "runner", "state", "code"].map(|field| &runs[nth][field]));
+        assert_eq!(
+            [0, 1].map(fields),
+            [json!(["mail-1", "bob", "finished", 0]), json!(["backup-1", "carol", "finished", 3])]
+        );
+        member.complaint("of the failure", |line| line.contains(text));
+        let metrics = http::exchange(pages[at], b"GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n").body;
+        assert!(metrics.lines().any(|line| line.starts_with("folkmoot_runs_failed_total") && line.ends_with(" 1")));
+        member.line("with the announcement", |line| line.contains(text));
+    }
+    assert_eq!(trio.ask(0, &["history"]).stdout.concat().matches("the run").count(), 1);
+    assert!(trio.ask(0, &["runs"]).stdout[2].ends_with("failed    3"));
+}
+
+#[test]
+fn a_barred_host_leaves_the_key_to_the_others_and_fails_if_nobody_takes_it() {
+    let trio = Trio::new();
+    let _members = trio.found(&["--host-check", "test $FOLKMOOT_NAME != bob"]);
+    fails(&once(&trio, 1, "backup", "exit 5"), 1, "its host check fails");
+    let barred = once(&trio, 1, "backup", "exit 5");
+    assert_eq!(once(&trio, 2, "backup", "exit 6").exit_code(), 6);
+    fails(&barred, 0, "carol began it");
 }
 
 #[test]

@@ -1,0 +1,129 @@
+//! Accounts beside a member of 0.1.2, which takes them for plain guests.
+
+use std::fs;
+use std::path::Path;
+
+use mesh_tests::http::Visitor;
+use mesh_tests::places::{eventually, eventually_within, place_of, until_voters};
+use mesh_tests::{Cluster, Launch, Outcome, PATIENCE, Peer, program};
+use serde_json::json;
+
+use crate::release::V0_1_2;
+use crate::visiting::say;
+
+#[test]
+fn accounts_and_guests_chat_at_both_versions_and_a_call_from_the_release_is_paged() {
+    let home = tempfile::tempdir().unwrap();
+    let mesh = mixed(home.path());
+    let [old, alice] = ["old", "alice"].map(|name| mesh.peer(name));
+    let added = alice.ask(json!({"do": "person", "add": "ana", "moderator": true}));
+    assert_eq!(added["older"], json!(["old"]));
+    let ana = Visitor::with_link(&added.text("url"));
+    let dora = Visitor::owner(old).user("dora");
+    let mut doras = dora.follow("");
+    old.say("@ana wake up");
+
+    for host in [alice, old] {
+        let text = format!("at {}", host.name());
+        let mut anas = ana.at(host).follow_as_device();
+        let id = anas.next_event().unwrap().1["id"].clone();
+        old.wait("ana's arrival", |event| event.is("joined") && event["id"] == id);
+        say(&ana.at(host), &text);
+        assert_eq!(doras.hears(&text).1["from"], "ana");
+        for (author, to, stream) in [(&dora, "ana", &mut anas), (&ana.at(host), "dora", &mut doras)] {
+            author.act(&json!({"do": "msg", "to": to, "text": text, "keep": true}).to_string());
+            stream.until("the private message", |event| event["event"] == "private" && event["text"] == text);
+        }
+    }
+    // Her home is the release, which knows no moderators.
+    let topic = r#"{"do":"topic","text":"db1"}"#;
+    assert_eq!(ana.at(old).act(topic)["code"], "bad_command");
+    assert_eq!(ana.at(alice).act(topic)["event"], "reply");
+    assert_eq!(old.ask(json!({"do": "topic"}))["text"], "db1");
+
+    let pages = || fs::read_to_string(home.path().join("pages")).unwrap_or_default();
+    eventually_within(3 * PATIENCE, "the call is paged", || pages().contains("@ana wake up"));
+    assert!(alice.ask(json!({"do": "person", "remove": "ana"})).is("reply"));
+    eventually("both refuse her", || is_refused(&ana, old) && is_refused(&ana, alice));
+}
+
+#[test]
+fn web_close_fails_at_the_release_and_names_it_as_a_member_that_still_admits() {
+    let home = tempfile::tempdir().unwrap();
+    let mesh = mixed(home.path());
+    let [old, alice] = ["old", "alice"].map(|name| mesh.peer(name));
+    let url = Visitor::with_link(&old.ask(json!({"do": "web"})).text("link"));
+    let close = |member: &str| {
+        let mut shell = program::clean(program::node());
+        Outcome::of("close", shell.args(["web", "close", "--control"]).arg(home.path().join(member).join("control")))
+    };
+    let refused = close("old");
+    assert!(
+        refused.code == 1 && refused.stdout.is_empty() && refused.stderr.concat().contains("too old"),
+        "{refused:?}"
+    );
+    eventually("the URL is open", || !is_refused(&url, alice));
+
+    let closed = close("alice");
+    assert!(closed.code == 0 && closed.stdout.concat().contains("still admits guests at old"), "{closed:?}");
+    assert!(is_refused(&url, alice));
+    let dora = url.join("dora");
+    alice.meets("dora");
+    say(&dora.at(alice), "admitted by the release");
+    assert_eq!(alice.ask(json!({"do": "person"}))["people"][0]["name"], "dora");
+}
+
+#[test]
+fn a_data_directory_goes_back_to_the_release_and_forward_again_with_its_accounts_and_private_messages() {
+    let home = tempfile::tempdir().unwrap();
+    let mut mesh = Cluster::empty();
+    let current = launch(&mesh, "alice", home.path());
+    let alice = mesh.start(current.clone());
+    let url = Visitor::with_link(&alice.ask(json!({"do": "web"})).text("link"));
+    let add =
+        |name| Visitor::with_link(&alice.ask(json!({"do": "person", "add": name, "moderator": true})).text("url"));
+    let [ana, ben] = ["ana", "ben"].map(add);
+    let _stream = ana.follow_as_device();
+    assert_eq!(alice.ask(json!({"do": "msg", "to": "ana", "text": "hunter2"}))["delivered"], true);
+    assert!(alice.ask(json!({"do": "person", "remove": "ben"})).is("reply"));
+    assert_eq!(alice.ask(json!({"do": "web", "close": true}))["closed"], true);
+    alice.leave();
+
+    let alice = mesh.start(current.clone().using(&V0_1_2.node()));
+    place_of(alice, &say(&ana.at(alice), "back"));
+    assert!(is_refused(&ben, alice) && !is_refused(&url, alice));
+    let backup = home.path().join("backup.db");
+    let mut shell = program::clean(V0_1_2.node());
+    assert_eq!(
+        Outcome::of("backup", shell.arg("backup").arg(&backup).arg("--from").arg(home.path().join("alice"))).code,
+        0
+    );
+    assert!(!String::from_utf8_lossy(&fs::read(backup).unwrap()).contains("hunter2"));
+    alice.leave();
+
+    let alice = mesh.start(current);
+    assert!(is_refused(&ben, alice) && is_refused(&url, alice));
+    assert_eq!(ana.at(alice).act(r#"{"do":"whoami"}"#)["moderator"], true);
+    let is_unread = |event: &serde_json::Value| event["text"] == "hunter2" && event["read"] == false;
+    ana.at(alice).follow_as_device().until("the private message", is_unread);
+}
+
+/// Starts `old`, which runs the release and leads, and the pager `alice`.
+fn mixed(home: &Path) -> Cluster {
+    let mut mesh = Cluster::empty();
+    mesh.start(launch(&mesh, "old", home).using(&V0_1_2.node())).ready();
+    mesh.start(launch(&mesh, "alice", home).with("--notify-person", format!("cat >>'{}/pages'", home.display())))
+        .ready();
+    until_voters(&mesh, 2);
+    mesh.all_linked();
+    mesh
+}
+
+fn launch(mesh: &Cluster, name: &str, home: &Path) -> Launch {
+    let launch = mesh.through_first(name).with("--web", 0).with("--data-dir", home.join(name).display());
+    launch.with("--control", home.join(name).join("control").display())
+}
+
+fn is_refused(visitor: &Visitor, peer: &Peer) -> bool {
+    visitor.at(peer).get("/files/none").status == 401
+}

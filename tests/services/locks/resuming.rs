@@ -1,0 +1,97 @@
+//! Holders whose member restarts, and `folkmoot unlock`.
+
+use mesh_tests::places::eventually;
+use rustix::process::Signal;
+use serde_json::json;
+
+use super::{locked, solo};
+use crate::trio::{Trio, fails, spawn};
+
+#[test]
+fn a_command_outlasts_its_ttl_after_each_restart_of_its_member() {
+    let trio = Trio::new();
+    let mut members = trio.found(&["--locks"]);
+    let script = "echo $FOLKMOOT_FENCE; read line; sleep 9; exit 3";
+    let holder = spawn("holder", &mut locked(&trio, 0, &["--ttl", "8"], script));
+    let token = holder.line("its token", |line| line.len() == 96);
+    for signal in [Signal::TERM, Signal::KILL] {
+        members[0].signal(signal);
+        members[0].exit_code();
+        members[0] = trio.start(0, &["--locks"]);
+        eventually("it is held as before", || trio.json(0, "locks")["locks"][0]["fence"] == token);
+    }
+    holder.write(b"\n");
+    assert_eq!((holder.exit_code_within(3 * mesh_tests::PATIENCE), holder.stderr()), (3, vec![]));
+    assert_eq!(trio.json(1, "locks")["locks"], json!([]));
+}
+
+#[test]
+fn a_command_that_ends_while_its_member_is_away_frees_the_lock() {
+    let trio = Trio::new();
+    let (alice, _) = solo(&trio, &[]);
+    let holder = spawn("holder", &mut locked(&trio, 0, &["--ttl", "1h"], "echo running; cat; echo ends"));
+    holder.line("its start", |line| line == "running");
+    alice.signal(Signal::TERM);
+    alice.exit_code();
+    holder.close_stdin();
+    holder.line("its end", |line| line == "ends");
+    let _alice = solo(&trio, &[]);
+    assert_eq!((holder.exit_code(), &trio.json(0, "locks")["locks"]), (0, &json!([])));
+}
+
+#[test]
+fn a_wait_covers_a_member_that_has_yet_to_start() {
+    let trio = Trio::new();
+    let waiter = spawn("waiter", &mut locked(&trio, 0, &["--wait", "10m"], "exit 9"));
+    fails(&spawn("impatient", &mut locked(&trio, 0, &["--wait", "1"], "exit 9")), 4, "no member listens");
+    let _alice = solo(&trio, &[]);
+    assert_eq!(waiter.exit_code(), 9);
+}
+
+#[test]
+fn a_handle_serves_one_connection_at_its_own_member_until_the_release() {
+    let trio = Trio::new();
+    let _members = trio.found(&["--locks"]);
+    let mut first = trio.connect(1);
+    let grant = first.ask(&json!({ "do": "lock", "name": "a", "ttl_ms": 600_000 })).unwrap();
+    let [resume, release] = ["resume", "release"].map(|verb| json!({ "do": verb, "handle": grant["handle"] }));
+    assert!(!trio.json(1, "locks").to_string().contains(grant["handle"].as_str().unwrap()));
+    assert_eq!(trio.connect(1).ask(&resume).unwrap()["code"], "busy");
+    assert_eq!(trio.connect(2).ask(&resume).unwrap()["code"], "stale_handle");
+    assert_eq!(trio.connect(1).ask(&release).unwrap()["confirmed"], false);
+    assert_eq!(trio.connect(2).ask(&release).unwrap()["confirmed"], false);
+    drop(first);
+    eventually("it is resumed", || trio.connect(1).ask(&resume).unwrap()["fence"] == grant["fence"]);
+    eventually("it is released", || trio.connect(1).ask(&release).unwrap()["confirmed"] == true);
+
+    let mut next = trio.connect(1);
+    let token = next.ask(&json!({ "do": "lock", "name": "a", "ttl_ms": 600_000 })).unwrap()["fence"].take();
+    assert_eq!(trio.connect(1).ask(&resume).unwrap()["code"], "stale_handle");
+    assert_eq!(trio.connect(1).ask(&json!({ "do": "resume", "handle": "x" })).unwrap()["code"], "bad_command");
+    trio.connect(1).ask(&release).unwrap();
+    assert_eq!(trio.json(2, "locks")["locks"][0]["fence"], token);
+}
+
+#[test]
+fn unlock_stops_a_hung_command_and_the_next_one_runs() {
+    let trio = Trio::new();
+    let _members = trio.found(&["--locks"]);
+    let script = "trap 'sleep 0.3; touch stopped; exit' TERM; echo running; sleep 600 & wait";
+    let holder = spawn("holder", &mut locked(&trio, 1, &["--ttl", "10m"], script));
+    holder.line("its start", |line| line == "running");
+    let next = spawn("next", &mut locked(&trio, 0, &[], "test -e stopped"));
+    fails(&spawn("unlock", &mut trio.shell(2, &["unlock", "b"])), 1, "nobody holds a lock of that name");
+    let told = trio.ask(2, &["unlock", "a"]).stdout.concat();
+    assert!(told.contains("bob's hold") && told.contains("at most 10 min 15 s"), "{told}");
+    fails(&holder, 76, "was revoked");
+    assert_eq!(next.exit_code(), 0);
+}
+
+#[test]
+fn the_default_ttl_covers_the_pauses_that_a_group_sits_out() {
+    let trio = Trio::new();
+    let _alice = solo(&trio, &["--timeout", "20s"]);
+    let holder = spawn("holder", &mut locked(&trio, 0, &["--stop-after", "0"], "echo running; cat"));
+    holder.line("its start", |line| line == "running");
+    assert_eq!(trio.connect(0).ask(&json!({ "do": "unlock", "name": "a" })).unwrap()["wait_ms"], 61_200);
+}

@@ -1,0 +1,77 @@
+//! Each process under `lock` or `run --once` gets each signal once, however they are nested.
+
+use std::fs;
+
+use mesh_tests::places::eventually;
+use mesh_tests::{PATIENCE, program};
+use rustix::process::{Pid, Signal, kill_process_group};
+
+use super::solo;
+use crate::trio::{Trio, spawn};
+
+/// Prints a line for each SIGTERM, and ends a second after the last one.
+const COUNTER: &str = r#"trap 'echo "term $1"; left=1' TERM
+left=600
+sleep 0.2 # A process that is younger than this passes for cleanup.
+echo "ready $1"
+until sleep $left & wait $! && [ $left = 1 ]; do kill $! 2>/dev/null; done
+echo "done $1""#;
+
+const FAMILY: &str = "sh counter child & setsid sh counter detached & exec sh counter head";
+
+#[test]
+fn one_sigterm_reaches_every_process_once() {
+    let trio = Trio::new();
+    let _alice = solo(&trio, &[]);
+    fs::write(trio.path("counter"), COUNTER).unwrap();
+    let a = "lock a --stop-after 9";
+    let b = "lock b --stop-after 9";
+    let nestings = [&["run --once 1"][..], &["run --once 2"], &[a, b], &[a, "run --once 3"], &["run --once 4", a]];
+    for (nth, nesting) in nestings.into_iter().enumerate() {
+        let mut command = program::clean("setsid");
+        for wrapper in nesting {
+            command.arg(program::node()).args(wrapper.split(' ')).args(["--control", "alice.sock", "--"]);
+        }
+        let outer = spawn("outer", command.current_dir(&trio.home).args(["sh", "-c", FAMILY]));
+        let count = |word| outer.stdout().iter().filter(|line| line.starts_with(word)).count();
+        eventually("all are ready", || count("ready") == 3);
+        if nth == 1 {
+            kill_process_group(Pid::from_raw(outer.pid()).unwrap(), Signal::TERM).unwrap();
+        } else {
+            outer.signal(Signal::TERM);
+        }
+        eventually("all have ended", || count("done") == 3);
+        assert_eq!(count("term"), 3, "{nesting:?}: {:?}", outer.stdout());
+        outer.exit_code();
+    }
+}
+
+#[test]
+fn the_cleanup_after_a_signal_to_the_group_runs_to_its_end() {
+    let trio = Trio::new();
+    let _alice = solo(&trio, &[]);
+    let script = "trap 'timeout 60 sleep 1 && exit 9' TERM; sleep 600 & echo ready; wait";
+    let mut command = program::clean("setsid");
+    command.arg(program::node()).args(["run", "--once", "k", "--control", "alice.sock", "--", "sh", "-c", script]);
+    let run = spawn("run", command.current_dir(&trio.home));
+    run.line("its start", |line| line == "ready");
+    kill_process_group(Pid::from_raw(run.pid()).unwrap(), Signal::TERM).unwrap();
+    assert_eq!(run.exit_code(), 9);
+}
+
+#[test]
+fn a_run_keeps_the_terminal_and_leaves_its_daemon_running() {
+    let trio = Trio::new();
+    let _alice = solo(&trio, &[]);
+    let script =
+        "mkfifo in; setsid sh -c 'echo detached; read line <in; touch alive' & read word </dev/tty; echo got $word";
+    let mut command = trio.shell(0, &["run", "--once", "k"]);
+    command.args(["--", "sh", "-c", script]);
+    let mut terminal = rexpect::session::spawn_command(command, Some(PATIENCE.as_millis() as u64)).unwrap();
+    terminal.exp_string("detached").unwrap();
+    terminal.send_line("password").unwrap();
+    terminal.exp_string("got password").unwrap();
+    eventually("the run has ended", || trio.json(0, "runs")["runs"][0]["code"] == 0);
+    assert_eq!(spawn("echo", program::clean("sh").current_dir(&trio.home).args(["-c", "echo >in"])).exit_code(), 0);
+    eventually("the daemon has lived", || trio.path("alive").exists());
+}

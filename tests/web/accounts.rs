@@ -1,0 +1,291 @@
+//! Accounts over HTTP and in the shell: their names, their links, and how they end.
+
+#![cfg(test)]
+
+use std::time::Instant;
+
+use mesh_tests::client::Client;
+use mesh_tests::http::{EventStream, Visitor, exchange};
+use mesh_tests::places::{eventually, eventually_within, until_merged};
+use mesh_tests::{Cluster, PATIENCE, Peer};
+use serde_json::json;
+
+use crate::crew::{Crew, account, assert_refused, done, guest_url, holds, open_device};
+use crate::mesh;
+
+#[test]
+fn a_removed_person_is_refused_on_every_device_and_by_the_closed_url_while_the_others_stay() {
+    let crew = Crew::of(&["alice", "bob"]);
+    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
+    let [ana, ben] = ["ana", "ben"].map(|name| account(alice, name));
+    let url = guest_url(alice);
+    let dora = url.join("dora");
+    let phone = Visitor::with_link(done(&ana.at(bob), &json!({"do": "device"}))["url"].as_str().unwrap());
+    let ending = [&ana, &phone].map(|device| open_device(device).0);
+    let staying = [&ben.at(bob), &dora].map(|device| open_device(device).0);
+    done(&ana, &json!({"do": "say", "text": "my last day"}));
+
+    assert!(crew.output("bob", "web close", 0).contains("nobody is signed out"));
+    assert!(crew.output("bob", "person remove ana", 0).contains("ana is signed out on every device"));
+    alice.say("behind her back");
+    ending.into_iter().for_each(|stream| assert_ends_without(stream, "behind her back"));
+    for mut stream in staying {
+        stream.hears("behind her back");
+    }
+    for peer in [alice, bob] {
+        assert_shut_out(&ana.at(peer), "no_token");
+        assert_shut_out(&phone.at(peer), "no_token");
+        assert_shut_out(&url.at(peer), "closed");
+        assert_signed_in(&[&ben, &dora], peer);
+    }
+    assert!(crew.output("bob", "history", 0).contains("my last day"));
+
+    crew.output("alice", "web open", 0);
+    url.at(bob).join("emil");
+    assert_signed_in(&[&account(bob, "ana")], alice);
+    assert_shut_out(&ana, "no_token");
+}
+
+#[test]
+fn a_removal_and_a_close_win_against_a_later_open_on_the_other_side() {
+    let mut crew = Crew::of(&["alice", "bob"]);
+    let [ana, ben] = ["ana", "ben"].map(|name| account(crew.peer("alice"), name));
+    let url = guest_url(crew.peer("alice"));
+    let dora = url.join("dora");
+    crew.output("alice", "web close", 0);
+
+    // The two run in turn, so that neither hears what the other does.
+    crew.peer("bob").leave();
+    for line in ["web open", "web close", "person remove ana"] {
+        crew.output("alice", line, 0);
+    }
+    crew.peer("alice").leave();
+    let bob = crew.start("bob");
+    assert_eq!(bob.ask(json!({"do": "web", "open": true}))["closed"], false);
+    let emil = url.at(bob).join("emil");
+    let (stream, _) = open_device(&ana.at(bob));
+
+    crew.start("alice");
+    for peer in crew.mesh.live() {
+        let has_heard = || is_refused(&ana, peer) && is_refused(&url, peer) && !is_refused(&emil, peer);
+        eventually("each has the other's changes", has_heard);
+        assert_shut_out(&ana.at(peer), "no_token");
+        assert_shut_out(&url.at(peer), "closed");
+    }
+    crew.mesh.agree();
+    crew.mesh.say_to_all("alice", "behind her back");
+    assert_ends_without(stream, "behind her back");
+    assert_signed_in(&[&ben, &dora, &emil], crew.peer("bob"));
+}
+
+#[test]
+fn a_merge_of_two_histories_closes_both_urls_and_keeps_everybody_but_the_removed() {
+    let mut mesh = mesh(&["alice"]);
+    mesh.start(mesh.launch("bob").with("--web", 0)).ready();
+    let [alice, bob] = ["alice", "bob"].map(|name| mesh.peer(name));
+    let urls = [alice, bob].map(guest_url);
+    let [ana, ben, cy] = [(alice, "ana"), (alice, "ben"), (bob, "cy")].map(|(peer, name)| account(peer, name));
+    done(&Visitor::owner(alice), &json!({"do": "person", "remove": "ana"}));
+    done(&Visitor::owner(alice), &json!({"do": "web", "close": true}));
+    alice.say("on one side");
+    bob.say("on the other");
+
+    mesh.start(mesh.through_first("carol").leader(bob.address()).with("--web", 0)).ready();
+    mesh.agree_within(3 * PATIENCE);
+    until_merged(&mesh, 2);
+    for peer in mesh.live() {
+        let has_heard = || is_refused(&urls[1], peer) && !is_refused(&ben, peer) && !is_refused(&cy, peer);
+        eventually_within(3 * PATIENCE, "it has the changes of both sides", has_heard);
+        urls.iter().for_each(|url| assert_shut_out(&url.at(peer), "closed"));
+        assert_shut_out(&ana.at(peer), "no_token");
+        assert_signed_in(&[&ben, &cy], peer);
+    }
+}
+
+#[test]
+fn an_account_cannot_have_a_name_that_is_taken_or_invalid() {
+    let crew = Crew::of(&["alice"]);
+    let owner = Visitor::owner(crew.peer("alice"));
+    account(crew.peer("alice"), "ana");
+    owner.user("dora");
+    for (name, code, reason) in [
+        ("ana", "name_in_use", "has an account already"),
+        ("ANA", "name_in_use", "has an account already"),
+        ("alice", "name_in_use", "is in use"),
+        ("dora", "name_in_use", "person remove dora"),
+        ("all", "bad_name", "means everyone"),
+        ("prom[hook]", "bad_name", "a hook"),
+        ("two words", "bad_name", "white space"),
+        ("bell\u{7}", "bad_name", "is refused"),
+        (&"x".repeat(300), "bad_name", "is refused"),
+    ] {
+        assert_refused(&owner, &json!({"do": "person", "add": name}), code, reason);
+    }
+    assert_refused(&owner, &json!({"do": "person", "remove": "alice"}), "unknown_member", "person list");
+    assert_refused(&owner, &json!({"do": "person", "add": "ben", "remove": "ana"}), "bad_command", "one of");
+    assert_refused(&owner, &json!({"do": "web", "close": true, "new": true}), "bad_command", "exclude");
+    assert!(crew.output("alice", "person add ana", 1).contains("has an account already"));
+    assert!(crew.output("alice", "person add", 2).contains("NAME"));
+
+    let listed = done(&owner, &json!({"do": "person"}));
+    let people = listed["people"].as_array().unwrap().iter();
+    let rows: Vec<_> = people.map(|person| json!([person["name"], person["role"], person["here"]])).collect();
+    assert_eq!(rows, [json!(["ana", "account", false]), json!(["dora", "guest", true])]);
+}
+
+#[test]
+fn guests_and_gateway_clients_are_refused_a_reserved_name_until_its_account_is_removed() {
+    let crew = Crew::with(&["alice", "bob"], |launch, _| launch.with("--gateway", 0));
+    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
+    let ana = account(alice, "ana");
+    let dora = guest_url(bob).join("dora");
+    let assert_reserved = || {
+        for name in ["ana", "Ana"] {
+            assert_refused(&guest_url(bob), &json!({"do": "join", "name": name}), "name_in_use", name);
+            assert_refused(&dora, &json!({"do": "nick", "name": name}), "name_in_use", name);
+            assert!(!Client::connect(bob).ask_to_join(name));
+        }
+    };
+    assert_reserved();
+    let (mut stream, _) = open_device(&ana);
+    done(&ana, &json!({"do": "nick", "name": "annie"}));
+    assert_reserved();
+    done(&dora, &json!({"do": "msg", "to": "ana", "text": "whatever your nick", "keep": true}));
+    stream.until("the private message", |event| event["text"] == "whatever your nick");
+
+    crew.output("alice", "person remove ana", 0);
+    assert!(Client::connect(bob).ask_to_join("ana"));
+}
+
+#[test]
+fn the_501st_account_is_refused_until_another_is_removed() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    for number in 0..500 {
+        account(alice, &format!("person{number}"));
+    }
+    assert_refused(&Visitor::owner(alice), &json!({"do": "person", "add": "ana"}), "quota", "500 accounts");
+    done(&Visitor::owner(alice), &json!({"do": "person", "remove": "person7"}));
+    assert_signed_in(&[&account(alice, "ana")], alice);
+}
+
+#[test]
+fn web_new_names_the_accounts_that_it_ends_and_doctor_does_until_each_is_added_or_removed() {
+    let crew = Crew::of(&["alice", "bob"]);
+    let ended = ["ana", "ben"].map(|name| account(crew.peer("alice"), name));
+    crew.output("alice", "web close", 0);
+    assert!(crew.output("alice", "web new", 0).contains("the accounts of ana, ben are signed out"));
+    ended.iter().for_each(|visitor| assert_shut_out(visitor, "no_token"));
+    assert_shut_out(&guest_url(crew.peer("bob")), "closed");
+
+    let lapsed = || {
+        let mut lines = crew.shell("bob", "doctor").stdout.into_iter();
+        lines.find_map(|line| Some(line.strip_prefix("these accounts cannot")?.rsplit_once(": ")?.1.to_owned()))
+    };
+    eventually("doctor names both", || lapsed().as_deref() == Some("ana, ben"));
+    assert_eq!(crew.output("bob", "person list", 0).matches("lapsed: add again").count(), 2);
+    crew.output("alice", "person add ana", 0);
+    eventually("doctor names the other", || lapsed().as_deref() == Some("ben"));
+    crew.output("alice", "person remove ben", 0);
+    eventually("doctor names nobody", || lapsed().is_none());
+}
+
+#[test]
+fn the_token_of_an_account_is_in_no_log_data_directory_or_backup() {
+    let crew = Crew::with(&["alice", "bob"], |launch, home| {
+        let logs = home.join(format!("{}-logs", launch.name()));
+        launch.with("--log-dir", logs.display()).env("RUST_LOG", "trace")
+    });
+    let members = ["alice", "bob"].map(|name| crew.peer(name));
+    let printed = crew.output("alice", "person add ana", 0);
+    let ana = Visitor::with_link(printed.lines().find(|line| line.starts_with("http")).unwrap());
+    let typed = done(&Visitor::owner(members[1]), &json!({"do": "type", "line": "@person add ben"}));
+    let people = [ana, Visitor::with_link(typed["url"].as_str().unwrap()), account(members[0], "cy")];
+    for person in &people {
+        let _streams = members.map(|peer| open_device(&person.at(peer)));
+        for peer in members {
+            done(&person.at(peer), &json!({"do": "device"}));
+            assert_signed_in(&[person], peer);
+        }
+    }
+    crew.output("bob", "person remove ana", 0);
+    assert_shut_out(&people[0], "no_token");
+    crew.output("alice", "backup backup.db", 0);
+    let listed = crew.output("alice", "person list --json", 0);
+
+    members.iter().for_each(|peer| peer.leave());
+    let logged = members.map(|peer| peer.process().stderr().concat()).concat();
+    assert!(logged.contains("TRACE") && holds(&crew.path(""), b"still here"));
+    for token in people.iter().map(Visitor::token) {
+        assert!(!logged.contains(token) && !listed.contains(token));
+        assert!(!holds(&crew.path(""), token.as_bytes()));
+        assert!(!holds(&crew.path(""), &u128::from_str_radix(token, 16).unwrap().to_be_bytes()));
+    }
+}
+
+#[test]
+fn links_use_the_shared_name_which_each_member_accepts_while_pages_keep_their_own_urls() {
+    let crew = Crew::with(&["alice", "bob"], |launch, _| launch.with("--web-name", "Chat.example"));
+    let [alice, bob] = ["alice", "bob"].map(|name| crew.peer(name));
+    let link = alice.ask(json!({"do": "person", "add": "ana"})).text("url");
+    let ana = Visitor::with_link(&link);
+    let bookmark = format!("http://chat.example:{}/#", Visitor::owner(alice).port());
+    assert_eq!(link, bookmark.clone() + ana.token());
+    assert_eq!(done(&ana, &json!({"do": "device"}))["url"], link);
+    assert!(alice.ask(json!({"do": "web"})).text("link").starts_with(&bookmark));
+    let (_, pages) = ana.follow_as_device().until("both pages", |event| event["pages"][1].is_object());
+    assert!(!pages.to_string().contains("chat.example"), "{pages}");
+
+    let status = |peer: &Peer, host: &str, origin: &str| {
+        let port = ana.at(peer).port();
+        let request = format!(
+            "POST /do HTTP/1.0\r\nHost: {host}:{port}\r\nOrigin: http://{origin}:{port}\r\nAuthorization: Bearer {}\r\n\
+             Content-Type: application/json\r\nContent-Length: 15\r\n\r\n{{\"do\":\"whoami\"}}",
+            ana.token()
+        );
+        exchange(port, request.as_bytes()).status
+    };
+    assert_eq!(status(alice, "chat.example", "chat.example"), 200);
+    alice.kill();
+    assert_eq!(status(bob, "chat.example", "chat.example"), 200);
+    assert_eq!(status(bob, "other.example", "other.example"), 421);
+    assert_eq!(status(bob, "chat.example", "other.example"), 403);
+}
+
+#[test]
+fn a_shared_name_is_a_bare_dns_name_and_needs_a_page() {
+    let launch = Cluster::empty().launch("alice");
+    let named = |name| (launch.clone().with("--web", 0).with("--web-name", name), "only a DNS name");
+    let unserved = (launch.clone().with("--web-name", "chat.example"), "add --web");
+    for (launch, reason) in [named("https://chat.example"), named("chat.example:80"), named("*.example"), unserved] {
+        let outcome = launch.run();
+        assert!(outcome.code == 2 && outcome.stderr.concat().contains(reason), "{outcome:?}");
+    }
+}
+
+fn is_refused(visitor: &Visitor, peer: &Peer) -> bool {
+    visitor.at(peer).get("/files/none").status == 401
+}
+
+#[track_caller]
+fn assert_shut_out(visitor: &Visitor, code: &str) {
+    for route in ["POST /do", "GET /events", "PUT /files?name=notes", "GET /files/0"] {
+        let answer = visitor.request(route, &["Content-Type: application/json"], r#"{"do":"join","name":"back"}"#);
+        let has_code = answer.head.contains(&format!("folkmoot-refusal: {code}"));
+        assert!(answer.status == 401 && has_code, "{route}: {answer:?}");
+    }
+}
+
+#[track_caller]
+fn assert_signed_in(people: &[&Visitor], peer: &Peer) {
+    for person in people {
+        done(&person.at(peer), &json!({"do": "say", "text": "still here"}));
+    }
+}
+
+fn assert_ends_without(mut stream: EventStream, text: &str) {
+    let began = Instant::now();
+    while let Some((_, event)) = stream.next_event() {
+        assert!(event["text"] != text && began.elapsed() < PATIENCE, "the stream goes on: {event}");
+    }
+}

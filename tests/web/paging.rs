@@ -1,0 +1,135 @@
+//! `--notify-person`: which calls are paged, and how the pagers take turns.
+
+#![cfg(test)]
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use mesh_tests::http::{Hook, Visitor};
+use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::{PATIENCE, Peer};
+use serde_json::{Value, json};
+
+use crate::crew::{Crew, account, done, open_device};
+
+/// Appends the call to the file `pages`. A file named after the member makes it fail, or hang from the 31st page on.
+const COMMAND: &str = r#"cd "$FOLDER" && test ! -e "$FOLKMOOT_NAME.fails" || exit 3
+    if test -e "$FOLKMOOT_NAME.hangs" && test "$(wc -l <pages)" -ge 30; then
+        while test -e "$FOLKMOOT_NAME.hangs"; do sleep 0.2; done; exit 4
+    fi
+    read -r event
+    printf '{"person":"%s","pager":"%s","call":%s}\n' "$FOLKMOOT_PERSON" "$FOLKMOOT_NAME" "$event" >>pages"#;
+
+#[test]
+fn three_pagers_page_each_of_100_alerts_exactly_once() {
+    let crew = pagers(&["alice", "bob", "carol"]);
+    let mut alerts = post_alerts(&crew);
+    until_paged(&crew, &alerts);
+    // Repeats have the ten seconds that one more call takes.
+    crew.peer("bob").say("@ana that is all");
+    alerts.push("@ana that is all".into());
+    until_paged(&crew, &alerts);
+    assert_eq!(pages(&crew).len(), 101);
+    assert!(pages(&crew).iter().all(|page| page["person"] == "ana"));
+    assert!(crew.mesh.live().into_iter().all(|peer| !has_failed(peer)));
+}
+
+#[test]
+fn each_of_100_alerts_is_paged_although_the_first_pager_is_killed_and_the_second_fails() {
+    let crew = pagers(&["alice", "bob", "carol"]);
+    let mut in_turn = crew.mesh.live();
+    in_turn.sort_by_key(|peer| peer.id());
+    let [killed, failing, working] = in_turn[..] else { panic!("there are three pagers") };
+    fs::write(crew.path(&format!("{}.hangs", killed.name())), "").unwrap();
+    fs::write(crew.path(&format!("{}.fails", failing.name())), "").unwrap();
+    let alerts = post_alerts(&crew);
+    eventually_within(3 * PATIENCE, "the first pager is under way", || pages(&crew).len() >= 30);
+    killed.kill();
+
+    until_paged(&crew, &alerts);
+    let pages = pages(&crew);
+    assert_eq!(pages[0]["pager"], killed.name());
+    assert_eq!(pages[99]["pager"], working.name());
+    eventually("the failure is a finding", || has_failed(failing));
+    let report = crew.output(failing.name(), "doctor", 1);
+    assert!(report.contains("the --notify-person command for ana has failed (exit status: 3)"), "{report}");
+    let metrics = Visitor::owner(failing).get("/metrics").body;
+    assert!(
+        metrics.lines().any(|line| line.contains(r#"option="notify-person""#) && line.contains("} 1")),
+        "{metrics}"
+    );
+    assert!(!has_failed(working));
+}
+
+#[test]
+fn only_unread_calls_are_paged_and_a_private_one_without_its_text() {
+    let mut crew = pagers(&["alice"]);
+    crew.start("bob");
+    crew.mesh.all_linked();
+    let bob = crew.peer("bob");
+    let [ana, _, _] = ["ana", "ben", "leaver"].map(|name| account(bob, name));
+    let (mut stream, _) = open_device(&ana);
+    let mut whisper = |text: &str| {
+        bob.ask(json!({"do": "msg", "to": "ana", "text": text, "keep": true}));
+        stream.until(text, |event| event["text"] == text).1["id"].clone()
+    };
+
+    done(&ana, &json!({"do": "read", "messages": [bob.say("@ana read"), whisper("secret, and read")]}));
+    assert!(bob.ask(json!({"do": "retract", "message": bob.say("@ana retracted")})).is("reply"));
+    bob.say("@leaver removed");
+    crew.output("bob", "person remove leaver", 0);
+    bob.say("ana is not called");
+    let own = done(&ana, &json!({"do": "say", "text": "@ana a note to myself"}));
+
+    done(&ana, &json!({"do": "seen", "message": whisper("secret, and only seen")}));
+    done(&ana, &json!({"do": "seen", "message": bob.say("@ana only seen")}));
+    bob.ask(json!({"do": "say", "text": "a reply", "reply_to": own["message"]}));
+    // Each person's pages keep their order, so these two are the last.
+    bob.say("@all everyone");
+    let last = || pages(&crew).iter().filter(|page| page["call"]["text"] == "@all everyone").count();
+    eventually_within(3 * PATIENCE, "both are paged", || last() >= 2 && pages(&crew).len() >= 5);
+
+    let pages = pages(&crew);
+    let describe = |page: &Value| format!("{} {}", page["person"], page["call"]["text"]).replace('"', "");
+    let mut paged: Vec<_> = pages.iter().map(describe).collect();
+    paged.sort();
+    assert_eq!(paged, ["ana @all everyone", "ana @ana only seen", "ana a reply", "ana null", "ben @all everyone"]);
+    let private = pages.iter().map(|page| &page["call"]).find(|call| call["event"] == "private").unwrap();
+    assert_eq!(*private, json!({"event": "private", "at": private["at"], "from": "bob", "to": "ana"}));
+}
+
+fn pagers(names: &[&str]) -> Crew {
+    let crew = Crew::with(names, |launch, home| launch.with("--notify-person", COMMAND).env("FOLDER", home.display()));
+    fs::write(crew.path("pages"), "").unwrap();
+    crew
+}
+
+/// Posts 100 alerts, at each member in turn, for an account that has never signed in. Returns their texts.
+fn post_alerts(crew: &Crew) -> Vec<String> {
+    account(crew.peer("alice"), "ana");
+    account(crew.peer("alice"), "ben");
+    let hook = Hook::create(crew.peer("alice"), "prom");
+    let alerts: Vec<_> = (0..100).map(|number| format!("@ana disk {number} is full")).collect();
+    for (alert, peer) in alerts.iter().zip(crew.mesh.peers().iter().cycle()) {
+        assert_eq!(hook.post(peer, alert).status, 200);
+    }
+    alerts
+}
+
+fn pages(crew: &Crew) -> Vec<Value> {
+    let written = fs::read_to_string(crew.path("pages")).unwrap();
+    let whole = written.split_inclusive('\n').filter(|line| line.ends_with('\n'));
+    whole.map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+fn until_paged(crew: &Crew, texts: &[String]) {
+    eventually_within(6 * PATIENCE, "each call is paged", || {
+        let pages = pages(crew);
+        let paged: BTreeSet<_> = pages.iter().filter_map(|page| page["call"]["text"].as_str()).collect();
+        texts.iter().all(|text| paged.contains(text.as_str()))
+    });
+}
+
+fn has_failed(peer: &Peer) -> bool {
+    peer.ask(json!({"do": "doctor"}))["findings"].to_string().contains("paging_failed")
+}
