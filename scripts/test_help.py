@@ -54,8 +54,9 @@ class HelpTest(unittest.TestCase):
                 self.assertIn("usage: scripts/bench", result.stdout)
 
     def test_bench_names_a_mistake_without_building(self):
-        mistakes = ["--quik", "fast", "--runs", "--runs 0", "--runs x", "--largest 101", "--only fun", "--json --chat"]
+        mistakes = ["--quik", "fast", "--runs", "--runs 0", "--runs x", "--largest 201", "--only fun", "--json --chat"]
         mistakes += ["--against /no/file", "--json --scenarios", "--chat many", "--services --build /no/folder"]
+        mistakes += ["--members 30", "--only growth --members 201"]
         for line in (*mistakes, *(f"{module} --quik" for module in MODULES)):
             with self.subTest(line):
                 result = self.run_script("bench", line)
@@ -69,4 +70,5 @@ class HelpTest(unittest.TestCase):
         values = {"": "", "N": "9", "ROWS": "growth", "PROGRAM": "/bin/sh"}
         for option, value in set(options) - {("--help", "")}:
             with self.subTest(option):
-                self.assertIn(BUILDING, self.run_script("bench", f"{option} {values[value]}").stdout)
+                rows = "--only growth" if option == "--members" else ""
+                self.assertIn(BUILDING, self.run_script("bench", f"{option} {values[value]} {rows}").stdout)

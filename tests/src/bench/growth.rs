@@ -15,9 +15,9 @@ use super::side::Side;
 use super::table::{Goal, Of, Row};
 
 /// The sizes of the groups. The benchmark compares the others with the first.
-const SIZES: [u16; 5] = [MEMBERS, 10, 30, 50, 100];
+const SIZES: [u16; 6] = [MEMBERS, 10, 30, 50, 100, 200];
 
-/// The longest time for a hundred members to find each other on a small machine.
+/// The longest time for up to a hundred members to find each other on a small machine.
 const PATIENCE: Duration = Duration::from_secs(120);
 
 /// The pause before the benchmark watches idle members.
@@ -34,12 +34,19 @@ struct Group {
     replaced: f64,
 }
 
-/// Measures groups up to the size that the options name.
+/// Measures groups of the sizes that the options name.
 pub(crate) fn rows(options: &Options) -> Vec<Row> {
-    let sizes = SIZES.into_iter().filter(|size| *size <= options.largest);
-    let results: Vec<_> = sizes.map(|size| (size, of_size(options, size))).collect();
-    let of_five: Vec<f64> = results.first().map(|(_, five)| five.of(&Side::Ours, replaced)).unwrap_or_default();
+    let results: Vec<_> = sizes(options).into_iter().map(|size| (size, of_size(options, size))).collect();
+    let five = results.iter().find(|(size, _)| *size == MEMBERS);
+    let of_five: Vec<f64> = five.map(|(_, five)| five.of(&Side::Ours, replaced)).unwrap_or_default();
     results.iter().flat_map(|(size, results)| group(*size, results, &of_five)).collect()
+}
+
+fn sizes(options: &Options) -> Vec<u16> {
+    match options.members {
+        Some(size) => vec![size],
+        None => SIZES.into_iter().filter(|size| *size <= options.largest).collect(),
+    }
 }
 
 fn group(size: u16, results: &Results<Group>, of_five: &[f64]) -> [Row; 5] {
@@ -68,14 +75,16 @@ fn of_size(options: &Options, size: u16) -> Results<Group> {
 }
 
 fn measure(side: &Side, size: u16, span: Duration) -> Result<Group, Missing> {
+    // The number of links grows with the square of the size.
+    let patience = PATIENCE * u32::from(size).div_ceil(100).pow(2);
     let began = now_ns();
-    let fleet = Fleet::start_many(side, size, None, PATIENCE)?;
-    fleet.leader(if side.is_other() { TRIAL } else { PATIENCE })?;
+    let fleet = Fleet::start_many(side, size, None, patience)?;
+    fleet.leader(if side.is_other() { TRIAL } else { patience })?;
     let started = milliseconds((began, now_ns()));
     thread::sleep(REST);
     let pids = fleet.pids();
     let idle = footprint::idle(&pids, span);
     let memory = pids.iter().map(|pid| footprint::private_bytes(*pid)).sum::<f64>() / f64::from(size) / 1024.0 / 1024.0;
-    let replaced = fleet.replace_leader(Signal::KILL, PATIENCE).map(milliseconds)?;
+    let replaced = fleet.replace_leader(Signal::KILL, patience).map(milliseconds)?;
     Ok(Group { started, idle, memory, replaced })
 }

@@ -1,11 +1,15 @@
 //! The command line of the benchmarks. `scripts/bench` checks it too, so that a mistake costs no build.
 
+use std::ops::RangeInclusive;
 use std::path::{self, PathBuf};
 
 use super::side::Side;
 
 /// The help text, which `scripts/bench` also prints.
 pub(crate) const USAGE: &str = include_str!("usage.txt");
+
+/// The sizes that a group of the growth rows may have.
+const GROUP_SIZES: RangeInclusive<u16> = 5..=200;
 
 /// The rows to measure, and the number of runs.
 #[derive(Clone, PartialEq, Debug)]
@@ -16,6 +20,8 @@ pub(crate) struct Options {
     pub(crate) only: Option<Rows>,
     /// The size of the largest group.
     pub(crate) largest: u16,
+    /// The one size of group to measure, in place of all up to the largest.
+    pub(crate) members: Option<u16>,
     /// Other programs.
     pub(crate) others: Vec<Side>,
     /// Ours without encryption, if it was built.
@@ -62,6 +68,7 @@ impl Default for Options {
             runs: 5,
             only: None,
             largest: 50,
+            members: None,
             others: Vec::new(),
             clear: None,
             json: false,
@@ -94,7 +101,8 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = String>) -> Result<Wante
             "--help" => return Ok(Wanted::Usage),
             "--runs" => options.runs = number("--runs", &value()?, 1..=1000)?.into(),
             "--only" => options.only = Some(rows(&value()?)?),
-            "--largest" => options.largest = number("--largest", &value()?, 5..=100)?,
+            "--largest" => options.largest = number("--largest", &value()?, GROUP_SIZES)?,
+            "--members" => options.members = Some(number("--members", &value()?, GROUP_SIZES)?),
             "--against" => options.others.push(other(&value()?, &options.others)?),
             "--build" => options.others.insert(0, Side::Build(program(&value()?)?)),
             // `scripts/bench` builds the program, and names it here.
@@ -113,10 +121,13 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = String>) -> Result<Wante
             _ => return Err(format!("there is no option {argument}")),
         }
     }
+    if options.members.is_some() && !options.wants(Rows::Growth) {
+        return Err("--members needs --only growth".into());
+    }
     Ok(Wanted::Table(options))
 }
 
-fn number(option: &str, text: &str, range: std::ops::RangeInclusive<u16>) -> Result<u16, String> {
+fn number(option: &str, text: &str, range: RangeInclusive<u16>) -> Result<u16, String> {
     let number = text.parse().ok().filter(|number| range.contains(number));
     number.ok_or_else(|| format!("{option} takes a number from {} to {}, not `{text}`", range.start(), range.end()))
 }
@@ -188,7 +199,9 @@ mod tests {
             ("--runs 0", "`0`"),
             ("--only fun", "fun"),
             ("fast", "fast"),
-            ("--largest 1000", "5 to 100"),
+            ("--largest 1000", "5 to 200"),
+            ("--members 4", "5 to 200"),
+            ("--members 30", "--only growth"),
             ("--against /bin/none", "`/bin/none`"),
             ("--against /bin/sh --against /bin/sh", "another name"),
         ];
