@@ -1,6 +1,15 @@
-"""scripts/bench --consul
+"""scripts/bench --consul [PART]... [--rewrites N]
 
 Measures keys, sessions and locks on loopback, with three members, beside three servers of Consul.
+
+idle       the bytes written while 1,000 sessions are only renewed
+deletions  the wake-ups of 100 watchers of prefixes by ten unrelated deletions. Fails if a related change wakes none.
+watch      a watch's wake-up
+handover   a lock's handover by HTTP
+lock       a handover between `lock` commands
+reads      consistent reads a second
+writes     writes a second
+memory     the peak memory of fresh servers while one key of 60 kB is written N (10,000) times
 
 The sides take turns in each round. The benchmark starts Consul itself, and needs `consul` (conda-forge) and `h2load`
 (Debian: nghttp2-client). TMPDIR should be on a disk.
@@ -9,6 +18,7 @@ The sides take turns in each round. The benchmark starts Consul itself, and need
 import json
 import os
 import re
+import select
 import socket
 import subprocess
 import sys
@@ -34,6 +44,12 @@ RENEWALS = 5
 REQUEST_BLOCKS, COMMAND_BLOCKS = 0.02, 0.7
 # A client that uses more of its one core may be what limits a rate.
 MAX_CLIENT_LOAD = 0.8
+WATCHERS = 100
+DELETIONS = 10
+# The seconds without an answer after which all watchers count as blocked.
+WATCHERS_BLOCK = 0.3
+LARGE_VALUE_BYTES = 60_000
+REWRITERS = 4
 
 JOB = f"echo $EPOCHREALTIME >>journal; sleep {COMMAND_BLOCKS}; echo $EPOCHREALTIME >>journal"
 
@@ -246,35 +262,118 @@ def idle_bytes(side: Side) -> int:
     return written[-1] - written[0]
 
 
-def compare(ours: Side, theirs: Side) -> None:
-    print(f"Medians of {ROUNDS} rounds, with the range of their ratios. Above 1, Folkmoot is ahead.")
-    print(f"{'':48}{'Folkmoot':>10}{'Consul':>10}  ratio")
-    # This precedes the load, whose compaction it would count.
-    our_bytes, their_bytes = idle_bytes(ours), idle_bytes(theirs)
-    label = f"bytes that {SESSIONS:,} idle sessions write in {RENEWALS * SESSION_TTL // 2} s"
-    print(f"{label:48}{our_bytes:10,}{their_bytes:10,}", flush=True)
-    for label, measure in (
-        ("a watch's wake-up, ms", wake_up),
-        ("a lock's handover by HTTP, ms", handover),
-        ("a handover between `lock` commands, ms", command_handover),
-        (f"consistent reads/s, {IN_FLIGHT} connections", reads),
-        (f"writes/s, {IN_FLIGHT} connections", writes),
-    ):
-        power, form = (1, "10,.0f") if measure in (reads, writes) else (-1, "10.2f")
-        rounds = [(measure(ours), measure(theirs)) for _ in range(ROUNDS)]
-        ratios = [(our / their) ** power for our, their in rounds]
-        our, their = (median(side) for side in zip(*rounds, strict=True))
-        ratio = f"{(our / their) ** power:.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
-        print(f"{label:48}{our:{form}}{their:{form}}  {ratio}", flush=True)
-    print(f"{'the most that h2load used of one core':48}{ours.client_load:10.0%}{theirs.client_load:10.0%}")
+class Watchers:
+    """Blocking reads at one server, each of a prefix of its own."""
+
+    def __init__(self, clients: list[Client], prefixes: list[str]) -> None:
+        self.prefixes = dict(zip(clients, prefixes, strict=True))
+        for client, prefix in self.prefixes.items():
+            client.call("GET", f"kv/{prefix}?recurse&consistent")
+            self.block(client)
+        self.woken()
+
+    def block(self, client: Client) -> None:
+        client.send("GET", f"kv/{self.prefixes[client]}?recurse&index={client.index}")
+
+    def woken(self, patience: float = WATCHERS_BLOCK) -> list[str]:
+        """Returns the prefix of each read that is answered, and repeats those reads until all are blocked."""
+        clients = {client.socket: client for client in self.prefixes}
+        woken: list[str] = []
+        while answered := select.select(list(clients), [], [], WATCHERS_BLOCK if woken else patience)[0]:
+            for client in (clients[connection] for connection in answered):
+                client.receive()
+                woken.append(self.prefixes[client])
+                self.block(client)
+            if len(woken) > DELETIONS * len(clients):
+                sys.exit("the watchers' reads do not block")
+        return woken
+
+
+def needless_wake_ups(side: Side) -> int:
+    """Returns how often deletions outside their prefixes wake the watchers at a follower."""
+    leader, follower, _ = side.roles()
+    prefixes = [f"service/{number}/" for number in range(WATCHERS)]
+    unrelated = [f"unrelated/{number}" for number in range(DELETIONS)]
+    with side.connect(leader) as writer, ExitStack() as stack:
+        for key in [*unrelated, *(f"{prefix}key" for prefix in prefixes)]:
+            writer.put(key, VALUE)
+        watchers = Watchers([stack.enter_context(side.connect(follower)) for _ in prefixes], prefixes)
+        count = 0
+        for key in unrelated:
+            writer.call("DELETE", f"kv/{key}")
+            count += len(watchers.woken())
+        for method in ("PUT", "DELETE"):
+            writer.call(method, f"kv/{prefixes[0]}related")
+            if prefixes[0] not in watchers.woken(patience=5):
+                sys.exit(f"a {method} under a watched prefix did not wake its watcher")
+    return count
+
+
+def rewriting_memory(start: Callable[[Trio], Side], rewrites: int) -> int:
+    """Returns the highest peak in MiB among three fresh servers, after one large key is written so many times."""
+    with Trio() as site:
+        side = start(site)
+        leader = side.roles()[0]
+        writers = [site.enter_context(side.connect(leader)) for _ in range(REWRITERS)]
+        for done in range(0, rewrites, REWRITERS):
+            batch = writers[: rewrites - done]
+            for writer in batch:
+                writer.send("PUT", "kv/large", os.urandom(LARGE_VALUE_BYTES // 2).hex())
+            for writer in batch:
+                writer.receive("true")
+        return max(site.processes[name].peak_mib() for name in NAMES)
+
+
+# These are measured once. They precede the load, whose compaction would count as writes of the idle sessions.
+COUNTS = {
+    "idle": (f"bytes that {SESSIONS:,} idle sessions write in {RENEWALS * SESSION_TTL // 2} s", idle_bytes),
+    "deletions": (f"wake-ups of {WATCHERS} watchers by {DELETIONS} other deletions", needless_wake_ups),
+}
+SPEEDS = {
+    "watch": ("a watch's wake-up, ms", wake_up),
+    "handover": ("a lock's handover by HTTP, ms", handover),
+    "lock": ("a handover between `lock` commands, ms", command_handover),
+    "reads": (f"consistent reads/s, {IN_FLIGHT} connections", reads),
+    "writes": (f"writes/s, {IN_FLIGHT} connections", writes),
+}
+
+
+def show_counts(label: str, ours: int, theirs: int) -> None:
+    print(f"{label:48}{ours:10,}{theirs:10,}", flush=True)
+
+
+def compare_speed(label: str, measure: Callable[[Side], float], ours: Side, theirs: Side) -> None:
+    power, form = (1, "10,.0f") if measure in (reads, writes) else (-1, "10.2f")
+    rounds = [(measure(ours), measure(theirs)) for _ in range(ROUNDS)]
+    ratios = [(our / their) ** power for our, their in rounds]
+    our, their = (median(side) for side in zip(*rounds, strict=True))
+    ratio = f"{(our / their) ** power:.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+    print(f"{label:48}{our:{form}}{their:{form}}  {ratio}", flush=True)
+
+
+def compare(ours: Side, theirs: Side, parts: list[str]) -> None:
+    for part, (label, count) in COUNTS.items():
+        if part in parts:
+            show_counts(label, count(ours), count(theirs))
+    for part, (label, measure) in SPEEDS.items():
+        if part in parts:
+            compare_speed(label, measure, ours, theirs)
+    if ours.client_load:
+        print(f"{'the most that h2load used of one core':48}{ours.client_load:10.0%}{theirs.client_load:10.0%}")
     if max(ours.client_load, theirs.client_load) > MAX_CLIENT_LOAD:
         sys.exit("the client may have limited a rate: take it as a lower bound")
 
 
 if __name__ == "__main__":
-    parse(__doc__)
+    given = parse(__doc__, ["memory", *COUNTS, *SPEEDS], rewrites=10_000)
     require("consul", "h2load")
     os.environ["CHECKPOINT_DISABLE"] = "1"
     print(subprocess.check_output(["consul", "version"], text=True).splitlines()[0])
-    with Trio() as ours, Trio() as theirs:
-        compare(start_folkmoot(ours), start_consul(theirs))
+    print(f"Speeds are medians of {ROUNDS} rounds, with the range of their ratios. Above 1, Folkmoot is ahead.")
+    print(f"{'':48}{'Folkmoot':>10}{'Consul':>10}  ratio")
+    if "memory" in given.parts:
+        peaks = [rewriting_memory(start, given.rewrites) for start in (start_folkmoot, start_consul)]
+        show_counts(f"peak MiB over {given.rewrites:,} writes of one 60 kB key", *peaks)
+    if set(given.parts) != {"memory"}:
+        with Trio() as ours, Trio() as theirs:
+            compare(start_folkmoot(ours), start_consul(theirs), given.parts)
