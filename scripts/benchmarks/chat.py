@@ -1,8 +1,9 @@
-"""scripts/bench --chat [MESSAGES]
+"""scripts/bench --chat [fetch] [history] [--messages N]
 
 Measures a file's transfer beside plain TLS, and reading a long history.
 
-The file has 100 MiB, and the history has MESSAGES (1,000,000) of 100 bytes. It needs openssl.
+fetch    sends a file of 100 MiB among three members, and has a latecomer fetch it. It needs openssl.
+history  searches and exports N (1,000,000) messages of 100 bytes.
 """
 
 import filecmp
@@ -21,7 +22,7 @@ from statistics import median
 from launcher import Site, until
 
 from .chatter import Chatter
-from .options import message_count, require
+from .options import parse, require
 
 MIB = 1 << 20
 RUNS = 5
@@ -125,9 +126,11 @@ def record(site: Site, count: int) -> None:
 
 
 if __name__ == "__main__":
-    messages = message_count(__doc__, 1_000_000)
-    require("openssl")
-    with Site() as running:
-        transfer(running)
-    with Site() as running:
-        record(running, messages)
+    given = parse(__doc__, ["fetch", "history"], messages=1_000_000)
+    if "fetch" in given.parts:
+        require("openssl")
+        with Site() as running:
+            transfer(running)
+    if "history" in given.parts:
+        with Site() as running:
+            record(running, given.messages)
