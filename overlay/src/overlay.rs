@@ -395,7 +395,8 @@ impl Overlay {
         if !std::mem::take(&mut self.dirty) {
             return;
         }
-        let before = std::mem::replace(&mut self.paths, Paths::find(&self.table));
+        let paths = Paths::find(&self.table, &self.presumed_dead());
+        let before = std::mem::replace(&mut self.paths, paths);
         for number in before.reached().difference(self.paths.reached()) {
             let peer = self.table.id(number);
             let reason = self.why_lost(number);
@@ -423,6 +424,13 @@ impl Overlay {
         }
     }
 
+    /// Returns the lost peers that closed their link to this one and have not reported that, as a live peer would.
+    /// New links are announced late, so the news of one can arrive after the peer at its end has died.
+    fn presumed_dead(&self) -> FixedBitSet {
+        let closed = self.lost.keys().filter(|peer| self.ended.get(peer) == Some(&Unreachable::Ended));
+        closed.filter_map(|peer| self.table.number(*peer)).filter(|number| self.table.lists(*number, ME)).collect()
+    }
+
     fn why_lost(&self, number: usize) -> Unreachable {
         match self.table.known(number).and_then(|known| known.farewell) {
             Some(Farewell::Left) => Unreachable::Left,
@@ -435,7 +443,7 @@ impl Overlay {
         if let Some(table) = self.table.without(&numbers) {
             self.table = table;
             // The same peers are reached over the same edges, under other numbers.
-            self.paths = Paths::find(&self.table);
+            self.paths = Paths::find(&self.table, &self.presumed_dead());
         }
         for peer in peers {
             self.lost.remove(peer);

@@ -19,10 +19,12 @@ pub(super) struct Paths {
 
 impl Paths {
     /// Finds the paths by breadth-first search. The lowest first id breaks ties. A full mesh needs no search.
-    pub(super) fn find(table: &Table) -> Self {
+    /// No relayed path leads to or through the `excluded` peers.
+    pub(super) fn find(table: &Table, excluded: &FixedBitSet) -> Self {
         let direct = table.edges(ME).clone();
         let mut rest = table.live().clone();
         rest.difference_with(&direct);
+        rest.difference_with(excluded);
         rest.remove(ME);
         let mut relayed = BTreeMap::new();
         let mut frontier: Vec<(usize, usize)> = direct.ones().map(|number| (number, number)).collect();

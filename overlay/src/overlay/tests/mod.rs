@@ -423,3 +423,36 @@ fn a_link_to_a_new_run_does_not_bring_back_the_former_one() {
     net.settle();
     assert_eq!(net.events(1), [Event::Reachable { peer: info(3, 2), direct: false }]);
 }
+
+#[test]
+fn late_news_of_a_link_does_not_bring_back_a_dead_peer() {
+    let mut net = lost_before_news_of_a_link();
+    net.peers.remove(&id(3));
+    net.cut(2, 3, ENDED);
+    net.settle();
+    assert_eq!(net.events(1), []);
+}
+
+#[test]
+fn late_news_of_a_link_brings_back_a_live_peer() {
+    let mut net = lost_before_news_of_a_link();
+    net.settle();
+    assert_eq!(net.events(1), [Event::Reachable { peer: info(3, 1), direct: false }]);
+}
+
+/// Returns a net in which 1 has lost 3, while 2's announcement of its new link to 3 is still on its way.
+fn lost_before_news_of_a_link() -> Net {
+    let mut net = Net::new(3);
+    (2..=3).for_each(|n| net.link(1, n));
+    net.settle();
+    net.events(1);
+    net.link(2, 3);
+    net.deliver(id(2), id(3));
+    net.deliver(id(3), id(2));
+    net.pass(Duration::from_secs(1));
+    net.deliver(id(3), id(1));
+    net.cut(1, 3, ENDED);
+    net.deliver(id(3), id(1));
+    assert_eq!(net.events(1), [Event::Unreachable { peer: id(3), reason: ENDED }]);
+    net
+}
