@@ -65,6 +65,12 @@ fn rare_schedules_come_to_rest() {
     }
 }
 
+/// The leader welcomes a newcomer in the very step in which it gives up its history.
+#[test]
+fn a_welcome_describes_one_history() {
+    played(1_798_600_034_210).unwrap();
+}
+
 /// The leader has passed over the last lines of a dead author. A follower that never saw them must be told so.
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]

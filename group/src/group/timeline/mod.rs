@@ -226,13 +226,14 @@ impl Timeline {
 
     /// Returns the part of a newcomer's welcome that concerns the history.
     pub(super) fn welcome(&self, now: Instant) -> WelcomedHistory {
-        let mut recent = self.delivery.recent().lines();
+        let decided = self.lookup().known_decided();
+        let mut recent = self.delivery.recent().lines_in(&decided);
         // Messages that this member knows only from its own welcome may be back in the pool. A newcomer would pull
         // the omitted ones from there, and show them after the later ones.
         if self.delivery.recent().missing(self.history.log().decided()).next().is_none() {
             self.activity.shorten(&mut recent, now);
         }
-        (self.history.pool().baseline(), self.lookup().known_decided(), recent)
+        (self.history.pool().baseline(), decided, recent)
     }
 
     /// Takes over the history of the leader's welcome.

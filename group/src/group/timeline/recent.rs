@@ -71,7 +71,17 @@ impl Recent {
         }
     }
 
-    /// Returns the last confirmed lines, for a newcomer.
+    /// Returns the last confirmed lines that a history of this lineage and length has too, for a newcomer. The log may
+    /// have switched histories before its events have reached this memory.
+    pub(super) fn lines_in(&self, (lineage, decided): &(Lineage<PeerId>, u64)) -> Vec<(Index, Say)> {
+        let is_shared = |line: &&Confirmed| {
+            let origin = if line.decided_here { &self.decided_in } else { &self.welcomed_in };
+            line.index.number() <= *decided && origin.agrees(lineage, line.index.number())
+        };
+        self.tail.iter().filter(is_shared).map(|line| (line.index, line.say.clone())).collect()
+    }
+
+    /// Returns the last confirmed lines.
     pub(super) fn lines(&self) -> Vec<(Index, Say)> {
         self.tail.iter().map(|line| (line.index, line.say.clone())).collect()
     }
@@ -229,6 +239,13 @@ mod tests {
     /// Returns the lineage of a log that this peer founded.
     fn founded(n: u128) -> Lineage<PeerId> {
         Lineage::known_from(1, history::Regime::founded(PeerId::new(uuid::Uuid::from_u128(n))))
+    }
+
+    #[test]
+    fn a_newcomer_gets_no_line_of_a_history_that_the_log_has_just_left() {
+        let recent = Recent::new((founded(1), 9), (1..=9).map(said).collect());
+        let logs = [(founded(1), 9), (founded(1), 3), (founded(2), 9)];
+        assert_eq!(logs.map(|log| recent.lines_in(&log).len()), [9, 3, 0]);
     }
 
     #[test]
