@@ -76,12 +76,40 @@ pub(crate) struct Edits {
     /// The corrections of each original. One that was sent through two members has two ids.
     corrections: BTreeMap<MessageId, BTreeSet<(Version, MessageId)>>,
     versions: BTreeMap<MessageId, Version>,
+    /// The messages that were retracted for good, and not to make way for a correction.
+    withdrawn: BTreeSet<MessageId>,
+    /// The corrections that this run of the member has found safe.
+    finished: BTreeSet<MessageId>,
+    /// The messages of which some version may have become obsolete.
+    to_review: BTreeSet<MessageId>,
 }
 
 impl Edits {
     pub(crate) fn add(&mut self, version: Version, id: MessageId) {
         self.corrections.entry(version.original.0).or_default().insert((version, id));
         self.versions.insert(id, version);
+        self.to_review.insert(id);
+    }
+
+    pub(crate) fn withdraw(&mut self, id: MessageId) {
+        self.withdrawn.insert(id);
+        self.to_review.insert(id);
+    }
+
+    pub(crate) fn finish(&mut self, correction: MessageId) {
+        self.finished.insert(correction);
+    }
+
+    /// Returns versions that have to go: all of a withdrawn message, or those before a finished correction. Facts from
+    /// the other side of a partition can add such versions at any time.
+    pub(crate) fn poll_obsolete(&mut self) -> Option<Vec<Keyed>> {
+        let id = self.to_review.pop_first()?;
+        let all = self.all(id);
+        if all.iter().any(|(id, _)| self.withdrawn.contains(id)) {
+            return Some(all);
+        }
+        let finished = all.iter().rfind(|(id, _)| self.finished.contains(id));
+        Some(finished.map(|(id, _)| self.before(*id)).unwrap_or_default())
     }
 
     /// Returns the version that gives a message a new text. Its key is a hash, so that an edit which a client repeats at

@@ -92,6 +92,9 @@ pub(crate) enum Later {
     HookRoom(HookId, Binding),
     /// This message is a correction.
     Edited(Version, MessageId),
+    /// Its author has retracted this message in all its versions, including those that their member did not know.
+    /// [`Fact::Retracted`] cannot say that, because an edit publishes the same fact.
+    Withdrawn(MessageId),
 }
 
 /// A file with the message that brings it.

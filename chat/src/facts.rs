@@ -242,6 +242,13 @@ impl Facts {
                 self.take_down(message, self.removed[&guest].clone(), actions, now);
             }
         }
+        while let Some(versions) = self.edits.poll_obsolete() {
+            for (id, key) in versions {
+                if !self.hidden.has_retraction((id, key)) {
+                    self.publish(Fact::Retracted(id, key), actions, now);
+                }
+            }
+        }
         std::mem::take(&mut self.changes)
     }
 
@@ -280,6 +287,10 @@ impl Facts {
 
     pub(crate) fn edits(&self) -> &Edits {
         &self.edits
+    }
+
+    pub(crate) fn edits_mut(&mut self) -> &mut Edits {
+        &mut self.edits
     }
 
     pub(crate) fn topic(&self) -> Option<&Topic> {
@@ -349,6 +360,7 @@ impl Facts {
                 let affected = self.edits.all(id).into_iter().map(|(id, _)| id).skip_while(|other| *other != id);
                 self.changes.extend(affected.map(Change::Edited));
             }
+            Later::Withdrawn(id) => self.edits.withdraw(id),
             Later::HookRoom(id, binding) => self.hooks.bind(id, binding),
             Later::HookRevoked(id) => self.hooks.revoke(id),
             Later::HookRestored(id, number) => self.hooks.note_restored(id, number),
@@ -359,7 +371,10 @@ impl Facts {
             Later::Reopened(number) => _ = self.change_accounts().undone_closings.insert(number),
             Later::Overflow(Fact::Access(..)) => {}
             Later::Overflow(fact) => _ = self.index(fact),
-            Later::TakenDown(id, key, by) => self.index_retraction((id, key), Some(by)),
+            Later::TakenDown(id, key, by) => {
+                self.edits.withdraw(id);
+                self.index_retraction((id, key), Some(by));
+            }
             Later::GuestFile(guest, sent) => {
                 self.hidden.attach_for(guest, sent);
                 self.note_file(sent.file, Some(guest));

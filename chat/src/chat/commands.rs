@@ -28,15 +28,17 @@ impl Chat {
     ///
     /// There is always room, so this never fails.
     pub fn retract(&mut self, id: MessageId, annotation: &Annotation, now: Instant) -> Result<Receipt, Full> {
-        self.retract_versions(id, now);
-        Ok(self.publish(Fact::Retracted(id, annotation.key), now))
+        let receipt = self.publish(Fact::Retracted(id, annotation.key), now);
+        // A file cannot be edited.
+        if annotation.file.is_none() {
+            self.publish_later(&Later::Withdrawn(id), now);
+        }
+        Ok(receipt)
     }
 
     /// Retracts somebody else's message in the name of this member, which the caller has found entitled to that.
     pub fn take_down(&mut self, id: MessageId, annotation: &Annotation, by: Name, now: Instant) -> Receipt {
-        let receipt = self.with_facts(now, |facts, actions| facts.take_down((id, annotation.key), by, actions, now));
-        self.retract_versions(id, now);
-        receipt
+        self.with_facts(now, |facts, actions| facts.take_down((id, annotation.key), by, actions, now))
     }
 
     /// Takes a retraction or a file out of an author's share. Only guests have one.

@@ -45,6 +45,7 @@ impl Chat {
 
     /// Retracts the versions that a correction replaces. Returns the receipt for the latest, if there is any.
     pub fn finish_edit(&mut self, correction: MessageId, now: Instant) -> Option<Receipt> {
+        self.facts.edits_mut().finish(correction);
         let mut receipt = None;
         for (id, key) in self.facts.edits().before(correction) {
             receipt = Some(self.publish(Fact::Retracted(id, key), now));
@@ -60,13 +61,6 @@ impl Chat {
     /// Returns the ids of the versions that a message replaces, the original first.
     pub fn replaced_by(&self, id: MessageId) -> Vec<MessageId> {
         self.facts.edits().before(id).into_iter().map(|(id, _)| id).collect()
-    }
-
-    /// Retracts what an unfinished or simultaneous edit has left of a retracted message.
-    pub(super) fn retract_versions(&mut self, id: MessageId, now: Instant) {
-        for (id, key) in self.facts.edits().all(id) {
-            self.publish(Fact::Retracted(id, key), now);
-        }
     }
 
     fn corrected_text(&self, message: &Message, annotation: &Annotation, body: &str) -> Result<String, EditError> {

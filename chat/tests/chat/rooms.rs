@@ -68,6 +68,36 @@ fn of_two_edits_at_once_all_pick_the_same_and_a_retraction_takes_both() {
 }
 
 #[test]
+fn a_retraction_takes_a_correction_from_the_other_side_of_a_partition() {
+    for moderator in [None, Some("ben")] {
+        let [mut laptop, mut phone] = pair();
+        let now = testkit::start();
+        let correction = edit(&mut phone, 1, "still secret").unwrap();
+        phone.chat.finish_edit(message(1), now);
+        match moderator {
+            Some(name) => laptop.chat.take_down(message(0), &Annotation::default(), name.parse().unwrap(), now),
+            None => laptop.chat.retract(message(0), &Annotation::default(), now).unwrap(),
+        };
+        let mut laptop = laptop.restart();
+        laptop.meet(&mut phone, true);
+        assert!([laptop, phone].iter().all(|member| member.chat.hides(message(1), &correction)));
+    }
+}
+
+#[test]
+fn of_two_corrections_on_both_sides_of_a_partition_one_stays() {
+    let [mut laptop, mut phone] = pair();
+    let one = edit(&mut laptop, 1, "one").unwrap();
+    let two = edit(&mut phone, 2, "two").unwrap();
+    laptop.chat.finish_edit(message(1), testkit::start());
+    phone.chat.finish_edit(message(2), testkit::start());
+    laptop.meet(&mut phone, true);
+    for member in [laptop, phone] {
+        assert_ne!(member.chat.hides(message(1), &one), member.chat.hides(message(2), &two));
+    }
+}
+
+#[test]
 fn an_edit_that_is_repeated_at_another_member_does_not_retract_itself() {
     let [mut first, mut second] = pair();
     let annotation = edit(&mut first, 1, "same").unwrap();
