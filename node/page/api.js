@@ -14,7 +14,7 @@ import { parseJson } from './storage.js';
  *   A correction `replaces` all earlier versions, and `original` says where the first one stood.
  *   Only sent private messages have `to_id`, and the page's own copies lack `from_id`. Members before 0.1.3 send no `mentions`.
  */
-/** @typedef {{ state: 'firing' | 'resolved' | null, headline: string, series: string }} Alert */
+/** @typedef {{ state: 'firing' | 'resolved' | null, headline: string, series: string, instance?: string }} Alert */
 /** @typedef {{ name: string, topic: string, archived: boolean, changed_at: string }} Room */
 /** @typedef {{ entries: Message[], more: boolean }} Page */
 /** @typedef {{ id: string, name: string, address: string, via: string }} Member */

@@ -9,17 +9,23 @@ import { ACK, onReactions, reactionsTo } from './reactions.js';
 import { list } from './text.js';
 
 function connect() {
-  /** @type {Map<string, Line[]>} */
+  /** @type {Map<string, Map<string | undefined, Line[]>>} The firing messages, by series and then by instance. */
   const unresolved = new Map();
   for (const line of lines.values()) {
     const { alert } = line.message;
     if (!alert?.state) continue;
-    const firing = unresolved.get(alert.series) ?? [];
-    if (alert.state === 'firing') firing.push(line);
-    else describe(firing.splice(0), 'ended');
-    unresolved.set(alert.series, firing);
+    const series = unresolved.get(alert.series) ?? new Map();
+    unresolved.set(alert.series, series);
+    if (alert.state === 'firing') {
+      series.set(alert.instance, [...(series.get(alert.instance) ?? []), line]);
+      continue;
+    }
+    for (const instance of alert.instance ? [alert.instance, undefined] : series.keys()) {
+      describe(series.get(instance) ?? [], 'ended');
+      series.delete(instance);
+    }
   }
-  for (const firing of unresolved.values()) describe(firing, 'firing');
+  for (const series of unresolved.values()) series.forEach((episode) => describe(episode, 'firing'));
 }
 
 /**

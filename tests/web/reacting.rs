@@ -94,3 +94,17 @@ fn an_alert_stays_taken_through_its_repeats_until_it_is_resolved() {
     until_all(&browser, ".state", "textContent", &["△ Ended", "△ Ended", "✓ Resolved", "▲ Firing"]);
     until_all(&browser, ".remark", "textContent", &["", " Taken earlier by alice", "", ""]);
 }
+
+#[test]
+fn a_scripts_resolution_ends_only_the_alert_of_its_own_host() {
+    let mesh = mesh(&["alice"]);
+    let alice = mesh.peer("alice");
+    let Some(browser) = open(alice, DESK) else { return };
+    let hook = Hook::create(alice, "cron");
+    for text in ["[FIRING] Disk\ndb1 at 98%", "[FIRING] Disk\ndb2 at 97%", "[RESOLVED] Disk\ndb2 at 10%"] {
+        assert_eq!(hook.post(alice, text).status, 200);
+    }
+    until_all(&browser, ".state", "textContent", &["▲ Firing", "△ Ended", "✓ Resolved"]);
+    assert_eq!(hook.post(alice, "[RESOLVED] Disk").status, 200);
+    until_all(&browser, ".state", "textContent", &["△ Ended", "△ Ended", "✓ Resolved", "✓ Resolved"]);
+}

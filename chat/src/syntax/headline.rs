@@ -30,6 +30,10 @@ pub struct Headline {
     pub text: String,
     /// The same for all messages of a hook about one matter, so that the latest says whether that is still open.
     pub series: String,
+    /// Tells apart alerts that only share a headline, such as those of one script on several hosts. `None` stands for
+    /// the whole series.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub instance: Option<String>,
 }
 
 /// Whether an alert needs somebody.
@@ -48,6 +52,8 @@ struct Line {
     state: Option<AlertState>,
     /// The name of Uptime Kuma's monitor. Nothing else in its line stays the same when that recovers.
     monitor: String,
+    /// True for a bare `[FIRING]`. Monitoring tools mark a firing alert otherwise, and identify it in its title.
+    is_from_script: bool,
     text: String,
 }
 
@@ -69,9 +75,19 @@ impl Headline {
             None => shorten(&first.text),
         };
         let named = subject.into_iter().flat_map(|line| [&line.monitor, &line.text]).find(|name| !name.is_empty());
-        let matter = key.as_ref().and_then(series_of).unwrap_or(named.unwrap_or(&text).as_bytes());
-        let series = blake3::hash(&[hook.as_str().as_bytes(), matter].concat()).to_hex()[..16].into();
-        Self { state: subject.and_then(|line| line.state), text, series }
+        let given = key.as_ref().and_then(series_of);
+        let series = digest(&[hook.as_str().as_bytes(), given.unwrap_or(named.unwrap_or(&text).as_bytes())].concat());
+        let state = subject.and_then(|line| line.state);
+        let may_be_script = subject.is_some_and(|line| line.is_from_script) || state == Some(AlertState::Resolved);
+        let details = [&first].into_iter().chain(&others).filter(|line| line.state.is_none());
+        let instance = if given.is_none() && may_be_script { instance_of(details) } else { None };
+        Self { state, text, series, instance }
+    }
+
+    /// Returns true if two messages are about the same alert, so that the later one says whether it still fires.
+    pub fn is_same_alert(&self, other: &Self) -> bool {
+        let instances = self.instance.as_ref().zip(other.instance.as_ref());
+        self.series == other.series && instances.is_none_or(|(own, others)| own == others)
     }
 }
 
@@ -86,12 +102,36 @@ impl Line {
                 let before = &line[..line.len() - rest.len()];
                 // Only Uptime Kuma's marks have emoji.
                 let monitor = if word.is_ascii() { String::new() } else { before.into() };
-                return Self { state: Some(*state), text: format!("{before}{}", after.trim_start()), monitor };
+                let text = format!("{before}{}", after.trim_start());
+                return Self {
+                    state: Some(*state),
+                    monitor,
+                    is_from_script: mark.eq_ignore_ascii_case("firing"),
+                    text,
+                };
             }
             rest = after.trim_start();
         }
         Self { text: line, ..Self::default() }
     }
+}
+
+/// Hashes the words that stay the same while an alert lasts, which are all but mentions and measurements.
+fn instance_of<'a>(details: impl Iterator<Item = &'a Line>) -> Option<String> {
+    let is_measurement = |word: &str| word.starts_with(|c: char| c.is_ascii_digit()) && !is_address(word);
+    let words = details.flat_map(|line| line.text.split([' ', '\t', '=', '(']));
+    let words: Vec<_> =
+        words.filter(|word| !word.is_empty() && !word.starts_with('@') && !is_measurement(word)).collect();
+    (!words.is_empty()).then(|| digest(words.join(" ").as_bytes()))
+}
+
+/// Tells an IP address, even with a port or punctuation, from a decimal or a time.
+fn is_address(word: &str) -> bool {
+    word.matches('.').count() >= 3 || word.contains("::") || word.matches(':').count() >= 7
+}
+
+fn digest(bytes: &[u8]) -> String {
+    blake3::hash(bytes).to_hex()[..16].into()
 }
 
 /// Removes the stars around the title with which a line begins.
@@ -143,6 +183,20 @@ mod tests {
         assert_eq!(series("[shop] [🔴 Down] timeout", ""), series("[shop] [✅ Up] 200", ""));
         assert_eq!(series("@here\n[FIRING:1] A", ""), series("[RESOLVED] A", ""));
         assert_ne!(series("[prod] [FIRING] A", ""), series("[prod] [RESOLVED] B", ""));
+    }
+
+    #[test]
+    fn the_recovery_of_one_host_does_not_end_the_alert_of_another() {
+        for (firing, resolved, ends) in [
+            ("[FIRING] Disk\nzeus is 98% full @all", "[RESOLVED] Disk\nzeus is 40.5% full", true),
+            ("[FIRING] Disk\nzeus is 98% full", "[RESOLVED] Disk\nhera is 40% full", false),
+            ("[FIRING] Disk\nhost=10.0.0.1:80", "[OK] Disk\nhost=10.0.0.2:80", false),
+            ("**db1**\n[FIRING] Disk", "**db2**\n[RESOLVED] Disk", false),
+            ("[FIRING] Disk on db1\nit is full", "[RESOLVED] Disk on db1", true),
+            ("[FIRING:1] Disk db1\n**Firing**", "[RESOLVED] Disk db1\n**Resolved**", true),
+        ] {
+            assert_eq!(headline(resolved, "").is_same_alert(&headline(firing, "")), ends, "{resolved}");
+        }
     }
 
     fn headline(body: &str, series: &str) -> Headline {

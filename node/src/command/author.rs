@@ -1,7 +1,5 @@
 //! What the member or one of its users writes, and how a person's way of naming a message becomes its id.
 
-use std::collections::BTreeSet;
-
 use folkmoot::{
     AlertState, Kept, KeptState, MessageId, MessageKey, Name, Node, Person, Post, Query, Reaction, Speaker, User, text,
 };
@@ -124,17 +122,17 @@ impl<'a> Author<'a> {
 
     /// Returns the latest alert that still fires, or else the latest whose sender gives no state.
     async fn latest_alert(self) -> Result<Post, CommandError> {
-        let mut superseded = BTreeSet::new();
+        let mut later = Vec::new();
         let mut stateless = None;
         for post in posts(self.node, self.room, Query::Last(ALERT_WINDOW)).await?.posts.into_iter().rev() {
-            let Some(alert) = post.parts().alert.filter(|alert| superseded.insert(alert.series.clone())) else {
-                continue;
-            };
+            let Some(alert) = post.parts().alert else { continue };
             match alert.state {
+                _ if later.iter().any(|other| alert.is_same_alert(other)) => {}
                 Some(AlertState::Firing) => return Ok(post),
                 Some(AlertState::Resolved) => {}
                 None => stateless = stateless.or(Some(post)),
             }
+            later.push(alert);
         }
         stateless.ok_or_else(|| CommandError::NoMessage("none of the latest messages is an open alert".into()))
     }

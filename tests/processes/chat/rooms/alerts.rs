@@ -87,6 +87,19 @@ fn an_alert_is_open_until_its_own_hook_resolves_it() {
 }
 
 #[test]
+fn a_scripts_alert_stays_open_when_another_host_recovers() {
+    let crew = Crew::of_hosts(&["alice"]);
+    let alice = crew.mesh.peer("alice");
+    let hook = Hook::create(alice, "cron");
+    let posted =
+        ["[FIRING] Disk\ndb1 at 98%", "[FIRING] Disk\ndb2 at 97%", "[RESOLVED] Disk\ndb2 at 10%"].map(|text| {
+            assert_eq!(hook.post(alice, text).status, 200);
+            alice.hears(text)
+        });
+    assert_eq!(done(alice, json!({"do": "ack"}))["target"], posted[0]["id"]);
+}
+
+#[test]
 fn a_group_of_alerts_is_open_until_its_last_one_resolves() {
     let crew = Crew::of_hosts(&["alice"]);
     let alice = crew.mesh.peer("alice");
