@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::command::{Condition, Outcome, Refusal, SessionId};
 use crate::limits::{MAX_BYTES, MAX_KEYS};
 use crate::snapshot::{put, put_all, take, take_all};
+use crate::tombstones::Tombstones;
 
 /// A key with its value.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -52,8 +53,9 @@ pub(crate) struct Keys {
     bytes: usize,
     /// The keys that nobody may acquire, each with the ended session that held it.
     delayed: BTreeMap<String, SessionId>,
-    /// The latest deletion, and the latest one by another author. They stand in for tombstones.
+    /// The latest deletion, and the latest one by another author. They decide whether a write is late.
     deletions: [Change; 2],
+    tombstones: Tombstones,
 }
 
 impl Item {
@@ -167,6 +169,10 @@ impl Keys {
         self.deletions[0].index
     }
 
+    pub(crate) fn tombstones(&self) -> &Tombstones {
+        &self.tombstones
+    }
+
     pub(crate) fn count(&self) -> usize {
         self.items.len()
     }
@@ -182,16 +188,20 @@ impl Keys {
     }
 
     pub(crate) fn load(from: &mut dyn Read) -> io::Result<Self> {
-        let deletions = take(from)?;
+        let deletions: [Change; 2] = take(from)?;
+        let tombstones = Tombstones::after(deletions[0].index);
         let items: Vec<Item> = take_all(from)?;
         let items: BTreeMap<_, _> = items.into_iter().map(|item| (item.key.clone(), Arc::new(item))).collect();
         let bytes = items.values().map(|item| item.size()).sum();
-        Ok(Self { items, bytes, delayed: take_all::<(_, _), _>(from)?, deletions })
+        Ok(Self { items, bytes, delayed: take_all::<(_, _), _>(from)?, deletions, tombstones })
     }
 
     /// It counts as a deletion even if the keys are missing, or a late write could create one afterwards.
     fn remove(&mut self, keys: &[String], change: Change) {
-        self.bytes -= keys.iter().filter_map(|key| self.items.remove(key)).map(|item| item.size()).sum::<usize>();
+        for (key, item) in keys.iter().filter_map(|key| self.items.remove_entry(key)) {
+            self.bytes -= item.size();
+            self.tombstones.add(key, change.index);
+        }
         let [latest, other] = self.deletions;
         self.deletions = [change, if latest.author == change.author { other } else { latest }];
     }

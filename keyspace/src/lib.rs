@@ -23,6 +23,7 @@ pub mod reserve;
 mod sessions;
 mod snapshot;
 mod state;
+mod tombstones;
 
 pub use crate::command::{
     Command, Condition, Fence, Operation, Outcome, Refusal, SessionId, SessionSpec, Terms, Timer,

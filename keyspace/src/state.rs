@@ -114,7 +114,21 @@ impl Keyspace {
 
     /// Returns an index of at least 1 that grows whenever the result of a query changes. It may also grow otherwise.
     pub fn index_of(&self, query: &Query) -> u64 {
-        let deleted = self.keys.last_deletion();
+        self.last_change(query, self.keys.last_deletion())
+    }
+
+    /// Returns false if the result of a query is certainly the same as at an index. Unlike
+    /// [`index_of`](Self::index_of), it disregards the recent deletions of other keys.
+    pub fn may_have_changed(&self, query: &Query, since: u64) -> bool {
+        let deleted = match query {
+            Query::Key(key) => self.keys.tombstones().of(key),
+            Query::Tree(prefix) => self.keys.tombstones().under(prefix),
+            Query::Session(_) | Query::Sessions | Query::Locks => 0,
+        };
+        since < self.last_change(query, deleted)
+    }
+
+    fn last_change(&self, query: &Query, deleted: u64) -> u64 {
         let index = match query {
             Query::Key(key) => self.keys.get(key).map_or(deleted, |item| item.modify_index()),
             Query::Tree(prefix) => self.keys.under(prefix).map(|item| item.modify_index()).fold(deleted, u64::max),

@@ -1,4 +1,5 @@
 use super::*;
+use crate::tombstones::MAX_TOMBSTONES;
 use crate::{MAX_BYTES, MAX_KEYS, MAX_SESSIONS, MAX_VALUE_BYTES, SessionSpec, Terms};
 
 const YES: Outcome = Outcome::Done(true);
@@ -28,6 +29,41 @@ fn the_writes_of_one_member_do_not_refuse_each_other() {
     let (mut log, set) = (Log::default(), put("k", Condition::Always));
     for operation in [set.clone(), set.clone(), Operation::Delete("k".into(), None), set] {
         assert_eq!(log.write_as(1, 0, operation), YES);
+    }
+}
+
+#[test]
+fn a_deletion_concerns_only_its_own_key_and_prefixes() {
+    for deletion in
+        [Operation::Delete("a/k".into(), None), Operation::DeleteTree("a".into()), Operation::Destroy(id(1))]
+    {
+        let mut log = Log::default();
+        log.write(create(1));
+        log.write(put("a/k", Condition::Acquire(id(1))));
+        log.write(put("b/k", Condition::Always));
+        let known = log.index;
+        log.write(deletion);
+        let has_changed = |query| log.state.may_have_changed(&query, known);
+        assert_eq!(["", "a/", "a/kk", "b/"].map(|it| has_changed(Query::Tree(it.into()))), [true, true, false, false]);
+        assert_eq!(["a/k", "a/", "b/k"].map(|it| has_changed(Query::Key(it.into()))), [true, false, false]);
+    }
+}
+
+#[test]
+fn a_watcher_hears_of_a_deletion_whose_tombstone_is_forgotten() {
+    let mut log = Log::default();
+    let keys = (0..2 * MAX_TOMBSTONES).map(|number| format!("{number}/k"));
+    let mut watchers = Vec::new();
+    for key in keys {
+        log.write(put(&key, Condition::Always));
+        watchers.extend([Query::Key(key.clone()), Query::Tree(key.clone())].map(|query| (query, log.index)));
+        log.write(Operation::Delete(key, None));
+    }
+    let mut snapshot = Vec::new();
+    log.state.save(&mut snapshot).unwrap();
+    for state in [Keyspace::load(&mut &snapshot[..]).unwrap(), log.state] {
+        assert!(watchers.iter().all(|(query, known)| state.may_have_changed(query, *known)));
+        assert!(!watchers.iter().any(|(query, _)| state.may_have_changed(query, state.index_of(query))));
     }
 }
 

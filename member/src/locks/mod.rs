@@ -58,7 +58,7 @@ pub enum Request {
     Write(Operation),
     /// A linearizable read.
     Read(Query),
-    /// The same, but it waits until the result has a greater index than this, for this long or [`MAX_BLOCK`].
+    /// The same, but it waits until the result may have changed after this index, for this long or [`MAX_BLOCK`].
     /// An index beyond the log is answered at once.
     Watch(Query, u64, Duration),
     /// The renewal of a client's session.

@@ -31,7 +31,7 @@ impl Read {
     /// Returns true if the caller lacks the current result. Once the barrier has passed, an index beyond the log can only
     /// come from before a restore or a takeover.
     fn is_outdated(&self, cx: &Context<'_>) -> bool {
-        self.known < cx.keyspace.index_of(&self.query) || cx.applied < Some(self.known)
+        cx.keyspace.may_have_changed(&self.query, self.known) || cx.applied < Some(self.known)
     }
 }
 

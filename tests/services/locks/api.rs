@@ -33,6 +33,18 @@ fn keys_are_written_listed_and_watched() {
 }
 
 #[test]
+fn an_unrelated_deletion_does_not_wake_a_watcher() {
+    let trio = Trio::new();
+    let (_alice, api) = solo(&trio, &[]);
+    assert_eq!(["a/1", "b/1", "b/2"].map(|key| api.json(&format!("PUT kv/{key}"), "")), [true; 3]);
+    let index = api.call("GET kv/a/?keys", "").index;
+    assert_eq!(api.json("DELETE kv/b/1", ""), true);
+    let watch = api.begin(&format!("GET kv/a/?keys&index={index}"), HOST, "");
+    assert_eq!(["DELETE kv/b/2", "PUT kv/a/2"].map(|request| api.json(request, "")), [true; 2]);
+    assert!(receive(watch).unwrap().body.contains("a/2"));
+}
+
+#[test]
 fn a_watcher_with_an_index_from_before_a_restore_gets_the_current_value() {
     let trio = Trio::new();
     let (_alice, api) = solo(&trio, &[]);
