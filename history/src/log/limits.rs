@@ -19,6 +19,10 @@ pub(crate) const MAX_UNDECIDED_BYTES: usize = 4 << 20;
 /// that lacks more fetches them first.
 pub(crate) const MAX_SYNC_BYTES: usize = 4 << 20;
 
+/// The greatest weight of decided entries in memory, if a store has them too. A bound on their number is not enough,
+/// because one entry can be a thousand times as heavy as another.
+pub(crate) const MAX_CACHED_BYTES: usize = 32 << 20;
+
 /// The most sessions in one piece of a snapshot: 48 bytes each.
 pub(crate) const SNAPSHOT_SESSIONS: usize = 7_168;
 

@@ -66,6 +66,22 @@ fn what_a_snapshot_stands_for_stays_in_memory_until_that_is_on_disk() {
 }
 
 #[test]
+fn heavy_entries_leave_memory_early_if_a_store_has_them() {
+    let now = start();
+    let body = Bytes::from(vec![0; 60_000]);
+    for (has_store, expected) in [(true, 500..600), (false, 800..900)] {
+        let mut log = founded(1, LogConfig { has_store, ..LogConfig::default() }, 0, now);
+        for number in 0..800 {
+            assert!(log.propose(history::Say { body: body.clone(), ..line(1, number) }.into()));
+            log.handle_timeout(now);
+            turn(&mut log, now);
+        }
+        let in_memory = log.decided() + 1 - log.first_in_memory();
+        assert!(expected.contains(&in_memory), "{in_memory} entries");
+    }
+}
+
+#[test]
 fn a_store_that_began_with_a_snapshot_has_that_for_a_newcomer() {
     let now = start();
     let small = LogConfig { keep_entries: 1, snapshot_entries: 2, ..LogConfig::default() };

@@ -7,6 +7,7 @@ use super::Replica;
 use super::prefix::Prefix;
 use super::snapshots::Snapshots;
 use crate::log::effects::{Effects, Review};
+use crate::log::limits::MAX_CACHED_BYTES;
 use crate::log::{LogConfig, LogEvent, Peer, Snapshot};
 use crate::{Ballot, Index};
 
@@ -48,7 +49,8 @@ impl<P: Peer> Replica<P> {
     pub(crate) fn review_snapshot(&mut self, config: &LogConfig, prepares: bool, effects: &mut Effects<P>) {
         // The next snapshot begins as soon as this one is on disk.
         let old = self.prefix.decided().saturating_sub(config.keep_entries as u64);
-        let covered = self.snapshots.covers().min(old.max(self.snapshots.expired));
+        let excess = if config.has_store { self.prefix.base_for(MAX_CACHED_BYTES) } else { 0 };
+        let covered = self.snapshots.covers().min(old.max(excess).max(self.snapshots.expired));
         self.snapshots.review(&self.prefix, config, effects);
         // A peer without a vote may never be synced, so a log that it set aside long ago must not hold up the trimming.
         // That log and its ballot stay (invariant 2).

@@ -115,6 +115,18 @@ impl<P: Peer> Prefix<P> {
         self.base
     }
 
+    /// Returns the least base that leaves no more than this weight in memory.
+    pub(crate) fn base_for(&self, weight: usize) -> u64 {
+        let mut left = self.entries.weight();
+        for (index, piece) in self.indexed() {
+            if left <= weight {
+                return index - 1;
+            }
+            left -= piece.weight();
+        }
+        self.decided()
+    }
+
     /// Returns the history of the prefix.
     pub(crate) fn regime(&self) -> Option<Regime<P>> {
         self.lineage.regime()
