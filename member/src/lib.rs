@@ -13,6 +13,7 @@ mod claims;
 mod edits;
 mod envelope;
 mod files;
+mod group_commit;
 mod guards;
 mod holdback;
 mod identity;

@@ -10,6 +10,7 @@ use history::MessageId;
 use keyspace::{Command, Operation, Outcome, Refusal};
 
 use super::context::{Context, REQUEST_TIMEOUT};
+use crate::group_commit::GroupCommit;
 use crate::output::{Outbox, Output};
 use crate::response::{LockError, Response};
 
@@ -23,6 +24,7 @@ const MAX_YIELD: Duration = Duration::from_millis(250);
 pub(super) struct Writes {
     open: Vec<Write>,
     starved: BTreeMap<history::Session, Starved>,
+    batch: GroupCommit,
 }
 
 #[derive(Clone, Debug)]
@@ -79,14 +81,16 @@ impl Writes {
         let Some(oldest) = self.open.first().map(|write| write.began) else { return };
         // The other's age leaves out the way through the log, so two members never wait for each other.
         let has_turn = self.starved.values().all(|starved| oldest + starved.waited <= starved.at);
+        let may_send = has_turn && self.is_batch_due(cx);
         self.open.retain_mut(|Write { request, operation, began, sent }| {
             if cx.is_due(*began + REQUEST_TIMEOUT) {
                 cx.answer(*request, Err(if sent.is_some() { LockError::Unknown } else { cx.obstacle() }));
                 return false;
             }
-            if let Some(seen) = cx.applied.filter(|_| sent.is_none() && has_turn) {
+            if let Some(seen) = cx.applied.filter(|_| sent.is_none() && may_send) {
                 let waited_ms = (cx.now.instant - *began).as_millis().try_into().unwrap_or(u16::MAX);
                 *sent = cx.submit(|| Command::Write { seen, waited_ms, operation: operation.clone() });
+                sent.iter().for_each(|id| self.batch.handle_sent(*id));
             }
             true
         });
@@ -94,5 +98,12 @@ impl Writes {
 
     pub(super) fn count(&self) -> usize {
         self.open.len()
+    }
+
+    fn is_batch_due(&mut self, cx: &mut Context<'_>) -> bool {
+        let mut unsent = self.open.iter().filter(|write| write.sent.is_none());
+        let Some(oldest) = unsent.next() else { return false };
+        self.batch.is_due((1 + unsent.count(), oldest.began), |id| cx.group.has_confirmed(id), cx.now.instant)
+            || self.batch.poll_timeout().is_some_and(|due| cx.is_due(due))
     }
 }

@@ -2,7 +2,6 @@
 //!
 //! The application's machine may block, so the driver runs it elsewhere and gives it one [`Task`] at a time.
 
-mod group_commit;
 mod offers;
 mod replica;
 mod requests;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use group::{Group, Now};
 
-use super::group_commit::GroupCommit;
+use crate::group_commit::GroupCommit;
 use crate::output::{Outbox, Output};
 
 /// The longest wait for a quorum, or for room in the backlog.

@@ -1,4 +1,4 @@
-//! When the application's waiting writes are appended.
+//! When the waiting writes to a state machine or the keyspace are appended.
 //!
 //! Concurrent writers get their answers together, but come back one by one. If the first began a round at once, each
 //! round would have a fraction of them, and a round costs every voter a commit. So writes wait, for a moment at most,
@@ -16,7 +16,7 @@ const MAX_WAIT: Duration = Duration::from_millis(2);
 const FULL_BATCH: usize = 64;
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct GroupCommit {
+pub(crate) struct GroupCommit {
     /// The latest unconfirmed writes, at most a full batch of them.
     sent: VecDeque<MessageId>,
     /// The most writes that were waiting or unconfirmed at once, since the last batch.
@@ -26,7 +26,7 @@ pub(super) struct GroupCommit {
 
 impl GroupCommit {
     /// Returns true if the `waiting` writes should go on. The oldest of them came at `since`.
-    pub(super) fn is_due(
+    pub(crate) fn is_due(
         &mut self,
         (waiting, since): (usize, Instant),
         is_confirmed: impl Fn(MessageId) -> bool,
@@ -38,7 +38,7 @@ impl GroupCommit {
         self.due.is_none()
     }
 
-    pub(super) fn handle_sent(&mut self, id: MessageId) {
+    pub(crate) fn handle_sent(&mut self, id: MessageId) {
         if self.sent.len() == FULL_BATCH {
             self.sent.pop_front();
         }
@@ -47,7 +47,7 @@ impl GroupCommit {
     }
 
     /// Returns the end of the wait, which matters only while there are writes.
-    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         self.due
     }
 }
