@@ -39,6 +39,14 @@ const MAX_DISPLACED = 10_000;
 /** The changes of the group that show at once. */
 const ABOUT_PEOPLE = ['you', 'joined', 'left', 'renamed', 'leader'];
 
+/** The number of people beyond which arrivals and departures are drawn together, and do not each cause a request. */
+const CROWD = 50;
+
+/** The time for which they gather, in ms. */
+const REDRAW_DELAY = 500;
+
+let redraw = 0;
+
 /** @type {string | undefined} The id of the events that describe the state before the stream began. */
 let opening;
 
@@ -258,7 +266,16 @@ export function handle(event, id) {
   const isNew = id !== opening;
   handlers[event.event]?.(event, isNew);
   if (!ABOUT_PEOPLE.includes(event.event)) return;
+  if (isNew && members.size > CROWD) {
+    redraw ||= setTimeout(redrawPeople, REDRAW_DELAY);
+    return;
+  }
+  redrawPeople();
+  if (isNew) look();
+}
+
+function redrawPeople() {
+  redraw = 0;
   showPeople();
   for (const line of $('#log').children) offerTakedown(line);
-  if (isNew) look();
 }

@@ -168,6 +168,11 @@ impl Journal {
         older.chain(own.map(|entry| &entry.line)).cloned().collect()
     }
 
+    /// Returns the number of streams that wait.
+    pub(super) fn audience(&self) -> usize {
+        self.waiting.len()
+    }
+
     /// Wakes the streams that wait.
     pub(super) fn wake(&mut self) {
         std::mem::take(&mut self.waiting).into_values().for_each(Waker::wake);

@@ -32,6 +32,13 @@ use crate::display::links::links;
 /// The most events of one turn. The journal holds more, however long they are.
 const EVENTS_AT_ONCE: usize = 16;
 
+/// The time for which events gather after a turn, for each open stream. Writing is most of a stream's cost, so a large
+/// audience gets several events in one write. An event after a quiet moment does not wait.
+const GATHER_PER_STREAM: Duration = Duration::from_micros(200);
+
+/// The number of streams from which events gather.
+const LARGE_AUDIENCE: usize = 20;
+
 /// The most forwarded commands that are carried out at once.
 const MAX_FORWARDED: usize = 256;
 
@@ -95,6 +102,7 @@ async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>)
     let mut known = Vec::new();
     while let Some(first) = updates.next().await {
         let mut has_lagged = false;
+        let mut count = 0;
         for update in std::iter::once(first).chain(updates.all_ready().take(EVENTS_AT_ONCE)) {
             // A flood may have pushed out the news of a revocation.
             if matches!(update, Update::Guests | Update::Pages | Update::Event(Event::Lagged { .. })) {
@@ -114,17 +122,27 @@ async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>)
             }
             has_lagged |= matches!(update, Update::Event(Event::Lagged { .. }));
             server.handle_update(&update);
+            count += 1;
         }
         // The lost events may have brought new names.
         if has_lagged {
             refresh_audience(server).await;
             server.commands.seats.follow_records(None);
         }
-        server.journal.borrow_mut().wake();
-        // All connections share this thread. Without a turn during a flood, they would lose their place in the journal.
-        runtime::yield_now().await;
+        wake_streams(&server.journal, count > EVENTS_AT_ONCE).await;
     }
     server.journal.borrow_mut().close();
+}
+
+async fn wake_streams(journal: &RefCell<Journal>, is_flood: bool) {
+    let audience = journal.borrow().audience();
+    journal.borrow_mut().wake();
+    if is_flood || audience < LARGE_AUDIENCE {
+        // All connections share this thread. Without a turn during a flood, they would lose their place in the journal.
+        runtime::yield_now().await;
+    } else {
+        runtime::sleep(GATHER_PER_STREAM * audience as u32).await;
+    }
 }
 
 async fn refresh_audience(server: &Server) {
