@@ -13,6 +13,7 @@ use super::answer::Answer;
 use super::find::find;
 use super::member::Member;
 use super::streams::{self, REFERENCE};
+use super::writeback::Writeback;
 use crate::command::json::answer;
 use crate::command::wire::{Fetched, Kind, Transferred};
 use crate::process::exit::Failure;
@@ -70,14 +71,17 @@ fn stream(member: &mut Member, id: FileId, path: &Path) -> Result<Answer, Failur
     let mut part = open_partial(&partial).map_err(unusable)?;
     loop {
         let offset = part.seek(SeekFrom::End(0)).map_err(unusable)?;
-        let fetched = download(member, id, offset, |bytes| part.write_all(bytes).map_err(unusable))?;
+        let mut writer = Writeback::new(&part).map_err(unusable)?;
+        let fetched = download(member, id, offset, |bytes| writer.write_all(bytes).map_err(unusable))?;
         if fetched.check().is_err() {
             if part.metadata().is_ok_and(|found| found.len() == 0) {
                 let _ = fs::remove_file(&partial);
             }
             return Ok(fetched);
         }
-        if id_of(&part).map_err(unusable)? == id {
+        let is_intact = id_of(&part).map_err(unusable)? == id;
+        writer.finish().map_err(unusable)?;
+        if is_intact {
             is_saved(path, id)?;
             return finish_saving(&part, &partial, path).map(|()| fetched).map_err(unusable);
         }

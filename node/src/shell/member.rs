@@ -119,7 +119,7 @@ impl Member {
 
     /// Reads the bytes that follow a `chunk` line.
     pub(super) fn bytes(&mut self, count: u64) -> Result<Vec<u8>, AskError> {
-        let mut bytes = Vec::new();
+        let mut bytes = Vec::with_capacity(chat::file::CHUNK_BYTES);
         let read = self.0.by_ref().take(count).read_to_end(&mut bytes)?;
         if read as u64 == count { Ok(bytes) } else { Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()) }
     }

@@ -21,5 +21,6 @@ mod rooms;
 pub(crate) mod secret;
 mod send;
 mod streams;
+mod writeback;
 
 pub(crate) use self::ask::ask;
