@@ -84,10 +84,11 @@ impl Chat {
 
     /// Greets a peer that has the chat's features. Call it again whenever messages to the peer may have been lost.
     pub fn handle_contact(&mut self, peer: PeerId, now: Instant) {
-        self.facts.handle_contact(peer, &mut self.actions, now);
+        // The page goes first, so that a peer which has the facts knows whether this member takes alerts.
         if let Some(url) = self.pages.get(&self.me) {
             self.actions.send(vec![peer], TAG_CHAT, &Message::<Fact>::Page(url.clone()));
         }
+        self.facts.handle_contact(peer, &mut self.actions, now);
     }
 
     /// Goes with [`handle_contact`](Self::handle_contact) for a peer that is newer than version 0.1.1.

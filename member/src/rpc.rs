@@ -121,6 +121,10 @@ impl<P> Rpc<P> {
         self.open.values().map(|open| open.deadline).min()
     }
 
+    pub(crate) fn reaches(&self, peer: PeerId) -> bool {
+        self.peers.contains(&peer)
+    }
+
     fn handle_answer(&mut self, from: PeerId, mut content: Bytes) -> bool {
         let Ok(number) = content.try_get_u64() else { return false };
         let is_expected = self.open.get(&number).is_some_and(|open| open.peer == from);
@@ -143,6 +147,10 @@ impl<P> Open<P> {
 }
 
 impl<P> Ended<P> {
+    pub(crate) fn is_unanswered(&self) -> bool {
+        self.answer.is_none()
+    }
+
     /// Returns the answer, unless it is lost, late or unreadable. The peer may have acted on the request even then.
     pub(crate) fn answer<T: DeserializeOwned>(&self) -> Option<T> {
         overlay::decode(self.answer.as_ref()?).ok()

@@ -22,7 +22,7 @@ use crate::roster::{Roster, UserId};
 use crate::text;
 use crate::timestamp::Timestamp;
 use std::collections::BTreeMap;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The places of the backlog that texts leave free while they can wait.
 const RESERVED_LINES: u64 = 64;
@@ -153,6 +153,16 @@ impl Group {
     /// Returns the partners: the members that this peer can reach, by id.
     pub fn partners(&self) -> Vec<PeerId> {
         self.engine.members.partners().iter().copied().collect()
+    }
+
+    /// Returns the peers that this one has reached for less than `time`, and the members that it still expects to reach.
+    #[doc(hidden)]
+    pub fn arrivals(&self, time: Duration, now: Instant) -> impl Iterator<Item = PeerId> {
+        let members = &self.engine.members;
+        let listed = members.roster().into_iter().flat_map(|roster| roster.members().map(|(peer, _)| peer));
+        let expected = listed.filter(|peer| members.presence().is_here(*peer) && !members.is_reached(*peer));
+        let is_new = move |peer: &PeerId| members.peers().since(*peer).is_some_and(|since| now < since + time);
+        expected.chain(members.peers().reachable().filter(is_new))
     }
 
     /// Returns true if the partners are exactly these peers, sorted by id.

@@ -19,7 +19,7 @@ use group::{Group, Now, text};
 use overlay::PeerId;
 
 use crate::output::{Outbox, Output};
-use crate::rpc::{Requester, Rpc};
+use crate::rpc::{Ended, Requester, Rpc};
 use crate::safety::Safety;
 
 /// The longest time for an alert. Alertmanager gives a request at least ten seconds.
@@ -33,7 +33,9 @@ const MAX_SERVED: usize = 2048;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Alerts {
-    /// The alerts that another member has been asked to post.
+    /// The alerts from senders that have no poster yet.
+    received: VecDeque<Received>,
+    /// Those that another member has been asked to post.
     forwarded: Rpc<Delivery>,
     /// Those that this member is about to post.
     queue: VecDeque<Queued>,
@@ -43,11 +45,21 @@ pub(crate) struct Alerts {
 
 /// An alert that this member has received from its sender.
 #[derive(Clone, Debug)]
+struct Received {
+    request: u64,
+    alert: Alert,
+    since: Instant,
+}
+
+/// The same, on its way to a poster.
+#[derive(Clone, Debug)]
 struct Delivery {
     request: u64,
     alert: Alert,
     /// The other members that have not been tried yet, in order.
     posters: VecDeque<PeerId>,
+    /// The end of the present poster's time.
+    attempt_deadline: Instant,
     deadline: Instant,
 }
 
@@ -55,6 +67,7 @@ struct Delivery {
 struct Queued {
     alert: Alert,
     caller: Caller,
+    since: Instant,
     deadline: Instant,
 }
 
@@ -69,25 +82,12 @@ impl Alerts {
     pub(crate) fn new(has_disk: bool, seed: u64) -> Self {
         // Both parts send requests with the same tag, so their numbers start as far apart as they can.
         let safety = Safety::new(has_disk, seed, 1 << 63);
-        Self { forwarded: Rpc::new(TAG_ALERT, seed), queue: VecDeque::new(), safety }
+        Self { received: VecDeque::new(), forwarded: Rpc::new(TAG_ALERT, seed), queue: VecDeque::new(), safety }
     }
 
     /// Takes an alert from its sender.
-    pub(crate) fn deliver(
-        &mut self,
-        request: u64,
-        mut alert: Alert,
-        chat: &Chat,
-        group: &Group,
-        outbox: &mut Outbox,
-        now: Instant,
-    ) -> Result<(), AlertError> {
-        text::check(&alert.text).map_err(|_| AlertError::Text)?;
-        chat.place_alert(&mut alert, false);
-        let mut posters = VecDeque::from(posting::posters(alert.hook, chat, group)?);
-        posters.retain(|poster| *poster != group.me().id);
-        self.try_next_poster(Delivery { request, alert, posters, deadline: now + POST_TIMEOUT }, outbox, now);
-        Ok(())
+    pub(crate) fn deliver(&mut self, request: u64, alert: Alert, now: Instant) {
+        self.received.push_back(Received { request, alert, since: now });
     }
 
     /// Takes the requests and answers about alerts. Returns true if the input concerns nobody else.
@@ -108,7 +108,7 @@ impl Alerts {
                 caller.answer(Err(AlertError::Backlog), outbox);
             }
             AlertRequest::Post(alert) => {
-                self.queue.push_back(Queued { alert, caller, deadline: now + ATTEMPT_TIMEOUT })
+                self.queue.push_back(Queued { alert, caller, since: now, deadline: now + ATTEMPT_TIMEOUT })
             }
             AlertRequest::Holds(id) => caller.answer(group.holds(id).then_some(()).ok_or(AlertError::Unsafe), outbox),
             _ => {}
@@ -122,17 +122,24 @@ impl Alerts {
 
     /// Takes the next step for any alert. Returns true if there was one.
     pub(crate) fn poll(&mut self, chat: &mut Chat, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
-        if let Some(attempt) = self.forwarded.poll(now.instant) {
-            match attempt.answer() {
-                // Trying elsewhere after these refusals would get round a revocation or the hook's rate limit.
-                Some(outcome @ (Ok(()) | Err(AlertError::Unknown | AlertError::TooFast))) => {
-                    Caller::Driver(attempt.purpose.request).answer(outcome, outbox);
-                }
-                _ => self.try_next_poster(attempt.purpose, outbox, now.instant),
+        let may_go = |since| !posting::must_wait(since, chat, group, now.instant);
+        if self.received.front().is_some_and(|first| may_go(first.since))
+            && let Some(received) = self.received.pop_front()
+        {
+            let caller = Caller::Driver(received.request);
+            match received.route(chat, group) {
+                Ok(delivery) => self.try_next_poster(delivery, outbox, now.instant),
+                Err(error) => caller.answer(Err(error), outbox),
             }
             return true;
         }
-        if let Some(queued) = self.queue.pop_front() {
+        if let Some(attempt) = self.forwarded.poll(now.instant) {
+            self.handle_attempt(attempt, outbox, now.instant);
+            return true;
+        }
+        if self.queue.front().is_some_and(|first| chat.hook_author(first.alert.hook).is_ok() || may_go(first.since))
+            && let Some(queued) = self.queue.pop_front()
+        {
             self.post(queued, chat, group, outbox, now);
             // The group must hand the message to the disk before `safety` may ask for a sync.
             return true;
@@ -145,7 +152,30 @@ impl Alerts {
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        self.forwarded.poll_timeout().into_iter().chain(self.safety.poll_timeout()).min()
+        let waiting = [self.received.front().map(|first| first.since), self.queue.front().map(|first| first.since)];
+        let released = waiting.into_iter().flatten().map(|since| since + posting::ARRIVAL_TIMEOUT);
+        released.chain(self.forwarded.poll_timeout()).chain(self.safety.poll_timeout()).min()
+    }
+
+    fn handle_attempt(&mut self, attempt: Ended<Delivery>, outbox: &mut Outbox, now: Instant) {
+        let may_repeat = now < attempt.purpose.attempt_deadline && self.forwarded.reaches(attempt.peer);
+        match attempt.answer() {
+            // Trying elsewhere after these refusals would get round a revocation or the hook's rate limit.
+            Some(outcome @ (Ok(()) | Err(AlertError::Unknown | AlertError::TooFast))) => {
+                Caller::Driver(attempt.purpose.request).answer(outcome, outbox);
+            }
+            // Only the route has changed, and the other receivers still send their copies to this poster.
+            None if attempt.is_unanswered() && may_repeat => {
+                self.forward(attempt.peer, attempt.purpose, outbox);
+            }
+            _ => self.try_next_poster(attempt.purpose, outbox, now),
+        }
+    }
+
+    fn forward(&mut self, poster: PeerId, delivery: Delivery, outbox: &mut Outbox) {
+        let request = AlertRequest::Post(delivery.alert.clone());
+        let deadline = delivery.attempt_deadline;
+        self.forwarded.ask(poster, &request, delivery, deadline, outbox);
     }
 
     fn try_next_poster(&mut self, mut delivery: Delivery, outbox: &mut Outbox, now: Instant) {
@@ -154,15 +184,15 @@ impl Alerts {
         if deadline <= now {
             caller.answer(Err(AlertError::Unsafe), outbox);
         } else if let Some(poster) = delivery.posters.pop_front() {
-            let request = AlertRequest::Post(delivery.alert.clone());
-            self.forwarded.ask(poster, &request, delivery, deadline.min(now + ATTEMPT_TIMEOUT), outbox);
+            delivery.attempt_deadline = deadline.min(now + ATTEMPT_TIMEOUT);
+            self.forward(poster, delivery, outbox);
         } else {
-            self.queue.push_back(Queued { alert: delivery.alert, caller, deadline });
+            self.queue.push_back(Queued { alert: delivery.alert, caller, since: now, deadline });
         }
     }
 
     fn post(&mut self, queued: Queued, chat: &mut Chat, group: &mut Group, outbox: &mut Outbox, now: Now) {
-        let Queued { mut alert, caller, deadline } = queued;
+        let Queued { mut alert, caller, deadline, .. } = queued;
         let receiver = match caller {
             Caller::Driver(_) => group.me().id,
             Caller::Peer(requester) => requester.peer,
@@ -176,6 +206,17 @@ impl Alerts {
             }
             Err(error) => caller.answer(Err(error), outbox),
         }
+    }
+}
+
+impl Received {
+    fn route(self, chat: &Chat, group: &Group) -> Result<Delivery, AlertError> {
+        let Self { request, mut alert, since } = self;
+        text::check(&alert.text).map_err(|_| AlertError::Text)?;
+        chat.place_alert(&mut alert, false);
+        let mut posters = VecDeque::from(posting::posters(alert.hook, chat, group)?);
+        posters.retain(|poster| *poster != group.me().id);
+        Ok(Delivery { request, alert, posters, attempt_deadline: since, deadline: since + POST_TIMEOUT })
     }
 }
 

@@ -1,5 +1,7 @@
 //! Who posts a hook's alert, and how it becomes a message.
 
+use std::time::{Duration, Instant};
+
 use chat::{Alert, AlertError, Annotation, Chat, HookId};
 use group::{Group, Name, Now, SayError, text};
 use history::MessageId;
@@ -9,6 +11,9 @@ use crate::holdback;
 
 /// The entries and bytes of the backlog that alerts leave to this member's people and programs.
 const RESERVE: (u64, usize) = (200, 3 * text::MAX_TEXT_BYTES);
+
+/// The longest time for which an alert waits for a member that is arriving.
+pub(super) const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) fn post(
     alert: &Alert,
@@ -27,6 +32,13 @@ pub(crate) fn post(
         sent.map_err(|error| if matches!(error, SayError::Ended(_)) { AlertError::Ended } else { AlertError::Backlog })
     };
     chat.post_alert(alert, receiver, send, now)
+}
+
+/// Returns true if an alert that has waited `since` then should wait some more. While a member arrives, only some of the
+/// others know that it has a page, and it may not know the hook. Copies would then end up at different posters.
+pub(super) fn must_wait(since: Instant, chat: &Chat, group: &Group, now: Instant) -> bool {
+    let is_introduced = |peer| group.partners().contains(&peer) && chat.contacts().any(|known| known == (peer, true));
+    now < since + ARRIVAL_TIMEOUT && !group.arrivals(ARRIVAL_TIMEOUT, now).all(is_introduced)
 }
 
 /// Returns the members that a hook's alert goes to, in the order in which they are tried. The last is this member.

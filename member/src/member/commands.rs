@@ -42,10 +42,7 @@ impl Member {
     /// Takes an alert from its sender, and has it posted here or at another member. [`Output::AlertAnswered`] follows
     /// within 9 s, and is `Ok` only if the message would survive the death of the member that posted it.
     pub fn deliver_alert(&mut self, request: u64, alert: Alert, now: Now) {
-        let Self { alerts, chat, group, outbox, .. } = self;
-        if let Err(error) = alerts.deliver(request, alert, chat.get(), group, outbox, now.instant) {
-            outbox.push_back(Output::AlertAnswered(request, Err(error)));
-        }
+        self.alerts.deliver(request, alert, now.instant);
     }
 
     /// Posts an alert that `receiver` got from its sender, unless it is a copy. Either way, returns its message.

@@ -24,6 +24,29 @@ fn copies_at_several_members_become_one_message() {
 }
 
 #[test]
+fn copies_become_one_message_while_their_poster_is_joining() {
+    for seed in 0..30 {
+        let (mut world, hosts, hook) = crew(seed, 3, 1.0);
+        world.rules(Rule::split(&hosts[..1], &hosts[1..], for_(secs(8))));
+        world.run(secs(8));
+        let lists_all = |world: &World, host| world.group(host).is_some_and(|group| group.members().len() == 3);
+        world.run_until(secs(10), ms(1), |world| hosts[1..].iter().all(|host| lists_all(world, *host))).unwrap();
+        let requests = [1, 2].map(|at| world.send_alert(hosts[at], hook, "down").unwrap());
+        let [one, other] = requests.map(|request| world.await_alert(request).unwrap());
+        assert_eq!(one, other, "seed {seed}");
+    }
+}
+
+#[test]
+fn an_alert_stays_with_its_poster_when_the_route_changes() {
+    let (mut world, hosts, hook) = crew(1, 3, 1.0);
+    let request = world.send_alert(hosts[2], hook, "down").unwrap();
+    world.break_link(hosts[0], hosts[2]);
+    world.await_alert(request).unwrap();
+    assert_eq!(world.poster_of(request), Some(hosts[0]));
+}
+
+#[test]
 fn an_alert_passes_over_a_poster_that_hangs() {
     let (mut world, hosts, hook) = crew(1, 3, 1.0);
     world.pause(hosts[0]);
