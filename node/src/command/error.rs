@@ -195,23 +195,11 @@ impl CommandError {
     pub(crate) fn code(&self) -> &'static str {
         match self {
             Self::Bad(_) | Self::Invalid(_) => "bad_command",
-            Self::Busy(_)
-            | Self::Unread
-            | Self::Crowded(_)
-            | Self::TooManyHolders(_)
-            | Self::Unanswered
-            | Self::History(HistoryError::Short(_)) => "busy",
+            Self::Busy(_) | Self::Unread | Self::Crowded(_) | Self::TooManyHolders(_) | Self::Unanswered => "busy",
             Self::Say(SayError::Text(error))
             | Self::Msg(MsgError::Text(error))
-            | Self::Keep(KeepError::Text(error))
-            | Self::Propose(ProposeError::Text(error)) => match error {
-                TextError::Empty => "empty",
-                TextError::TooLong(_) => "too_long",
-            },
-            Self::Propose(ProposeError::Empty) => "empty",
-            Self::Say(SayError::BacklogFull(_))
-            | Self::Propose(ProposeError::BacklogFull(_))
-            | Self::Vote(VoteError::BacklogFull(_)) => "backlog_full",
+            | Self::Keep(KeepError::Text(error)) => text_code(error),
+            Self::Say(SayError::BacklogFull(_)) | Self::Vote(VoteError::BacklogFull(_)) => "backlog_full",
             Self::Msg(MsgError::UnknownMember(_)) | Self::Remove(RemoveError::Refused(RemoveRefusal::Unknown)) => {
                 "unknown_member"
             }
@@ -228,7 +216,7 @@ impl CommandError {
             Self::NameRefused { refusal: NameRefusal::Invalid(_), .. } => "bad_name",
             Self::NameRefused { .. } | Self::HookName(_) | Self::Reserved(_) => "name_in_use",
             Self::Calc(CalcError::Expression(_)) => "bad_expression",
-            Self::Propose(ProposeError::NoQuorum) | Self::Vote(VoteError::NoQuorum) => "no_quorum",
+            Self::Vote(VoteError::NoQuorum) => "no_quorum",
             Self::NoCopy(_) => "unknown_file",
             Self::NoPage | Self::NoReceiver => "no_page",
             Self::NoMessage(_) | Self::Post(PostError::Unknown(_)) => "unknown_message",
@@ -239,12 +227,10 @@ impl CommandError {
             }
             Self::Keep(KeepError::Ended(_)) => "left",
             Self::Post(_) | Self::Keep(_) | Self::Full(_) => "quota",
-            Self::Propose(ProposeError::TooMany) => "too_many_proposals",
+            Self::Propose(error) => propose_code(error),
             Self::NoProposal(_) | Self::Vote(VoteError::UnknownProposal(_)) => "unknown_proposal",
             Self::Vote(VoteError::NotAnElector) => "not_an_elector",
-            Self::History(HistoryError::Words(_)) => "no_words",
-            Self::History(HistoryError::Disk(_)) => "disk_failed",
-            Self::History(HistoryError::Gone(_)) => "gone",
+            Self::History(error) => history_code(error),
             Self::NeededVoter(_) | Self::Ambiguous(_) | Self::NameInUse(_) => "not_removable",
             Self::TooFewDisks(_) => "too_few_disks",
             Self::StepDown(error) => step_down_code(error),
@@ -265,14 +251,40 @@ impl CommandError {
             | Self::Say(SayError::Ended(_))
             | Self::Msg(MsgError::Ended(_))
             | Self::Leader(LeaderError::Ended(_))
-            | Self::History(HistoryError::Ended(_))
             | Self::Calc(CalcError::Leader(LeaderError::Ended(_)))
             | Self::Remove(RemoveError::Leader(LeaderError::Ended(_)))
             | Self::Allow(AllowError::Leader(LeaderError::Ended(_)))
-            | Self::Propose(ProposeError::Ended(_))
             | Self::Vote(VoteError::Ended(_))
             | Self::Topic(_) => "left",
         }
+    }
+}
+
+fn text_code(error: &TextError) -> &'static str {
+    match error {
+        TextError::Empty => "empty",
+        TextError::TooLong(_) => "too_long",
+    }
+}
+
+fn history_code(error: &HistoryError) -> &'static str {
+    match error {
+        HistoryError::Words(_) => "no_words",
+        HistoryError::Gone(_) => "gone",
+        HistoryError::Short(_) => "busy",
+        HistoryError::Disk(_) => "disk_failed",
+        HistoryError::Ended(_) => "left",
+    }
+}
+
+fn propose_code(error: &ProposeError) -> &'static str {
+    match error {
+        ProposeError::Empty => "empty",
+        ProposeError::Text(error) => text_code(error),
+        ProposeError::TooMany => "too_many_proposals",
+        ProposeError::NoQuorum => "no_quorum",
+        ProposeError::BacklogFull(_) => "backlog_full",
+        ProposeError::Ended(_) => "left",
     }
 }
 

@@ -363,14 +363,8 @@ impl Command {
                 node.allow(peer).await?;
                 Reply::Allowed { peer }
             }
-            Self::Invite { seconds } => {
-                reports::check_address(node).await?;
-                Reply::Invited { invitation: node.access().invite_once(Duration::from_secs(seconds))?, seconds }
-            }
-            Self::InviteAll => {
-                reports::check_address(node).await?;
-                Reply::InvitedAll { invitation: node.access().invitation() }
-            }
+            Self::Invite { seconds } => invite(node, Some(seconds)).await?,
+            Self::InviteAll => invite(node, None).await?,
             Self::Takeover { lost } => take_over(node, lost).await?,
             Self::Status => reports::status(node, node.status().await?, Some(node.details().await?)).await?,
             Self::Doctor => reports::diagnosis(node).await?,
@@ -387,6 +381,13 @@ impl Command {
 pub(crate) async fn members_only(node: &Node) -> CommandError {
     let refuse = |status: Status| CommandError::Invalid(format!("only members do that: ask {}", status.name));
     node.status().await.map_or_else(CommandError::from, refuse)
+}
+
+/// Makes an invitation that works once within so many seconds, or else returns the lasting one.
+async fn invite(node: &Node, seconds: Option<u64>) -> Outcome {
+    reports::check_address(node).await?;
+    let Some(seconds) = seconds else { return Ok(Reply::InvitedAll { invitation: node.access().invitation() }) };
+    Ok(Reply::Invited { invitation: node.access().invite_once(Duration::from_secs(seconds))?, seconds })
 }
 
 async fn take_over(node: &Node, lost: Vec<String>) -> Outcome {

@@ -131,7 +131,9 @@ impl FrontEnd for Console {
         let callee = self.conversation.callee();
         let hint = self.attendant.as_mut().and_then(|attendant| attendant.handle(&update, callee, now));
         let mut shown = Vec::from_iter(self.transcript.handle_change(&update));
-        if let (Update::Room(room), Some(attendant)) = (&update, &self.attendant) {
+        if let Update::Room(room) = &update
+            && let Some(attendant) = &self.attendant
+        {
             shown.extend(self.rooms.handle(room));
             attendant.terminal.present.set_rooms(self.rooms.names());
         }
