@@ -71,7 +71,10 @@ impl Consul {
 }
 
 async fn accept(listener: PlainListener, tls: Option<Tls>, server: Rc<Server>, spawner: LocalSpawner) {
-    let (open, limit) = (Tally::default(), descriptors::for_consul().min(MAX_CONNECTIONS));
+    let open = Tally::default();
+    // Blocking reads may take the API's whole share of descriptors, so other requests get a quarter more.
+    let share = descriptors::for_consul();
+    let limit = (share + share / 4).min(MAX_CONNECTIONS);
     let idle = Rc::new(RefCell::new(Strangers::<PlainStream>::new(usize::MAX)));
     for number in 0.. {
         let (stream, remote) = next_connection("a client of the Consul API", || listener.accept()).await;

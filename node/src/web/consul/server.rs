@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use folkmoot::internal::descriptors;
 use folkmoot::{GatewayToken, LockError, Node};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use hyper::StatusCode;
@@ -19,7 +20,7 @@ use super::super::guard::{self, Guard};
 use super::super::tally::Tally;
 use super::answer::{self, Answer};
 use super::request::{Call, Refusal, parse};
-use crate::session::seats::{Purpose, Seats};
+use crate::session::seats::{Purpose, Seat, Seats};
 
 /// The most reads that block at once, beside a reserve.
 const MAX_BLOCKED: usize = 256;
@@ -44,7 +45,7 @@ impl Server {
             node,
             guard,
             token,
-            blocked: Seats::new("the Consul API", "blocking reads", MAX_BLOCKED),
+            blocked: Seats::new("the Consul API", "blocking reads", MAX_BLOCKED.min(descriptors::for_consul())),
             unread: Tally::default(),
         }
     }
@@ -119,7 +120,7 @@ impl Server {
     async fn read(&self, node: &Node, query: Query, blocking: Option<(u64, Duration)>) -> Result<Found, Refusal> {
         let began = Instant::now();
         let (known, wait) = blocking.unwrap_or_default();
-        let mut seat = blocking.and_then(|_| self.blocked.take(purpose(&query)));
+        let mut seat = blocking.and_then(|_| self.take_seat(MAX_BLOCKED, &query));
         loop {
             let request = match wait.saturating_sub(began.elapsed()) {
                 left if left.is_zero() || seat.is_none() => Request::Read(query.clone()),
@@ -131,13 +132,20 @@ impl Server {
             }
             // `consul lock` watches the key that it holds, and kills its command if that fails.
             let is_held = found.items.iter().any(|item| item.holder.is_some());
-            seat = is_held.then(|| self.blocked.take_below(MAX_BLOCKED_ON_LOCKS, purpose(&query))).flatten();
+            seat = is_held.then(|| self.take_seat(MAX_BLOCKED_ON_LOCKS, &query)).flatten();
             if seat.is_none() {
-                let why =
-                    format!("{MAX_BLOCKED} reads are blocked at this member already: watch a prefix, or ask another");
+                let limit = MAX_BLOCKED.min(descriptors::for_consul());
+                let why = format!("{limit} reads are blocked at this member already: watch a prefix, or ask another");
                 return Err(Refusal(StatusCode::SERVICE_UNAVAILABLE, why));
             }
         }
+    }
+
+    fn take_seat(&self, limit: usize, query: &Query) -> Option<Seat> {
+        if self.blocked.count() >= descriptors::for_consul() {
+            return None;
+        }
+        self.blocked.take_below(limit, purpose(query))
     }
 }
 
