@@ -101,7 +101,8 @@ function depart({ id, name, reason, detail }) {
   members.delete(personOf(id));
   away.add(name);
   announce(bold(name), reason === 'left' ? ' is leaving the chat' : ` is gone: ${visible(detail)}`);
-  showPeople();
+  if (members.size > CROWD) redraw ||= setTimeout(redrawPeople, REDRAW_DELAY);
+  else showPeople();
 }
 
 /** @param {string[]} lost */
