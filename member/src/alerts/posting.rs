@@ -37,7 +37,11 @@ pub(crate) fn post(
 /// Returns true if an alert that has waited `since` then should wait some more. While a member arrives, only some of the
 /// others know that it has a page, and it may not know the hook. Copies would then end up at different posters.
 pub(super) fn must_wait(since: Instant, chat: &Chat, group: &Group, now: Instant) -> bool {
-    let is_introduced = |peer| group.partners().contains(&peer) && chat.contacts().any(|known| known == (peer, true));
+    let is_introduced = |peer| {
+        // A peer's facts can overtake its hello, without which it counts as too old to post.
+        let has_facts = chat.contacts().any(|contact| contact == (peer, true));
+        has_facts && !group.predates_identities(peer) && group.partners().contains(&peer)
+    };
     now < since + ARRIVAL_TIMEOUT && !group.arrivals(ARRIVAL_TIMEOUT, now).all(is_introduced)
 }
 
