@@ -139,7 +139,6 @@ impl Shared {
                     }
                 }
                 Received::Relayed(class, frame) => self.relay(&link, class, frame, &mut outlet).await,
-                Received::Links(_) if self.is_leftover(&link) => {}
                 Received::Links(links) => self.handle_links(peer, links).await,
                 Received::Hash(hash) => {
                     let now = Instant::now();
@@ -165,13 +164,6 @@ impl Shared {
         if is_announced {
             self.redial(&link, reason);
         }
-    }
-
-    /// Returns true if a lost peer has closed this link already. A peer that dies just after a handshake leaves a
-    /// greeting behind, which would bring it back for a moment.
-    fn is_leftover(&self, link: &Link) -> bool {
-        let peer = link.peer.id;
-        link.stream().is_read_closed() && self.overlay(|overlay| overlay.knows(peer) && !overlay.is_reachable(peer))
     }
 
     /// Takes a link out of the mesh while it is suspected, and back in once it resumes. Returns true if it is in.
