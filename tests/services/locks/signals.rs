@@ -50,7 +50,7 @@ fn one_sigterm_reaches_every_process_once() {
 fn the_cleanup_after_a_signal_to_the_group_runs_to_its_end() {
     let trio = Trio::new();
     let _alice = solo(&trio, &[]);
-    let script = "trap 'timeout 60 sleep 1 && exit 9' TERM; sleep 600 & echo ready; wait";
+    let script = "trap 'timeout 60 sleep 1 && exit 9' TERM; (echo ready; exec sleep 600) & wait";
     let mut command = program::clean("setsid");
     command.arg(program::node()).args(["run", "--once", "k", "--control", "alice.sock", "--", "sh", "-c", script]);
     let run = spawn("run", command.current_dir(&trio.home));
