@@ -8,7 +8,7 @@
 //! one of that series counts too. That holds only for a copy from another member, because a sender may really repeat itself,
 //! and only across alerts of other series, because one without a series may have resolved it.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use group::{Message, Name, Now, Timestamp};
@@ -87,8 +87,8 @@ struct Posted {
     seen_at: Instant,
     /// True if it arrived after a later one. Then neither is clearly the previous one.
     is_late: bool,
-    /// The members that have received its body, as far as they passed it to this one.
-    receivers: Vec<PeerId>,
+    /// The members that have received its body, as far as they passed it to this one, with the keys of their copies.
+    receivers: BTreeMap<PeerId, MessageKey>,
 }
 
 impl Alert {
@@ -124,9 +124,9 @@ impl Alerts {
         if !shares(previous, HASHES.0 + HASHES.1) || !previous.is_fresh(now) || previous.is_late {
             return None;
         }
-        let is_new_receiver = !previous.receivers.contains(&receiver);
-        previous.receivers.extend(is_new_receiver.then_some(receiver));
-        (unrelated == 0 || is_new_receiver).then_some(previous.id)
+        // A receiver that asks again uses the same key, whereas a sender that repeats itself causes a new one.
+        let is_first_copy = *previous.receivers.entry(receiver).or_insert(key) == key;
+        (unrelated == 0 || is_first_copy).then_some(previous.id)
     }
 
     /// Takes an alert out of its hook's share.
@@ -155,7 +155,8 @@ impl Alerts {
         }
         let last = self.recent.iter().rfind(|posted| posted.author == *author);
         let is_late = receiver.is_none() && last.is_some_and(|last| last.sent_at > sent_at);
-        let (author, receivers) = (author.clone(), receiver.into_iter().collect());
+        let author = author.clone();
+        let receivers = receiver.into_iter().map(|receiver| (receiver, key)).collect();
         self.recent.push_back(Posted { id, author, key, sent_at, seen_at: now.instant, is_late, receivers });
     }
 }

@@ -63,6 +63,16 @@ fn interleaved_copies_are_recognised_within_their_series_but_a_senders_own_repea
 }
 
 #[test]
+fn a_copy_that_its_receiver_passes_on_again_is_still_a_copy() {
+    let mut poster = Poster::new();
+    let first = [(0, "db"), (1, "db"), (0, "web")].map(|(receiver, series)| poster.post(receiver, (series, "down"), 0));
+    assert_eq!(first, [true, false, true].map(Ok));
+    // The next alert gets the key of the second again.
+    poster.1 = 1;
+    assert_eq!(poster.post(1, ("db", "down"), 0), Ok(false));
+}
+
+#[test]
 fn an_alert_without_a_series_may_have_resolved_any_other() {
     assert_eq!(Poster::posts([(0, "db", "down"), (1, "", "up"), (2, "db", "down")]), [true; 3]);
     assert_eq!(Poster::posts([(0, "", "down"), (1, "db", "up"), (2, "", "down")]), [true; 3]);
