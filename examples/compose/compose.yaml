@@ -17,6 +17,8 @@ x-container: &container
 x-member: &member
   <<: *container
   restart: unless-stopped
+  # Without this, Podman 4.3 gives a container that Compose has made no time to stop, and kills it.
+  stop_grace_period: 10s
   depends_on:
     secret: { condition: service_completed_successfully }
 
