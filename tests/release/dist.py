@@ -27,6 +27,14 @@ def examples(page, language):
     return re.findall(rf"^```{language}\n(.*?)^```", (ROOT / page).read_text(), re.DOTALL | re.MULTILINE)
 
 
+def example(page, language, words):
+    """Returns the one block of code in a page that has these words."""
+    found = [block for block in examples(page, language) if words in block]
+    if len(found) != 1:
+        raise AssertionError(f"{page} has {len(found)} blocks of {language} with `{words}`")
+    return found[0]
+
+
 def attempt(*command, **options):
     return subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, **options)
 

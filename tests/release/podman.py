@@ -18,6 +18,8 @@ log_driver = "k8s-file"
 runtime = "runc"
 cgroup_manager = "cgroupfs"
 events_logger = "none"
+[network]
+network_backend = "netavark"
 """
 
 
@@ -54,16 +56,19 @@ class PodmanCase(PackagesCase):
     def setUp(self):
         super().setUp()
         (self.work / "containers.conf").write_text(SETTINGS)
-        # The tests run health checks themselves, rather than leave that to the machine's systemd.
-        self.podman = ["env", f"CONTAINERS_CONF={self.work}/containers.conf", "DISABLE_HC_SYSTEMD=true", "podman"]
-        self.podman += [f"--{folder}={self.work}/{folder}" for folder in ("root", "runroot", "tmpdir")]
         self.switch, self.addresses, self.numbers = self.namespace(), {}, itertools.count(1)
+        # Podman's bridges and firewall rules stay out of the machine's own network.
+        self.podman = ["nsenter", f"--net=/run/netns/{self.switch}"]
+        # The tests run health checks themselves, rather than leave that to the machine's systemd.
+        self.podman += ["env", f"CONTAINERS_CONF={self.work}/containers.conf", "DISABLE_HC_SYSTEMD=true", "podman"]
+        folders = ("root", "runroot", "tmpdir", "network-config-dir")
+        self.podman += [f"--{folder}={self.work}/{folder}" for folder in folders]
         run("ip", "-n", self.switch, "link", "add", "switch", "up", "type", "bridge")
         self.publish_names()
         self.addCleanup(self.remove_containers)
         run(*self.podman, "load", "--input", packaged("*-x86_64-image.tar"))
 
-    def launch(self, name, *options, command=(), image=IMAGE):
+    def launch(self, name, *options, command=()):
         """Starts a container, at an address that none has had before."""
         number, namespace = next(self.numbers), self.namespace()
         port = f"port{number}"
@@ -74,7 +79,7 @@ class PodmanCase(PackagesCase):
         self.addresses[name] = f"10.46.0.{number}"
         self.publish_names()
         network = [f"--network=ns:/run/netns/{namespace}", "--dns=none", f"--volume={self.work}/hosts:/etc/hosts:ro"]
-        run(*self.podman, "run", "--detach", "--pull=never", f"--name={name}", *network, *options, image, *command)
+        run(*self.podman, "run", "--detach", "--pull=never", f"--name={name}", *network, *options, IMAGE, *command)
         return Container(name, self.podman)
 
     def remove(self, container):
@@ -88,7 +93,8 @@ class PodmanCase(PackagesCase):
         os.chmod(self.work / "hosts", 0o644)
 
     def remove_containers(self):
-        self.logs = {name: attempt(*self.podman, "logs", "--tail=20", name).stderr for name in self.addresses}
+        names = run(*self.podman, "ps", "--all", "--format={{.Names}}").split()
+        self.logs = {name: attempt(*self.podman, "logs", "--tail=20", name).stderr for name in names}
         run(*self.podman, "rm", "--all", "--force", "--time=0")
         # Podman leaves its store mounted on itself.
         attempt("umount", self.work / "root/overlay")
