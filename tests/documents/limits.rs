@@ -1,4 +1,4 @@
-//! The values that people read in `docs/limits.md` are those of the constants in the code.
+//! The values that people read in the two pages of limits are those of the constants in the code.
 
 use std::fs;
 
@@ -18,12 +18,8 @@ const SHARED: [&str; 6] = [
 
 #[test]
 fn every_limit_has_the_value_of_its_constant() {
-    let limits = Document::read(program::root().join("docs/limits.md"));
-    let is_row = |text: &str| text.starts_with('|') && !text.starts_with("| what |") && !text.starts_with("| ---");
-    let rows: Vec<_> = limits.lines().filter(|line| is_row(line.text)).collect();
-    let faults = rows.iter().filter_map(|row| Some(format!("{}: {}", limits.place(row), compare(row.text).err()?)));
-    assert_none(&faults.collect::<Vec<_>>());
-    assert!(rows.len() > 50, "only {} limits were found", rows.len());
+    assert_rows_match("docs/limits.md", 30);
+    assert_rows_match("docs/internals/limits.md", 300);
 }
 
 #[test]
@@ -33,6 +29,15 @@ fn a_wrong_number_or_unit_is_noticed() {
     for wrong in ["65,536 B", "64 KiB", "65,535 KiB", "large"] {
         assert!(row(wrong).is_err(), "{wrong}");
     }
+}
+
+fn assert_rows_match(page: &str, min_rows: usize) {
+    let limits = Document::read(program::root().join(page));
+    let is_row = |text: &str| text.starts_with('|') && !text.starts_with("| what |") && !text.starts_with("| ---");
+    let rows: Vec<_> = limits.lines().filter(|line| is_row(line.text)).collect();
+    let faults = rows.iter().filter_map(|row| Some(format!("{}: {}", limits.place(row), compare(row.text).err()?)));
+    assert_none(&faults.collect::<Vec<_>>());
+    assert!(rows.len() >= min_rows, "only {} limits were found in {page}", rows.len());
 }
 
 fn compare(row: &str) -> Result<(), String> {
