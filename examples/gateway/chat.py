@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A chat client for the gateway of a mesh: Python's standard library, and docs/guide/gateway.md.
+"""A chat client for the gateway of a mesh: Python's standard library, and docs/reference/gateway.md.
 
     chat.py [--token-file PATH] NAME HOST:PORT [HOST:PORT ...]
 

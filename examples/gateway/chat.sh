@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 #
-# A chat client for the gateway of a mesh, in bash alone: docs/guide/gateway.md.
+# A chat client for the gateway of a mesh, in bash alone: docs/reference/gateway.md.
 #
 #   chat.sh NAME HOST PORT [TOKEN_FILE]
 #

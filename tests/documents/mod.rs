@@ -52,8 +52,8 @@ fn every_relative_link_leads_to_a_file_and_a_heading_that_exist() {
 #[test]
 fn the_guide_shows_the_very_script_that_is_tested_with_ntfy() {
     let [guide, script] =
-        ["docs/guide/people.md", "examples/ntfy/page.sh"].map(|path| Document::read(program::root().join(path)).text);
-    assert!(guide.contains(&format!("```sh\n{script}```")), "copy examples/ntfy/page.sh into docs/guide/people.md");
+        ["docs/guide/paging.md", "examples/ntfy/page.sh"].map(|path| Document::read(program::root().join(path)).text);
+    assert!(guide.contains(&format!("```sh\n{script}```")), "copy examples/ntfy/page.sh into docs/guide/paging.md");
 }
 
 /// Returns the targets of the links in a line of Markdown, code aside.

@@ -8,7 +8,7 @@ use super::Document;
 
 #[test]
 fn the_reference_has_every_option_and_no_other() {
-    let reference = Document::read(program::root().join("docs/guide/options.md"));
+    let reference = Document::read(program::root().join("docs/reference/options.md"));
     let documented: BTreeSet<_> = long_options(&reference.text).collect();
     let usages = help::usages(program::node());
     let offered: BTreeSet<_> = usages.iter().flat_map(|usage| long_options(usage)).collect();

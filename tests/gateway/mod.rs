@@ -1,4 +1,4 @@
-//! Clients of the gateway, in a real mesh. What each byte means is in `docs/guide/gateway.md`.
+//! Clients of the gateway, in a real mesh. What each byte means is in `docs/reference/gateway.md`.
 
 mod chatting;
 mod dying;

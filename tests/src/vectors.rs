@@ -1,4 +1,4 @@
-//! Recorded conversations with a gateway, in the format of `docs/guide/vectors.txt`.
+//! Recorded conversations with a gateway, in the format of `docs/reference/vectors.txt`.
 
 use serde_json::json;
 
