@@ -18,6 +18,8 @@ log_driver = "k8s-file"
 runtime = "runc"
 cgroup_manager = "cgroupfs"
 events_logger = "none"
+# By default, each `compose exec` leaves a process behind for five minutes.
+exit_command_delay = 5
 [network]
 network_backend = "netavark"
 """
@@ -59,8 +61,9 @@ class PodmanCase(PackagesCase):
         self.switch, self.addresses, self.numbers = self.namespace(), {}, itertools.count(1)
         # Podman's bridges and firewall rules stay out of the machine's own network.
         self.podman = ["nsenter", f"--net=/run/netns/{self.switch}"]
+        self.podman += ["env", f"CONTAINERS_CONF={self.work}/containers.conf"]
         # The tests run health checks themselves, rather than leave that to the machine's systemd.
-        self.podman += ["env", f"CONTAINERS_CONF={self.work}/containers.conf", "DISABLE_HC_SYSTEMD=true", "podman"]
+        self.podman += ["DISABLE_HC_SYSTEMD=true", "podman"]
         folders = ("root", "runroot", "tmpdir", "network-config-dir")
         self.podman += [f"--{folder}={self.work}/{folder}" for folder in folders]
         run("ip", "-n", self.switch, "link", "add", "switch", "up", "type", "bridge")
@@ -79,7 +82,8 @@ class PodmanCase(PackagesCase):
         self.addresses[name] = f"10.46.0.{number}"
         self.publish_names()
         network = [f"--network=ns:/run/netns/{namespace}", "--dns=none", f"--volume={self.work}/hosts:/etc/hosts:ro"]
-        run(*self.podman, "run", "--detach", "--pull=never", f"--name={name}", *network, *options, IMAGE, *command)
+        options = ("--detach", "--pull=never", f"--name={name}", *network, *options)
+        run(*self.podman, "run", *options, IMAGE, *command)
         return Container(name, self.podman)
 
     def remove(self, container):
@@ -93,8 +97,8 @@ class PodmanCase(PackagesCase):
         os.chmod(self.work / "hosts", 0o644)
 
     def remove_containers(self):
-        names = run(*self.podman, "ps", "--all", "--format={{.Names}}").split()
-        self.logs = {name: attempt(*self.podman, "logs", "--tail=20", name).stderr for name in names}
+        for name in run(*self.podman, "ps", "--all", "--format={{.Names}}").split():
+            self.logs[name] = attempt(*self.podman, "logs", "--tail=20", name).stderr
         run(*self.podman, "rm", "--all", "--force", "--time=0")
         # Podman leaves its store mounted on itself.
         attempt("umount", self.work / "root/overlay")

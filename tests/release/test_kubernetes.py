@@ -1,4 +1,4 @@
-"""The Kubernetes manifest at a real API server. There is no node, so test_image.py runs the pods."""
+"""The Kubernetes manifest at a real API server, without nodes. test_image.py runs the pods."""
 
 import json
 import secrets
