@@ -3,6 +3,7 @@
 use group::Name;
 use serde::Serialize;
 
+use super::instance::identifying_words;
 use crate::alerts::series_of;
 use crate::id::MessageKey;
 
@@ -116,18 +117,9 @@ impl Line {
     }
 }
 
-/// Hashes the words that stay the same while an alert lasts, which are all but mentions and measurements.
 fn instance_of<'a>(details: impl Iterator<Item = &'a Line>) -> Option<String> {
-    let is_measurement = |word: &str| word.starts_with(|c: char| c.is_ascii_digit()) && !is_address(word);
-    let words = details.flat_map(|line| line.text.split([' ', '\t', '=', '(']));
-    let words: Vec<_> =
-        words.filter(|word| !word.is_empty() && !word.starts_with('@') && !is_measurement(word)).collect();
+    let words: Vec<_> = details.flat_map(|line| identifying_words(&line.text)).collect();
     (!words.is_empty()).then(|| digest(words.join(" ").as_bytes()))
-}
-
-/// Tells an IP address, even with a port or punctuation, from a decimal or a time.
-fn is_address(word: &str) -> bool {
-    word.matches('.').count() >= 3 || word.contains("::") || word.matches(':').count() >= 7
 }
 
 fn digest(bytes: &[u8]) -> String {
@@ -196,6 +188,26 @@ mod tests {
             ("[FIRING:1] Disk db1\n**Firing**", "[RESOLVED] Disk db1\n**Resolved**", true),
         ] {
             assert_eq!(headline(resolved, "").is_same_alert(&headline(firing, "")), ends, "{resolved}");
+        }
+    }
+
+    #[test]
+    fn only_measurements_may_differ_between_an_alert_and_its_resolution() {
+        for (firing, resolved, ends) in [
+            ("shard 1", "shard 2", false),
+            ("shard=1 at 98%", "shard=2 at 10%", false),
+            ("container 3f2a", "container 9c1b", false),
+            ("zone 1b", "zone 1d", false),
+            ("device 00:11:22:33:44:55", "device 00:11:22:33:44:56", false),
+            ("分片1", "分片2", false),
+            ("shard 1 at 98%.", "shard 1 at 7 %.", true),
+            ("temp -5°C", "temp 3°C", true),
+            ("900 MB left, load 12.5", "2.5GB left, load 0.3", true),
+            ("zeus at 2026-01-01 09:15", "zeus at 2026-01-02 10:20", true),
+            ("磁盘使用率98%。", "磁盘使用率40%。", true),
+        ] {
+            let alert = headline(&format!("[FIRING] A\n{firing}"), "");
+            assert_eq!(headline(&format!("[RESOLVED] A\n{resolved}"), "").is_same_alert(&alert), ends, "{resolved}");
         }
     }
 

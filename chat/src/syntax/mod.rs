@@ -9,6 +9,7 @@
 //! from its message. Front ends get the result as [`Parts`], and never parse it themselves.
 
 mod headline;
+mod instance;
 pub(crate) mod label;
 mod reaction;
 
