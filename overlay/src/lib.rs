@@ -69,6 +69,7 @@ mod patience;
 mod peer;
 mod peering;
 mod refusal;
+mod scale;
 
 pub use crate::class::Class;
 pub use crate::codec::{MAX_MESSAGE_BYTES, decode, encode};
@@ -80,3 +81,4 @@ pub use crate::patience::{MAX_PATIENCE, Patience};
 pub use crate::peer::{Address, Incarnation, MAX_PEER_NAME_BYTES, PeerId, PeerInfo};
 pub use crate::peering::{Action, Connection, DialId, Peering};
 pub use crate::refusal::{DialError, DialFailure, LEVEL_2_VERSION, LEVEL_3_VERSION, PROTOCOL_VERSION, Refusal};
+pub use crate::scale::{FANOUT, stretch};

@@ -35,7 +35,7 @@ use fixedbitset::FixedBitSet;
 use tracing::debug;
 
 use self::detours::Detours;
-use self::differences::Differences;
+use self::differences::{COMPARE_AFTER, Differences};
 use self::gathering::Gathering;
 pub use self::message::{Change, LinkState, Message, Relay, Version};
 use self::paths::Paths;
@@ -43,6 +43,7 @@ pub use self::route::{Route, Verdict};
 use self::table::{ME, Table};
 use crate::event::{Event, Farewell, Unreachable};
 use crate::peer::{Incarnation, PeerId, PeerInfo};
+use crate::scale::stretch;
 
 /// The time for which the state of an unreachable peer is kept. A split that heals sooner needs no new state.
 const FORGET_AFTER: Duration = Duration::from_secs(60);
@@ -213,7 +214,9 @@ impl Overlay {
         if self.neighbour(from).is_none() || hash == self.table_hash() {
             return self.differences.end(from);
         }
-        if self.differences.note(from, now) {
+        // While a large mesh forms, tables differ by design, because news is held back.
+        let patience = if self.gathering.is_busy(now) { stretch(COMPARE_AFTER, self.known()) } else { COMPARE_AFTER };
+        if self.differences.note(from, patience, now) {
             debug!(peer = %from, "its table differs from this one");
             let mut versions: Vec<_> = self.versions().collect();
             versions.sort_unstable();
@@ -225,6 +228,8 @@ impl Overlay {
     pub fn handle_timeout(&mut self, now: Instant) {
         if self.gathering.take_announcement(now) {
             self.announce();
+        }
+        if self.gathering.take_forwarding(now) {
             self.pass_on();
         }
         if self.gathering.take_introduction(now) {

@@ -11,6 +11,7 @@ use super::message::{Change, LinkState, Message, Version};
 use super::table::{Known, ME};
 use crate::event::Event;
 use crate::peer::{Incarnation, PeerId, PeerInfo};
+use crate::scale::FANOUT;
 
 /// The number of ids at which a message of whole states is long enough: some 64 KiB.
 const IDS_AT_ONCE: usize = 4096;
@@ -78,8 +79,9 @@ impl Overlay {
         } else {
             return;
         }
-        // The change that announces the neighbour to everybody is still to come, and this peer must pass it on.
-        if !reached {
+        // The change that announces the neighbour to everybody is still to come, and this peer must pass it on. In a
+        // large mesh it waits with the other news, or each of the neighbour's new links would announce it again.
+        if !reached && self.known() <= FANOUT {
             self.unannounced.insert(state.peer.id);
         }
     }
@@ -122,6 +124,7 @@ impl Overlay {
     /// Passes on the gathered states of peers with new links.
     pub(super) fn pass_on(&mut self) {
         let mut news = News::new();
+        let shares_work = self.untold.len() > FANOUT;
         for (peer, tellers) in std::mem::take(&mut self.untold) {
             let Some((number, state)) = self.table.number(peer).and_then(|of| Some((of, self.table.state(of)?))) else {
                 continue;
@@ -133,6 +136,9 @@ impl Overlay {
             for teller in tellers.iter().filter_map(|teller| self.table.number(*teller)) {
                 audience.intersect_with(&self.audience(teller, number));
             }
+            if shares_work {
+                audience = self.own_share(&audience, number);
+            }
             push(&mut news, audience, state);
         }
         self.send_news(news);
@@ -140,14 +146,29 @@ impl Overlay {
 
     /// Sends newly met neighbours the states of the peers that they have no link to. By now these are few.
     pub(super) fn introduce(&mut self) {
+        let shares_work = self.met.len() > FANOUT;
         for peer in std::mem::take(&mut self.met) {
             let Some(number) = self.neighbour(peer) else { continue };
             let mut others = self.paths.reached().clone();
             others.difference_with(self.table.listed(number));
             let untold = |other: &usize| *other != number && !self.table.lists(*other, number);
-            let states = others.ones().filter(untold).filter_map(|other| self.table.state(other)).collect();
+            let is_own_share = |other: &usize| !shares_work || self.is_forwarder(*other, number);
+            let states =
+                others.ones().filter(untold).filter(is_own_share).filter_map(|other| self.table.state(other)).collect();
             self.send_states(&[peer], states);
         }
+    }
+
+    fn own_share(&self, audience: &FixedBitSet, of: usize) -> FixedBitSet {
+        audience.ones().filter(|to| self.is_forwarder(of, *to)).collect()
+    }
+
+    /// Returns true unless another peer should pass the state of `of` on to the neighbour `to`. Among their common
+    /// neighbours, that falls to the one whose id is nearest to the receiver's, which spreads the work evenly. If views
+    /// differ and nobody does it, the comparison of tables repairs that.
+    fn is_forwarder(&self, of: usize, to: usize) -> bool {
+        let distance = |number| self.table.id(number).uuid().as_u128() ^ self.table.id(to).uuid().as_u128();
+        self.table.listed(of).intersection(self.table.listed(to)).all(|other| distance(ME) <= distance(other))
     }
 
     /// Returns true if a new state takes no link away from the known state of its peer.
@@ -227,7 +248,11 @@ impl Overlay {
                 self.tell_later(number, from, now);
                 continue;
             }
-            let audience = self.audience(from, number);
+            let mut audience = self.audience(from, number);
+            // While a large mesh forms, most would answer each copy by asking for the state that it builds on.
+            if self.untold.len() > FANOUT {
+                audience = self.own_share(&audience, number);
+            }
             match self.table.state(number).filter(|_| self.unannounced.remove(&change.peer)) {
                 Some(state) => self.send_news(vec![(audience, vec![state])]),
                 None => self.send_all(&audience, Message::Changes(vec![change])),

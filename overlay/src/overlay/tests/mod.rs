@@ -1,3 +1,4 @@
+mod large;
 mod net;
 mod random;
 
