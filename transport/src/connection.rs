@@ -4,11 +4,13 @@
 //! hears of all changes in the order of the decisions, whichever link they came from. Frames over direct links bypass
 //! the overlay, for they need no route.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use bytes::Bytes;
+use futures::future::select;
 use overlay::{Class, MAX_MESSAGE_BYTES, Message, Overlay, PeerId, Relay, Route, Unreachable, Verdict};
 use secure::Opener;
 use tracing::{debug, info, trace};
@@ -139,6 +141,7 @@ impl Shared {
                     }
                 }
                 Received::Relayed(class, frame) => self.relay(&link, class, frame, &mut outlet).await,
+                Received::Links(_) if self.is_leftover(&link) => {}
                 Received::Links(links) => self.handle_links(peer, links).await,
                 Received::Hash(hash) => {
                     let now = Instant::now();
@@ -164,6 +167,13 @@ impl Shared {
         if is_announced {
             self.redial(&link, reason);
         }
+    }
+
+    /// Returns true if a lost peer has closed this link already. A peer that dies just after a handshake leaves a
+    /// greeting behind, which would bring it back for a moment.
+    fn is_leftover(&self, link: &Link) -> bool {
+        let peer = link.peer.id;
+        link.stream().is_read_closed() && self.overlay(|overlay| overlay.knows(peer) && !overlay.is_reachable(peer))
     }
 
     /// Takes a link out of the mesh while it is suspected, and back in once it resumes. Returns true if it is in.
@@ -215,12 +225,12 @@ impl Shared {
     /// Starts the task that announces new links and paths when they are due, unless it runs already.
     fn announce_when_due(self: &Arc<Self>) {
         if self.overlay(|_| self.announcing.swap(true, Ordering::SeqCst)) {
-            return;
+            return self.announcement_changed.give();
         }
         let shared = self.clone();
         runtime::spawn_on_event_loop(async move {
             while let Some(due) = shared.overlay(|overlay| shared.gathered_at(overlay)) {
-                runtime::sleep_until(due).await;
+                select(pin!(runtime::sleep_until(due)), pin!(shared.announcement_changed.given())).await;
                 shared.reach(|overlay| overlay.handle_timeout(Instant::now()));
             }
         });

@@ -12,15 +12,16 @@
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use crate::signal::Signal;
+use overlay::FANOUT;
 
-/// The number of links that a member pings each heartbeat. With twice as many links, the pause between two pings of a
-/// link is twice as long, and so is the silence that ends it.
-const PINGED_LINKS: u32 = 12;
+use crate::signal::Signal;
 
 /// The time for which a member of a large mesh settles after its start. Members that start together on one machine are
 /// too busy with handshakes to answer pings. A peer that gave them up would only cause more handshakes.
 const SETTLING: Duration = Duration::from_secs(30);
+
+/// The most links for which a settling member slows its pings before it has them.
+const MAX_EXPECTED_LINKS: usize = 200;
 
 /// The number of times that a ping or its echo waits for the turn of a task, with as much again to spare.
 const TURNS: u32 = 8;
@@ -53,8 +54,12 @@ impl Heartbeat {
     /// Notes the number of links, and that of other peers in the mesh. A newcomer soon knows more peers than it has
     /// links.
     pub(crate) fn set_size(&self, links: usize, peers: usize) {
-        self.links.store(u32::try_from(links).unwrap_or(u32::MAX), Ordering::Relaxed);
-        self.is_large.store(links.max(peers) > PINGED_LINKS as usize, Ordering::Relaxed);
+        // While silence is forgiven anyway, it pings at the pace of the finished mesh. That ends in time for a member
+        // which keeps few links to prove them at its own pace.
+        let is_early = peers > FANOUT && Instant::now() + SETTLING / 3 < self.settled_at;
+        let expected = if is_early { links.max(peers.min(MAX_EXPECTED_LINKS)) } else { links };
+        self.links.store(u32::try_from(expected).unwrap_or(u32::MAX), Ordering::Relaxed);
+        self.is_large.store(links.max(peers) > FANOUT, Ordering::Relaxed);
     }
 
     /// Notes how long a task has just waited for its turn. On a busy machine, the other ends are most likely as slow.
@@ -71,13 +76,13 @@ impl Heartbeat {
 
     /// Returns a time that is right for a few links, stretched for as many as there are.
     pub(crate) fn stretch(&self, time: Duration) -> Duration {
-        time.saturating_mul(self.links.load(Ordering::Relaxed).max(PINGED_LINKS)) / PINGED_LINKS
+        overlay::stretch(time, self.links.load(Ordering::Relaxed) as usize)
     }
 
     /// Returns the time between two pings of a link. They travel with a leader's heartbeats, so a long one is rounded up
     /// to a whole number of those. Rounding a short one would take too much of the link's patience.
     pub(crate) fn ping_interval(&self) -> Duration {
-        match self.links.load(Ordering::Relaxed).div_ceil(PINGED_LINKS) {
+        match self.links.load(Ordering::Relaxed).div_ceil(FANOUT as u32) {
             ..=2 => self.stretch(self.interval),
             heartbeats => self.interval.saturating_mul(heartbeats),
         }
@@ -132,10 +137,11 @@ mod tests {
     fn a_new_member_of_a_large_mesh_lets_others_be_silent_until_the_mesh_has_settled() {
         let (mut rhythm, timeout) = (Heartbeat::new(Duration::from_millis(250)), Duration::from_secs(1));
         for (links, peers, new, old) in [(12, 12, 1, 1), (1, 99, 30, 1), (24, 24, 30, 2), (480, 480, 40, 40)] {
-            rhythm.set_size(links, peers);
             rhythm.settled_at = Instant::now() + SETTLING;
+            rhythm.set_size(links, peers);
             assert_eq!(rhythm.patience(timeout), Duration::from_secs(new));
             rhythm.settled_at = Instant::now();
+            rhythm.set_size(links, peers);
             assert_eq!(rhythm.patience(timeout), Duration::from_secs(old));
         }
     }

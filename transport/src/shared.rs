@@ -54,6 +54,8 @@ pub(crate) struct Shared {
     pub(crate) overlay: Mutex<Overlay>,
     /// True while a task announces gathered links.
     pub(crate) announcing: AtomicBool,
+    /// The signal for that task that something may be due sooner.
+    pub(crate) announcement_changed: Signal,
     /// The signal that there may be something to dial.
     pub(crate) dialling: Signal,
     /// The signal that a one-time invitation was made or used, or that the secrets have changed.
@@ -128,6 +130,7 @@ impl Shared {
             certificates: Mutex::new(Certificates::new(local.group.clone(), local.certificate.clone())),
             relay_keys: Mutex::new(RelayKeys::new(local.run_key.clone(), local.certificate.clone())),
             announcing: AtomicBool::new(false),
+            announcement_changed: Signal::default(),
             dialling: Signal::default(),
             tickets_changed: Signal::default(),
             bearers: Mutex::new(None),

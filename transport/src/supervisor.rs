@@ -51,8 +51,9 @@ fn take_down(shared: &Shared, slept: bool) {
             link.liveness().extend(now + shared.heartbeat * 2);
         }
         link.hold_no_longer_than(shared.timeout, now);
-        let patience = link.liveness().health(now).patience;
-        let stuck = !slept && link.behind_since().is_some_and(|since| now.saturating_duration_since(since) > patience);
+        let patience = || link.liveness().health(now).patience;
+        let stuck =
+            !slept && link.behind_since().is_some_and(|since| now.saturating_duration_since(since) > patience());
         if link.expires() <= now {
             info!(peer = %link.peer.id, name = link.peer.name, "silent: the link is taken down");
             link.expire(now);

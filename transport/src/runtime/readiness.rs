@@ -68,6 +68,10 @@ impl Direction {
         Poll::Pending
     }
 
+    pub(super) fn is_closed(&self) -> bool {
+        lock(&self.0).is_closed
+    }
+
     pub(super) fn unblock(&self, is_closed: bool) {
         let mut state = lock(&self.0);
         (state.is_blocked, state.is_closed) = (false, state.is_closed || is_closed);

@@ -46,6 +46,11 @@ impl TcpStream {
         self.0.socket.peer_addr()
     }
 
+    /// Returns true if nothing more will arrive, although some bytes may be unread.
+    pub(crate) fn is_read_closed(&self) -> bool {
+        self.0.readiness.read.is_closed()
+    }
+
     /// Ends one direction or both, and wakes the tasks that wait for them. Not every system reports that as an event.
     pub(crate) fn shutdown(&self, how: Shutdown) -> io::Result<()> {
         let result = self.0.socket.shutdown(how);
