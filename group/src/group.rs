@@ -172,7 +172,10 @@ impl Group {
         let to_leader = members.election().leader().and_then(|leader| links.get(&leader));
         if let Some(patience) = sorted.get(sorted.len().saturating_sub(1) / 2).copied().max(to_leader) {
             layers.patience = *patience;
-            members.election_mut().handle_patience(*patience, now.instant);
+            let size = members.roster().map_or(0, |roster| roster.members().count());
+            let is_forming = layers.forming.review(links.len(), size, now.instant);
+            let silence = if is_forming { layers.timeout * overlay::MAX_PATIENCE } else { *patience };
+            members.election_mut().handle_patience(silence, now.instant);
             cx.timeline.history_mut().log_mut().set_slack(sorted[sorted.len() - 1].saturating_sub(layers.timeout));
         }
     }
@@ -208,6 +211,9 @@ impl Group {
     pub fn recover(&mut self, recovered: Recovered, now: Now) {
         self.engine.members.remember_names(recovered.names);
         self.engine.cx.timeline.note_shown(recovered.displaced);
+        if recovered.has_damaged_store {
+            self.engine.gate.bootstrap.forbid_founding();
+        }
         if let Some(record) = recovered.witness {
             self.engine.gate.witness.start(record, recovered.commits, &mut self.engine.cx);
         }

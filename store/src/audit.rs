@@ -150,8 +150,7 @@ impl Auditor {
 
     fn list_folders(&self) {
         let lost_facts = quarantine::list(&self.subject.files, quarantine::FACTS);
-        let mut quarantined = quarantine::list(&self.subject.files, quarantine::STORE);
-        quarantined.retain(|folder| !lost_facts.contains(folder));
+        let quarantined = quarantine::stores(&self.subject.files);
         let report = &mut lock(&self.shared).report;
         report.lost_facts = lost_facts;
         report.quarantined = quarantined;

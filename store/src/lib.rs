@@ -25,7 +25,7 @@
 //!
 //! # Where to look
 //!
-//! `docs/guide/data-directory.md` describes the files for people, and shows how to query the history. In the code:
+//! `docs/reference/data-directory.md` describes the files for people, and shows how to query the history. In the code:
 //!
 //! - `store.rs` starts the threads and passes requests to them;
 //! - `schema.rs` has the tables and the settings of the database;

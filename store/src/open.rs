@@ -84,6 +84,7 @@ pub(super) fn open(directory: &Path) -> Result<Unlocked, Unusable> {
     let explain = |trouble: Trouble| trouble.explain(&files);
     let (mut database, found) = load(&files).map_err(explain)?;
     let mut recovered = recovered(&database).map_err(explain)?;
+    recovered.has_damaged_store = !quarantine::stores(&files).is_empty();
     let charter = charter::read(&database.connection).map_err(|error| explain(error.into()))?;
     let level = charter::level(&database.connection).map_err(|error| explain(error.into()))?;
     database.policy.keeps_snapshots = charter.is_some();

@@ -62,6 +62,12 @@ pub(super) fn list(files: &Files, prefix: &str) -> Vec<PathBuf> {
     folders
 }
 
+/// Returns the folders with whole stores, the oldest first.
+pub(super) fn stores(files: &Files) -> Vec<PathBuf> {
+    let facts = list(files, FACTS);
+    list(files, STORE).into_iter().filter(|folder| !facts.contains(folder)).collect()
+}
+
 pub(super) fn make_target(files: &Files, prefix: &str) -> io::Result<PathBuf> {
     let now = Timestamp::from(SystemTime::now()).to_string().replace(':', "-");
     let mut attempt = 0;

@@ -15,6 +15,7 @@ use super::Node;
 use crate::driver::StateAudit;
 use crate::services::handlers::Fence;
 use crate::status::Status;
+use crate::status::defects;
 use crate::status::diagnosis::Finding;
 use crate::status::reports::Details;
 use crate::storage::Storage;
@@ -130,21 +131,28 @@ impl Node {
     ///
     /// This member has left.
     pub async fn diagnose(&self) -> Result<Vec<Finding>, Ended> {
-        self.audit_store().await?;
+        let pending = self.audit_store().await?;
         let damage = self.audit_state().await?;
         let mut findings = self.call(|cx| cx.findings()).await?;
         findings.extend(damage);
+        findings.extend(pending);
         findings.sort_by_key(|finding| finding.kind.urgency());
         Ok(findings)
     }
 
-    async fn audit_store(&self) -> Result<(), Ended> {
-        let Some(audit) = self.call(|cx| cx.outputs.storage.as_ref().map(Storage::audit)).await? else { return Ok(()) };
+    /// Returns a finding if no audit has come to a result yet.
+    async fn audit_store(&self) -> Result<Option<Finding>, Ended> {
+        let Some(audit) = self.call(|cx| cx.outputs.storage.as_ref().map(Storage::audit)).await? else {
+            return Ok(None);
+        };
         transport::runtime::timeout(AUDIT_TIMEOUT, audit).await;
         self.call(|cx| {
-            if let Some(what) = cx.outputs.storage.as_ref().and_then(Storage::damage) {
+            let storage = cx.outputs.storage.as_ref()?;
+            if let Some(what) = storage.damage() {
                 cx.member.handle_damage(what, cx.now);
+                return None;
             }
+            defects::diagnose_pending(cx.member.group(), &storage.audit_report())
         })
         .await
     }

@@ -69,6 +69,14 @@ pub(crate) fn diagnose_own(group: &Group, report: AuditReport) -> Vec<Finding> {
     findings
 }
 
+/// Reports that no audit has ended in this run.
+pub(crate) fn diagnose_pending(group: &Group, report: &AuditReport) -> Option<Finding> {
+    let name = group.name();
+    let problem = format!("the data directory of {name} is still being checked");
+    let is_pending = report.passed_at.is_none() && report.obstacle.is_none();
+    is_pending.then(|| Finding::new(FindingKind::AuditPending, vec![name.clone()], problem))
+}
+
 /// Describes the sides without blaming either, because the smaller one may be right.
 fn divergence(pairs: impl Iterator<Item = [Name; 2]>) -> Option<Finding> {
     let mut others = BTreeMap::<Name, BTreeSet<Name>>::new();

@@ -99,6 +99,8 @@ pub enum FindingKind {
     LapsedAccounts,
     /// This member's `--notify-person` command has failed.
     PagingFailed,
+    /// The first audit of this member's data directory has not finished, so damage there may still be unknown.
+    AuditPending,
 }
 
 impl Finding {
@@ -114,7 +116,7 @@ impl FindingKind {
     ///
     /// Advice does not make `folkmoot doctor` fail, or a script would press for a restart or an irreversible upgrade.
     pub fn is_advice(self) -> bool {
-        matches!(self, Self::OldLevel | Self::OutdatedVoters | Self::Quarantined)
+        matches!(self, Self::OldLevel | Self::OutdatedVoters | Self::Quarantined | Self::AuditPending)
     }
 
     /// Returns a key that sorts the most serious kinds first.
@@ -170,6 +172,7 @@ impl FindingKind {
                 "bring back the missing voters; a takeover would give up the writes that only they have"
             }
             Self::LostFacts => "check its disk, set those up again, repeat any lost retraction, and delete that folder",
+            Self::AuditPending => "run `folkmoot doctor` again in a minute",
             Self::Quarantined => "check its disk, and delete that folder once the group is healthy",
             Self::DamagedFile => {
                 "check its disk, and bring back a member that holds the file, send it again, or run `folkmoot discard ID`"
@@ -234,13 +237,17 @@ pub(crate) struct Host {
 
 const DROPS_LARGE_PACKETS: &str = "seems to drop large packets (an MTU black hole)";
 
+/// The most reports of one trouble with links that are shown singly. An overloaded group has one for every pair.
+const MAX_LINK_REPORTS: usize = 200;
+
 type Hosts = BTreeMap<PeerId, Host>;
 
 /// Returns all findings, the most serious first. `missing` has the missing voters if there is no quorum.
 pub(crate) fn diagnose(reachable: &Hosts, missing: Option<Vec<Name>>) -> Vec<Finding> {
+    let cut_vertices = cut_vertices(reachable);
     let mut hosts = reachable.clone();
     // An observer matters after all if the others reach each other only through it.
-    hosts.retain(|id, host| !host.is_observer || is_cut_vertex(*id, reachable));
+    hosts.retain(|id, host| !host.is_observer || cut_vertices.contains(id));
     let hosts = &hosts;
     let mut all = Vec::new();
     for (id, Host { name, condition, is_indispensable, .. }) in hosts {
@@ -251,7 +258,7 @@ pub(crate) fn diagnose(reachable: &Hosts, missing: Option<Vec<Name>>) -> Vec<Fin
         let is_at_risk = *is_indispensable && hosts.len() > 1 && missing.is_none();
         note(is_at_risk, FindingKind::QuorumAtRisk, "the group would lose its quorum without {}");
         note(
-            is_cut_vertex(*id, reachable),
+            cut_vertices.contains(id),
             FindingKind::SinglePointOfFailure,
             "the group depends on {}, and would split without it",
         );
@@ -324,6 +331,13 @@ pub(super) fn list(names: &[Name]) -> String {
     names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
 }
 
+fn cut_vertices(hosts: &Hosts) -> Vec<PeerId> {
+    // A member with a link to every other leads around each of them, which spares a search for each.
+    let is_hub = |id: &&PeerId| hosts.keys().all(|other| other == *id || hosts[*id].neighbours.contains(other));
+    let hub = hosts.keys().find(is_hub);
+    hosts.keys().copied().filter(|id| hub.is_none_or(|hub| hub == id) && is_cut_vertex(*id, hosts)).collect()
+}
+
 /// Returns true if some members other than observers reach each other only through this one.
 fn is_cut_vertex(id: PeerId, hosts: &Hosts) -> bool {
     let mut unreached: Vec<_> = hosts.keys().filter(|other| **other != id).collect();
@@ -353,11 +367,16 @@ fn dial_failures(id: PeerId, hosts: &Hosts) -> Option<Finding> {
     Some(found)
 }
 
-/// Returns a finding for each link that one of its ends lists.
+/// Returns a finding for each link that one of its ends lists, or one for all if there are many.
 fn links(hosts: &Hosts, listed: fn(&Condition) -> &Vec<PeerId>, kind: FindingKind, trouble: &str) -> Vec<Finding> {
     let pairs = hosts.values().flat_map(|host| {
         host.condition.iter().flat_map(listed).filter_map(|other| Some((&host.name, &hosts.get(other)?.name)))
     });
+    if pairs.clone().nth(MAX_LINK_REPORTS).is_some() {
+        let members = names(hosts.values().filter(|host| host.condition.iter().any(|own| !listed(own).is_empty())));
+        let problem = format!("each of many links {trouble}, according to {}", list(&members));
+        return vec![finding(kind, members, problem)];
+    }
     let ordered = pairs.map(|(a, b)| (a.min(b), a.max(b)));
     ordered
         .map(|(a, b)| finding(kind, vec![a.clone(), b.clone()], format!("the link between {a} and {b} {trouble}")))
@@ -418,6 +437,15 @@ mod tests {
         };
         assert_eq!(kinds("abc ad"), []);
         assert_eq!(kinds("abd cd").first(), Some(&FindingKind::SinglePointOfFailure));
+    }
+
+    #[test]
+    fn a_trouble_of_hundreds_of_links_is_one_finding() {
+        let mut host = linked("abcdefghijklmnopqrstuvwxyz").remove(&id('a')).unwrap();
+        host.condition.as_mut().unwrap().distant = ('a'..='z').map(id).collect();
+        let named = |name: char| (id(name), Host { name: name.to_string().parse().unwrap(), ..host.clone() });
+        let found = diagnose(&('a'..='z').map(named).collect(), None);
+        assert_eq!(found.iter().map(|found| found.members.len()).collect::<Vec<_>>(), [26]);
     }
 
     #[test]

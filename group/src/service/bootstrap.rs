@@ -41,6 +41,7 @@ pub(crate) struct Bootstrap {
     reports: BTreeMap<PeerId, Stance>,
     /// What they have reported about the number of voters.
     counts: BTreeMap<PeerId, Counts>,
+    may_found: bool,
 }
 
 impl Stance {
@@ -63,7 +64,20 @@ impl Stance {
 
 impl Bootstrap {
     pub(crate) fn new(me: PeerId, stance: Stance) -> Self {
-        Self { me, stance, storing: None, listed: None, reports: BTreeMap::new(), counts: BTreeMap::new() }
+        Self {
+            me,
+            stance,
+            storing: None,
+            listed: None,
+            reports: BTreeMap::new(),
+            counts: BTreeMap::new(),
+            may_found: true,
+        }
+    }
+
+    /// Keeps a member that has lost its history from founding an empty one, which clients would take for the old.
+    pub(crate) fn forbid_founding(&mut self) {
+        self.may_found = false;
     }
 
     pub(crate) fn handle_listed(&mut self, listed: Vec<(Address, Option<PeerId>)>) {
@@ -106,8 +120,9 @@ impl Bootstrap {
         if self.storing.is_some() || self.stance.sealed().is_some() || self.stance == Stance::Unfixed {
             return None;
         }
-        self.storing =
-            self.sealing().or_else(|| self.pledging().map(|founders| Charter { founders, is_sealed: false }));
+        let pledge =
+            || self.pledging().filter(|_| self.may_found).map(|founders| Charter { founders, is_sealed: false });
+        self.storing = self.sealing().or_else(pledge);
         self.storing.clone()
     }
 
@@ -159,6 +174,9 @@ impl Bootstrap {
     pub(crate) fn obstacle(&self) -> Option<(Obstacle, bool)> {
         let (voters, listed) =
             (self.stance.voters().filter(|_| self.stance.sealed().is_none())?, self.listed.as_ref()?);
+        if !self.may_found && self.pledging().is_some() {
+            return Some((Obstacle::LostHistory, true));
+        }
         let others = || listed.iter().filter(|(_, peer)| *peer != Some(self.me));
         let reported = || others().filter_map(|(at, peer)| Some((at, (*peer)?, self.reports.get(peer.as_ref()?)?)));
         for (address, peer, theirs) in reported() {

@@ -44,6 +44,12 @@ pub enum Obstacle {
     /// This member's group has this number of voters, and is not known ever to have had the configured one.
     #[error("this member belongs to a group with --voters {0}: give that number, or none")]
     OwnVoters(usize),
+    /// This member's history was damaged, and no other has one.
+    #[error(
+        "this member's history was damaged, and no other member has a copy: move the folders damaged-* out of its data \
+         directory to start an empty group, or use `folkmoot restore` with a new directory"
+    )]
+    LostHistory,
 }
 
 fn list(addresses: &[Address]) -> String {

@@ -250,6 +250,7 @@ impl Failure {
             Self::Start(StartError::NotAllowed(_)) => 4,
             Self::Start(StartError::DataDir(_)) | Self::Directory(_) => 6,
             Self::Start(StartError::Removed) => 7,
+            Self::Service(BuildError::Obstacle(folkmoot::Obstacle::LostHistory)) => 6,
             Self::Service(BuildError::Obstacle(_)) => 4,
             Self::Service(BuildError::OtherVoters(..) | BuildError::Unfixed(_) | BuildError::State(..)) => 6,
             Self::Service(_) => 2,
@@ -324,6 +325,9 @@ pub(crate) enum AskError {
     /// A member that stopped or ended before its answer.
     #[error("the member does not answer: {0}: look if its process is stopped")]
     Silent(#[from] io::Error),
+    /// A stream of events that ended without the member's goodbye.
+    #[error("the events have ended unexpectedly: the member was killed, or they were read too slowly")]
+    CutOff,
     /// An error of the member's own, with its code.
     #[error("{message}")]
     Refused { code: String, message: String },
@@ -356,6 +360,7 @@ impl AskError {
             Self::Refused { code, .. } if code == "held" => 75,
             Self::Refused { .. } | Self::Undelivered(_) => 1,
             Self::Several(_) => 2,
+            Self::CutOff => 4,
             Self::Unserved { .. } | Self::OfOtherUser { .. } | Self::Nobody | Self::NoDirectory | Self::Silent(_) => 4,
             Self::Unanswered(_) | Self::OfService(_) | Self::NoService | Self::OnlyDev { .. } | Self::NotOpen(_) => 4,
         }

@@ -146,19 +146,27 @@ fn check_leader(answer: &Answer) -> Result<u8, AskError> {
 
 /// Prints events until the member leaves, or nobody reads them any longer.
 fn follow(mut member: Member, json: bool) -> Result<u8, Failure> {
+    let mut has_left = false;
     loop {
         if member.hangs() {
             stderr::write("the member does not answer, so events are delayed: check whether its process is stopped");
         }
-        let Some(line) = member.event()? else { break };
+        let Some(line) = member.event()? else {
+            return if has_left { Ok(0) } else { Err(AskError::CutOff.into()) };
+        };
+        has_left |= is_goodbye(&line);
         let text = if json { Some(line) } else { shown(&line) };
         if let Some(text) = text
             && !print_on(&text)?
         {
-            break;
+            return Ok(0);
         }
     }
-    Ok(0)
+}
+
+fn is_goodbye(line: &str) -> bool {
+    // The search spares nearly all lines the parsing.
+    line.contains("\"bye\"") && serde_json::from_str::<Value>(line).is_ok_and(|line| line["event"] == "bye")
 }
 
 /// Returns the line for a person, with its time. An error goes to stderr.

@@ -199,6 +199,21 @@ fn events_are_lines_until_the_member_leaves() {
     assert_eq!((&last["event"], &last["reason"]), (&json!("bye"), &json!("left")));
 }
 
+#[test]
+fn events_fails_when_its_member_is_killed() {
+    let here = Here::new();
+    let mesh = alice_and_bob(&here);
+    let mut command = program::clean(program::node());
+    command.arg("events").env("XDG_RUNTIME_DIR", here.path());
+    let events = Process::start("events", &mut command, Arc::default(), |_| ());
+    eventually("it follows", || {
+        mesh.peer("bob").say("bye");
+        !events.stdout().is_empty()
+    });
+    mesh.peer("alice").kill();
+    assert_eq!(events.exit_code(), 4);
+}
+
 /// A connection to a member's socket.
 struct Client(BufReader<UnixStream>);
 

@@ -1,10 +1,13 @@
 //! Damage that appears while members run.
 
 use std::fs;
+use std::process::Command;
 
+use mesh_tests::places::eventually;
 use serde_json::json;
 
 use super::site::{ALL, Site, spoil};
+use crate::trio::{Trio, query, spawn};
 
 #[test]
 fn two_rotten_voters_keep_the_quorum_and_start_over_one_after_the_other() {
@@ -68,6 +71,41 @@ fn a_read_that_meets_rot_does_not_end_a_voter_that_is_needed() {
     site.until("carol knows", || site.finding(2, "damaged_store") == json!(["bob"]));
     site.put(1, "x", "meanwhile");
     assert!(!site.file(1, "damaged").exists());
+}
+
+#[test]
+fn a_sole_voter_that_has_lost_its_history_starts_empty_only_when_told_to() {
+    let trio = Trio::new();
+    let start = || spawn("alice", &mut trio.solo(&["--headless", "--join-timeout", "1"]));
+    let first = start();
+    eventually("it takes a message", || trio.ask(0, &["say", "precious"]).code == 0);
+    eventually("that is confirmed", || trio.status(0)["unconfirmed"] == 0);
+    query(&trio.path("alice.sock"), "leave");
+    assert_eq!(first.exit_code(), 0);
+    spoil(&trio.path("alice/history.db"), "precious");
+    assert_eq!(start().exit_code(), 6);
+
+    let restarted = start();
+    assert_eq!(restarted.exit_code(), 6);
+    assert!(restarted.stderr().last().unwrap().contains("no other member has a copy"), "{:?}", restarted.stderr());
+
+    let mut entries = fs::read_dir(trio.path("alice")).unwrap().flatten();
+    let folder = entries.find(|entry| entry.file_name().to_string_lossy().starts_with("damaged-")).unwrap();
+    fs::rename(folder.path(), trio.path("kept")).unwrap();
+    let _empty = start();
+    eventually("it has founded a group", || trio.status(0)["quorum"] == true);
+}
+
+#[test]
+fn doctor_says_that_its_audit_has_not_finished() {
+    let trio = Trio::new();
+    let _alice = spawn("alice", &mut trio.solo(&["--headless"]));
+    eventually("it is up", || trio.status(0)["quorum"] == true);
+    // The audit waits for ever to read this.
+    let key = trio.path("alice/identity");
+    fs::remove_file(&key).unwrap();
+    assert!(Command::new("mkfifo").arg(key).status().unwrap().success());
+    assert_eq!(trio.json(0, "doctor")["findings"][0]["kind"], "audit_pending");
 }
 
 /// Returns a group in which these members have a key in the database proper, far from the pages that new entries rewrite.

@@ -4,6 +4,7 @@ mod barriers;
 mod checkup;
 mod damping;
 mod doubts;
+mod forming;
 mod handover;
 mod integrity;
 mod lag;
@@ -23,6 +24,7 @@ use self::barriers::Barriers;
 use self::checkup::Checkup;
 use self::damping::Damping;
 use self::doubts::Doubts;
+use self::forming::Forming;
 pub(super) use self::handover::Cause;
 use self::handover::Handover;
 use self::lag::Lag;
@@ -54,6 +56,7 @@ pub(super) struct Layers {
     pub(super) barriers: Barriers,
     pub(super) lag: Lag,
     pub(super) checkup: Checkup,
+    pub(super) forming: Forming,
     doubts: Doubts,
     /// True once this member was current while every seat was filled. It is no missing voter's replacement then.
     pub(super) has_seen_all_voters: bool,
@@ -86,6 +89,7 @@ impl Layers {
             barriers,
             lag: Lag::new(timeout),
             checkup: Checkup::new(timeout, now),
+            forming: Forming::default(),
             doubts: Doubts::default(),
             has_seen_all_voters: false,
             willingness: Willingness::default(),

@@ -45,6 +45,8 @@ pub struct Recovered {
     pub witness: Option<WitnessRecord>,
     /// The number of commits that the disk has synced in all its life.
     pub commits: u64,
+    /// True if the disk has set a damaged store aside. The member may then join fixed voters, but founds none.
+    pub has_damaged_store: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -102,7 +104,8 @@ impl Recovery {
     /// Does what follows from the last input.
     pub(super) fn review(&mut self, versions: &Versions, members: &Members, cx: &mut Context) {
         self.offer(versions, members, cx);
-        if *self.refreshed.get_or_insert(cx.now.instant) + REFRESH <= cx.now.instant {
+        let interval = overlay::stretch(REFRESH, members.peers().reachable().len());
+        if *self.refreshed.get_or_insert(cx.now.instant) + interval <= cx.now.instant {
             self.refreshed = Some(cx.now.instant);
             members.peers().reachable().for_each(|peer| versions.greet(peer, &mut cx.outbox));
             self.reports.remove(&members.me().id);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use overlay::PeerId;
+use overlay::{FANOUT, PeerId, stretch};
 
 use crate::condition::Condition;
 use crate::envelope::Envelope;
@@ -16,13 +16,17 @@ use crate::service::Tags;
 /// The time after which an unchanged condition is sent again, because a relay may lose it.
 const REFRESH: Duration = Duration::from_secs(20);
 
+/// The least time between two reports of symptoms in a large group, before it is stretched.
+const CHANGE_INTERVAL: Duration = Duration::from_secs(2);
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Survey {
     /// Those of the reachable peers and of this one.
     pub(crate) conditions: BTreeMap<PeerId, Condition>,
     /// The tags of those that have any.
     pub(crate) tags: BTreeMap<PeerId, Tags>,
-    sent_at: Option<Instant>,
+    /// This member's condition as everybody last heard it, and the time of that.
+    sent: Option<(Condition, Instant)>,
 }
 
 impl Survey {
@@ -53,10 +57,8 @@ impl Survey {
     /// Takes the condition of a peer, or of this one.
     pub(super) fn handle(&mut self, from: PeerId, condition: Condition, members: &mut Members, cx: &mut Context) {
         let (condition, now) = (condition.bounded(), cx.now.instant);
-        let is_due =
-            self.conditions.get(&from) != Some(&condition) || self.sent_at.is_none_or(|at| at + REFRESH <= now);
-        if from == members.me().id && is_due {
-            self.sent_at = Some(now);
+        if from == members.me().id && self.is_due(&condition, members.peers().reachable().len(), now) {
+            self.sent = Some((condition.clone(), now));
             let everybody: Vec<_> = members.peers().reachable().collect();
             self.send_tags(everybody.clone(), members, cx);
             cx.outbox.multicast(everybody, Message::Envelope(Envelope::Condition(condition.clone())));
@@ -72,6 +74,19 @@ impl Survey {
             // The leader may have missed the move.
             self.greet(roster.leader(), members, cx);
         }
+    }
+
+    /// Under load, the symptoms of links change all the time, and reporting each change would add to that load.
+    fn is_due(&self, own: &Condition, peers: usize, now: Instant) -> bool {
+        let Some((sent, at)) = &self.sent else { return true };
+        let pause = if sent == own {
+            stretch(REFRESH, peers)
+        } else if sent.addresses == own.addresses && peers > FANOUT {
+            stretch(CHANGE_INTERVAL, peers)
+        } else {
+            Duration::ZERO
+        };
+        *at + pause <= now
     }
 
     fn update_roster(&self, members: &mut Members, cx: &mut Context) {
