@@ -193,7 +193,7 @@ impl<T: Clone + Ord + Serialize> Gossip<T> {
     }
 
     fn schedule(&mut self, now: Instant) {
-        self.due.get_or_insert(now + COMPARE_INTERVAL);
+        self.due.get_or_insert(now + overlay::stretch(COMPARE_INTERVAL, self.peers.len()));
     }
 
     fn send_digest(&self, to: Vec<PeerId>, asks: bool, actions: &mut Actions) {

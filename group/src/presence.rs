@@ -159,7 +159,8 @@ impl Presence {
                     former.see_off(peer, Unreachable::Restarted, &mut news);
                 }
                 let is_absent = notes.absent.contains(&peer);
-                self.members.insert(peer, Member::new(home.incarnation, is_absent, self.timeout, view.now));
+                let patience = overlay::stretch(self.timeout, view.roster.members().count());
+                self.members.insert(peer, Member::new(home.incarnation, is_absent, patience, view.now));
             }
             let Some(member) = self.members.get_mut(&peer) else { continue };
             if !is_me {

@@ -67,7 +67,7 @@ impl Monitor {
             mesh.set_alternates(*peer, &theirs.addresses);
         }
         if self.next_diagnosis <= Some(now.instant) {
-            self.next_diagnosis = Some(now.instant + WARN_INTERVAL);
+            self.next_diagnosis = Some(now.instant + overlay::stretch(WARN_INTERVAL, group.roster().count()));
             let (mut findings, me) = (findings(self, member, outputs, now), member.group().name());
             // A newcomer has no roster, and so no links to diagnose.
             if !member.group().is_member() && mesh.health().values().any(|link| link.has_black_hole) {

@@ -1,6 +1,6 @@
 //! The gateway: clients in any language, as members of the whole group.
 //!
-//! `docs/guide/gateway.md` describes the protocol for authors of clients. `server.rs`, the only part with a socket,
+//! `docs/reference/gateway.md` describes the protocol for authors of clients. `server.rs`, the only part with a socket,
 //! reads a client's bytes, and [`client::Client`] parses them here. The client's wishes become [`GroupRequest`]s.
 //! `front_end.rs` carries them out as any program could: each client is a [`User`](crate::User) of the member. An event
 //! of the group becomes one frame, which goes into the queue of every client that has joined.

@@ -40,7 +40,7 @@ pub struct Listed<'a> {
     pub incarnation: Incarnation,
 }
 
-/// The sizes of what the group state machine keeps. Each has a bound, which `docs/limits.md` names.
+/// The sizes of what the group state machine keeps. Each has a bound, which `docs/internals/limits.md` names.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Sizes {
     /// The kept lines, in bytes with overhead.

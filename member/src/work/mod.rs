@@ -347,7 +347,8 @@ impl Work {
     }
 
     fn announce(&mut self, candidacy: Candidacy, group: &Group, outbox: &mut Outbox, now: Instant) {
-        let is_due = self.announced.as_ref().is_none_or(|(last, at)| *last != candidacy || *at + REFRESH <= now);
+        let interval = overlay::stretch(REFRESH, self.peers.contacts().len());
+        let is_due = self.announced.as_ref().is_none_or(|(last, at)| *last != candidacy || *at + interval <= now);
         let mut to = std::mem::take(&mut self.unaware);
         let is_resting = |it: &Candidacy| matches!(it.tier, Tier::Resting | Tier::Due);
         if is_resting(&candidacy) && !self.announced.as_ref().is_some_and(|(last, _)| is_resting(last)) {

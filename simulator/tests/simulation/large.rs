@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use simulator::sim::Scale;
+use simulator::sim::{Scale, Start, World};
 
 /// The default number of members. `SIM_LARGE` sets another.
 const MEMBERS: usize = 100;
@@ -15,4 +15,20 @@ fn a_crowd_joins_at_once_and_agrees_on_the_next_leader_within_a_second() {
     println!("{scale}");
     assert!(scale.agree < Duration::from_secs(1), "{:?} to agree on the next leader", scale.agree);
     assert_eq!(scale.agree_messages.elections, members as u64 - 2);
+}
+
+#[test]
+fn a_crowd_is_admitted_with_a_few_changes_of_the_roster() {
+    let mut world = World::new(1);
+    let founder = world.group_of(14)[0];
+    world.forget_counts();
+    for _ in 0..16 {
+        let host = world.add_host();
+        world.start(&Start::joining(host, &[founder]));
+        world.run(Duration::from_millis(20));
+    }
+    world.must_settle();
+    assert_eq!(world.group(founder).expect("it runs").members().len(), 30);
+    let changes = world.sent(&["Change"]);
+    assert!((13..60).contains(&changes), "{changes} changes were sent");
 }

@@ -15,6 +15,9 @@ use crate::driver::{Context, Handle};
 /// The pause between two samples at the addresses.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The same for a member that only joins. Hundreds may do so at once.
+const JOINING_INTERVAL: Duration = Duration::from_millis(200);
+
 /// The pause between two lookups of the names, and the longest wait for one.
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -54,7 +57,7 @@ pub(crate) async fn follow(
             obstacle.iter().for_each(|(text, obstacle)| report(obstacle, text));
             reported = obstacle;
         }
-        runtime::sleep(SAMPLE_INTERVAL).await;
+        runtime::sleep(if may_found { SAMPLE_INTERVAL } else { JOINING_INTERVAL }).await;
     }
 }
 

@@ -7,16 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use election::Epoch;
-use overlay::PeerId;
+use overlay::{FANOUT, PeerId, stretch};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
-use tracing::debug;
+use tracing::{debug, info};
 
-use crate::group::admission;
+use crate::group::admission::{self, Verdict};
 use crate::group::context::Context;
 use crate::group::members::{Members, MembersEvent};
 use crate::group::settings::Settings;
-use crate::message::{Message, Welcome};
+use crate::message::{Join, Message, Welcome};
 use crate::roster::{Change, Roster, RosterVersion};
 
 /// The interval at which a peer compares its roster and its history with those of random peers.
@@ -29,6 +29,7 @@ const WELCOME_RATE: f64 = 16_000.0;
 #[derive(Clone, Debug)]
 pub(super) struct Exchange {
     heartbeat: Duration,
+    timeout: Duration,
     /// The roster version that this peer took over when it became the leader.
     preceding: Option<RosterVersion>,
     /// The newcomers to welcome with the next change.
@@ -39,6 +40,8 @@ pub(super) struct Exchange {
     receivers: BTreeSet<PeerId>,
     /// The peers that have not answered a request for their roster, each with the time of that request.
     pulled: BTreeMap<PeerId, Instant>,
+    /// The earliest time to ask a follower in a large group for its roster.
+    next_pull_at: Instant,
     compare_at: Instant,
     random: SmallRng,
 }
@@ -47,11 +50,13 @@ impl Exchange {
     pub(super) fn new(settings: &Settings, now: Instant) -> Self {
         Self {
             heartbeat: settings.heartbeat,
+            timeout: settings.timeout,
             preceding: None,
             welcomes: BTreeSet::new(),
             welcomed: BTreeMap::new(),
             receivers: BTreeSet::new(),
             pulled: BTreeMap::new(),
+            next_pull_at: now,
             compare_at: now + COMPARE_INTERVAL,
             random: SmallRng::seed_from_u64(settings.seed),
         }
@@ -71,8 +76,10 @@ impl Exchange {
             version.epoch.leader != members.me().id
                 && Some(version.epoch) != self.preceding.map(|preceding| preceding.epoch)
         });
-        if (theirs > mine && !leads) || (is_foreign && leads) {
+        if is_foreign && leads {
             self.pull(from, cx);
+        } else if let Some(theirs) = theirs.filter(|_| theirs > mine && !leads) {
+            self.pull_newer(from, theirs, members, cx);
         }
         if theirs < mine {
             self.send_version(from, members, cx);
@@ -128,15 +135,37 @@ impl Exchange {
         }
     }
 
-    /// Welcomes a newcomer with the next change of the roster.
-    pub(super) fn welcome(&mut self, newcomer: PeerId) {
-        self.welcomes.insert(newcomer);
+    /// Admits a newcomer, which is welcomed with the next change of the roster, or refuses it.
+    pub(super) fn answer_join(&mut self, from: PeerId, join: Join, members: &mut Members, cx: &mut Context) {
+        if !members.leads() {
+            return self.send_version(from, members, cx);
+        }
+        let Some(peer) = members.peers().info(from).cloned() else { return };
+        if members.lists_run_of(from) {
+            return self.welcome_again(from, cx.now.instant);
+        }
+        // A newcomer that has been reachable for less time than it takes to notice the end of a member.
+        let noticed = self.timeout + self.heartbeat * 2;
+        let is_new = members.peers().since(from).is_some_and(|since| cx.now.instant < since + noticed);
+        match admission::judge(members, &peer, &join, is_new) {
+            Verdict::Admit(name, replaced) => {
+                info!(peer = %from, %name, "admitted");
+                admission::admit(members, &peer, (name, replaced), &join.name, cx);
+                self.welcomes.insert(from);
+                members.refresh(&[], cx);
+            }
+            Verdict::Refuse(refusal) => {
+                info!(peer = %from, name = %join.name, %refusal, "refused");
+                cx.outbox.send(from, Message::Refused { user: from, name: join.name, refusal });
+            }
+            Verdict::Wait => debug!(peer = %from, name = %join.name, "its name may become free"),
+        }
     }
 
     /// Repeats a welcome, unless the last one may still be on its way.
-    pub(super) fn welcome_again(&mut self, newcomer: PeerId, now: Instant) {
+    fn welcome_again(&mut self, newcomer: PeerId, now: Instant) {
         if self.welcomed.get(&newcomer).is_none_or(|until| *until <= now) {
-            self.welcome(newcomer);
+            self.welcomes.insert(newcomer);
         }
     }
 
@@ -169,7 +198,9 @@ impl Exchange {
         if let Some(roster) = members.roster().filter(|_| !welcomes.is_empty()) {
             let (baseline, decided, recent) = cx.timeline.welcome(cx.now.instant);
             let bytes: usize = recent.iter().map(|(_, say)| say.body.len()).sum();
-            let until = cx.now.instant + Duration::from_secs_f64(bytes as f64 / WELCOME_RATE);
+            // A crowd's earlier requests are still on their way here.
+            let backlog = stretch(self.heartbeat, welcomes.len()) - self.heartbeat;
+            let until = cx.now.instant + backlog + Duration::from_secs_f64(bytes as f64 / WELCOME_RATE);
             self.welcomed.extend(welcomes.iter().map(|peer| (*peer, until)));
             let (roster, absent) = (roster.clone(), members.presence().absent());
             cx.outbox.multicast(welcomes, Message::Welcome(Welcome { roster, absent, baseline, decided, recent }));
@@ -191,6 +222,15 @@ impl Exchange {
         }
     }
 
+    /// Prompts the peers of a newcomer to send their versions. In a large mesh, one at random has to do.
+    pub(super) fn solicit_versions(&mut self, members: &mut Members, cx: &mut Context) {
+        if members.peers().reachable().len() <= FANOUT {
+            self.send_versions(members, cx);
+        } else if let Some(peer) = self.choose(members.peers().reachable()) {
+            self.send_version(peer, members, cx);
+        }
+    }
+
     /// Asks a peer for its whole roster, unless one is on its way. That one will hold all that the peer published
     /// before.
     pub(super) fn pull(&mut self, from: PeerId, cx: &mut Context) {
@@ -200,6 +240,18 @@ impl Exchange {
             self.pulled.insert(from, now);
             cx.outbox.send(from, Message::Pull);
         }
+    }
+
+    /// Asks for a newer roster that a peer has. While a large group grows, nearly every peer is a change ahead at times,
+    /// so only one of them is asked in each interval. The leader's changes usually arrive first anyway.
+    pub(super) fn pull_newer(&mut self, from: PeerId, theirs: RosterVersion, members: &Members, cx: &mut Context) {
+        if members.peers().reachable().len() > FANOUT && from != theirs.epoch.leader {
+            if cx.now.instant < self.next_pull_at {
+                return;
+            }
+            self.next_pull_at = cx.now.instant + COMPARE_INTERVAL;
+        }
+        self.pull(from, cx);
     }
 
     /// Notes that no roster of this peer is on its way: it has come, or the peer is out of reach.

@@ -18,6 +18,9 @@ use crate::roster::{Change, Roster, RosterVersion, UserId};
 /// The time for which peers that reach only each other wait for a group to show itself.
 const GO_ALONE_AFTER: Duration = Duration::from_secs(2);
 
+/// The size of a group from which a newcomer asks no less often, so that it still has several tries.
+const MAX_STRETCH_SIZE: usize = 100;
+
 /// The next step of a newcomer.
 #[derive(Clone, Debug)]
 pub(super) enum Step {
@@ -230,7 +233,8 @@ impl Joining {
             info!("no group answers: this member starts one");
             Some(Step::Found)
         } else if self.ask_at <= now {
-            self.ask_at = now + self.heartbeat;
+            let size = self.roster.as_ref().map_or(0, |roster| roster.members().count());
+            self.ask_at = now + overlay::stretch(self.heartbeat, size.min(MAX_STRETCH_SIZE));
             self.asked = self.roster.as_ref().map(Roster::leader);
             Some(Step::Ask(self.asked, self.refused_by == Some((self.asked, true))))
         } else {

@@ -1,17 +1,19 @@
 //! This peer's way through a group: it joins or founds one, takes part, maybe leads, and leaves.
 
+mod applicants;
 mod exchange;
 mod joining;
 
 use std::time::{Duration, Instant};
 
 use election::{Epoch, Rank};
-use overlay::{Address, DialError, PeerId, PeerInfo};
-use tracing::{debug, info};
+use overlay::{Address, DialError, FANOUT, PeerId, PeerInfo};
+use tracing::info;
 
+use self::applicants::Applicants;
 use self::exchange::Exchange;
 use self::joining::{Joining, Step};
-use super::admission::{self, Verdict};
+use super::admission;
 use super::context::Context;
 use super::members::{Members, MembersEvent};
 use super::output::Output;
@@ -47,6 +49,7 @@ pub(super) struct Membership {
     timeout: Duration,
     stage: Stage,
     exchange: Exchange,
+    applicants: Applicants,
     /// The next time at which a member that its leader's roster lacks asks for admission.
     rejoin_at: Option<Instant>,
     /// True if this peer leaves because somebody removes it.
@@ -60,6 +63,7 @@ impl Membership {
             timeout: settings.timeout,
             stage: Stage::Joining(Box::new(Joining::new(settings, now))),
             exchange: Exchange::new(settings, now),
+            applicants: Applicants::default(),
             rejoin_at: None,
             is_unwanted: false,
         }
@@ -79,7 +83,7 @@ impl Membership {
         let stage = match &self.stage {
             Stage::Joining(joining) => Some(joining.poll_timeout()),
             Stage::Leaving(until) | Stage::HandingOver(until) => Some(*until),
-            Stage::Member => self.rejoin_at,
+            Stage::Member => self.rejoin_at.into_iter().chain(self.applicants.poll_timeout()).min(),
             Stage::Gone => return None,
         };
         stage.into_iter().chain([self.exchange.poll_timeout()]).min()
@@ -113,8 +117,8 @@ impl Membership {
             theirs.is_some(),
             cx.now.instant,
         );
-        if theirs > joining.version() {
-            self.exchange.pull(from, cx);
+        if let Some(theirs) = theirs.filter(|_| theirs > joining.version()) {
+            self.exchange.pull_newer(from, theirs, members, cx);
         }
     }
 
@@ -189,6 +193,7 @@ impl Membership {
     /// Notes that a peer is out of reach.
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, now: Instant) {
         self.exchange.handle_unreachable(peer);
+        self.applicants.remove(peer);
         if let Stage::Joining(joining) = &mut self.stage {
             joining.handle_lost(peer, now);
         }
@@ -209,6 +214,9 @@ impl Membership {
         let step = match &mut self.stage {
             Stage::Joining(joining) => joining.next_step(cx.now.instant),
             Stage::Member => {
+                for applicant in self.applicants.take_due(cx.now.instant) {
+                    self.exchange.answer_join(applicant.peer, applicant.join, members, cx);
+                }
                 self.pursue_readmission(members, cx);
                 None
             }
@@ -222,7 +230,7 @@ impl Membership {
                 if let Some(leader) = leader.filter(|leader| members.peers().reaches(*leader)) {
                     cx.outbox.send(leader, Message::Join(request(members, as_member)));
                 }
-                self.exchange.send_versions(members, cx);
+                self.exchange.solicit_versions(members, cx);
             }
             None => {}
         }
@@ -389,28 +397,10 @@ impl Membership {
 
     /// Handles a request to join.
     pub(super) fn handle_join(&mut self, from: PeerId, join: Join, members: &mut Members, cx: &mut Context) {
-        if !members.leads() {
-            return self.exchange.send_version(from, members, cx);
-        }
-        let Some(peer) = members.peers().info(from).cloned() else { return };
-        if members.lists_run_of(from) {
-            return self.exchange.welcome_again(from, cx.now.instant);
-        }
-        // A newcomer that has been reachable for less time than it takes to notice the end of a member.
-        let noticed = self.timeout + self.heartbeat * 2;
-        let is_new = members.peers().since(from).is_some_and(|since| cx.now.instant < since + noticed);
-        match admission::judge(members, &peer, &join, is_new) {
-            Verdict::Admit(name, replaced) => {
-                info!(peer = %from, %name, "admitted");
-                admission::admit(members, &peer, (name, replaced), &join.name, cx);
-                self.exchange.welcome(from);
-                members.refresh(&[], cx);
-            }
-            Verdict::Refuse(refusal) => {
-                info!(peer = %from, name = %join.name, %refusal, "refused");
-                cx.outbox.send(from, Message::Refused { user: from, name: join.name, refusal });
-            }
-            Verdict::Wait => debug!(peer = %from, name = %join.name, "its name may become free"),
+        if members.leads() && members.peers().reachable().len() > FANOUT && !members.lists_run_of(from) {
+            self.applicants.add(from, join, cx.now.instant);
+        } else {
+            self.exchange.answer_join(from, join, members, cx);
         }
     }
 
