@@ -47,6 +47,21 @@ fn a_removed_person_is_refused_on_every_device_and_by_the_closed_url_while_the_o
 }
 
 #[test]
+fn removing_an_account_also_ends_its_owners_earlier_visit_as_a_guest() {
+    let mut crew = Crew::of(&["alice"]);
+    let removals = [("eli", "person remove eli"), ("fay", "remove fay")];
+    let visits = removals.map(|(name, _)| guest_url(crew.peer("alice")).join(name));
+    // A restart ends the visits, but not their tokens.
+    crew.peer("alice").leave();
+    crew.start("alice");
+    for ((name, removal), visit) in removals.into_iter().zip(visits) {
+        account(crew.peer("alice"), name);
+        crew.output("alice", removal, 0);
+        assert_shut_out(&visit.at(crew.peer("alice")), "no_token");
+    }
+}
+
+#[test]
 fn a_removal_and_a_close_win_against_a_later_open_on_the_other_side() {
     let mut crew = Crew::of(&["alice", "bob"]);
     let [ana, ben] = ["ana", "ben"].map(|name| account(crew.peer("alice"), name));

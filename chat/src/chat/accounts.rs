@@ -38,7 +38,7 @@ impl Chat {
         Ok(Receipt { later, ..seated })
     }
 
-    /// Revokes every account with a name, or else the one guest with that name or id. Returns a receipt for each.
+    /// Revokes everybody with the name of an account, or else the one guest with a name or id. Returns a receipt for each.
     ///
     /// # Errors
     ///
@@ -46,7 +46,9 @@ impl Chat {
     pub fn remove_person(&mut self, given: &str, now: Instant) -> Result<Vec<Receipt>, AccountError> {
         let guests = self.guests().clone();
         let mut people: Vec<_> = guests.accounts.named(given).map(Account::person).collect();
-        if guests.reserved(given).is_none() {
+        if let Some(account) = guests.reserved(given) {
+            people.extend(self.earlier_visits(account.person()));
+        } else {
             let id = given.parse().ok().or(Name::id_in(given).map(Person::of));
             let key = Name::key_of(given);
             let mut meant = guests.iter().filter(|guest| Some(guest.person) == id || guest.name.key() == key);
@@ -86,6 +88,15 @@ impl Chat {
     pub fn is_namesake(&self, user: PeerId, name: &Name) -> bool {
         let last = self.people.away_as(name.as_str()).max_by_key(|known| known.seen);
         last.is_some_and(|last| last.role == Role::Guest && Person::of(last.id) != Person::of(user))
+    }
+
+    /// Returns the plain guests with the name of an account. They are most likely its owner, from before it was added, and
+    /// could return under that name once it is removed.
+    pub(super) fn earlier_visits(&self, person: Person) -> Vec<Person> {
+        let guests = self.guests();
+        let Some(name) = guests.reserved_for(person).map(Name::key) else { return Vec::new() };
+        let namesakes = guests.iter().filter(|guest| guest.name.key() == name).map(|guest| guest.person);
+        namesakes.filter(|namesake| guests.account(*namesake).is_none()).collect()
     }
 
     /// Returns whom a name or an id means. A reserved name means its account, even before the first sign-in.

@@ -247,7 +247,11 @@ impl Chat {
     /// Revokes a guest's token, and retracts their files and waiting messages in the name of this member. That includes
     /// those of which it hears later. Also returns the number of files so far.
     pub fn remove_guest(&mut self, person: Person, by: Name, now: Instant) -> (Receipt, usize) {
-        let (revoked, files) = (self.revoke(person, now), self.facts.hidden().messages_with_files(person));
+        for visit in self.earlier_visits(person) {
+            self.revoke(visit, now);
+        }
+        let revoked = self.revoke(person, now);
+        let files = self.facts.hidden().messages_with_files(person);
         // The retractions go first, or each peer would publish them too.
         for message in &files {
             self.with_facts(now, |facts, actions| facts.take_down(*message, by.clone(), actions, now));
