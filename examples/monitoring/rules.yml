@@ -191,6 +191,15 @@ groups:
           summary: The --{{ $labels.option }} command of {{ $labels.instance }} has failed
           description: Run folkmoot doctor at that member, and look for the command's output in its log.
 
+      - alert: FolkmootAccountsHaveLapsed
+        expr: max by (group) (folkmoot_lapsed_accounts) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Some people in {{ $labels.group }} cannot sign in or be paged
+          description: Run folkmoot person list, and add or remove each lapsed account.
+
       - alert: FolkmootIsNearALimit
         expr: folkmoot_limit_used_ratio >= 0.8
         for: 5m

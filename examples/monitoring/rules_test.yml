@@ -296,3 +296,19 @@ tests:
             exp_annotations:
               summary: The --notify-person command of alice has failed
               description: Run folkmoot doctor at that member, and look for the command's output in its log.
+
+  - name: lapsed accounts are reported unless they are soon added again
+    interval: 1m
+    input_series:
+      - series: folkmoot_lapsed_accounts{group="crew", instance="alice"}
+        values: 2x20
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: FolkmootAccountsHaveLapsed
+      - eval_time: 16m
+        alertname: FolkmootAccountsHaveLapsed
+        exp_alerts:
+          - exp_labels: { severity: warning, group: crew }
+            exp_annotations:
+              summary: Some people in crew cannot sign in or be paged
+              description: Run folkmoot person list, and add or remove each lapsed account.

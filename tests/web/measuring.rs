@@ -47,6 +47,7 @@ const METRICS: [&str; 40] = [
     "folkmoot_disk_fit",
     "folkmoot_clients",
     "folkmoot_pager_failing",
+    "folkmoot_lapsed_accounts",
     "folkmoot_ready",
     "folkmoot_work_expected",
     "folkmoot_work_running",

@@ -18,6 +18,7 @@ Whatever happened after the backup is undone:
   - Once-keys are free again, so their commands can run a second time.
   - Removed members can join again. Remove them again, and rotate the secret if they know it.
 
+No account can sign in or be paged until you add it again with `folkmoot person add`.
 If this is a drill, keep it from ever reaching the live group, whose keys it would replace.";
 
 pub(super) struct Report<'a> {
