@@ -39,11 +39,16 @@ function fillSection(section, entries) {
   $(section).hidden = entries.length === 0;
 }
 
+const buttons = () => [...document.querySelectorAll('button.person')];
+
 onPeople(() => {
+  const focused = buttons().find(button => button === document.activeElement)?.getAttribute('title');
   const all = [...members.values()].sort((one, other) => one.name.localeCompare(other.name));
   const others = [...away].filter(name => name !== me.account && name !== me.name).sort((one, other) => one.localeCompare(other));
   $('#people h2').textContent = all.length === 1 ? 'Only you are here' : `${all.length} are here`;
   $('#people ul').replaceChildren(...all.filter(member => !isHeadless(member)).map(present));
   fillSection('#hosts', all.filter(isHeadless).map(present));
   fillSection('#absent', others.map(absent));
+  const same = focused && buttons().find(button => button.getAttribute('title') === focused);
+  if (same instanceof HTMLElement) same.focus({ preventScroll: true });
 });

@@ -72,7 +72,9 @@ fn stream(member: &mut Member, id: FileId, path: &Path) -> Result<Answer, Failur
     loop {
         let offset = part.seek(SeekFrom::End(0)).map_err(unusable)?;
         let mut writer = Writeback::new(&part).map_err(unusable)?;
-        let fetched = download(member, id, offset, |bytes| writer.write_all(bytes).map_err(unusable))?;
+        // The error names the partial file, because that is what keeps a full disk full.
+        let unwritable = |error| Failure::File(FileError::Path(partial.clone(), error));
+        let fetched = download(member, id, offset, |bytes| writer.write_all(bytes).map_err(unwritable))?;
         if fetched.check().is_err() {
             if part.metadata().is_ok_and(|found| found.len() == 0) {
                 let _ = fs::remove_file(&partial);

@@ -5,7 +5,7 @@
 //!
 //! `GET /` returns the page and `GET /events` a stream of what happens, in the lines of [`json`](crate::json).
 //! `POST /do` takes the commands of [`command`](crate::command), and [`hooks`] take alerts.
-//! `docs/guide/web.md` describes them for authors of
+//! `docs/reference/http.md` describes them for authors of
 //! clients, and [`guard`] explains who may ask.
 
 mod address;

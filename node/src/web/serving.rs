@@ -185,11 +185,19 @@ async fn serve_members(server: Rc<Server>) {
 
 async fn accept(listener: PlainListener, tls: Option<Tls>, server: Rc<Server>, spawner: LocalSpawner) {
     let doors = Rc::new(RefCell::new(Doors::new(descriptors::for_page())));
+    let mut has_warned = false;
     loop {
         let (stream, remote) = next_connection("a browser", || listener.accept()).await;
         let Ok(local) = stream.local() else { continue };
         let guests = server.node.lobby().guests();
-        let Ok((number, ended)) = doors.borrow_mut().open(remote.ip(), stream.clone(), &guests) else { continue };
+        let Ok((number, ended)) = doors.borrow_mut().open(remote.ip(), stream.clone(), &guests) else {
+            if !std::mem::replace(&mut has_warned, true) {
+                tracing::warn!(
+                    "the page is refusing connections because it is full: raise `ulimit -n`, or add a member with --web"
+                );
+            }
+            continue;
+        };
         ended.iter().for_each(PlainStream::abort);
         let ends = Ends { number, local, remote };
         let _ = spawner.spawn_local(attend(stream, tls.clone(), ends, server.clone(), doors.clone()));

@@ -1,7 +1,7 @@
 //! The bodies that monitoring systems post to a hook, as messages that a person can read (pure).
 //!
 //! The content decides the format, because senders label it wrongly. Every field is optional and may have any type: an
-//! alert with an odd field must still arrive. `docs/guide/alerts.md` shows what each format becomes.
+//! alert with an odd field must still arrive. `docs/reference/hooks.md` shows what each format becomes.
 
 mod alertmanager;
 mod calls;

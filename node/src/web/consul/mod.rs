@@ -1,4 +1,4 @@
-//! The keys and sessions of Consul's HTTP API, on a thread of their own. `docs/guide/consul.md` lists the endpoints.
+//! The keys and sessions of Consul's HTTP API, on a thread of their own. `docs/reference/consul.md` lists the endpoints.
 
 mod answer;
 mod request;
