@@ -45,13 +45,16 @@ def serve(listener: socket.socket, folder: Path) -> None:
                 link.sendall(chunk)
 
 
-def receive(address: tuple[str, int], folder: Path) -> None:
-    """Saves the file from `serve`."""
+def receive(address: tuple[str, int], folder: Path, *, syncs: bool) -> None:
+    """Saves the file from `serve`. If it `syncs`, the copy is as durable as a fetched one."""
     context = ssl.create_default_context(cafile=folder / "cert")
     link = context.wrap_socket(socket.create_connection(address), server_hostname="localhost")
     with link, link.makefile("rb", MIB) as source, open(folder / "copy", "wb") as file:
         while chunk := source.read(MIB):
             file.write(chunk)
+        if syncs:
+            file.flush()
+            os.fsync(file.fileno())
 
 
 def while_chatting(members: list[Chatter], command: list[str]) -> None:
@@ -92,7 +95,8 @@ def transfer(site: Site) -> None:
         member.delay = 0
     fetch = [*members[-1].program, "fetch", "--json", file, "--output", str(folder / "copy")]
     works: list[Callable[[], object]] = [
-        partial(receive, listener.getsockname(), folder),
+        partial(receive, listener.getsockname(), folder, syncs=False),
+        partial(receive, listener.getsockname(), folder, syncs=True),
         partial(subprocess.check_output, fetch),
         partial(while_chatting, members, fetch),
     ]
@@ -103,10 +107,11 @@ def transfer(site: Site) -> None:
             if not filecmp.cmp(folder / "file", folder / "copy", shallow=False):
                 sys.exit("the copy differs")
             (folder / "copy").unlink()
-    plain, ours, _ = map(median, times)
+    plain, synced, ours, _ = map(median, times)
     grown += [member.peak_mib() - before[member] for member in members]
     print(f"stored at three members after {sent:.2f} s; the slowest message meanwhile took {1000 * delay:.0f} ms")
     print(f"fetched at {100 / ours:.0f} MiB/s, plain TLS {100 / plain:.0f} MiB/s: {plain / ours:.2f} of its speed")
+    print(f"plain TLS with a final sync {100 / synced:.0f} MiB/s: {synced / ours:.2f} of its speed")
     print(f"peak memory grew by at most {max(grown)} MiB")
     print(f"the slowest message during a fetch took {1000 * max(member.delay for member in members):.0f} ms")
 

@@ -32,6 +32,10 @@ use crate::mesh::Mesh;
 const TICK: Duration = Duration::from_millis(10);
 const ELECTION_TICKS: u64 = 5;
 
+/// The tick while entries flow, which gives Folkmoot's timeout of 1 s. Heartbeats queue behind entries, and a change of
+/// leader drops those that are undecided, so a flood would never arrive whole.
+const BUSY_TICK: Duration = Duration::from_millis(200);
+
 /// The most inputs, and the most appends, between two rounds of writes.
 const BATCH: usize = 512;
 
@@ -41,6 +45,7 @@ const WINDOW: u32 = 4_096;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Entry {
     author: u16,
+    #[serde(with = "serde_bytes")]
     bytes: Vec<u8>,
 }
 
@@ -104,6 +109,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 impl Member {
     fn run(mut self, mut mesh: Mesh, inputs: &Receiver<Input>) -> Result<(), Box<dyn Error>> {
         let (mut tick_at, mut outgoing) = (Instant::now() + TICK, Vec::new());
+        let mut delivered_at_tick = 0;
         loop {
             let wait = tick_at.saturating_duration_since(Instant::now()).min(self.time_to_append());
             for input in inputs.recv_timeout(wait).into_iter().chain(inputs.try_iter()).take(BATCH) {
@@ -113,7 +119,9 @@ impl Member {
                 }
             }
             if tick_at <= Instant::now() {
-                tick_at = Instant::now() + TICK;
+                let is_busy = self.in_flight > 0 || delivered_at_tick < self.delivered;
+                delivered_at_tick = self.delivered;
+                tick_at = Instant::now() + if is_busy { BUSY_TICK } else { TICK };
                 self.tick();
             }
             for _ in 0..BATCH {
