@@ -25,6 +25,8 @@ pub struct Bully<P> {
     hold: Preemption,
     /// The configured timeout. The one in force may be longer.
     timeout: Duration,
+    /// The longest delay of a timer that does not count as a pause of this process.
+    max_delay: Duration,
     /// The time until which a peer that slept believes that the peers it loses are well. Most likely they have only
     /// closed their links to it.
     slept_until: Option<Instant>,
@@ -38,6 +40,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
     pub fn new(me: P, config: Config, _now: Instant) -> Self {
         Self {
             timeout: config.timeout,
+            max_delay: config.timeout,
             view: View::new(me),
             leadership: Leadership::new(me, config),
             hold: Preemption::new(),
@@ -142,6 +145,12 @@ impl<P: Copy + Ord + Debug> Bully<P> {
         self.step(now, |this| this.leadership.set_timeout(patience.max(this.timeout)));
     }
 
+    /// Sets how late a timer may be before this peer assumes that the others have given it up. The configured timeout is
+    /// the least, and the default.
+    pub fn set_max_delay(&mut self, delay: Duration) {
+        self.max_delay = delay.max(self.timeout);
+    }
+
     /// Notes whether the disk keeps up. A leader whose disk hangs yields, and an unfit peer passes its turn on.
     pub fn handle_fit(&mut self, fit: bool, now: Instant) {
         self.step(now, |this| {
@@ -202,7 +211,7 @@ impl<P: Copy + Ord + Debug> Bully<P> {
 
     /// Applies one input. First checks whether this process slept, and last acts on the changes.
     fn step(&mut self, now: Instant, input: impl FnOnce(&mut Self)) {
-        if self.deadline.is_some_and(|deadline| now > deadline + self.timeout) {
+        if self.deadline.is_some_and(|deadline| now > deadline + self.max_delay) {
             self.suspect_self(now);
         }
         input(self);

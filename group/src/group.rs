@@ -172,10 +172,7 @@ impl Group {
         let to_leader = members.election().leader().and_then(|leader| links.get(&leader));
         if let Some(patience) = sorted.get(sorted.len().saturating_sub(1) / 2).copied().max(to_leader) {
             layers.patience = *patience;
-            let size = members.roster().map_or(0, |roster| roster.members().count());
-            let is_forming = layers.forming.review(links.len(), size, now.instant);
-            let silence = if is_forming { layers.timeout * overlay::MAX_PATIENCE } else { *patience };
-            members.election_mut().handle_patience(silence, now.instant);
+            layers.update_election_timeout(links.len(), members, now.instant);
             cx.timeline.history_mut().log_mut().set_slack(sorted[sorted.len() - 1].saturating_sub(layers.timeout));
         }
     }

@@ -323,8 +323,7 @@ impl Overlay {
     /// Returns the edges of this peer and of each reachable peer.
     pub fn edges(&self) -> BTreeMap<PeerId, BTreeSet<PeerId>> {
         let all = std::iter::once(ME).chain(self.paths.reached().ones());
-        let edges = |number| self.table.edges(number).ones().map(|other| self.table.id(other)).collect();
-        all.map(|number| (self.table.id(number), edges(number))).collect()
+        all.map(|number| (self.table.id(number), self.table.neighbours(number))).collect()
     }
 
     /// Returns the number of peers in the table, including those that are only named.

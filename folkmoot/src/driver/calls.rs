@@ -173,11 +173,6 @@ fn status(group: &Group, mesh: &Mesh, storage: Option<&Storage>) -> Status {
         let through = link.through.map(|id| named(id).unwrap_or_else(|| Name::of_stranger(id)));
         Some(Link { id: link.peer.id, name: named(link.peer.id)?, through, round_trip: link.round_trip })
     });
-    let edges = mesh.edges();
-    let linked = |one: &Member, other: &Member| edges.get(&one.id).is_some_and(|edges| edges.contains(&other.id));
-    let reached = || members.iter().filter(|member| edges.contains_key(&member.id));
-    let row =
-        |one: &Member| Row { name: one.name.clone(), linked: reached().map(|other| linked(one, other)).collect() };
     // Voters that have not heard this peer lately may follow another leader by now.
     let is_heard = || group.history().log().has_quorum_of(|voter| mesh.is_heard_by(voter));
     let me = group.me();
@@ -186,7 +181,7 @@ fn status(group: &Group, mesh: &Mesh, storage: Option<&Storage>) -> Status {
         name: group.name().clone(),
         address: me.address.clone(),
         links: links.collect(),
-        mesh: reached().map(row).collect(),
+        mesh: matrix(&members, mesh),
         leader: group.recorded_leader(),
         fence: group.fence().filter(|_| is_heard()).map(Fence),
         epoch: group.epoch(),
@@ -201,6 +196,20 @@ fn status(group: &Group, mesh: &Mesh, storage: Option<&Storage>) -> Status {
         syncs: storage.map(Storage::syncs),
         barred: group.register().barred().cloned().map(BarredPeer::from).collect(),
     }
+}
+
+/// Returns which of the reachable members have links to each other.
+fn matrix(members: &[Member], mesh: &Mesh) -> Vec<Row> {
+    let edges = mesh.edges();
+    let reached: Vec<_> = members.iter().filter(|member| edges.contains_key(&member.id)).collect();
+    let row = |one: &&Member| {
+        let neighbours = &edges[&one.id];
+        // Comparing the two in order is much cheaper than a lookup for each member, and usually settles it.
+        let has_all = edges.keys().filter(|peer| **peer != one.id).eq(neighbours);
+        let is_linked = |other: &&Member| if has_all { other.id != one.id } else { neighbours.contains(&other.id) };
+        Row { name: one.name.clone(), linked: reached.iter().map(is_linked).collect() }
+    };
+    reached.iter().map(row).collect()
 }
 
 /// Returns the secrets that this peer accepts, and then those that only others accept.

@@ -1,6 +1,6 @@
 //! The table of all link states, and the edges that follow from them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fixedbitset::FixedBitSet;
 
@@ -147,6 +147,12 @@ impl Table {
     /// Returns the listed peers that list the peer as well.
     pub(super) fn edges(&self, number: usize) -> &FixedBitSet {
         &self.places[number].edges
+    }
+
+    /// Returns the same by their ids. They are visited in order, so that the set needs no sorting.
+    pub(super) fn neighbours(&self, number: usize) -> BTreeSet<PeerId> {
+        let edges = self.edges(number);
+        self.numbers.iter().filter(|(_, other)| edges.contains(**other)).map(|(id, _)| *id).collect()
     }
 
     /// Returns a peer's whole state, in the form for other peers.

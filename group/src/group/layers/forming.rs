@@ -17,12 +17,13 @@ pub(crate) struct Forming {
 }
 
 impl Forming {
-    /// Takes the numbers of own links and of members. Returns true while links are coming up and many are still
-    /// missing, and for a while after that.
+    /// Takes the numbers of own links and of members. Returns true from when many links are missing or have come at once,
+    /// until none has come for a while.
     pub(crate) fn review(&mut self, links: usize, members: usize, now: Instant) -> bool {
         // A newcomer's first link dates from before it knew the members.
         let links = links.min(members);
-        if self.links < links && links + FANOUT < members {
+        let is_forming = Some(now) < self.until || self.links + FANOUT + 1 < members;
+        if is_forming && self.links < links {
             self.until = Some(now + overlay::stretch(AFTERMATH, members));
         }
         self.links = links;
@@ -43,8 +44,8 @@ mod tests {
         assert!(review(1, 60, 0));
         assert!(review(30, 60, 9));
         assert!(review(59, 60, 18));
-        assert!(!review(59, 60, 19));
-        assert!(!review(60, 61, 20), "one newcomer is no load");
-        assert!(!review(20, 61, 21), "a partition must not slow down the election");
+        assert!(!review(59, 60, 28));
+        assert!(!review(60, 61, 29), "one newcomer is no load");
+        assert!(!review(20, 61, 30), "a partition must not slow down the election");
     }
 }

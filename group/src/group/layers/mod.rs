@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 
 use election::Willingness;
 use history::{Ballot, FlowMessage, LogMessage};
-use overlay::{PeerId, PeerInfo, Unreachable};
+use overlay::{FANOUT, MAX_PATIENCE, PeerId, PeerInfo, Unreachable};
 
 use self::barriers::Barriers;
 use self::checkup::Checkup;
@@ -56,7 +56,7 @@ pub(super) struct Layers {
     pub(super) barriers: Barriers,
     pub(super) lag: Lag,
     pub(super) checkup: Checkup,
-    pub(super) forming: Forming,
+    forming: Forming,
     doubts: Doubts,
     /// True once this member was current while every seat was filled. It is no missing voter's replacement then.
     pub(super) has_seen_all_voters: bool,
@@ -217,6 +217,16 @@ impl Layers {
         if std::mem::replace(&mut self.told, willingness) != willingness {
             members.election_mut().handle_willingness(willingness, now);
         }
+    }
+
+    /// Tells the election how much silence to tolerate, given the number of this member's links.
+    pub(super) fn update_election_timeout(&mut self, links: usize, members: &mut Members, now: Instant) {
+        let size = members.roster().map_or(0, |roster| roster.members().count());
+        let is_forming = self.forming.review(links, size, now);
+        let silence = if is_forming { self.timeout * MAX_PATIENCE } else { self.patience };
+        // A busy leader of many that stepped down for being late would only add an election to its load.
+        members.election_mut().set_max_delay(if size > FANOUT { silence } else { self.timeout });
+        members.election_mut().handle_patience(silence, now);
     }
 
     /// Passes a message to the election. A request to yield is dropped while its sender is damped or passed
