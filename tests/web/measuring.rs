@@ -20,7 +20,7 @@ const POLL: Duration = Duration::from_millis(100);
 const SCRAPED: Duration = Duration::from_secs(30);
 
 /// The names on which dashboards and alerts of others depend.
-const METRICS: [&str; 40] = [
+const METRICS: [&str; 41] = [
     "folkmoot_info",
     "folkmoot_is_leader",
     "folkmoot_has_leader",
