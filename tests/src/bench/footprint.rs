@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The cost of idle processes, all together.
 #[derive(Clone, Copy, Debug)]
@@ -21,13 +21,32 @@ pub(crate) fn private_bytes(pid: i32) -> f64 {
 
 /// Watches processes while `span` passes.
 pub(crate) fn idle(pids: &[i32], span: Duration) -> Idle {
-    let before = (processor_seconds(pids), switches(pids));
+    let switches_before = sample(|| switches(pids));
+    let processor_before = sample(|| processor_seconds(pids));
     thread::sleep(span);
-    let each_second = |before, after: f64| (after - before) / span.as_secs_f64();
     Idle {
-        processor: 100.0 * each_second(before.0, processor_seconds(pids)),
-        switches: each_second(before.1, switches(pids)),
+        processor: 100.0 * sample(|| processor_seconds(pids)).rate_since(processor_before),
+        switches: sample(|| switches(pids)).rate_since(switches_before),
     }
+}
+
+/// A counter's value. Reading those of hundreds of busy processes takes seconds, so it has the middle of that time.
+#[derive(Clone, Copy)]
+struct Sample {
+    value: f64,
+    at: Instant,
+}
+
+impl Sample {
+    fn rate_since(self, earlier: Self) -> f64 {
+        (self.value - earlier.value) / (self.at - earlier.at).as_secs_f64()
+    }
+}
+
+fn sample(read: impl FnOnce() -> f64) -> Sample {
+    let began = Instant::now();
+    let value = read();
+    Sample { value, at: began + began.elapsed() / 2 }
 }
 
 /// Returns the processor time that the threads of processes have had.
