@@ -201,6 +201,7 @@ mod tests {
             ("device 00:11:22:33:44:55", "device 00:11:22:33:44:56", false),
             ("分片1", "分片2", false),
             ("shard 1 at 98%.", "shard 1 at 7 %.", true),
+            ("zeus 98\u{a0}%", "zeus 7\u{a0}%", true),
             ("temp -5°C", "temp 3°C", true),
             ("900 MB left, load 12.5", "2.5GB left, load 0.3", true),
             ("zeus at 2026-01-01 09:15", "zeus at 2026-01-02 10:20", true),

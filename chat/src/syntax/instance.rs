@@ -11,7 +11,8 @@ const UNITS: [&str; 31] = [
 
 /// Returns the words of a line that stay the same while an alert lasts: all but mentions and measurements.
 pub(super) fn identifying_words(line: &str) -> Vec<&str> {
-    let mut words = line.split([' ', '\t', '=', '(']).filter(|word| !word.starts_with('@')).flat_map(runs).peekable();
+    let is_separator = |c: char| c.is_whitespace() || c == '=' || c == '(';
+    let mut words = line.split(is_separator).filter(|word| !word.starts_with('@')).flat_map(runs).peekable();
     let mut kept = Vec::new();
     while let Some(word) = words.next() {
         let is_measurement = match split_number(word) {
