@@ -29,6 +29,8 @@ use super::{address, http};
 use crate::command::json::audience;
 use crate::display::links::links;
 
+const LOG_TARGET: &str = "node::cli::web::serving";
+
 /// The most events of one turn. The journal holds more, however long they are.
 const EVENTS_AT_ONCE: usize = 16;
 
@@ -193,6 +195,7 @@ async fn accept(listener: PlainListener, tls: Option<Tls>, server: Rc<Server>, s
         let Ok((number, ended)) = doors.borrow_mut().open(remote.ip(), stream.clone(), &guests) else {
             if !std::mem::replace(&mut has_warned, true) {
                 tracing::warn!(
+                    target: LOG_TARGET,
                     "the page is refusing connections because it is full: raise `ulimit -n`, or add a member with --web"
                 );
             }
