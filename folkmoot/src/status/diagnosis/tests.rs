@@ -1,4 +1,3 @@
-
 use super::*;
 
 fn id(name: char) -> PeerId {
