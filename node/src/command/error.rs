@@ -106,6 +106,8 @@ pub(crate) enum CommandError {
     Lock(#[from] LockError),
     #[error("{0} connections hold a guard or a run already, or wait for one: `folkmoot doctor` says what for")]
     TooManyHolders(usize),
+    #[error("{0} programs already follow this member's events: end one of them, or use another member")]
+    TooManyFollowers(usize),
     #[error("this member knows of no such run that lacks an end and a connection")]
     NotRunning,
     #[error("nobody was removed: {0}")]
@@ -195,7 +197,12 @@ impl CommandError {
     pub(crate) fn code(&self) -> &'static str {
         match self {
             Self::Bad(_) | Self::Invalid(_) => "bad_command",
-            Self::Busy(_) | Self::Unread | Self::Crowded(_) | Self::TooManyHolders(_) | Self::Unanswered => "busy",
+            Self::Busy(_)
+            | Self::Unread
+            | Self::Crowded(_)
+            | Self::TooManyHolders(_)
+            | Self::TooManyFollowers(_)
+            | Self::Unanswered => "busy",
             Self::Say(SayError::Text(error))
             | Self::Msg(MsgError::Text(error))
             | Self::Keep(KeepError::Text(error)) => text_code(error),

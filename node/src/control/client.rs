@@ -11,16 +11,32 @@ use futures::io::BufReader;
 use futures::{AsyncBufReadExt as _, AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased};
 use transport::runtime::{self, UnixStream};
 
-use super::held::Holdings;
+use super::held::{self, Holdings};
 use super::streams::{self, Piece, Transfer};
-use crate::command::json::{EventLines, Request, line};
+use crate::command::json::{EventLines, Request, failure, line};
 use crate::command::text::{notices, rooms};
 use crate::command::wire::Text;
-use crate::command::{Command, Held};
+use crate::command::{Command, CommandError, Held};
 use crate::display::announcement::{self, Reporter};
-use crate::session::seats::Seats;
+use crate::session::seats::{Seat, Seats};
 use crate::stdio::stdin::{Input, Partial};
 use crate::stdio::stdout::MAX_WAITING_BYTES;
+
+/// The most clients that follow the events. Even if each keeps a second connection for its commands, as the Python client
+/// does, they leave room for subcommands and cron jobs.
+const MAX_FOLLOWERS: usize = 100;
+
+/// The room for clients that stay connected.
+pub(super) struct Places {
+    pub(super) holders: Seats,
+    followers: Seats,
+}
+
+impl Places {
+    pub(super) fn new() -> Self {
+        Self { holders: held::seats(), followers: Seats::new("the control socket", "followers", MAX_FOLLOWERS) }
+    }
+}
 
 /// A client, and what it has not read yet.
 pub(super) struct Client<'a> {
@@ -33,8 +49,9 @@ pub(super) struct Client<'a> {
     answer: Fuse<LocalBoxFuture<'a, String>>,
     /// The events, if the client wants them.
     events: Option<(Updates, Form)>,
+    follower_seat: Option<Seat>,
     holdings: Holdings,
-    holders: &'a Seats,
+    places: &'a Places,
     /// True if the end of the input cancels the last command, because that may take long: `lead`, `lock` or a transfer.
     is_cancellable: bool,
     /// The last command, if it is a transfer.
@@ -62,7 +79,7 @@ enum Happening {
 }
 
 impl<'a> Client<'a> {
-    pub(super) fn new(stream: &'a UnixStream, node: &'a Node, holders: &'a Seats) -> Self {
+    pub(super) fn new(stream: &'a UnixStream, node: &'a Node, places: &'a Places) -> Self {
         let (input, answer) = (BufReader::new(stream), Fuse::terminated());
         Self {
             node,
@@ -71,8 +88,9 @@ impl<'a> Client<'a> {
             partial: Partial::default(),
             answer,
             events: None,
+            follower_seat: None,
             holdings: Holdings::default(),
-            holders,
+            places,
             is_cancellable: false,
             transfer: None,
             unread: Vec::new(),
@@ -190,9 +208,18 @@ impl<'a> Client<'a> {
             let (transfer, answer) = streams::begin(command, request.wishes, self.node);
             (self.transfer, self.answer) = (Some(transfer), answer.boxed_local().fuse());
         } else if let Ok(Command::Held(command)) = request.command {
-            self.answer =
-                self.holdings.clone().answer(command, request.wishes, self.node, self.holders).boxed_local().fuse();
+            self.answer = self
+                .holdings
+                .clone()
+                .answer(command, request.wishes, self.node, &self.places.holders)
+                .boxed_local()
+                .fuse();
         } else if request.command == Ok(Command::Events) {
+            let take_seat = || self.places.followers.take(("the command", "events".into()));
+            self.follower_seat = self.follower_seat.take().or_else(take_seat);
+            if self.follower_seat.is_none() {
+                return self.tell(&failure(&request.wishes, &CommandError::TooManyFollowers(MAX_FOLLOWERS)));
+            }
             let events = follow(self.node, request.wishes.shown).await;
             // The events begin behind the answer.
             let line = request.answer(self.node).await;

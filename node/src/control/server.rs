@@ -11,16 +11,14 @@ use futures::stream::FuturesUnordered;
 use futures::{AsyncWriteExt as _, FutureExt as _, StreamExt as _, select_biased};
 use transport::runtime::{UnixListener, UnixStream, sleep, sleep_until};
 
-use super::client::Client;
-use super::held;
+use super::client::{Client, Places};
 use crate::command::json::{Wishes, error};
 use crate::platform::socket::Socket;
-use crate::session::seats::Seats;
 
 const LOG_TARGET: &str = "node::cli::control::server";
 
-/// The most clients at once, beside those that hold a guard or a run. They are programs of one user, who has few.
-const MAX_CLIENTS: usize = 32;
+/// The most clients at once, beside those that hold a guard or a run.
+const MAX_CLIENTS: usize = 256;
 
 /// Further clients wait in the system's queue. They are refused once no place has become free for this long.
 const MAX_STANDSTILL: Duration = Duration::from_secs(3);
@@ -38,13 +36,13 @@ pub(super) async fn serve(
     node: Node,
     closed: Receiver<Infallible>,
 ) {
-    let holders = held::seats();
+    let places = Places::new();
     let mut clients = FuturesUnordered::new();
     let mut closing = pin!(closed.recv().fuse());
     let (mut check_at, mut is_lost) = (Instant::now() + CHECK_INTERVAL, false);
     let mut full_since = None;
     loop {
-        let is_full = clients.len() >= MAX_CLIENTS + holders.count();
+        let is_full = clients.len() >= MAX_CLIENTS + places.holders.count();
         full_since = is_full.then(|| full_since.unwrap_or_else(Instant::now));
         let next = async {
             if full_since.is_some_and(|since| since.elapsed() < MAX_STANDSTILL) {
@@ -60,8 +58,8 @@ pub(super) async fn serve(
             accepted = next.fuse() => accepted,
         };
         match accepted {
-            Some((stream, _)) if clients.len() < MAX_CLIENTS + holders.count() => {
-                clients.push(attend(stream, &node, &holders, &closed));
+            Some((stream, _)) if clients.len() < MAX_CLIENTS + places.holders.count() => {
+                clients.push(attend(stream, &node, &places, &closed));
                 full_since = None;
             }
             Some((mut stream, _)) => {
@@ -107,7 +105,7 @@ fn restore(socket: &Weak<Mutex<Socket>>, is_lost: &mut bool) -> Option<UnixListe
     restored.ok()?
 }
 
-async fn attend(stream: UnixStream, node: &Node, holders: &Seats, closed: &Receiver<Infallible>) {
-    let outcome = Client::new(&stream, node, holders).run(closed).await;
+async fn attend(stream: UnixStream, node: &Node, places: &Places, closed: &Receiver<Infallible>) {
+    let outcome = Client::new(&stream, node, places).run(closed).await;
     tracing::debug!(target: LOG_TARGET, ?outcome, "a client of the control socket is gone");
 }

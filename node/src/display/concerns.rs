@@ -29,11 +29,11 @@ pub(crate) fn set(kind: FindingKind, concern: Option<String>) {
     open.extend(concern.map(|concern| (kind, concern)));
 }
 
-/// Replaces or ends the concern about a server's limit, which may come and go too often for the log.
-pub(crate) fn set_near_limit(server: &'static str, concern: Option<String>) {
+/// Replaces or ends the concern about the limit on a kind of clients, which may come and go too often for the log.
+pub(crate) fn set_near_limit(clients: &'static str, concern: Option<String>) {
     let near_limit = &mut lock().near_limit;
-    near_limit.remove(server);
-    near_limit.extend(concern.map(|concern| (server, concern)));
+    near_limit.remove(clients);
+    near_limit.extend(concern.map(|concern| (clients, concern)));
 }
 
 pub(crate) fn set_certificate_expiry(time: Timestamp) {

@@ -59,7 +59,7 @@ impl Seats {
             let used = taken.len().min(limit);
             format!("{server} is serving {used} of at most {limit} {clients}, with {count} for {kind} `{name}`")
         });
-        concerns::set_near_limit(server, problem);
+        concerns::set_near_limit(clients, problem);
     }
 }
 

@@ -238,12 +238,33 @@ impl Client {
 }
 
 #[test]
+fn programs_that_stay_attached_leave_room_for_commands() {
+    let here = Here::new();
+    let path = here.path().join("a.sock");
+    let mut mesh = Cluster::empty();
+    mesh.start(mesh.launch("alice").with("--control", path.display())).ready();
+    let [events, doctor] = [r#"{"do":"events"}"#, r#"{"do":"doctor"}"#];
+    let attach = |_| {
+        let mut follower = Client::connect(&path);
+        assert_eq!(follower.ask(events)["event"], "reply");
+        (follower, Client::connect(&path))
+    };
+    let mut attached: Vec<_> = (0..100).map(attach).collect();
+
+    assert_eq!(Client::connect(&path).ask(events)["code"], "busy");
+    let report = Client::connect(&path).ask(doctor).to_string();
+    assert!(report.contains("100 of at most 100 followers"), "{report}");
+    attached.pop();
+    eventually("a follower's seat is free again", || Client::connect(&path).ask(events)["event"] == "reply");
+}
+
+#[test]
 fn a_program_speaks_json_beside_others_and_one_too_many_is_told_so() {
     let here = Here::new();
     let path = here.path().join("a.sock");
     let mut mesh = Cluster::empty();
     mesh.start(mesh.launch("alice").with("--control", path.display())).ready();
-    let mut clients: Vec<_> = (0..32).map(|_| Client::connect(&path)).collect();
+    let mut clients: Vec<_> = (0..256).map(|_| Client::connect(&path)).collect();
     for (number, client) in clients.iter_mut().enumerate() {
         let reply = client.ask(&json!({"do": "status", "ref": number}).to_string());
         assert_eq!(
