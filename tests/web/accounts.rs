@@ -8,6 +8,7 @@ use mesh_tests::client::Client;
 use mesh_tests::http::{EventStream, Visitor, exchange};
 use mesh_tests::places::{eventually, eventually_within, until_merged};
 use mesh_tests::{Cluster, PATIENCE, Peer};
+use node::{Secret, SecretFile, Secrets};
 use serde_json::json;
 
 use crate::crew::{Crew, account, assert_refused, done, guest_url, holds, open_device};
@@ -203,6 +204,28 @@ fn web_new_names_the_accounts_that_it_ends_and_doctor_does_until_each_is_added_o
     eventually("doctor names the other", || lapsed().as_deref() == Some("ben"));
     crew.output("alice", "person remove ben", 0);
     eventually("doctor names nobody", || lapsed().is_none());
+}
+
+#[test]
+fn links_that_are_issued_right_after_a_change_of_the_secret_outlast_the_old_one() {
+    let home = tempfile::tempdir().unwrap();
+    let mut file = SecretFile::create(home.path().join("secret"), Secrets::new(Secret::random())).unwrap();
+    let crew = Crew::with(&["alice"], |launch, _| launch.with("--secret-file", file.path().display()));
+    let alice = crew.peer("alice");
+    let new_url = || Visitor::with_link(&alice.ask(json!({"do": "web", "new": true})).text("link"));
+    let ways: [&dyn Fn() -> Visitor; 3] =
+        [&|| account(alice, "ben"), &|| guest_url(alice).join("cy"), &|| new_url().join("dora")];
+    let mut earlier = account(alice, "ana");
+    for sign_in in ways {
+        file.write(Secrets::new(Secret::random())).unwrap();
+        let visitor = sign_in();
+        let secret = file.secrets().first().id().to_string();
+        eventually("the new secret is in use", || crew.output("alice", "status", 0).contains(&secret));
+        assert!(alice.ask(json!({"do": "web"})).is("reply"));
+        assert_shut_out(&earlier, "no_token");
+        assert_signed_in(&[&visitor], alice);
+        earlier = visitor;
+    }
 }
 
 #[test]

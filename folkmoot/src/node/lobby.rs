@@ -50,8 +50,11 @@ impl Lobby<'_> {
     /// The member has left.
     pub async fn replace_link(self) -> Result<(Token, Vec<Name>), Ended> {
         let token = Token(rand::random());
-        let receipt = self.0.call(move |cx| cx.member.chat_mut().issue_link(token, true, cx.now.instant)).await?;
-        Ok((token, self.0.settle(receipt).await?))
+        let receipt = self.0.call(move |cx| {
+            follow_secrets(cx.member, cx.outputs.mesh(), cx.now);
+            cx.member.chat_mut().issue_link(token, true, cx.now.instant)
+        });
+        Ok((token, self.0.settle(receipt.await?).await?))
     }
 
     /// Revokes the token of the guest with a name or an id, and retracts their files and waiting messages. Returns their last

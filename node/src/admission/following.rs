@@ -1,21 +1,47 @@
 //! A running member that follows its secret file and its list of allowed members.
 
-use std::pin::pin;
+use std::sync::OnceLock;
+use std::time::Duration;
 
-use folkmoot::{AllowFile, Node, SecretFile};
-use futures::future::{Either, select};
+use folkmoot::{AllowFile, Node, SecretFile, runtime};
+use futures::channel::{mpsc, oneshot};
 use futures::stream::{BoxStream, Fuse, StreamExt as _};
+use futures::{FutureExt as _, select_biased};
+
+/// How long a command waits for the secret file, whose disk may hang.
+const REREAD_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Requests to read the secret file now. One process has one member.
+static REREADS: OnceLock<mpsc::UnboundedSender<oneshot::Sender<()>>> = OnceLock::new();
 
 /// Gives the member the secrets of its file whenever they change. A hangup makes it read the file at once.
 pub(crate) async fn follow(mut file: SecretFile, mut hangups: Fuse<BoxStream<'static, ()>>, node: Node) {
+    let (sender, mut rereads) = mpsc::unbounded();
+    let _ = REREADS.set(sender);
     // The file may have changed while the member joined.
-    let mut has_changed = file.read_again().await;
+    if file.read_again().await {
+        node.access().set_secrets(file.secrets().clone());
+    }
     loop {
-        if has_changed {
+        let (has_changed, request) = select_biased! {
+            _ = file.changed().fuse() => (true, None),
+            () = hangups.select_next_some() => (false, None),
+            request = rereads.select_next_some() => (false, Some(request)),
+        };
+        if has_changed || file.read_again().await {
             node.access().set_secrets(file.secrets().clone());
         }
-        let is_noticed = matches!(select(pin!(file.changed()), hangups.select_next_some()).await, Either::Left(_));
-        has_changed = is_noticed || file.read_again().await;
+        if let Some(request) = request {
+            let _ = request.send(());
+        }
+    }
+}
+
+/// Waits until the member uses what its secret file holds now, if it has one.
+pub(crate) async fn reread_secrets() {
+    let (request, done) = oneshot::channel();
+    if REREADS.get().is_some_and(|rereads| rereads.unbounded_send(request).is_ok()) {
+        runtime::timeout(REREAD_TIMEOUT, done).await;
     }
 }
 

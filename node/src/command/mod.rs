@@ -39,6 +39,7 @@ use self::fields::Tagged;
 pub(crate) use self::held::{Held, LockRequest, Promises};
 pub(crate) use self::reply::{Outcome, Reply};
 pub(crate) use self::table::{COMMANDS, DAY, Definition, Form, Handling, Report, Wait, read};
+use crate::admission::following::reread_secrets;
 use crate::display::links::links;
 
 /// A command with its arguments.
@@ -300,6 +301,14 @@ impl Command {
         matches!(self.inner(), Self::History(_) | Self::Since(..) | Self::Search { .. } | Self::Files)
     }
 
+    /// Returns true if the reply is a link or an invitation, which ends with the secret that it was issued under.
+    fn grants_access(&self) -> bool {
+        matches!(
+            self,
+            Self::Web | Self::NewWeb | Self::People(PeopleCommand::Add { .. }) | Self::Invite { .. } | Self::InviteAll
+        )
+    }
+
     /// Carries out the command.
     pub(crate) async fn run(self, node: &Node) -> Outcome {
         self.run_for(None, node).await
@@ -308,6 +317,9 @@ impl Command {
     /// Carries out a command that a user is permitted, or any for the member itself.
     async fn run_for(self, user: Option<&User>, node: &Node) -> Outcome {
         let (room, command) = self.split();
+        if command.grants_access() {
+            reread_secrets().await;
+        }
         let room = room.as_deref();
         let author = Author::new(node, user, room);
         Ok(match command {
