@@ -76,6 +76,8 @@ fn only_unread_calls_are_paged_and_a_private_one_without_its_text() {
 
     done(&ana, &json!({"do": "read", "messages": [bob.say("@ana read"), whisper("secret, and read")]}));
     assert!(bob.ask(json!({"do": "retract", "message": bob.say("@ana retracted")})).is("reply"));
+    done(&ana, &json!({"do": "react", "message": bob.say("@ana acknowledged"), "with": "👍"}));
+    done(&ana, &json!({"do": "say", "text": "on it", "reply_to": bob.say("@ana answered")}));
     bob.say("@leaver removed");
     crew.output("bob", "person remove leaver", 0);
     bob.say("ana is not called");

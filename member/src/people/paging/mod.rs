@@ -11,7 +11,7 @@ mod turns;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use chat::{Annotation, Record};
+use chat::{Annotation, Person, Record};
 use group::extension::Extension;
 use group::{Now, Timestamp};
 use overlay::PeerId;
@@ -112,6 +112,11 @@ impl Paging {
 
     /// Opens the calls of a public message. An earlier one counts if this pager has missed it in a recent restart.
     pub(super) fn handle_message(&mut self, message: &group::Message, annotation: &Annotation, cx: &mut Context<'_>) {
+        // Whoever replies or reacts to a call has read it.
+        let answered = annotation.reply_to.map(|call| CallId { message: call, person: Person::of(message.from_id) });
+        if let Some(id) = answered.filter(|id| self.calls.open.contains_key(id)) {
+            self.close(vec![id], cx);
+        }
         let was_missed = |since| since <= message.sent_at && age(message.sent_at, cx.now.wall) < CALL_LIFETIME;
         if self.since.is_some_and(|since| !message.earlier || was_missed(since)) {
             callees::new_calls_in(message, annotation, cx).into_iter().for_each(|call| self.add(call, cx));
@@ -216,7 +221,6 @@ impl Paging {
 
 #[cfg(test)]
 mod tests {
-    use chat::Person;
     use history::{MessageId, Session};
     use overlay::encode;
     use uuid::Uuid;
