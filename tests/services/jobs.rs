@@ -150,6 +150,9 @@ fn members_with_a_job_say_when_they_are_removed_and_keep_the_lead_from_an_outsid
     fails(&carol, 7, "removed");
     let refused = trio.ask(0, &["remove", "bob"]);
     assert!(refused.code == 1 && refused.stderr[0].contains("would lose its quorum"), "{refused:?}");
+    eventually("doctor names the missing voter", || {
+        trio.ask(0, &["doctor"]).stdout.concat().contains("without bob, because it already lacks carol")
+    });
 
     let chat = Launch::new("dave", &trio.group).leader(format!("127.0.0.1:{}", trio.ports[0])).with("--priority", 9);
     let dave = spawn("dave", &mut chat.json());

@@ -179,6 +179,7 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     let can_upgrade = group.level() < group.attainable_level() && group.check_upgrade(now.instant).is_ok();
     let mut findings = diagnose(&group.roster().filter_map(host).collect(), missing);
     blame_secrets(&mut findings, &monitor.other_secrets);
+    voters::blame_missing(&mut findings, group);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade.then(|| group.level())));
     findings.extend(voters::diagnose(group, now.instant));
     findings.extend(voters::diagnose_lag(group, now.instant));

@@ -1,11 +1,19 @@
-//! Findings about a group with fixed voters.
+//! Findings about a group's voters.
 
 use std::time::Instant;
 
 use group::Group;
 use group::service::Unready;
 
-use super::diagnosis::{Finding, FindingKind};
+use super::diagnosis::{Finding, FindingKind, list};
+
+/// Adds the missing voters to each finding of a quorum at risk, since they are what needs repair.
+pub(crate) fn blame_missing(findings: &mut [Finding], group: &Group) {
+    let missing = group.missing_voters();
+    for found in findings.iter_mut().filter(|found| found.kind == FindingKind::QuorumAtRisk && !missing.is_empty()) {
+        found.problem += &format!(", because it already lacks {}", list(&missing));
+    }
+}
 
 /// Reports that this member is not ready because it lags.
 pub(crate) fn diagnose_lag(group: &Group, now: Instant) -> Option<Finding> {
