@@ -9,7 +9,7 @@ use std::path::Path;
 
 use folkmoot::backup::{self, Absence, Contents, FileFolder, Flaw};
 
-use self::destination::Destination;
+use self::destination::{Destination, service_of};
 use self::report::Report;
 use super::backup::files::Tally;
 use crate::display::clock;
@@ -37,7 +37,9 @@ pub(crate) fn run(options: RestoreOptions) -> Result<u8, Failure> {
     if let Some(destination) = destination {
         destination.finish()?;
     }
-    let report = Report { name: source.name(), contents, directory, files, now: clock::now() };
+    // The container image has the same paths as the package, but no systemd.
+    let service = directory.and_then(service_of).filter(|_| Path::new("/run/systemd/system").exists());
+    let report = Report { name: source.name(), contents, directory, service, files, now: clock::now() };
     stdout::print(&if options.json { report.json() } else { report.text() })?;
     report.warnings().iter().for_each(|warning| stderr::write(warning));
     Ok(if report.files.is_some_and(|files| !files.missing.is_empty()) { LACKS_FILES } else { 0 })

@@ -9,7 +9,6 @@ use serde_json::json;
 
 use super::super::backup::LACKS_FACTS;
 use super::super::backup::files::Tally;
-use super::destination::service_of;
 
 const WHAT_RETURNS: &str = "\
 Whatever happened after the backup is undone:
@@ -27,6 +26,8 @@ pub(super) struct Report<'a> {
     pub(super) contents: Contents,
     /// `None` after `--check`.
     pub(super) directory: Option<&'a Path>,
+    /// The group whose systemd unit uses that directory.
+    pub(super) service: Option<&'a str>,
     /// `None` without `--files`.
     pub(super) files: Option<Tally>,
     pub(super) now: Timestamp,
@@ -101,7 +102,7 @@ impl Report<'_> {
 
     fn steps(&self) -> Vec<String> {
         let Some(directory) = self.directory else { return Vec::new() };
-        let start = match service_of(directory) {
+        let start = match self.service {
             Some(group) => {
                 format!("With its settings and secret in /etc/folkmoot, start folkmoot@{group} (or its job unit) here.")
             }
