@@ -312,13 +312,4 @@ impl EventStream {
     pub fn hears(&mut self, text: &str) -> (String, Value) {
         self.until(text, |event| event["event"] == "message" && event["text"] == text)
     }
-
-    /// Sets how long a read may take.
-    ///
-    /// # Panics
-    ///
-    /// The connection is broken.
-    pub fn set_patience(&self, patience: Duration) {
-        self.reader.get_ref().set_read_timeout(Some(patience)).expect("a socket that is open takes its settings");
-    }
 }
