@@ -29,6 +29,7 @@ class Image(PodmanCase):
         script = example(GUIDE, "sh", "folkmoot backup")
         restored = run("bash", "-euc", f"{docker}\n{script}", cwd=self.work)
         self.assertIn("It is restored in /var/lib/folkmoot/data", restored)
+        self.assertNotIn("folkmoot@", restored)
         self.assertEqual(alice.stop(), 0)
 
     def test_a_member_that_waits_stops_cleanly_even_as_process_1(self):
