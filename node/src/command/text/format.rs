@@ -213,7 +213,8 @@ fn detail_rows(details: &Details) -> Vec<[String; 2]> {
 
 /// Says who accepts which secret. So people see when they can go on with the change of one.
 fn secrets(status: &Status) -> Vec<[String; 2]> {
-    let all = status.members;
+    // `status.members` also counts guests and gateway clients, who have no secret.
+    let all = status.links.len() + 1;
     let accepted = status.secrets.iter().map(|secret| match secret.members {
         members if members == all => format!("{}, which all members accept", secret.id),
         members => format!("{}, which {members} of {all} members accept", secret.id),

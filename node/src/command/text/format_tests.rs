@@ -176,7 +176,8 @@ fn a_status_is_a_table_with_a_row_a_link() {
         leader: Some(leads("Carol", false)),
         fence: None,
         epoch: 3,
-        members: 4,
+        // One of them is a guest.
+        members: 5,
         confirmed: 812,
         unconfirmed: 0,
         voters: 3,
@@ -196,7 +197,7 @@ id         ID
 group      ops
 leader     Carol
 epoch      3
-members    4, you included
+members    5, you included
 confirmed  up to #812
 waiting    0 lines
 voters     3
