@@ -66,7 +66,8 @@ fn every_answer_tells_the_browser_to_trust_nothing_else() {
         let answer = owner.get(path);
         for header in [
             "content-security-policy: default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
-             img-src blob: data:; frame-ancestors 'none'",
+             img-src blob: data:; frame-ancestors 'none'; base-uri 'none'; form-action 'none'; \
+             script-src-elem 'self' 'sha256-",
             "x-content-type-options: nosniff",
             "referrer-policy: no-referrer",
             "cross-origin-resource-policy: same-origin",

@@ -178,16 +178,25 @@ fn accents_in_a_name_do_not_cover_other_lines() {
 }
 
 #[test]
-fn a_page_that_lacks_a_module_asks_for_a_reload() {
+fn a_page_that_lacks_a_file_says_so_and_reloads_by_itself() {
     let mesh = mesh(&["alice"]);
-    let Some(browser) = Browser::open("about:blank", PHONE) else { return };
-    browser.develop("Network.enable", &json!({}));
-    browser.develop("Network.setBlockedURLs", &json!({"urls": ["*/outbox.js"]}));
-    browser.develop("Page.navigate", &json!({"url": mesh.peer("alice").ask(json!({"do": "web"})).text("link")}));
-    browser.until_anywhere("document.readyState === 'complete' && document.body.innerText.includes('reload it')");
-    browser.develop("Network.setBlockedURLs", &json!({"urls": []}));
-    browser.run("location.reload()");
-    browser.until_anywhere("document.querySelector('#join')?.open && !document.querySelector('#loading')");
+    let link = mesh.peer("alice").ask(json!({"do": "web"})).text("link");
+    for lost in [&["*/outbox.js"][..], &["*/signin.js"], &["*.js", "*.css"]] {
+        let Some(browser) = Browser::open("about:blank", PHONE) else { return };
+        browser.develop("Network.enable", &json!({}));
+        browser.develop("Network.setBlockedURLs", &json!({"urls": lost}));
+        // The member is down until this flag is cleared.
+        let down = "const real = fetch; window.isDown = true;
+            fetch = (url, options) => isDown && options.method === 'HEAD' ? Promise.reject() : real(url, options)";
+        let script = browser.develop("Page.addScriptToEvaluateOnNewDocument", &json!({"source": down}));
+        browser.develop("Page.navigate", &json!({"url": link}));
+        browser.until_anywhere("document.title.startsWith('Offline') && document.body.innerText.includes('reload it')");
+
+        browser.develop("Page.removeScriptToEvaluateOnNewDocument", &script);
+        browser.develop("Network.setBlockedURLs", &json!({"urls": []}));
+        browser.run("isDown = false");
+        browser.until_anywhere("document.querySelector('#join')?.open && !document.querySelector('#loading')");
+    }
 }
 
 #[test]

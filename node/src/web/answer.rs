@@ -22,9 +22,12 @@ use super::tally::Share;
 use crate::command::json::{self, Wishes};
 
 /// A browser takes code and styles from this member alone, and shows the page in no other.
+///
+/// The hash allows the only inline script: `openssl sha256 -binary node/page/recovery.js | base64`.
 const POLICY: HeaderValue = HeaderValue::from_static(
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src blob: data:; \
-     frame-ancestors 'none'; base-uri 'none'; form-action 'none'",
+     frame-ancestors 'none'; base-uri 'none'; form-action 'none'; \
+     script-src-elem 'self' 'sha256-NgFOzp7Zq5vZnqybI7LjN2ADpFkBFIMofbKlUEB7ZHI='",
 );
 
 /// The policy of the worker that asks which other members are alive. It alone may reach them, and it knows no token.

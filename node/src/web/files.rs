@@ -1,6 +1,7 @@
 //! The files of the page, which are part of the program.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::sync::LazyLock;
 
 /// A file of the page.
 #[derive(Clone, Copy, Debug)]
@@ -13,10 +14,14 @@ pub(super) struct File {
 /// The path of the worker that looks for other members.
 pub(super) const PROBE: &str = "/probe.js";
 
+static INDEX: LazyLock<String> = LazyLock::new(|| {
+    include_str!("../../page/index.html").replace("/* recovery.js */", include_str!("../../page/recovery.js"))
+});
+
 macro_rules! files {
     ($($sheet:literal)*; $($module:literal)*) => {
-        [
-            File { path: "/", kind: "text/html; charset=utf-8", text: include_str!("../../page/index.html") },
+        vec![
+            File { path: "/", kind: "text/html; charset=utf-8", text: &INDEX },
             $(File {
                 path: concat!("/", $sheet, ".css"),
                 kind: "text/css; charset=utf-8",
@@ -31,15 +36,17 @@ macro_rules! files {
     };
 }
 
-static FILES: &[File] = &files!(
-    "messages" "narrow" "page";
-    "account" "alerts" "api" "attachment" "attention" "calls" "clock" "complete" "compose" "connection" "conversations"
-    "dom" "drafts" "drawer" "emphasis" "episodes" "events" "files" "forms" "group" "guess" "history" "hits" "identity"
-    "lines" "links" "log" "markup" "message" "navigation" "notifications" "notifier" "outbox" "page" "people" "photo"
-    "picker" "picture" "presence" "private" "probe" "proposals" "reactions" "reading" "receipts" "recipients" "refusal"
-    "roomlist" "roommenu" "rooms" "roster" "search" "session" "signin" "signout" "sound" "start" "storage" "syntax"
-    "text" "ticker" "timeline" "topic" "unread" "whispers"
-);
+static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
+    files!(
+        "messages" "narrow" "page";
+        "account" "alerts" "api" "attachment" "attention" "calls" "clock" "complete" "compose" "connection"
+        "conversations" "dom" "drafts" "drawer" "emphasis" "episodes" "events" "files" "forms" "group" "guess"
+        "history" "hits" "identity" "lines" "links" "log" "markup" "message" "navigation" "notifications" "notifier"
+        "outbox" "page" "people" "photo" "picker" "picture" "presence" "private" "probe" "proposals" "reactions"
+        "reading" "receipts" "recipients" "refusal" "roomlist" "roommenu" "rooms" "roster" "search" "session" "signin"
+        "signout" "sound" "start" "storage" "syntax" "text" "ticker" "timeline" "topic" "unread" "whispers"
+    )
+});
 
 /// Returns the file at a path.
 pub(super) fn find(path: &str) -> Option<File> {
@@ -68,7 +75,7 @@ mod tests {
 
     #[test]
     fn the_page_loads_nothing_from_elsewhere() {
-        for file in FILES {
+        for file in FILES.iter() {
             assert!(!file.text.contains("http://") && !file.text.contains("https://"), "{}", file.path);
         }
     }
