@@ -13,6 +13,10 @@ use crate::{Log, Peer, Regime};
 /// The lag at which a member is behind, in heartbeats.
 const LAG_HEARTBEATS: u32 = 4;
 
+/// A member that lacks this many entries at the first report after its start is behind at once. Measuring that would
+/// take a second, in which a thin link fills up with entries that it cannot use.
+const BACKLOG_AT_START: u64 = 128;
+
 /// The most reports on record. Only the latest few matter, once the log has almost caught up.
 const MAX_MARKS: usize = 32;
 
@@ -40,6 +44,8 @@ pub(super) struct Lag<P> {
     marks: VecDeque<Mark>,
     /// The greatest reported length, and when it was first reported.
     latest: Option<Mark>,
+    /// When this member first knew a leader.
+    joined_at: Option<Instant>,
     caught_up_at: Option<Instant>,
     relapsed_at: Option<Instant>,
 }
@@ -58,6 +64,7 @@ impl<P: Peer> Lag<P> {
             history: None,
             marks: VecDeque::new(),
             latest: None,
+            joined_at: None,
             caught_up_at: None,
             relapsed_at: None,
         }
@@ -75,7 +82,13 @@ impl<P: Peer> Lag<P> {
         if self.latest.is_some_and(|latest| decided <= latest.decided) {
             return;
         }
+        let limit = log.heartbeat() * LAG_HEARTBEATS;
+        let is_first = self.latest.is_none() && self.joined_at.is_some_and(|at| now < at + limit);
+        let has_backlog = is_first && log.decided() + BACKLOG_AT_START <= decided;
         self.latest = Some(Mark { decided, at: now });
+        if has_backlog {
+            return self.marks.push_back(Mark { decided, at: now.checked_sub(limit).unwrap_or(now) });
+        }
         match self.marks.back_mut() {
             Some(last) if now < last.at + log.heartbeat() / 2 => last.decided = decided,
             _ => self.marks.push_back(Mark { decided, at: now }),
@@ -87,7 +100,7 @@ impl<P: Peer> Lag<P> {
 
     pub(super) fn review(&mut self, log: &Log<P>, now: Instant) {
         if self.leader != log.leader() {
-            *self = Self { leader: log.leader(), ..Self::new() };
+            *self = Self { leader: log.leader(), joined_at: self.joined_at.or(Some(now)), ..Self::new() };
         }
         let lag = self.measure(log, now);
         // The patience of slow links would not do as a limit, because it grows with the very queue that must be avoided.

@@ -22,8 +22,9 @@ use crate::roster::{Change, Roster, RosterVersion};
 /// The interval at which a peer compares its roster and its history with those of random peers.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The bytes a second at which a welcome is assumed to travel before it is sent again: 128 kbit/s.
-const WELCOME_RATE: f64 = 16_000.0;
+/// The bytes a second at which a welcome is assumed to travel before it is sent again. That is a quarter of
+/// 256 kbit/s, because it shares the link with live messages and log entries.
+const WELCOME_RATE: f64 = 8_000.0;
 
 /// The state of the exchange.
 #[derive(Clone, Debug)]
