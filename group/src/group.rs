@@ -193,6 +193,11 @@ impl Group {
         self.step_history(now, |history| history.log_mut().handle_read(read, entries, now.instant));
     }
 
+    /// Takes the snapshot that has replaced those entries: see [`history::Log::handle_trimmed`].
+    pub fn handle_trimmed(&mut self, read: Read<PeerId>, start: &history::Snapshot<PeerId>, now: Now) {
+        self.step_history(now, |history| history.log_mut().handle_trimmed(read, start, now.instant));
+    }
+
     /// Notes if the disk keeps up. A leader with a slow disk lets another member lead.
     pub fn handle_disk(&mut self, fit: bool, now: Now) {
         self.step(now, |engine| engine.members.election_mut().handle_fit(fit, now.instant));

@@ -245,6 +245,13 @@ pub(super) fn snapshots(connection: &Connection, regime: Option<Regime<PeerId>>)
     snapshots_at(connection, "(SELECT min(idx) FROM snapshot), (SELECT max(idx) FROM snapshot)", regime)
 }
 
+/// Reads the snapshot at which the log begins, if that is after an index.
+pub(super) fn start_after(connection: &mut Connection, index: u64) -> Result<Option<Snapshot<PeerId>>> {
+    let connection = &connection.transaction()?;
+    let Log { bounds, regime, .. } = log(connection)?;
+    Ok(if index < bounds.base { snapshots_at(connection, &bounds.base.to_string(), regime)?.pop() } else { None })
+}
+
 /// Reads the latest snapshot before an index.
 pub(super) fn snapshot_before(connection: &Connection, index: u64) -> Result<Option<Snapshot<PeerId>>> {
     Ok(snapshots_at(connection, &format!("SELECT max(idx) FROM snapshot WHERE idx < {index}"), None)?.pop())

@@ -97,4 +97,4 @@ pub use self::rooms::End;
 pub use self::shortage::Shortage;
 pub use self::store::{Opened, Store, check_free};
 pub use self::syncs::Syncs;
-pub use self::upkeep::Upkeep;
+pub use self::upkeep::{Continuation, Upkeep};

@@ -3,7 +3,7 @@
 use futures::FutureExt as _;
 use group::HistoryError;
 use group::service::{Charter, WitnessRecord};
-use history::Snapshot;
+use history::{Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Snapshot};
 use overlay::PeerId;
 
 use super::columns;
@@ -21,6 +21,15 @@ pub struct Upkeep<'a> {
     pub(super) queue: &'a Queue,
     pub(super) reader: &'a Worker<Reader>,
     pub(super) searcher: &'a Worker<Searcher>,
+}
+
+/// What a store can send to a peer whose log ends at some index.
+#[derive(Clone, Debug)]
+pub enum Continuation {
+    /// The next entries, as many as fit one message.
+    Entries(Entries<PeerId>),
+    /// The snapshot at which the stored log begins, because those entries have been deleted.
+    Start(Box<Snapshot<PeerId>>),
 }
 
 impl Upkeep<'_> {
@@ -54,6 +63,23 @@ impl Upkeep<'_> {
         keep: Keep,
     ) -> impl Future<Output = Result<(u64, Option<Expired>), HistoryError>> + Send + use<> {
         self.reader.ask(move |reader| reader.damage.note(retention::review(&mut reader.connection, keep)))
+    }
+
+    /// Reads what follows an index in a log that may have been trimmed.
+    ///
+    /// # Errors
+    ///
+    /// The log cannot be read, or too many requests wait.
+    pub fn continuation(self, after: u64) -> impl Future<Output = Result<Continuation, HistoryError>> + Send + use<> {
+        self.reader.ask(move |reader| {
+            let entries = reader.entries_after(after, MAX_MESSAGE_ENTRIES, MAX_MESSAGE_BYTES)?;
+            if entries.is_empty()
+                && let Some(start) = reader.damage.note(columns::start_after(&mut reader.connection, after))?
+            {
+                return Ok(Continuation::Start(start.into()));
+            }
+            Ok(Continuation::Entries(entries))
+        })
     }
 
     /// Reads the log's latest snapshot before an index.

@@ -22,6 +22,7 @@ use futures::future::join;
 use group::service::{Duty, Machine, Obstacle};
 use group::{ByeReason, Event, Now};
 use member::{Member, Output};
+use store::Continuation;
 use transport::runtime;
 
 pub(crate) use self::audit::StateAudit;
@@ -270,7 +271,10 @@ impl Driver {
             return;
         };
         match done {
-            Done::ReadForPeer(read, entries) => member.group_mut().handle_read(read, entries, now),
+            Done::ReadForPeer(read, Continuation::Entries(entries)) => {
+                member.group_mut().handle_read(read, entries, now)
+            }
+            Done::ReadForPeer(read, Continuation::Start(start)) => member.group_mut().handle_trimmed(read, &start, now),
             Done::ReadDisplaced(read, page) => member.group_mut().handle_displaced(read, page, now),
             Done::CharterSaved => member.group_mut().handle_stored(now),
             Done::State(outcome) => member.handle_outcome(outcome, now),

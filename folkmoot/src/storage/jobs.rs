@@ -9,7 +9,7 @@ use group::service::{Charter, Progress};
 use history::{DisplacedRead, Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Read, Say};
 use member::state::Outcome;
 use overlay::PeerId;
-use store::{Expired, Keep, Store};
+use store::{Continuation, Expired, Keep, Store};
 use tracing::warn;
 
 const LOG_TARGET: &str = "node::storage::jobs";
@@ -48,7 +48,7 @@ pub(crate) enum Job {
 
 /// The result of a [`Job`].
 pub(crate) enum Done {
-    ReadForPeer(Read<PeerId>, Entries<PeerId>),
+    ReadForPeer(Read<PeerId>, Continuation),
     ReadDisplaced(DisplacedRead, Option<Vec<Say>>),
     State(Outcome),
     /// The bytes in use, and the part of the log that has expired.
@@ -88,14 +88,13 @@ impl Job {
     }
 
     pub(super) fn start(self, store: &Store) -> BoxFuture<'static, Done> {
-        let (entries_after, upkeep) =
-            (|index| store.entries_after(index, MAX_MESSAGE_ENTRIES, MAX_MESSAGE_BYTES), store.upkeep());
+        let upkeep = store.upkeep();
         match self {
-            Self::ReadForPeer(read) => then(entries_after(read.from), move |entries| {
-                let entries = entries.inspect_err(
+            Self::ReadForPeer(read) => then(upkeep.continuation(read.from), move |next| {
+                let next = next.inspect_err(
                     |error| warn!(target: LOG_TARGET, %error, "cannot read the lines that another member lacks"),
                 );
-                Done::ReadForPeer(read, entries.unwrap_or_default())
+                Done::ReadForPeer(read, next.unwrap_or_else(|_| Continuation::Entries(Entries::default())))
             }),
             Self::ReadDisplaced(read) => then(store.displaced_after(read.after), move |page| {
                 Done::ReadDisplaced(
@@ -103,9 +102,11 @@ impl Job {
                     page.inspect_err(|error| warn!(target: LOG_TARGET, %error, "cannot read displaced messages")).ok(),
                 )
             }),
-            Self::ReadForState(index) => then(entries_after(index), |entries| {
-                Done::State(entries.map_or_else(|error| Outcome::Failed(error.to_string()), Outcome::Read))
-            }),
+            Self::ReadForState(index) => {
+                then(store.entries_after(index, MAX_MESSAGE_ENTRIES, MAX_MESSAGE_BYTES), |entries| {
+                    Done::State(entries.map_or_else(|error| Outcome::Failed(error.to_string()), Outcome::Read))
+                })
+            }
             Self::FindStart(index) => then(upkeep.snapshot_before(index), |snapshot| {
                 let start = snapshot.map(|snapshot| Outcome::Start(snapshot.map(Progress::at)));
                 Done::State(start.unwrap_or_else(|error| Outcome::Failed(error.to_string())))

@@ -20,7 +20,7 @@ use super::{
     Config, DiskState, Durable, Entries, Entry, Log, LogConfig, LogEvent, LogMessage, LogTransmit, Loss, Peer, Piece,
     Read, Write,
 };
-use crate::{Batch, Index, Session};
+use crate::{Batch, Index, Session, Snapshot};
 
 impl<P: Peer> Log<P> {
     /// Returns the log of a newcomer: empty, and of no regime until a peer sends entries.
@@ -206,6 +206,12 @@ impl<P: Peer> Log<P> {
     /// The caller reads them after all writes that it polled before.
     pub fn handle_read(&mut self, read: Read<P>, entries: Entries<P>, now: Instant) {
         self.step(now, |log| log.server().on_read(read, entries));
+    }
+
+    /// Handles a read that found no entries, because the store begins later, at the snapshot `start`. An empty answer to
+    /// [`handle_read`](Self::handle_read) works too, but then the peer skips all entries up to the latest snapshot.
+    pub fn handle_trimmed(&mut self, read: Read<P>, start: &Snapshot<P>, now: Instant) {
+        self.step(now, |log| log.server().on_trimmed(read, start));
     }
 
     /// Stops this peer from raising a ballot, except in a takeover, or lets it again. One that no quorum can answer would

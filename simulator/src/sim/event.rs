@@ -64,6 +64,8 @@ pub(crate) enum Input {
     Written(u64),
     /// The result of a log read.
     Read(Read<PeerId>, Entries<PeerId>),
+    /// The same if the log begins later, at this snapshot.
+    Trimmed(Read<PeerId>, Box<history::Snapshot<PeerId>>),
     /// A page of the messages that a rollback cut from the log.
     Displaced(DisplacedRead, Vec<Say>),
     /// The disk has finished a commit, with the time that it took if it synced.

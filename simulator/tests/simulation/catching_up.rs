@@ -57,6 +57,12 @@ fn a_welcome_arrives_in_time_beside_live_messages() {
 }
 
 #[test]
+fn the_first_seconds_after_a_return_do_not_waste_a_thin_link() {
+    let short_messages = Absence { authors: &[0, 1], bytes: 312, percent: 50, ..Absence::default() };
+    Absence { is_spare: true, bandwidth: MBIT / 4, ..short_messages }.must_be_made_up(65);
+}
+
+#[test]
 fn members_catch_up_under_any_load_that_their_links_can_carry() {
     for seed in testkit::seeds("SIM", 30, 10) {
         let pick = |choices: u64| (seed % choices) as usize;
@@ -72,6 +78,34 @@ fn members_catch_up_under_any_load_that_their_links_can_carry() {
             ..Absence::default()
         };
         absence.must_be_made_up(seed);
+    }
+}
+
+#[test]
+fn a_newcomer_gets_all_that_any_member_has_kept() {
+    for seed in testkit::seeds("SIM", 60, 10) {
+        let mut world = World::new(seed);
+        let hosts = world.fix_voters(3);
+        for host in &hosts {
+            world.serve(*host, Identity::Lost, 0);
+        }
+        world.must_settle();
+        write(&mut world, hosts[0], 60, 10);
+        // From its restart on, this member deletes nothing, while the others go on trimming.
+        let archivist = hosts[1 + seed as usize % 2];
+        world.keep_whole_logs();
+        world.crash(archivist);
+        world.serve(archivist, Identity::Kept, 0);
+        world.must_settle();
+        write(&mut world, hosts[0], 60, 10);
+        let base = world.stored_base(archivist);
+        assert!(Some(0) < base && base < world.stored_base(hosts[0]), "seed {seed}: {base:?}");
+
+        let newcomer = world.add_host();
+        world.serve(newcomer, Identity::Lost, 0);
+        world.must_settle();
+        world.run(secs(2));
+        assert_eq!(world.stored_base(newcomer), base, "seed {seed}");
     }
 }
 

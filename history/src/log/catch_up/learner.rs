@@ -316,7 +316,11 @@ impl<P: Peer> Learner<'_, P> {
         }
         // A newcomer without a disk has missed nothing, and could not keep the old entries.
         let wants_entries = self.has_store || self.replica.decided() > 0;
-        if wants_entries && at == 0 && self.switch_to(regime, from).is_none() && self.asks_elsewhere(from, regime) {
+        if wants_entries
+            && at == 0
+            && self.switch_to(regime, from).is_none()
+            && self.asks_elsewhere(from, regime, index)
+        {
             return false;
         }
         let known = self.catch_up.partial.take();
@@ -346,13 +350,17 @@ impl<P: Peer> Learner<'_, P> {
         installs
     }
 
-    /// Asks another peer for the entries that `from` has only as a snapshot. Returns false if nobody has them.
-    fn asks_elsewhere(&mut self, from: P, regime: Regime<P>) -> bool {
+    /// Asks another peer for the entries that `from` has only as a snapshot at `index`. Returns false if nobody has more.
+    fn asks_elsewhere(&mut self, from: P, regime: Regime<P>, index: u64) -> bool {
         let after = self.replica.decided();
         let now = self.clock.now;
         self.catch_up.sources.take_if(|sources| sources.after != after);
         let sources = self.catch_up.sources.get_or_insert_with(|| Sources::new(after, now));
-        sources.rule_out(from);
+        if self.has_store {
+            sources.handle_offer(from, index, regime, self.peers);
+        } else {
+            sources.rule_out(from);
+        }
         if sources.is_exhausted(regime, self.peers, now) {
             return false;
         }

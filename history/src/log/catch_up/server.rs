@@ -6,7 +6,7 @@ use crate::log::effects::Effects;
 use crate::log::message::dropped;
 use crate::log::peers::Peers;
 use crate::log::replica::Replica;
-use crate::log::{Entries, Lesson, LogMessage, Peer, Read, RunningHash};
+use crate::log::{Entries, Lesson, LogMessage, Peer, Read, RunningHash, Snapshot};
 
 /// This peer as a source of decided entries, while it handles an input.
 pub(crate) struct Server<'a, P> {
@@ -58,6 +58,17 @@ impl<P: Peer> Server<'_, P> {
         // others since.
         entries.truncate(decided.saturating_sub(from));
         self.send_batch(to, Lesson { regime, from, hash: None, entries, decided });
+    }
+
+    /// Sends the snapshot at which the stored log begins, so that the peer can fetch every entry that is still kept.
+    pub(crate) fn on_trimmed(&mut self, read: Read<P>, start: &Snapshot<P>) {
+        let is_current = self.replica.decided_history() == Some(read.regime)
+            && start.lineage.at(start.index) == self.replica.prefix().lineage().at(start.index);
+        if is_current && read.from < start.index && start.index <= read.decided {
+            start.send(read.to, read.regime, self.effects);
+        } else {
+            self.on_read(read, Entries::default());
+        }
     }
 
     fn serve(&mut self, to: P, regime: Regime<P>, after: u64) {

@@ -23,11 +23,13 @@ pub(crate) struct Sources<P> {
     /// The peers that have answered without those entries.
     lacking: BTreeSet<P>,
     asked: Option<P>,
+    /// The earliest snapshot that a peer has offered. That peer keeps the most entries.
+    earliest: Option<(u64, P)>,
 }
 
 impl<P: Peer> Sources<P> {
     pub(crate) fn new(after: u64, now: Instant) -> Self {
-        Self { after, began: now, timeout: SEARCH_TIMEOUT, lacking: BTreeSet::new(), asked: None }
+        Self { after, began: now, timeout: SEARCH_TIMEOUT, lacking: BTreeSet::new(), asked: None, earliest: None }
     }
 
     pub(crate) fn is_under_way(&self, decided: u64, now: Instant) -> bool {
@@ -36,6 +38,19 @@ impl<P: Peer> Sources<P> {
 
     pub(crate) fn rule_out(&mut self, peer: P) {
         self.lacking.insert(peer);
+    }
+
+    /// Rules out a peer that has only a snapshot at `index`. If it was the last, and another has offered an earlier
+    /// snapshot, that one is asked again.
+    pub(crate) fn handle_offer(&mut self, from: P, index: u64, regime: Regime<P>, peers: &Peers<P>) {
+        self.rule_out(from);
+        match self.earliest.filter(|(earliest, peer)| *earliest < index && *peer != from) {
+            Some((_, best)) if self.candidates(regime, peers).next().is_none() => {
+                self.lacking.remove(&best);
+            }
+            Some(_) => {}
+            None => self.earliest = Some((index, from)),
+        }
     }
 
     /// Returns the peer to ask next. They take turns, so that a silent one does not hide the others.

@@ -113,26 +113,32 @@ impl<P: Peer> Snapshots<P> {
         self.latest.as_ref().filter(|_| self.is_written).map_or(0, |snapshot| snapshot.index)
     }
 
-    /// Sends the latest snapshot in pieces to a peer of the history `regime`.
+    /// Sends the latest snapshot, if there is one.
     pub(crate) fn send(&self, to: P, regime: Regime<P>, effects: &mut Effects<P>) {
-        let Some(snapshot) = &self.latest else {
-            return;
-        };
-        let rows: Vec<SessionRow> = snapshot.applied.rows().collect();
+        if let Some(snapshot) = &self.latest {
+            snapshot.send(to, regime, effects);
+        }
+    }
+}
+
+impl<P: Peer> Snapshot<P> {
+    /// Sends this snapshot in pieces to a peer of the history `regime`.
+    pub(crate) fn send(&self, to: P, regime: Regime<P>, effects: &mut Effects<P>) {
+        let rows: Vec<SessionRow> = self.applied.rows().collect();
         let pieces = rows.len().div_ceil(SNAPSHOT_SESSIONS).max(1);
         for at in (0..pieces).map(|piece| piece * SNAPSHOT_SESSIONS) {
             let piece = SnapshotPiece {
                 regime,
-                index: snapshot.index,
-                hash: snapshot.hash,
-                lineage: snapshot.lineage.clone(),
-                config: snapshot.config.clone(),
-                config_index: snapshot.config_index,
-                floor: snapshot.applied.floor(),
+                index: self.index,
+                hash: self.hash,
+                lineage: self.lineage.clone(),
+                config: self.config.clone(),
+                config_index: self.config_index,
+                floor: self.applied.floor(),
                 at: at as u64,
                 rows: rows[at..].iter().take(SNAPSHOT_SESSIONS).copied().collect(),
                 of: rows.len() as u64,
-                state: if at == 0 { snapshot.state.clone() } else { Bytes::new() },
+                state: if at == 0 { self.state.clone() } else { Bytes::new() },
             };
             effects.send(to, LogMessage::Snapshot(piece));
         }

@@ -136,7 +136,12 @@ impl Contents {
                 write.ops.iter().for_each(|op| self.apply(op));
                 return Some(Input::Written(write.ticket));
             }
-            Job::Read(read) => return Some(Input::Read(read, self.read_after(read.from))),
+            Job::Read(read) => {
+                return Some(match self.log.start.as_ref().filter(|_| read.from < self.log.base) {
+                    Some(start) => Input::Trimmed(read, start.clone()),
+                    None => Input::Read(read, self.read_after(read.from)),
+                });
+            }
             Job::ReadDisplaced(read) => return Some(Input::Displaced(read, self.read_displaced(read))),
             Job::Charter(charter) => {
                 self.charter = Some(charter);

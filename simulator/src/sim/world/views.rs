@@ -220,6 +220,11 @@ impl World {
         self.disk(host).is_some()
     }
 
+    /// Returns the index after which the log on a process's disk begins.
+    pub fn stored_base(&self, host: HostId) -> Option<u64> {
+        Some(self.disk(host)?.contents().log.base)
+    }
+
     /// Returns true if a process has a disk with no pending jobs.
     pub fn has_idle_disk(&self, host: HostId) -> bool {
         self.disk(host).is_some_and(Disk::is_idle)
