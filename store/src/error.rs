@@ -61,7 +61,7 @@ pub enum Unusable {
     #[error("cannot be used: {0}")]
     Short(Shortage),
     /// The disk failed. The field is the message of the system.
-    #[error("cannot be read: {0}: check the disk")]
+    #[error("cannot be read: {0}: check the disk and its free space")]
     Disk(String),
 }
 
