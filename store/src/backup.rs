@@ -31,7 +31,7 @@ use super::columns::{self, ENTRY, Log, Unread};
 use super::files::Files;
 use super::log_bounds::LogBounds;
 use super::state::{StateFile, States};
-use super::{charter, names, records, schema, verify};
+use super::{charter, names, records, schema, unsigned, verify};
 
 /// The size of the pieces in which entries are copied.
 const PIECE_BYTES: usize = 1 << 20;
@@ -192,6 +192,7 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
         decided = decided.max(snapshot.index);
         columns::write_snapshot(target, &snapshot)?;
     }
+    copy_middle_snapshots(source, target)?;
     let sql = format!("SELECT {ENTRY} FROM entries WHERE idx > ? AND idx <= {decided} ORDER BY idx");
     let mut last = base;
     while last < decided {
@@ -233,6 +234,21 @@ fn copy_state(mut state: StateFile, source: &Connection, target: &Connection) ->
     target.execute_batch("CREATE TABLE backup_state (piece BLOB NOT NULL) STRICT")?;
     for offset in (0..state.size()).step_by(PIECE_BYTES) {
         target.execute("INSERT INTO backup_state VALUES (?)", [state.piece(offset, PIECE_BYTES).map_err(as_sql)?])?;
+    }
+    Ok(())
+}
+
+/// Copies the snapshots between the first and the last. `--keep` cuts the log only at a snapshot, so without them its first
+/// cut after a restore would take almost everything. A damaged one is not worth failing the backup for.
+fn copy_middle_snapshots(source: &Connection, target: &Connection) -> columns::Result<()> {
+    let mut middle = source.prepare(
+        "SELECT idx FROM snapshot WHERE idx > (SELECT min(idx) FROM snapshot) AND idx < (SELECT max(idx) FROM snapshot)",
+    )?;
+    for index in middle.query_map([], unsigned::first)? {
+        match columns::snapshots_at(source, &index?.to_string(), None) {
+            Err(Unread::Damaged(_)) => {}
+            found => found?.iter().try_for_each(|snapshot| columns::write_snapshot(target, snapshot))?,
+        }
     }
     Ok(())
 }

@@ -18,6 +18,8 @@ use crate::{charter, names, unsigned};
 pub struct Contents {
     /// When it was taken, by the clock of the machine that took it.
     pub taken_at: Timestamp,
+    /// The number of entries before its first, which its member had deleted or never had.
+    pub omitted: u64,
     /// Its last index.
     pub confirmed: u64,
     /// The number of chat messages, including retracted ones.
@@ -44,9 +46,11 @@ impl Contents {
         let mut voters: Vec<_> =
             ids.iter().map(|id| names.get(id).map_or_else(|| id.to_string(), Name::to_string)).collect();
         voters.sort();
+        let bounds = columns::log(backup)?.bounds;
         Ok(Self {
             taken_at: label::taken_at(backup)?,
-            confirmed: columns::log(backup)?.bounds.decided,
+            omitted: bounds.base,
+            confirmed: bounds.decided,
             messages: backup.query_row(
                 "SELECT count(*) FROM entries WHERE session IS NOT NULL",
                 [],

@@ -7,6 +7,7 @@ mod hosting;
 mod messages;
 mod names;
 mod private;
+mod retention;
 mod rooms;
 mod search;
 mod since;

@@ -36,12 +36,16 @@ pub(super) struct Report<'a> {
 impl Report<'_> {
     pub(super) fn text(&self) -> String {
         let Contents { taken_at, confirmed, messages, voters, hooks, .. } = &self.contents;
+        let start = match self.contents.omitted {
+            0 => String::new(),
+            omitted => format!("from #{} ", omitted + 1),
+        };
         let state = if self.contents.has_state { ", with a snapshot of the keys or replicated state" } else { "" };
         let fixed = if self.contents.has_fixed_voters { " (fixed by --voters)" } else { "" };
         let hooks: Vec<_> = hooks.iter().map(Name::as_str).collect();
         let mut lines = vec![
             format!("{} is a sound backup, taken at {taken_at}", self.name),
-            format!("  history   up to #{confirmed}{state}"),
+            format!("  history   {start}up to #{confirmed}{state}"),
             format!("  messages  {messages}"),
             format!("  voters    {}{fixed}", voters.join(", ")),
             format!("  hooks     {}", if hooks.is_empty() { "none".into() } else { hooks.join(", ") }),

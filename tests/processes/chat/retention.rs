@@ -1,0 +1,86 @@
+//! What `--keep` has not deleted outlasts the hosts that stored it.
+
+#![cfg(test)]
+
+use std::fs;
+
+use mesh_tests::http::Visitor;
+use mesh_tests::places::{eventually_within, place_of, until_voters};
+use mesh_tests::{Launch, Outcome, PATIENCE, Peer, ports, program};
+use serde_json::json;
+
+use super::Crew;
+use super::visiting::{file_of, upload};
+
+const NAMES: [&str; 3] = ["alice", "bob", "carol"];
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn the_kept_messages_and_files_survive_the_replacement_of_every_host() {
+    let mut crew = Crew::of(&[]);
+    let ports = NAMES.map(|_| ports::free());
+    let launches = [0, 1, 2].map(|at| {
+        let launch = crew.host(NAMES[at]).port(ports[at]).with("--voters", 3);
+        ports.iter().map(|port| format!("127.0.0.1:{port}")).fold(launch, Launch::leader)
+    });
+    for launch in &launches {
+        crew.mesh.start(launch.clone().with("--keep", "1MiB"));
+    }
+    until_voters(&crew.mesh, 3);
+    crew.mesh.all_linked();
+    write_until_trimmed(&crew);
+    let alice = crew.mesh.peer("alice");
+    let sent = upload(&Visitor::owner(alice), "name=runbook", "restart it");
+    place_of(alice, sent["message"].as_str().unwrap());
+    // This also puts the file behind everybody's latest snapshot.
+    write_until_trimmed(&crew);
+    write_until_trimmed(&crew);
+
+    for (name, launch) in NAMES.into_iter().zip(launches) {
+        crew.mesh.peer(name).kill();
+        fs::remove_dir_all(crew.path(name)).unwrap();
+        crew.mesh.start(launch.with("--keep", "1h")).ready();
+        let copy = crew.path(name).join("files").join(file_of(&sent));
+        eventually_within(6 * PATIENCE, "the new host has a seat and the file", || {
+            copy.exists() && crew.run(name, &["doctor"]).code == 0
+        });
+    }
+    for name in NAMES {
+        assert!(crew.output(name, &["export"]).contains("runbook"));
+        assert_eq!(crew.output(name, &["fetch", file_of(&sent), "--output", "-"]), "restart it");
+    }
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn the_first_cut_after_a_restore_takes_only_the_oldest_part() {
+    let mut crew = Crew::of(&[]);
+    let [alice, bob] = ["alice", "bob"].map(|name| crew.host(name).with("--voters", 1).with("--keep", "1MiB"));
+    crew.mesh.start(alice).ready();
+    write_until_trimmed(&crew);
+    crew.output("alice", &["say", "runbook"]);
+    write_until_trimmed(&crew);
+    write_until_trimmed(&crew);
+    crew.output("alice", &["backup", "backup.db"]);
+    crew.mesh.peer("alice").kill();
+
+    let mut restore = program::clean(program::node());
+    restore.args(["restore", "backup.db", "--data-dir", "bob"]).current_dir(&crew.home);
+    let restored = Outcome::of("restore", &mut restore);
+    assert!(restored.stdout.concat().contains("history   from #"), "{restored:?}");
+    crew.mesh.start(bob).ready();
+    eventually_within(PATIENCE, "bob takes over", || crew.run("bob", &["takeover", "alice"]).code == 0);
+    write_until_trimmed(&crew);
+    assert!(crew.output("bob", &["export"]).contains("runbook"));
+}
+
+/// Writes until every member has deleted another part of its log.
+fn write_until_trimmed(crew: &Crew) {
+    let first = |peer: &Peer| peer.ask(json!({"do": "history", "from": 1}))["first"].as_u64();
+    let peers = crew.mesh.live();
+    let before: Vec<_> = peers.iter().map(|peer| first(peer)).collect();
+    eventually_within(6 * PATIENCE, "all have cut their logs", || {
+        place_of(peers[0], &peers[0].say(&"filler ".repeat(1_000)));
+        peers.iter().zip(&before).all(|(peer, before)| first(peer) > *before)
+    });
+}
