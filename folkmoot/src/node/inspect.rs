@@ -15,9 +15,9 @@ use super::Node;
 use crate::driver::StateAudit;
 use crate::services::handlers::Fence;
 use crate::status::Status;
-use crate::status::defects;
 use crate::status::diagnosis::Finding;
 use crate::status::reports::Details;
+use crate::status::{defects, files};
 use crate::storage::Storage;
 
 /// How long a diagnosis waits for the audit of the store.
@@ -131,11 +131,12 @@ impl Node {
     ///
     /// This member has left.
     pub async fn diagnose(&self) -> Result<Vec<Finding>, Ended> {
-        let pending = self.audit_store().await?;
+        let (pending, missing) = futures::try_join!(self.audit_store(), self.audit_copies())?;
         let damage = self.audit_state().await?;
         let mut findings = self.call(|cx| cx.findings()).await?;
         findings.extend(damage);
         findings.extend(pending);
+        findings.extend(missing);
         findings.sort_by_key(|finding| finding.kind.urgency());
         Ok(findings)
     }
@@ -155,6 +156,17 @@ impl Node {
             defects::diagnose_pending(cx.member.group(), &storage.audit_report())
         })
         .await
+    }
+
+    async fn audit_copies(&self) -> Result<Option<Finding>, Ended> {
+        // A new host hears of the files with the other facts, just after it has joined.
+        transport::runtime::timeout(AUDIT_TIMEOUT, self.archive().await_facts()).await;
+        let known = self.call(|cx| {
+            let chat = cx.member.chat();
+            chat.files().filter(|file| !chat.bringers(*file).is_empty()).collect()
+        });
+        let count = self.shared.files.count_missing(known.await?).await;
+        self.call(move |cx| files::diagnose_missing(cx.member.group().name(), count)).await
     }
 
     async fn audit_state(&self) -> Result<Option<Finding>, Ended> {

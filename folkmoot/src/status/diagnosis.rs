@@ -101,6 +101,8 @@ pub enum FindingKind {
     PagingFailed,
     /// The first audit of this member's data directory has not finished, so damage there may still be unknown.
     AuditPending,
+    /// This member lacks shared files that have too few copies, as a new host does at first.
+    MissingFiles,
 }
 
 impl Finding {
@@ -172,6 +174,9 @@ impl FindingKind {
                 "bring back the missing voters; a takeover would give up the writes that only they have"
             }
             Self::LostFacts => "check its disk, set those up again, repeat any lost retraction, and delete that folder",
+            Self::MissingFiles => {
+                "wait for the copies before you retire another host, and check its file space if this lasts"
+            }
             Self::AuditPending => "run `folkmoot doctor` again in a minute",
             Self::Quarantined => "check its disk, and delete that folder once the group is healthy",
             Self::DamagedFile => {

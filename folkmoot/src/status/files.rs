@@ -1,4 +1,4 @@
-//! The finding about damaged copies of shared files that are not replaced yet (pure).
+//! The findings about copies of shared files that are damaged or missing (pure).
 
 use chat::FileId;
 use group::Name;
@@ -14,4 +14,13 @@ pub(crate) fn diagnose(me: &Name, damaged: &[FileId]) -> Option<Finding> {
         }
     };
     Some(Finding::new(FindingKind::DamagedFile, vec![me.clone()], problem))
+}
+
+pub(crate) fn diagnose_missing(me: &Name, count: usize) -> Option<Finding> {
+    let problem = match count {
+        0 => return None,
+        1 => format!("{me} lacks a shared file that is not known to have enough copies"),
+        _ => format!("{me} lacks {count} shared files that are not known to have enough copies"),
+    };
+    Some(Finding::new(FindingKind::MissingFiles, vec![me.clone()], problem))
 }

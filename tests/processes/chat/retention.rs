@@ -40,10 +40,8 @@ fn the_kept_messages_and_files_survive_the_replacement_of_every_host() {
         crew.mesh.peer(name).kill();
         fs::remove_dir_all(crew.path(name)).unwrap();
         crew.mesh.start(launch.with("--keep", "1h")).ready();
-        let copy = crew.path(name).join("files").join(file_of(&sent));
-        eventually_within(6 * PATIENCE, "the new host has a seat and the file", || {
-            copy.exists() && crew.run(name, &["doctor"]).code == 0
-        });
+        eventually_within(6 * PATIENCE, "the new host is healthy", || crew.run(name, &["doctor"]).code == 0);
+        assert!(crew.path(name).join("files").join(file_of(&sent)).exists(), "{name} is healthy without the file");
     }
     for name in NAMES {
         assert!(crew.output(name, &["export"]).contains("runbook"));

@@ -1,5 +1,6 @@
 //! The questions about files that this member asks the others.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,11 +9,16 @@ use chat::file::{COPIES, Copying, Holdings, Request, rank};
 use chat::{FileId, TAG_FILE_REQUEST};
 use futures::stream::{FuturesUnordered, Stream, StreamExt as _};
 use overlay::PeerId;
+use transport::runtime;
 
 use crate::transfer::exchange::Exchange;
 
 /// The longest wait for an answer. A member that dies or hangs is noticed far sooner, so this is for a hung disk.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The same while somebody waits for a count of copies, and the most files that one of its questions names.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(2);
+const COUNT_BATCH: usize = 1_024;
 
 pub(super) fn ask(
     exchange: &Arc<Exchange>,
@@ -31,6 +37,22 @@ pub(super) fn survey(exchange: &Arc<Exchange>, files: Vec<FileId>) -> impl Strea
         async move { Some((peer, overlay::decode(&answer.await?).ok()?)) }
     };
     exchange.peers().into_iter().map(of).collect::<FuturesUnordered<_>>().filter_map(std::future::ready)
+}
+
+/// Counts the files of which the others hold some copies, but too few. Without all answers in time, the rest count too.
+pub(super) async fn count_short(exchange: &Arc<Exchange>, files: &[FileId]) -> usize {
+    let mut short = files.len();
+    let count = async {
+        for batch in files.chunks(COUNT_BATCH) {
+            let mut copies = BTreeMap::<FileId, usize>::new();
+            for (_, holdings) in survey(exchange, batch.to_vec()).collect::<Vec<_>>().await {
+                holdings.files.into_iter().for_each(|id| *copies.entry(id).or_default() += 1);
+            }
+            short -= batch.iter().filter(|id| copies.get(id).is_none_or(|copies| *copies >= COPIES)).count();
+        }
+    };
+    runtime::timeout(COUNT_TIMEOUT, count).await;
+    short
 }
 
 /// Has other members make up for a copy that this one has discarded. The remaining holders would notice its loss only at

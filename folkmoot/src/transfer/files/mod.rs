@@ -22,7 +22,7 @@ use std::time::Duration;
 use async_channel::{Receiver, Sender};
 use bytes::Bytes;
 use chat::FileId;
-use chat::file::{Attachment, CHUNK_BYTES, FileName, Manifest};
+use chat::file::{Attachment, CHUNK_BYTES, FileName, MAX_FILE_BYTES, Manifest};
 use futures::channel::oneshot;
 use futures::future::select;
 use futures::{Stream, StreamExt as _};
@@ -95,6 +95,17 @@ impl Files {
     /// Returns the files whose copies here are damaged, and not replaced yet.
     pub(crate) fn damaged(&self) -> Vec<FileId> {
         self.blobs.damaged()
+    }
+
+    /// Counts the files among `known` that need another copy, and that this member lacks. A member without a disk, or with
+    /// a quota too small for some files, is not expected to have them.
+    pub(crate) async fn count_missing(&self, mut known: Vec<FileId>) -> usize {
+        let (_, quota) = self.usage();
+        if !self.blobs.has_disk() || quota < MAX_FILE_BYTES {
+            return 0;
+        }
+        known.retain(|id| !self.has(*id) && !self.has_expired(*id) && !self.blobs.is_damaged(*id));
+        holders::count_short(&self.exchange, &known).await
     }
 
     pub(crate) fn expire_older_than(&self, age: Duration) {
