@@ -274,7 +274,7 @@ impl Driver {
             Done::ReadForPeer(read, Continuation::Entries(entries)) => {
                 member.group_mut().handle_read(read, entries, now)
             }
-            Done::ReadForPeer(read, Continuation::Start(start)) => member.group_mut().handle_trimmed(read, &start, now),
+            Done::ReadForPeer(read, Continuation::Start(start)) => member.handle_trimmed(read, &start, now),
             Done::ReadDisplaced(read, page) => member.group_mut().handle_displaced(read, page, now),
             Done::CharterSaved => member.group_mut().handle_stored(now),
             Done::State(outcome) => member.handle_outcome(outcome, now),

@@ -12,7 +12,7 @@ use group::extension::Extension;
 use group::fitness::DiskSample;
 use group::service::Position;
 use group::{Group, Name, Now, Settings};
-use history::Ballot;
+use history::{Ballot, Read};
 use keyspace::{SessionId, Terms};
 use overlay::PeerId;
 
@@ -181,6 +181,11 @@ impl Member {
         if let Some(replica) = &mut self.replica {
             replica.handle_written(ticket);
         }
+    }
+
+    /// Takes the snapshot at which the stored log begins, when a peer has asked for entries from before it.
+    pub fn handle_trimmed(&mut self, read: Read<PeerId>, start: &history::Snapshot<PeerId>, now: Now) {
+        self.group.handle_trimmed(read, start, now);
     }
 
     /// Takes the state of the disk: at the start, and whenever a write may have begun or ended. Returns true if there may

@@ -66,7 +66,7 @@ impl Driver<'_> {
             Input::DialExpired(dial) => self.handle_dial_expired(dial),
             Input::Written(ticket) => self.step_member(|member, now| member.handle_written(ticket, now)),
             Input::Read(read, entries) => self.step(|group, now| group.handle_read(read, entries, now)),
-            Input::Trimmed(read, start) => self.step(|group, now| group.handle_trimmed(read, &start, now)),
+            Input::Trimmed(read, start) => self.step_member(|member, now| member.handle_trimmed(read, &start, now)),
             Input::Done(from, id, done) => self.step(|group, now| group.handle_done(from, id, done, now)),
             Input::Stored => self.step(Group::handle_stored),
             Input::GuardDropped(ballot) => {
