@@ -84,10 +84,7 @@ impl Chat {
 
     /// Greets a peer that has the chat's features. Call it again whenever messages to the peer may have been lost.
     pub fn handle_contact(&mut self, peer: PeerId, now: Instant) {
-        // The page goes first, so that a peer which has the facts knows whether this member takes alerts.
-        if let Some(url) = self.pages.get(&self.me) {
-            self.actions.send(vec![peer], TAG_CHAT, &Message::<Fact>::Page(url.clone()));
-        }
+        self.announce_page(peer);
         self.facts.handle_contact(peer, &mut self.actions, now);
     }
 
@@ -108,7 +105,14 @@ impl Chat {
     pub fn handle_message(&mut self, from: PeerId, content: &[u8], now: Instant) {
         match decode(content) {
             Ok(Message::Page(url)) if is_page(&url) => self.note_page(from, url),
-            Ok(message) => self.with_facts(now, |facts, actions| facts.handle_message(from, message, actions, now)),
+            Ok(message) => {
+                // A peer's facts can overtake its hello, so the answer to them can overtake this member's greeting.
+                let is_new = self.facts.peers().all(|peer| peer != from);
+                if is_new || matches!(message, Message::Digest { asks: true, .. }) {
+                    self.announce_page(from);
+                }
+                self.with_facts(now, |facts, actions| facts.handle_message(from, message, actions, now));
+            }
             Err(error) => debug!(%from, %error, "not a message of the chat"),
         }
     }
@@ -282,6 +286,13 @@ impl Chat {
                 self.has_mail = true;
             }
             self.actions.notify(Notice::Kept(kept));
+        }
+    }
+
+    /// Call this before sending a digest, so that a peer which has the facts knows whether this member takes alerts.
+    fn announce_page(&mut self, peer: PeerId) {
+        if let Some(url) = self.pages.get(&self.me) {
+            self.actions.send(vec![peer], TAG_CHAT, &Message::<Fact>::Page(url.clone()));
         }
     }
 

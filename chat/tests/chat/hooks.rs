@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chat::{Alert, AlertError, HookError, Record, Token, TopicError};
+use chat::{Action, Alert, AlertError, HookError, Record, Token, TopicError};
 
 use super::{Stored, after, message, peer};
 
@@ -115,4 +115,27 @@ fn members_keep_only_the_latest_topic_which_may_be_as_long_as_the_limit() {
         assert_eq!(stored.chat.topic().unwrap().text, longest);
         assert_eq!(stored.disk.iter().filter(|record| record.kind == Record::LATER).count(), 1);
     }
+}
+
+#[test]
+fn whoever_has_a_members_facts_knows_that_it_takes_alerts() {
+    let now = testkit::start();
+    let [mut receiver, mut poster] = [0, 1].map(|number| Stored::start(number, Vec::new()));
+    receiver.enrol(1, "ana");
+    poster.chat.serve_page("http://localhost:8080/".into());
+    poster.actions();
+    // The poster has had no hello yet, so it only answers.
+    receiver.chat.handle_contact(peer(1), now);
+    for action in receiver.actions() {
+        if let Action::Send(_, bytes) = action {
+            poster.chat.handle_message(peer(0), &bytes, now);
+        }
+    }
+    for action in poster.actions() {
+        if let Action::Send(_, bytes) = action {
+            receiver.chat.handle_message(peer(1), &bytes, now);
+            assert!(receiver.chat.pages().contains_key(&peer(1)), "the page comes first");
+        }
+    }
+    assert_eq!(receiver.chat.contacts().collect::<Vec<_>>(), [(peer(1), true)]);
 }
