@@ -26,6 +26,9 @@ const RELAPSE: Duration = Duration::from_secs(10);
 /// How long such a member goes on fetching, which takes fewer bytes, before it tries the stream again.
 const RESPITE: Duration = Duration::from_secs(60);
 
+/// How long a member that has almost caught up goes on fetching. On a thin link, the stream would crowd out the rest.
+const FINAL_STRETCH: Duration = Duration::from_secs(2);
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Position {
     InStep,
@@ -46,6 +49,8 @@ pub(super) struct Lag<P> {
     latest: Option<Mark>,
     /// When this member first knew a leader.
     joined_at: Option<Instant>,
+    /// When this member first came close to the leader after it had fallen behind.
+    close_at: Option<Instant>,
     caught_up_at: Option<Instant>,
     relapsed_at: Option<Instant>,
 }
@@ -65,6 +70,7 @@ impl<P: Peer> Lag<P> {
             marks: VecDeque::new(),
             latest: None,
             joined_at: None,
+            close_at: None,
             caught_up_at: None,
             relapsed_at: None,
         }
@@ -105,12 +111,15 @@ impl<P: Peer> Lag<P> {
         let lag = self.measure(log, now);
         // The patience of slow links would not do as a limit, because it grows with the very queue that must be avoided.
         let limit = log.heartbeat() * LAG_HEARTBEATS;
+        let is_close = lag < limit / 2;
+        self.close_at = self.close_at.or(is_close.then_some(now)).filter(|_| self.position == Position::Behind);
+        let is_finishing = !lag.is_zero() && self.close_at.is_some_and(|at| now < at + FINAL_STRETCH);
         let position = match self.position {
             _ if log.is_switching() => Position::Merging,
             Position::InStep if lag >= limit => Position::Behind,
-            Position::Behind if self.has_respite(limit, now) => Position::Behind,
+            Position::Behind if is_finishing || self.has_respite(limit, now) => Position::Behind,
             // The gap between the two thresholds leaves time for the leader's sync to arrive.
-            _ if lag < limit / 2 => Position::InStep,
+            _ if is_close => Position::InStep,
             unchanged => unchanged,
         };
         if std::mem::replace(&mut self.position, position) != position {
