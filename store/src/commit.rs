@@ -12,7 +12,7 @@ use super::columns::{self, Log};
 use super::displaced::Ledger;
 use super::retention::{self, Expired};
 use super::unsigned;
-use super::{charter, names, records, schema, witness};
+use super::{charter, names, records, replaced, schema, witness};
 
 /// The most peers in the address book. The one that has been absent longest goes first.
 const MAX_REMEMBERED: u32 = 256;
@@ -22,8 +22,8 @@ const MAX_REMEMBERED: u32 = 256;
 pub(super) enum Chore {
     Charter(Charter),
     Delete(Expired),
-    /// From now on, entries that a snapshot of the same history replaces are not saved as displaced.
-    Discard,
+    /// A policy for the rest of this run.
+    Replaced(Replaced),
     Sync,
     Witness(WitnessRecord),
 }
@@ -32,7 +32,18 @@ pub(super) enum Chore {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Policy {
     pub(super) keeps_snapshots: bool,
-    discards: bool,
+    replaced: Replaced,
+}
+
+/// What becomes of the entries that a snapshot of the same history replaces.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) enum Replaced {
+    /// All are saved, as after a merge.
+    #[default]
+    Displaced,
+    /// The messages stay until they expire.
+    Stranded,
+    Discarded,
 }
 
 /// The database, as its only writer uses it.
@@ -81,8 +92,8 @@ impl Database {
                     charter::write(&transaction, founders)?;
                     policy.keeps_snapshots = true;
                 }
-                Chore::Delete(expired) => retention::delete(&transaction, expired, &mut log)?,
-                Chore::Discard => policy.discards = true,
+                Chore::Delete(expired) => retention::delete(&transaction, expired, &mut log, &mut displaced)?,
+                Chore::Replaced(replaced) => policy.replaced = *replaced,
                 Chore::Sync => {}
                 Chore::Witness(record) => witness::write(&transaction, record)?,
             }
@@ -143,11 +154,16 @@ fn apply(
     for op in &batch.ops {
         let before = log.bounds;
         log.bounds.apply(op).expect("a batch is checked when it is handed in");
-        let is_discarded =
-            matches!(op, Op::Restart(snapshot) if policy.discards && continues(transaction, snapshot, log));
-        if before.cuts < log.bounds.cuts && !is_discarded {
-            let kept = if matches!(op, Op::Restart(_)) { 0 } else { log.bounds.decided };
-            displaced.save(transaction, kept, before.decided)?;
+        if before.cuts < log.bounds.cuts {
+            match (op, policy.replaced) {
+                (Op::Restart(snapshot), Replaced::Discarded) if continues(transaction, snapshot, log) => {}
+                (Op::Restart(snapshot), Replaced::Stranded) if continues(transaction, snapshot, log) => {
+                    replaced::strand(transaction, before.decided)?;
+                    displaced.recount(transaction, before.decided)?;
+                }
+                (Op::Restart(_), _) => displaced.save(transaction, 0, before.decided)?,
+                _ => displaced.save(transaction, log.bounds.decided, before.decided)?,
+            }
         }
         apply_op(transaction, op, log, policy)?;
         charter::raise_level(transaction, Level::needed_for(op))?;

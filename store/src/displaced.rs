@@ -55,12 +55,7 @@ impl Ledger {
 
     /// Saves the entries after `kept` up to `decided`, which are about to be cut.
     pub(super) fn save(&mut self, connection: &Connection, kept: u64, decided: u64) -> Result<()> {
-        connection.execute(
-            "INSERT OR REPLACE INTO former (session, number, idx, sent_at, from_id, from_name, text)
-             SELECT session, number, idx, sent_at, from_id, from_name, text FROM entries
-             WHERE idx > ? AND idx <= ? AND session IS NOT NULL",
-            [kept.cast_signed(), decided.cast_signed()],
-        )?;
+        save_texts(connection, kept, decided)?;
         let mut insert = connection.prepare("INSERT OR REPLACE INTO displaced VALUES (?, ?, ?, ?, ?, ?)")?;
         each_line(connection, kept, decided, |row, say| {
             let (line, sum) = columns::encode_line(say)?;
@@ -106,7 +101,8 @@ impl Ledger {
         })
     }
 
-    fn recount(&mut self, connection: &Connection, watched: u64) -> Result<()> {
+    /// Reads the tables again. `watched` is the last index of the log that may hold a displaced entry.
+    pub(super) fn recount(&mut self, connection: &Connection, watched: u64) -> Result<()> {
         let count = |sql| connection.query_row(sql, [], unsigned::first);
         self.counts.stranded = count("SELECT count(*) FROM former")?;
         self.counts.withheld = count("SELECT count(*) FROM displaced WHERE kind NOT IN ('line', 'annotation')")?;
@@ -120,6 +116,16 @@ impl Ledger {
         (self.sessions, self.watched) = (sessions.collect::<Result<_>>()?, watched);
         Ok(())
     }
+}
+
+/// Copies the chat after `kept` up to `decided` into `former`. Returns the number of messages.
+pub(super) fn save_texts(connection: &Connection, kept: u64, decided: u64) -> Result<usize> {
+    connection.execute(
+        "INSERT OR REPLACE INTO former (session, number, idx, sent_at, from_id, from_name, text)
+         SELECT session, number, idx, sent_at, from_id, from_name, text FROM entries
+         WHERE idx > ? AND idx <= ? AND session IS NOT NULL",
+        [kept.cast_signed(), decided.cast_signed()],
+    )
 }
 
 /// Returns as many displaced lines as fit one message, after a Lamport time and session.

@@ -61,6 +61,7 @@ mod quarantine;
 mod queue;
 mod reader;
 mod records;
+mod replaced;
 mod retention;
 mod rooms;
 mod row;

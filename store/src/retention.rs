@@ -8,8 +8,14 @@ use group::extension;
 use history::Entry;
 use rusqlite::{Connection, OptionalExtension as _};
 
+use super::batch::ROW_OVERHEAD;
 use super::columns::{self, ENTRY, Log};
+use super::displaced::Ledger;
+use super::replaced;
 use super::unsigned::{self, Unsigned};
+
+/// A cut that leaves this many entries is never postponed, so no more have to be weighed.
+const AMPLE_ENTRIES: u64 = 10_000;
 
 /// How much of the history a member keeps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -33,6 +39,8 @@ pub struct Expired {
     pub files: BTreeSet<FileId>,
     /// The number of times that the log had been cut. After another cut, the index means something else.
     cuts: u64,
+    /// The end of the expired part of a [`replaced`] log. That goes first, and `index` is then the start of the present log.
+    replaced: Option<u64>,
 }
 
 /// Returns the bytes that the database holds, and the part of the log up to its first snapshot if that has expired.
@@ -41,15 +49,17 @@ pub(super) fn review(connection: &mut Connection, keep: Keep) -> columns::Result
     let used = "SELECT (page_count - freelist_count) * page_size
                 FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
     let (used, bounds) = (connection.query_row(used, [], unsigned::first)?, columns::log(&connection)?.bounds);
-    let has_expired = match keep {
-        Keep::Bytes(most) => used > most,
-        Keep::Age(age) => connection
-            .prepare_cached("SELECT 1 FROM snapshot WHERE idx > ? AND taken_at < unixepoch() - ?")?
-            .exists([bounds.base, age.as_secs()].map(Unsigned))?,
+    let replaced = match keep {
+        Keep::Bytes(most) if used <= most => return Ok((used, None)),
+        Keep::Bytes(_) => replaced::oldest(&connection)?,
+        Keep::Age(age) => replaced::older_than(&connection, age)?,
     };
-    let first = "SELECT idx FROM snapshot WHERE idx > ? ORDER BY idx";
-    let first = connection.query_row(first, [Unsigned(bounds.base)], unsigned::first).optional()?;
-    let Some(index) = first.filter(|_| has_expired) else { return Ok((used, None)) };
+    if replaced.is_some() {
+        let expired =
+            Expired { index: bounds.base, has_entries: false, files: BTreeSet::new(), cuts: bounds.cuts, replaced };
+        return Ok((used, Some(expired)));
+    }
+    let Some(index) = next_cut(&connection, keep, bounds.base)? else { return Ok((used, None)) };
     let has_entries = connection
         .prepare_cached("SELECT 1 FROM entries WHERE idx <= ? AND kind = 'entry'")?
         .exists([Unsigned(index)])?;
@@ -57,15 +67,49 @@ pub(super) fn review(connection: &mut Connection, keep: Keep) -> columns::Result
     if !files.is_empty() {
         files = &files - &self::files(&connection, "idx > ?", index)?;
     }
-    Ok((used, Some(Expired { index, has_entries, files, cuts: bounds.cuts })))
+    Ok((used, Some(Expired { index, has_entries, files, cuts: bounds.cuts, replaced })))
+}
+
+/// Returns the index of the first snapshot, if the log may be cut there.
+fn next_cut(connection: &Connection, keep: Keep, base: u64) -> rusqlite::Result<Option<u64>> {
+    let first = "SELECT idx FROM snapshot WHERE idx > ? ORDER BY idx";
+    let Some(index) = connection.query_row(first, [Unsigned(base)], unsigned::first).optional()? else {
+        return Ok(None);
+    };
+    let may_cut = match keep {
+        // A log that was fetched, or stored without a limit, has few snapshots, so its first part can be nearly all of it.
+        Keep::Bytes(most) => leaves_enough(connection, index, most / 2)?,
+        Keep::Age(age) => connection
+            .prepare_cached("SELECT 1 FROM snapshot WHERE idx > ? AND taken_at < unixepoch() - ?")?
+            .exists([base, age.as_secs()].map(Unsigned))?,
+    };
+    Ok(may_cut.then_some(index))
+}
+
+/// Returns true if the entries after an index take about this many bytes or more.
+fn leaves_enough(connection: &Connection, index: u64, bytes: u64) -> rusqlite::Result<bool> {
+    let sql = "SELECT count(*) = ?2 OR total(size + ?3) >= ?4 FROM
+               (SELECT length(entry) + coalesce(octet_length(text), 0) AS size FROM entries WHERE idx > ?1 LIMIT ?2)";
+    let values = [index, AMPLE_ENTRIES, ROW_OVERHEAD as u64, bytes];
+    connection.prepare_cached(sql)?.query_row(values.map(Unsigned), |row| row.get(0))
 }
 
 /// Deletes an expired part, unless the log has been cut or replaced since.
-pub(super) fn delete(connection: &Connection, expired: &Expired, log: &mut Log) -> rusqlite::Result<()> {
+pub(super) fn delete(
+    connection: &Connection,
+    expired: &Expired,
+    log: &mut Log,
+    ledger: &mut Ledger,
+) -> rusqlite::Result<()> {
+    if expired.cuts != log.bounds.cuts {
+        return Ok(());
+    }
+    if let Some(index) = expired.replaced {
+        replaced::delete(connection, index)?;
+        return ledger.recount(connection, log.bounds.last);
+    }
     let index = expired.index;
-    if expired.cuts == log.bounds.cuts
-        && connection.prepare("SELECT 1 FROM snapshot WHERE idx = ?")?.exists([Unsigned(index)])?
-    {
+    if connection.prepare("SELECT 1 FROM snapshot WHERE idx = ?")?.exists([Unsigned(index)])? {
         connection.execute("DELETE FROM entries WHERE idx <= ?", [Unsigned(index)])?;
         connection.execute("DELETE FROM snapshot WHERE idx < ?", [Unsigned(index)])?;
         let bounds = &mut log.bounds;

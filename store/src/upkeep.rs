@@ -7,7 +7,7 @@ use history::{Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Snapshot};
 use overlay::PeerId;
 
 use super::columns;
-use super::commit::Chore;
+use super::commit::{Chore, Replaced};
 use super::queue::Queue;
 use super::reader::Reader;
 use super::retention::{self, Expired, Keep};
@@ -50,7 +50,12 @@ impl Upkeep<'_> {
 
     /// Stops saving the entries that another member's snapshot of the same history replaces.
     pub fn discard_replaced(self) -> impl Future<Output = Option<u64>> + Send + use<> {
-        self.write(Chore::Discard)
+        self.write(Chore::Replaced(Replaced::Discarded))
+    }
+
+    /// Saves only the messages among those entries, until a [`review`](Self::review) finds that they have expired.
+    pub fn strand_replaced(self) -> impl Future<Output = Option<u64>> + Send + use<> {
+        self.write(Chore::Replaced(Replaced::Stranded))
     }
 
     /// Returns the bytes that the database holds, and the oldest part of the log if that need not be kept.

@@ -27,7 +27,7 @@ pub(crate) enum Job {
     /// Take a part of the log out of the search index, before it is deleted.
     Unindex(Expired),
     Delete(Expired),
-    DiscardReplaced,
+    StrandReplaced,
     SaveCharter(Charter),
     Sync,
     /// Sync, with no result for the member. The store measures how long that takes.
@@ -76,7 +76,7 @@ impl Job {
         matches!(
             self,
             Self::Delete(_)
-                | Self::DiscardReplaced
+                | Self::StrandReplaced
                 | Self::SaveCharter(_)
                 | Self::Sync
                 | Self::Probe
@@ -119,7 +119,7 @@ impl Job {
                 then(upkeep.unindex(&expired), |done| done.map_or(Done::Deleted(false), |()| Done::Unindexed(expired)))
             }
             Self::Delete(expired) => then(upkeep.delete(expired), |done| Done::Deleted(done.is_some())),
-            Self::DiscardReplaced => then(upkeep.discard_replaced(), |_| Done::Nothing),
+            Self::StrandReplaced => then(upkeep.strand_replaced(), |_| Done::Nothing),
             Self::SaveCharter(charter) => {
                 then(upkeep.save_charter(charter), |done| done.map_or(Done::Nothing, |_| Done::CharterSaved))
             }

@@ -11,6 +11,12 @@ CREATE TABLE IF NOT EXISTS displaced (
   PRIMARY KEY (lamport, session)
 ) STRICT;
 
+-- The parts of a log whose messages went to `former` under `--keep`: the last index and the latest time of each.
+CREATE TABLE IF NOT EXISTS replaced (
+  idx INTEGER PRIMARY KEY,
+  sent_at INTEGER NOT NULL
+) STRICT;
+
 -- The names of members and voters.
 CREATE TABLE IF NOT EXISTS names (
   peer BLOB PRIMARY KEY,

@@ -140,29 +140,43 @@ fn a_file_expires_at_one_member_only_and_no_repair_brings_it_back_after_a_restar
 
 #[test]
 #[ignore = "it is slow; `scripts/check endurance` runs it"]
-fn a_voter_that_returns_by_snapshot_deletes_the_files_of_the_history_that_it_has_dropped() {
+fn a_voter_that_returns_by_snapshot_keeps_its_older_messages_and_files_until_they_expire() {
     let (mut crew, ports) = (Crew::of(&[]), [(); 3].map(|()| ports::free()));
     let voters = [("alice", "1s"), ("bob", "1s"), ("carol", "1h")];
     let launches = [0, 1, 2].map(|at| {
         let launch = crew.host(voters[at].0).port(ports[at]).with("--priority", 3 - at).with("--voters", 3);
-        ports.map(|port| format!("127.0.0.1:{port}")).iter().fold(launch.with("--keep", voters[at].1), Launch::leader)
+        ports.map(|port| format!("127.0.0.1:{port}")).iter().fold(launch, Launch::leader)
     });
-    launches.iter().for_each(|launch| _ = crew.mesh.start(launch.clone()));
+    for (launch, (_, keep)) in launches.iter().zip(voters) {
+        crew.mesh.start(launch.clone().with("--keep", keep));
+    }
     until_voters(&crew.mesh, 3);
     crew.mesh.all_linked();
     let [alice, bob, carol] = voters.map(|(name, _)| crew.mesh.peer(name));
     let sent = upload(&Visitor::owner(alice), "name=notes", "notes");
     place_of(carol, sent["message"].as_str().unwrap());
     crew.until_files("carol", &[file_of(&sent)]);
+    // A backup waits until her disk has marked the message as confirmed.
+    crew.output("carol", &["backup", "backup.db"]);
     carol.kill();
     let missed = place_of(alice, &alice.say("carol misses this"));
     eventually_within(3 * PATIENCE, "the others have cut their logs", || {
         alice.say("filler");
         [alice, bob].iter().all(|peer| peer.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(missed))
     });
-    crew.mesh.start(launches[2].clone()).wait_within(3 * PATIENCE, "a snapshot", |event| event.is("missed"));
+    let carol = crew.mesh.start(launches[2].clone().with("--keep", "1h"));
+    carol.wait_within(3 * PATIENCE, "a snapshot", |event| event.is("missed"));
+    eventually_within(PATIENCE, "the message is stranded", || {
+        carol.ask(json!({"do": "status"}))["disk"]["stranded"].as_u64() > Some(0)
+    });
+    assert!(crew.output("carol", &["search", "notes"]).contains("notes"));
+    assert_eq!(crew.output("carol", &["fetch", file_of(&sent), "--output", "-"]), "notes");
+
+    crew.mesh.peer("carol").kill();
+    crew.mesh.start(launches[2].clone().with("--keep", "1s")).ready();
     let copy = crew.path("carol").join("files").join(file_of(&sent));
     eventually_within(3 * PATIENCE, "carol's copy is deleted", || !copy.exists());
+    assert_eq!(crew.mesh.peer("carol").ask(json!({"do": "status"}))["disk"]["stranded"], 0);
 }
 
 #[test]

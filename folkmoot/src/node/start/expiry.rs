@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use chat::FileId;
 use group::HistoryError;
+use history::Index;
 use transport::runtime;
 
 use crate::driver::{Context, Handle};
@@ -13,6 +14,20 @@ use crate::transfer::files::Files;
 
 /// The longest time between two looks at the files.
 const INTERVAL: Duration = Duration::from_secs(5);
+
+/// What lies before the log. When this changes, files may have lost their messages.
+#[derive(Clone, Copy, Default, PartialEq)]
+struct Gap {
+    missed_through: Option<Index>,
+    stranded: u64,
+}
+
+impl Gap {
+    fn of(cx: Context<'_>) -> Self {
+        let stranded = cx.outputs.storage.as_ref().map_or(0, |storage| storage.details().displaced.stranded);
+        Self { missed_through: cx.member.group().missed_through(), stranded }
+    }
+}
 
 /// Starts the task, if anything expires. It ends with the member.
 pub(super) fn start(extras: &Extras, driver: Handle, files: &Arc<Files>) {
@@ -23,18 +38,18 @@ pub(super) fn start(extras: &Extras, driver: Handle, files: &Arc<Files>) {
 }
 
 async fn run(expiry: Option<Duration>, trims_log: bool, driver: Handle, files: Weak<Files>) -> Option<()> {
-    let (mut seen, mut swept) = (None, None);
+    let (mut seen, mut swept) = (Gap::default(), None);
     loop {
         runtime::sleep(expiry.map_or(INTERVAL, |age| INTERVAL.min(age / 4))).await;
-        let missed = driver.call(|cx| cx.member.group().missed_through()).await.ok()?;
+        let gap = driver.call(Gap::of).await.ok()?;
         let files = files.upgrade()?;
         expiry.into_iter().for_each(|age| files.expire_older_than(age));
         // Trimming the log deletes the files of what it trims. A snapshot from a peer drops old entries too, and after one
         // interval the disk has it.
-        if trims_log && missed == seen && missed != swept && sweep(&driver, &files).await.is_ok() {
-            swept = missed;
+        if trims_log && gap == seen && Some(gap) != swept && sweep(&driver, &files).await.is_ok() {
+            swept = Some(gap);
         }
-        seen = missed;
+        seen = gap;
     }
 }
 
