@@ -37,4 +37,7 @@ pub enum Unready {
     /// It has confirmed other entries than its leader.
     #[error("this member's history has diverged from the leader's")]
     Diverged,
+    /// It is new, and may lack shared files that have too few copies. Drivers hold the files, so only they report this.
+    #[error("this member is waiting for its copies of the shared files")]
+    MissingFiles,
 }

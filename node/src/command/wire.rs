@@ -218,6 +218,9 @@ pub(crate) struct BackedUp {
     /// True if damage has cost it retractions, hooks or the topic.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lacks_facts: bool,
+    /// The number of entries before its first.
+    #[serde(default)]
+    pub(crate) omitted: u64,
     /// Its last index.
     pub(crate) confirmed: u64,
     #[serde(flatten)]

@@ -89,7 +89,7 @@ async fn download(node: &Node, file: FileId, offset: u64, pieces: &Sender<Piece>
 
 async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<BackedUp, CommandError> {
     let directory = node.details().await?.disk.ok_or(CommandError::NoDisk)?.path;
-    let is_unready = node.unready().await?.is_some();
+    let is_unready = node.unready().await?.is_some_and(|why| why != folkmoot::Unready::MissingFiles);
     let wanted = node.status().await?.confirmed;
     let work = move || -> Result<_, Box<dyn std::error::Error + Send + Sync>> {
         let mut reported = Instant::now();
@@ -103,9 +103,9 @@ async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<BackedUp, Command
         loop {
             let mut chunk = Vec::with_capacity(CHUNK_BYTES);
             if made.file.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut chunk)? == 0 {
-                let folkmoot::backup::Contents { confirmed, lacks_facts, .. } = made.contents;
+                let folkmoot::backup::Contents { omitted, confirmed, lacks_facts, .. } = made.contents;
                 let behind = is_unready || confirmed < wanted;
-                return Ok(BackedUp { behind, lacks_facts, confirmed, transferred: Transferred { size } });
+                return Ok(BackedUp { behind, lacks_facts, omitted, confirmed, transferred: Transferred { size } });
             }
             pieces.send_blocking(Piece::Chunk(chunk.into(), size)).map_err(|_| "the client has gone")?;
         }

@@ -36,14 +36,16 @@ enum Origin<'a> {
 
 /// A history that has been backed up.
 struct Written {
+    /// The number of entries before its first.
+    omitted: u64,
     /// Its last index.
     confirmed: u64,
     lacks_facts: bool,
 }
 
 impl From<Contents> for Written {
-    fn from(Contents { confirmed, lacks_facts, .. }: Contents) -> Self {
-        Self { confirmed, lacks_facts }
+    fn from(Contents { omitted, confirmed, lacks_facts, .. }: Contents) -> Self {
+        Self { omitted, confirmed, lacks_facts }
     }
 }
 
@@ -66,7 +68,7 @@ pub(super) fn run(
         Some(directory) => Origin::Directory(directory),
         None => Origin::Member(find(target)?.for_transfer()?),
     };
-    let Written { confirmed, lacks_facts } = match &mut origin {
+    let Written { omitted, confirmed, lacks_facts } = match &mut origin {
         Origin::Directory(directory) => of_directory(directory, file, &scratch)?,
         Origin::Member(member) => of_member(member, file, &scratch)?,
     };
@@ -76,13 +78,23 @@ pub(super) fn run(
     let save = |folder| Saving::begin(folder)?.save(&backup::contents(path)?.files, &mut origin);
     let tally = files.map(save).transpose().map_err(|failure| Failure::UnsavedFiles(failure.to_string()))?;
     let path = path.to_string_lossy();
+    let start =
+        (omitted > 0).then(|| format!("it begins at #{}, because its member has no earlier entries", omitted + 1));
     if file.is_none() {
         stderr::write(&format!("the backup holds the history up to #{confirmed}"));
+        start.iter().for_each(|start| stderr::write(start));
     } else if json {
-        let reply = json!({ "path": path, "confirmed": confirmed, "lacks_facts": lacks_facts, "files": tally });
+        let reply = json!({
+            "path": path,
+            "omitted": omitted,
+            "confirmed": confirmed,
+            "lacks_facts": lacks_facts,
+            "files": tally,
+        });
         stdout::print(&reply.to_string())?;
     } else {
         stdout::print(&format!("{path} holds the history up to #{confirmed}"))?;
+        start.iter().try_for_each(|start| stdout::print(start))?;
         if let Some((folder, tally)) = files.zip(tally.as_ref()) {
             stdout::print(&format!("{} holds its shared files: {tally}", folder.display()))?;
         }
@@ -110,7 +122,7 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
         });
         let reply: BackedUp = answer?.reply()?;
         may_be_behind |= reply.behind;
-        Ok(Written { confirmed: reply.confirmed, lacks_facts: reply.lacks_facts })
+        Ok(Written { omitted: reply.omitted, confirmed: reply.confirmed, lacks_facts: reply.lacks_facts })
     };
     let streamed = match file {
         Some(path) => backup::create(path, |mut file: &File, _| {
