@@ -101,7 +101,17 @@ impl Node {
     ///
     /// This member has left.
     pub async fn unready(&self) -> Result<Option<Unready>, Ended> {
-        self.call(|cx| cx.member.group().readiness(cx.now.instant).err()).await
+        let of_group = || self.call(|cx| cx.member.group().readiness(cx.now.instant).err());
+        let unready = of_group().await?;
+        // Files count only until the first success, or the loss of one holder would make all others unready.
+        if unready.is_some() || !self.shared.files.may_await_copies() {
+            return Ok(unready);
+        }
+        if self.count_missing_files().await? != Some(0) {
+            return Ok(Some(Unready::MissingFiles));
+        }
+        self.shared.files.note_complete();
+        of_group().await
     }
 
     /// Returns the fencing token if this member holds the leader's lease at this moment. No two members of one history
@@ -159,14 +169,23 @@ impl Node {
     }
 
     async fn audit_copies(&self) -> Result<Option<Finding>, Ended> {
-        // A new host hears of the files with the other facts, just after it has joined.
-        transport::runtime::timeout(AUDIT_TIMEOUT, self.archive().await_facts()).await;
+        if !self.shared.files.is_expected_to_hold_copies() {
+            return Ok(None);
+        }
+        let count = self.count_missing_files().await?;
+        self.call(move |cx| files::diagnose_missing(cx.member.group().name(), count)).await
+    }
+
+    /// Returns `None` until this member knows which files there are. A new host learns that just after it has joined.
+    async fn count_missing_files(&self) -> Result<Option<usize>, Ended> {
+        if self.archive().await_facts().await.is_err() {
+            return Ok(None);
+        }
         let known = self.call(|cx| {
             let chat = cx.member.chat();
             chat.files().filter(|file| !chat.bringers(*file).is_empty()).collect()
         });
-        let count = self.shared.files.count_missing(known.await?).await;
-        self.call(move |cx| files::diagnose_missing(cx.member.group().name(), count)).await
+        Ok(Some(self.shared.files.count_missing(known.await?).await))
     }
 
     async fn audit_state(&self) -> Result<Option<Finding>, Ended> {

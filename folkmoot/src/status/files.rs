@@ -16,11 +16,12 @@ pub(crate) fn diagnose(me: &Name, damaged: &[FileId]) -> Option<Finding> {
     Some(Finding::new(FindingKind::DamagedFile, vec![me.clone()], problem))
 }
 
-pub(crate) fn diagnose_missing(me: &Name, count: usize) -> Option<Finding> {
+pub(crate) fn diagnose_missing(me: &Name, count: Option<usize>) -> Option<Finding> {
     let problem = match count {
-        0 => return None,
-        1 => format!("{me} lacks a shared file that is not known to have enough copies"),
-        _ => format!("{me} lacks {count} shared files that are not known to have enough copies"),
+        None => format!("{me} has not learnt yet which files are shared"),
+        Some(0) => return None,
+        Some(1) => format!("{me} lacks a shared file that is not known to have enough copies"),
+        Some(count) => format!("{me} lacks {count} shared files that are not known to have enough copies"),
     };
     Some(Finding::new(FindingKind::MissingFiles, vec![me.clone()], problem))
 }

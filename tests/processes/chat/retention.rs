@@ -40,7 +40,10 @@ fn the_kept_messages_and_files_survive_the_replacement_of_every_host() {
         crew.mesh.peer(name).kill();
         fs::remove_dir_all(crew.path(name)).unwrap();
         crew.mesh.start(launch.with("--keep", "1h")).ready();
-        eventually_within(6 * PATIENCE, "the new host is healthy", || crew.run(name, &["doctor"]).code == 0);
+        // A rollout may wait for either check.
+        eventually_within(6 * PATIENCE, "the new host is healthy", || {
+            Visitor::owner(crew.mesh.peer(name)).get("/ready").status == 200 || crew.run(name, &["doctor"]).code == 0
+        });
         assert!(crew.path(name).join("files").join(file_of(&sent)).exists(), "{name} is healthy without the file");
     }
     for name in NAMES {
@@ -59,7 +62,7 @@ fn the_first_cut_after_a_restore_takes_only_the_oldest_part() {
     crew.output("alice", &["say", "runbook"]);
     write_until_trimmed(&crew);
     write_until_trimmed(&crew);
-    crew.output("alice", &["backup", "backup.db"]);
+    assert!(crew.output("alice", &["backup", "backup.db"]).contains("it begins at #"));
     crew.mesh.peer("alice").kill();
 
     let mut restore = program::clean(program::node());
@@ -70,6 +73,27 @@ fn the_first_cut_after_a_restore_takes_only_the_oldest_part() {
     eventually_within(PATIENCE, "bob takes over", || crew.run("bob", &["takeover", "alice"]).code == 0);
     write_until_trimmed(&crew);
     assert!(crew.output("bob", &["export"]).contains("runbook"));
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn the_first_cut_of_a_log_without_snapshots_spares_the_latest_messages() {
+    let mut crew = Crew::of(&[]);
+    let launch = crew.host("alice").with("--voters", 1);
+    let alice = crew.mesh.start(launch.clone());
+    alice.ready();
+    for _ in 0..200 {
+        place_of(alice, &alice.say(&"filler ".repeat(1_000)));
+    }
+    alice.kill();
+    let alice = crew.mesh.start(launch.with("--keep", "1MiB"));
+    alice.ready();
+    eventually_within(6 * PATIENCE, "the log is cut", || {
+        place_of(alice, &alice.say(&"filler ".repeat(300)));
+        alice.ask(json!({"do": "history", "from": 1}))["first"].as_u64() > Some(1)
+    });
+    let kept = crew.output("alice", &["export"]).len();
+    assert!((200_000..1_000_000).contains(&kept), "{kept} bytes are left");
 }
 
 /// Writes until every member has deleted another part of its log.

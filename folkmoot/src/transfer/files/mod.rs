@@ -16,6 +16,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -46,6 +47,8 @@ pub(crate) struct Files {
     /// Separate limits, so that slow downloads cannot block replication.
     reads: Turns,
     writes: Turns,
+    /// True once this member has been found to lack no copy.
+    was_complete: AtomicBool,
 }
 
 /// The content of a file, in verified pieces. It ends after the last piece, or after an error.
@@ -57,7 +60,13 @@ pub struct Download {
 
 impl Files {
     pub(crate) fn start(blobs: BlobStore, exchange: Arc<Exchange>) -> Arc<Self> {
-        let files = Arc::new(Self { blobs: Arc::new(blobs), exchange, reads: Turns::new(), writes: Turns::new() });
+        let files = Arc::new(Self {
+            blobs: Arc::new(blobs),
+            exchange,
+            reads: Turns::new(),
+            writes: Turns::new(),
+            was_complete: AtomicBool::new(false),
+        });
         let served = files.clone();
         // Serving ends when the member leaves, and takes the audit with it.
         runtime::spawn_on_event_loop(async move {
@@ -97,15 +106,25 @@ impl Files {
         self.blobs.damaged()
     }
 
-    /// Counts the files among `known` that need another copy, and that this member lacks. A member without a disk, or with
-    /// a quota too small for some files, is not expected to have them.
-    pub(crate) async fn count_missing(&self, mut known: Vec<FileId>) -> usize {
+    /// Returns false for a member without a disk, or with a quota too small for some files.
+    pub(crate) fn is_expected_to_hold_copies(&self) -> bool {
         let (_, quota) = self.usage();
-        if !self.blobs.has_disk() || quota < MAX_FILE_BYTES {
-            return 0;
-        }
+        self.blobs.has_disk() && quota >= MAX_FILE_BYTES
+    }
+
+    /// Returns true if this member may have lacked copies ever since its start, and has room for more.
+    pub(crate) fn may_await_copies(&self) -> bool {
+        !self.was_complete.load(Ordering::Relaxed) && self.blobs.has_disk() && self.check(MAX_FILE_BYTES).is_ok()
+    }
+
+    /// Counts the files among `known` that need another copy, and that this member lacks.
+    pub(crate) async fn count_missing(&self, mut known: Vec<FileId>) -> usize {
         known.retain(|id| !self.has(*id) && !self.has_expired(*id) && !self.blobs.is_damaged(*id));
         holders::count_short(&self.exchange, &known).await
+    }
+
+    pub(crate) fn note_complete(&self) {
+        self.was_complete.store(true, Ordering::Relaxed);
     }
 
     pub(crate) fn expire_older_than(&self, age: Duration) {
