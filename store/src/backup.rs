@@ -218,7 +218,7 @@ fn copy(source: &Connection, target: &Connection, mut progress: impl FnMut(u64, 
     if source.table_exists(None, "names")? {
         names::write(target, &names::read(source)?)?;
     }
-    for table in ["roster", "former", "displaced", "replaced"] {
+    for table in ["roster", "former", "displaced", "replaced", "replaced_files"] {
         if source.table_exists(None, table)? {
             copy_table(source, target, table)?;
         }

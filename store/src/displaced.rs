@@ -149,7 +149,7 @@ pub(super) fn page(connection: &Connection, after: Option<(u64, Session)>) -> co
 }
 
 /// Visits the users' entries after one index up to another. A damaged one is left out, so that it is never offered.
-fn each_line(
+pub(super) fn each_line(
     connection: &Connection,
     after: u64,
     last: u64,

@@ -33,6 +33,7 @@
 //! - `columns.rs` has the checksums;
 //! - `high_water.rs` finds the loss of commits that were already on disk.
 
+mod attachments;
 mod audit;
 pub mod backup;
 mod batch;

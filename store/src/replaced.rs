@@ -5,13 +5,18 @@
 
 use std::time::Duration;
 
-use rusqlite::{Connection, OptionalExtension as _, Result};
+use rusqlite::{Connection, OptionalExtension as _, Result, params};
 
-use super::displaced;
 use super::unsigned::{self, Unsigned};
+use super::{attachments, displaced};
 
 /// Moves the messages up to `decided` out of the log. Each part frees its pages for the next, so the file hardly grows.
 pub(super) fn strand(connection: &Connection, decided: u64) -> Result<()> {
+    let mut insert = connection.prepare("INSERT OR REPLACE INTO replaced_files VALUES (?, ?)")?;
+    displaced::each_line(connection, 0, decided, |row, say| match attachments::decode(&say.body) {
+        Some(_) => insert.execute(params![Unsigned(row.index.number()), &say.body[..]]).map(drop),
+        None => Ok(()),
+    })?;
     let mut ends = connection.prepare("SELECT idx FROM snapshot WHERE idx < ?1 UNION SELECT ?1 ORDER BY 1")?;
     for end in ends.query_map([Unsigned(decided)], unsigned::first)?.collect::<Result<Vec<_>>>()? {
         if displaced::save_texts(connection, 0, end)? > 0 {
@@ -45,5 +50,6 @@ pub(super) fn delete(connection: &Connection, index: u64) -> Result<()> {
         "DELETE FROM former WHERE idx <= ? AND (session, number) NOT IN (SELECT session, number FROM displaced)",
         [Unsigned(index)],
     )?;
+    connection.execute("DELETE FROM replaced_files WHERE idx <= ?", [Unsigned(index)])?;
     connection.execute("DELETE FROM replaced WHERE idx <= ?", [Unsigned(index)]).map(drop)
 }

@@ -1,18 +1,17 @@
 //! The deletion of a prefix of the log, one snapshot at a time.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use chat::{Annotation, FileId};
-use group::extension;
-use history::Entry;
+use chat::FileId;
 use rusqlite::{Connection, OptionalExtension as _};
 
 use super::batch::ROW_OVERHEAD;
-use super::columns::{self, ENTRY, Log};
+use super::columns::{self, Log};
 use super::displaced::Ledger;
-use super::replaced;
 use super::unsigned::{self, Unsigned};
+use super::{attachments, replaced};
 
 /// A cut that leaves this many entries is never postponed, so no more have to be weighed.
 const AMPLE_ENTRIES: u64 = 10_000;
@@ -63,9 +62,9 @@ pub(super) fn review(connection: &mut Connection, keep: Keep) -> columns::Result
     let has_entries = connection
         .prepare_cached("SELECT 1 FROM entries WHERE idx <= ? AND kind = 'entry'")?
         .exists([Unsigned(index)])?;
-    let mut files = files(&connection, "idx <= ?", index)?;
+    let mut files = files(&connection, 1..=index)?;
     if !files.is_empty() {
-        files = &files - &self::files(&connection, "idx > ?", index)?;
+        files = &files - &self::files(&connection, index + 1..=bounds.last)?;
     }
     Ok((used, Some(Expired { index, has_entries, files, cuts: bounds.cuts, replaced })))
 }
@@ -118,16 +117,6 @@ pub(super) fn delete(
     Ok(())
 }
 
-fn files(connection: &Connection, side: &str, index: u64) -> columns::Result<BTreeSet<FileId>> {
-    let sql = format!("SELECT {ENTRY} FROM entries WHERE session IS NULL AND kind = 'line' AND {side}");
-    let mut statement = connection.prepare_cached(&sql)?;
-    let (mut rows, mut files) = (statement.query([Unsigned(index)])?, BTreeSet::new());
-    while let Some(row) = rows.next()? {
-        if let Ok(Entry::Line(say)) = columns::entry(row)?.decode().as_deref() {
-            let annotation =
-                extension::annotation(&say.body).and_then(|(tag, content)| Annotation::decode(tag, content));
-            files.extend(annotation.and_then(|annotation| annotation.file).map(|file| file.id));
-        }
-    }
-    Ok(files)
+fn files(connection: &Connection, part: RangeInclusive<u64>) -> columns::Result<BTreeSet<FileId>> {
+    Ok(attachments::in_log(connection, part)?.into_iter().map(|file| file.id).collect())
 }

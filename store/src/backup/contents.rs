@@ -2,15 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use chat::Chat;
 use chat::file::Attachment;
-use chat::{Annotation, Chat};
-use group::{Name, Timestamp, extension};
-use history::Entry;
+use group::{Name, Timestamp};
 use rusqlite::Connection;
 
 use super::{facts, label, voters};
-use crate::columns::{self, ENTRY};
-use crate::{charter, names, unsigned};
+use crate::{attachments, charter, columns, names, unsigned};
 
 /// What a backup holds.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -60,25 +58,14 @@ impl Contents {
             has_fixed_voters: charter::read(backup)?.is_some(),
             has_state: backup.table_exists(None, "backup_state")?,
             hooks: chat.hooks().into_iter().map(|hook| hook.name).collect(),
-            files: files(backup, &chat)?,
+            files: files(backup, bounds.last, &chat)?,
             lacks_facts: label::lacks_facts(backup)?,
         })
     }
 }
 
-fn files(backup: &Connection, chat: &Chat) -> columns::Result<Vec<Attachment>> {
-    let mut statement =
-        backup.prepare(&format!("SELECT {ENTRY} FROM entries WHERE session IS NULL AND kind = 'line'"))?;
-    let mut rows = statement.query([])?;
-    let mut files = BTreeMap::new();
-    while let Some(row) = rows.next()? {
-        if let Ok(Entry::Line(say)) = columns::entry(row)?.decode().as_deref()
-            && let Some((tag, content)) = extension::annotation(&say.body)
-            && let Some(Annotation { file: Some(file), .. }) = Annotation::decode(tag, content)
-            && !chat.is_withdrawn(file.id)
-        {
-            files.insert(file.id, file);
-        }
-    }
+fn files(backup: &Connection, last: u64, chat: &Chat) -> columns::Result<Vec<Attachment>> {
+    let all = attachments::stranded(backup)?.into_iter().chain(attachments::in_log(backup, 1..=last)?);
+    let files: BTreeMap<_, _> = all.filter(|file| !chat.is_withdrawn(file.id)).map(|file| (file.id, file)).collect();
     Ok(files.into_values().collect())
 }

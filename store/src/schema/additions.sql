@@ -17,6 +17,12 @@ CREATE TABLE IF NOT EXISTS replaced (
   sent_at INTEGER NOT NULL
 ) STRICT;
 
+-- The annotations among those parts that describe a file, which a backup needs in order to save it.
+CREATE TABLE IF NOT EXISTS replaced_files (
+  idx INTEGER PRIMARY KEY,
+  annotation BLOB NOT NULL
+) STRICT;
+
 -- The names of members and voters.
 CREATE TABLE IF NOT EXISTS names (
   peer BLOB PRIMARY KEY,

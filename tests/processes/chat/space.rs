@@ -171,6 +171,7 @@ fn a_voter_that_returns_by_snapshot_keeps_its_older_messages_and_files_until_the
     });
     assert!(crew.output("carol", &["search", "notes"]).contains("notes"));
     assert_eq!(crew.output("carol", &["fetch", file_of(&sent), "--output", "-"]), "notes");
+    assert!(crew.output("carol", &["backup", "later.db", "--files", "saved"]).contains("1 verified"));
 
     crew.mesh.peer("carol").kill();
     crew.mesh.start(launches[2].clone().with("--keep", "1s")).ready();

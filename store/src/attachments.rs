@@ -1,0 +1,52 @@
+//! The files that stored messages bring.
+
+use std::ops::RangeInclusive;
+
+use chat::Annotation;
+use chat::file::Attachment;
+use group::extension;
+use history::Entry;
+use rusqlite::Connection;
+
+use super::columns::{self, ENTRY};
+use super::unsigned::Unsigned;
+
+/// Returns the file that the body of an entry describes, if it is such an annotation.
+pub(super) fn decode(body: &[u8]) -> Option<Attachment> {
+    let (tag, content) = extension::annotation(body)?;
+    Annotation::decode(tag, content)?.file
+}
+
+/// Returns the files of a part of the log.
+pub(super) fn in_log(connection: &Connection, part: RangeInclusive<u64>) -> columns::Result<Vec<Attachment>> {
+    let sql = format!("SELECT {ENTRY} FROM entries WHERE session IS NULL AND kind = 'line' AND idx BETWEEN ? AND ?");
+    let mut statement = connection.prepare_cached(&sql)?;
+    let mut rows = statement.query([*part.start(), *part.end()].map(Unsigned))?;
+    let mut files = Vec::new();
+    while let Some(row) = rows.next()? {
+        if let Ok(Entry::Line(say)) = columns::entry(row)?.decode().as_deref() {
+            files.extend(decode(&say.body));
+        }
+    }
+    Ok(files)
+}
+
+/// Returns the files of the stranded messages. The backups of earlier versions lack some of these tables.
+pub(super) fn stranded(connection: &Connection) -> columns::Result<Vec<Attachment>> {
+    let mut files = Vec::new();
+    if connection.table_exists(None, "displaced")? {
+        let mut statement =
+            connection.prepare("SELECT session, number, line, checksum FROM displaced WHERE kind = 'annotation'")?;
+        let mut rows = statement.query([])?;
+        while let Some(row) = rows.next()? {
+            files.extend(decode(&columns::line(row)?.body));
+        }
+    }
+    if connection.table_exists(None, "replaced_files")? {
+        let mut statement = connection.prepare("SELECT annotation FROM replaced_files")?;
+        for body in statement.query_map([], |row| row.get::<_, Vec<u8>>(0))? {
+            files.extend(decode(&body?));
+        }
+    }
+    Ok(files)
+}
