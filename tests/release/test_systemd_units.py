@@ -66,7 +66,7 @@ class Member(OneHost):
         # systemd changes no owners within a directory that is already the service's.
         in_its_own_directory = re.sub("systemctl clean.*trial", "find /var/lib/folkmoot -mindepth 2 -delete", restore)
         for script in restore, on_a_new_host, in_its_own_directory:
-            takeover = re.search("`(folkmoot takeover .*)`", self.host.run(script))[1]
+            takeover = re.search("`(folkmoot takeover [^`]*)`", self.host.run(script))[1]
             self.host.run(f"sudo {takeover}")
             self.until_quorum([self.host], "trial")
             self.assertEqual(self.host.run(f"sudo folkmoot fetch {file_id} --output -"), "notes\n")
