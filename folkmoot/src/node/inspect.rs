@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use chat::FileId;
 use chat::mention::Callee;
 use chat::{Capacity, Topic};
 use group::fitness::Bottleneck;
@@ -107,7 +108,7 @@ impl Node {
         if unready.is_some() || !self.shared.files.may_await_copies() {
             return Ok(unready);
         }
-        if self.count_missing_files().await? != Some(0) {
+        if self.count_missing_files(|id| self.shared.files.has_refused(id)).await? != Some(0) {
             return Ok(Some(Unready::MissingFiles));
         }
         self.shared.files.note_complete();
@@ -169,23 +170,25 @@ impl Node {
     }
 
     async fn audit_copies(&self) -> Result<Option<Finding>, Ended> {
-        if !self.shared.files.is_expected_to_hold_copies() {
+        let held = &self.shared.files;
+        if !held.takes_copies() {
             return Ok(None);
         }
-        let count = self.count_missing_files().await?;
+        let count = self.count_missing_files(|id| held.has_small_quota() && held.has_refused(id)).await?;
         self.call(move |cx| files::diagnose_missing(cx.member.group().name(), count)).await
     }
 
     /// Returns `None` until this member knows which files there are. A new host learns that just after it has joined.
-    async fn count_missing_files(&self) -> Result<Option<usize>, Ended> {
+    async fn count_missing_files(&self, is_excused: impl Fn(FileId) -> bool) -> Result<Option<usize>, Ended> {
         if self.archive().await_facts().await.is_err() {
             return Ok(None);
         }
         let known = self.call(|cx| {
             let chat = cx.member.chat();
-            chat.files().filter(|file| !chat.bringers(*file).is_empty()).collect()
+            chat.files().filter(|file| !chat.bringers(*file).is_empty()).collect::<Vec<_>>()
         });
-        Ok(Some(self.shared.files.count_missing(known.await?).await))
+        let wanted = known.await?.into_iter().filter(|id| !is_excused(*id)).collect();
+        Ok(Some(self.shared.files.count_missing(wanted).await))
     }
 
     async fn audit_state(&self) -> Result<Option<Finding>, Ended> {

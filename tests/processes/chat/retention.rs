@@ -39,7 +39,7 @@ fn the_kept_messages_and_files_survive_the_replacement_of_every_host() {
     for (name, launch) in NAMES.into_iter().zip(launches) {
         crew.mesh.peer(name).kill();
         fs::remove_dir_all(crew.path(name)).unwrap();
-        crew.mesh.start(launch.with("--keep", "1h")).ready();
+        crew.mesh.start(launch.with("--keep", "1h").with("--file-quota", "50MiB")).ready();
         // A rollout may wait for either check.
         eventually_within(6 * PATIENCE, "the new host is healthy", || {
             Visitor::owner(crew.mesh.peer(name)).get("/ready").status == 200 || crew.run(name, &["doctor"]).code == 0
@@ -94,6 +94,20 @@ fn the_first_cut_of_a_log_without_snapshots_spares_the_latest_messages() {
     });
     let kept = crew.output("alice", &["export"]).len();
     assert!((200_000..1_000_000).contains(&kept), "{kept} bytes are left");
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn a_new_host_becomes_ready_without_a_file_that_it_has_no_room_for() {
+    let mut crew = Crew::of(&[]);
+    let alice = crew.mesh.start(crew.host("alice"));
+    alice.ready();
+    upload(&Visitor::owner(alice), "name=large", &"x".repeat(200_000));
+    let small = upload(&Visitor::owner(alice), "name=small", "x");
+    let launch = crew.host("bob").leader(crew.mesh.peer("alice").address()).with("--file-quota", "100KiB");
+    let bob = Visitor::owner(crew.mesh.start(launch));
+    eventually_within(6 * PATIENCE, "bob is ready", || bob.get("/ready").status == 200);
+    assert!(crew.path("bob").join("files").join(file_of(&small)).exists());
 }
 
 /// Writes until every member has deleted another part of its log.

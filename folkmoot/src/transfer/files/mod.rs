@@ -10,13 +10,14 @@ mod holders;
 mod pull;
 mod serve;
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Read, Write as _};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::pin::{Pin, pin};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -47,8 +48,10 @@ pub(crate) struct Files {
     /// Separate limits, so that slow downloads cannot block replication.
     reads: Turns,
     writes: Turns,
-    /// True once this member has been found to lack no copy.
+    /// True once this member has been found to lack no copy that it has room for.
     was_complete: AtomicBool,
+    /// The files that this member was asked to copy, but had no room for.
+    refused: Mutex<BTreeSet<FileId>>,
 }
 
 /// The content of a file, in verified pieces. It ends after the last piece, or after an error.
@@ -66,6 +69,7 @@ impl Files {
             reads: Turns::new(),
             writes: Turns::new(),
             was_complete: AtomicBool::new(false),
+            refused: Mutex::default(),
         });
         let served = files.clone();
         // Serving ends when the member leaves, and takes the audit with it.
@@ -106,15 +110,29 @@ impl Files {
         self.blobs.damaged()
     }
 
-    /// Returns false for a member without a disk, or with a quota too small for some files.
-    pub(crate) fn is_expected_to_hold_copies(&self) -> bool {
+    /// Returns true if this member has a disk, and may store files there.
+    pub(crate) fn takes_copies(&self) -> bool {
         let (_, quota) = self.usage();
-        self.blobs.has_disk() && quota >= MAX_FILE_BYTES
+        self.blobs.has_disk() && quota > 0
     }
 
-    /// Returns true if this member may have lacked copies ever since its start, and has room for more.
+    /// Returns true if the quota is too small for some files, so that refusing one is no fault.
+    pub(crate) fn has_small_quota(&self) -> bool {
+        let (_, quota) = self.usage();
+        quota < MAX_FILE_BYTES
+    }
+
+    pub(crate) fn has_refused(&self, id: FileId) -> bool {
+        self.refused().contains(&id)
+    }
+
+    fn refused(&self) -> MutexGuard<'_, BTreeSet<FileId>> {
+        self.refused.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns true if this member may have lacked copies ever since its start.
     pub(crate) fn may_await_copies(&self) -> bool {
-        !self.was_complete.load(Ordering::Relaxed) && self.blobs.has_disk() && self.check(MAX_FILE_BYTES).is_ok()
+        self.takes_copies() && !self.was_complete.load(Ordering::Relaxed)
     }
 
     /// Counts the files among `known` that need another copy, and that this member lacks.
@@ -248,6 +266,7 @@ impl Files {
     }
 
     fn delete(&self, id: FileId, has_expired: bool) {
+        self.refused().remove(&id);
         if self.blobs.remove(id, has_expired) {
             let blobs = self.blobs.clone();
             runtime::spawn_on_event_loop(

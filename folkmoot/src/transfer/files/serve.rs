@@ -100,7 +100,12 @@ impl Server {
         if self.files.blobs.has_expired(id) {
             return Copying::Failed;
         }
-        let Some(Copy { done, is_stored, .. }) = self.copy(id, size) else { return Copying::Failed };
+        let Some(Copy { done, is_stored, .. }) = self.copy(id, size) else {
+            if self.files.check(size).is_err() {
+                self.files.refused().insert(id);
+            }
+            return Copying::Failed;
+        };
         match runtime::timeout(PROGRESS_INTERVAL, is_stored).await {
             Some(true) => Copying::Stored,
             Some(false) => Copying::Failed,
