@@ -218,9 +218,9 @@ pub(crate) struct BackedUp {
     /// True if damage has cost it retractions, hooks or the topic.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lacks_facts: bool,
-    /// The number of entries before its first.
-    #[serde(default)]
-    pub(crate) omitted: u64,
+    /// The number of entries before its first. Members before 0.1.3 do not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) omitted: Option<u64>,
     /// Its last index.
     pub(crate) confirmed: u64,
     #[serde(flatten)]

@@ -105,7 +105,13 @@ async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<BackedUp, Command
             if made.file.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut chunk)? == 0 {
                 let folkmoot::backup::Contents { omitted, confirmed, lacks_facts, .. } = made.contents;
                 let behind = is_unready || confirmed < wanted;
-                return Ok(BackedUp { behind, lacks_facts, omitted, confirmed, transferred: Transferred { size } });
+                return Ok(BackedUp {
+                    behind,
+                    lacks_facts,
+                    omitted: Some(omitted),
+                    confirmed,
+                    transferred: Transferred { size },
+                });
             }
             pieces.send_blocking(Piece::Chunk(chunk.into(), size)).map_err(|_| "the client has gone")?;
         }

@@ -36,8 +36,8 @@ enum Origin<'a> {
 
 /// A history that has been backed up.
 struct Written {
-    /// The number of entries before its first.
-    omitted: u64,
+    /// The number of entries before its first, if that is known.
+    omitted: Option<u64>,
     /// Its last index.
     confirmed: u64,
     lacks_facts: bool,
@@ -45,7 +45,7 @@ struct Written {
 
 impl From<Contents> for Written {
     fn from(Contents { omitted, confirmed, lacks_facts, .. }: Contents) -> Self {
-        Self { omitted, confirmed, lacks_facts }
+        Self { omitted: Some(omitted), confirmed, lacks_facts }
     }
 }
 
@@ -78,8 +78,9 @@ pub(super) fn run(
     let save = |folder| Saving::begin(folder)?.save(&backup::contents(path)?.files, &mut origin);
     let tally = files.map(save).transpose().map_err(|failure| Failure::UnsavedFiles(failure.to_string()))?;
     let path = path.to_string_lossy();
-    let start =
-        (omitted > 0).then(|| format!("it begins at #{}, because its member has no earlier entries", omitted + 1));
+    let start = omitted
+        .filter(|omitted| *omitted > 0)
+        .map(|omitted| format!("it begins at #{}, because its member has no earlier entries", omitted + 1));
     if file.is_none() {
         stderr::write(&format!("the backup holds the history up to #{confirmed}"));
         start.iter().for_each(|start| stderr::write(start));
