@@ -77,12 +77,19 @@ fn next_cut(connection: &Connection, keep: Keep, base: u64) -> rusqlite::Result<
     };
     let may_cut = match keep {
         // A log that was fetched, or stored without a limit, has few snapshots, so its first part can be nearly all of it.
-        Keep::Bytes(most) => leaves_enough(connection, index, most / 2)?,
+        // That matters only for messages, because the saved state covers a program's entries.
+        Keep::Bytes(most) => leaves_enough(connection, index, most / 2)? || !has_messages(connection, index)?,
         Keep::Age(age) => connection
             .prepare_cached("SELECT 1 FROM snapshot WHERE idx > ? AND taken_at < unixepoch() - ?")?
             .exists([base, age.as_secs()].map(Unsigned))?,
     };
     Ok(may_cut.then_some(index))
+}
+
+fn has_messages(connection: &Connection, through: u64) -> rusqlite::Result<bool> {
+    connection
+        .prepare_cached("SELECT 1 FROM entries WHERE idx <= ? AND session IS NOT NULL")?
+        .exists([Unsigned(through)])
 }
 
 /// Returns true if the entries after an index take about this many bytes or more.
