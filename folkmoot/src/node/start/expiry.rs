@@ -38,7 +38,9 @@ pub(super) fn start(extras: &Extras, driver: Handle, files: &Arc<Files>) {
 }
 
 async fn run(expiry: Option<Duration>, trims_log: bool, driver: Handle, files: Weak<Files>) -> Option<()> {
-    let (mut seen, mut swept) = (Gap::default(), None);
+    let mut seen = Gap::default();
+    // Every run sweeps once, because stranded messages may have expired before the first look.
+    let mut swept = None;
     loop {
         runtime::sleep(expiry.map_or(INTERVAL, |age| INTERVAL.min(age / 4))).await;
         let gap = driver.call(Gap::of).await.ok()?;
