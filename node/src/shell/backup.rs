@@ -95,10 +95,10 @@ pub(super) fn run(
         stdout::print(&reply.to_string())?;
     } else {
         stdout::print(&format!("{path} holds the history up to #{confirmed}"))?;
-        start.iter().try_for_each(|start| stdout::print(start))?;
         if let Some((folder, tally)) = files.zip(tally.as_ref()) {
             stdout::print(&format!("{} holds its shared files: {tally}", folder.display()))?;
         }
+        start.iter().try_for_each(|start| stdout::print(start))?;
     }
     if tally.is_some_and(|tally| !tally.missing.is_empty()) {
         let remedy = "back up a running member while their holders are up, or write a lost one off by creating \
