@@ -1,13 +1,17 @@
 """Three servers on loopback, as each side of a comparison with etcd or Consul has them."""
 
+import random
 import socket
 from collections.abc import Sequence
+from contextlib import suppress
 
 from launcher import Process, Site
 
 NAMES = ["a", "b", "c"]
 ROUNDS = 5
 IN_FLIGHT = 64
+# These lie below the ephemeral ports, so no connection takes one while its server is down.
+PORTS = iter(random.sample(range(20_000, 32_000), 10_000))
 
 
 class Trio(Site):
@@ -34,8 +38,10 @@ class Trio(Site):
 
 def free_address() -> str:
     """Returns an address on loopback where nobody listens."""
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return f"127.0.0.1:{server.getsockname()[1]}"
+    for number in PORTS:
+        with suppress(OSError), socket.create_server(("127.0.0.1", number)):
+            return f"127.0.0.1:{number}"
+    raise OSError("no port is free")
 
 
 def port(address: str) -> int:

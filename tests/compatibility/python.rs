@@ -5,13 +5,18 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
 
-use mesh_tests::{PATIENCE, Process, program};
+use mesh_tests::{PATIENCE, Process, ports, program};
 
 use crate::release::V0_1_1;
 
 /// Runs every test but the one that compares the version of the wheel with that of the program inside it.
+///
+/// The released tests pick ephemeral ports, which any other process may be given before a member listens there. So they
+/// get ports from outside that range.
 const RUN_TESTS: &str = r#"
-import unittest, test_client
+import os, unittest, test_client
+ports = os.environ["FREE_PORTS"].split()
+test_client.free_port = lambda: int(ports.pop())
 del test_client.ClientTest.test_the_package_carries_its_own_version_of_the_program
 unittest.main(test_client, verbosity=2)
 "#;
@@ -29,7 +34,9 @@ fn the_released_client_passes_its_tests_with_the_current_program() {
         // This is where the client looks after `pip install --target`.
         std::fs::create_dir(packages.join("bin")).unwrap();
         symlink(program::node(), packages.join("bin/folkmoot")).unwrap();
-        run(python().args(["-B", "-c", RUN_TESTS]).current_dir(release.path("clients/python/tests")));
+        let ports = [(); 100].map(|()| ports::free().to_string()).join(" ");
+        let tests = release.path("clients/python/tests");
+        run(python().args(["-B", "-c", RUN_TESTS]).env("FREE_PORTS", ports).current_dir(tests));
     }
 }
 

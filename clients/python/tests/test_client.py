@@ -5,6 +5,7 @@ import contextlib
 import gc
 import json
 import os
+import random
 import signal
 import socket
 import subprocess
@@ -19,11 +20,15 @@ from unittest import mock
 import folkmoot
 
 NAMES = ["alice", "bob", "carol"]
+# These lie below the ephemeral ports, so no connection takes one while its server is down.
+PORTS = iter(random.sample(range(20_000, 32_000), 10_000))
 
 
 def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return server.getsockname()[1]
+    for port in PORTS:
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            return port
+    raise AssertionError("no port is free")
 
 
 async def next_event(node, kind, **fields):
