@@ -205,6 +205,32 @@ pub fn rank(file: FileId, member: PeerId, has_disk: bool) -> impl Ord + use<> {
     (!has_disk, *blake3::keyed_hash(&file.0, member.uuid().as_bytes()).as_bytes())
 }
 
+/// A count of the copies of one file.
+#[derive(Clone, Copy, Debug, Default)]
+#[doc(hidden)]
+pub struct Copies {
+    total: usize,
+    on_disk: usize,
+}
+
+impl Copies {
+    /// Counts the copy of one more member.
+    pub fn add(&mut self, has_disk: bool) {
+        self.total += 1;
+        self.on_disk += usize::from(has_disk);
+    }
+
+    /// Returns the number of copies, on disk or in memory.
+    pub fn total(self) -> usize {
+        self.total
+    }
+
+    /// Returns true if a member that lacks the file should take a copy. One in memory never stands in for one on disk.
+    pub fn needs(self, has_disk: bool) -> bool {
+        if has_disk { self.on_disk < COPIES } else { self.total < COPIES }
+    }
+}
+
 /// The number of chunks that a transfer asks for at once.
 ///
 /// Chunks share their link with the chat. Like LEDBAT (RFC 6817), the window grows only while answers come nearly as

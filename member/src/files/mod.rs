@@ -24,6 +24,7 @@ use crate::rpc::{Ended, Rpc};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Files {
+    has_disk: bool,
     rpc: Rpc<Task>,
     /// The new files that are being copied, by the numbers of their uploads.
     uploads: BTreeMap<u64, Upload>,
@@ -40,7 +41,7 @@ enum Upload {
 impl Files {
     pub(crate) fn new(me: PeerId, has_disk: bool, repairs: bool, seed: u64) -> Self {
         let repair = repairs.then(|| Repair::new(me, has_disk));
-        Self { rpc: Rpc::new(TAG_FILE_REQUEST, seed), uploads: BTreeMap::new(), repair }
+        Self { has_disk, rpc: Rpc::new(TAG_FILE_REQUEST, seed), uploads: BTreeMap::new(), repair }
     }
 
     pub(crate) fn replicate(&mut self, number: u64, id: FileId, size: u64, outbox: &mut Outbox, now: Instant) {
@@ -115,7 +116,7 @@ impl Files {
             && survey.is_complete()
         {
             let mut questions = Questions::new(&mut self.rpc, Task::Upload(number), outbox, now);
-            upload = Upload::Placing(Placement::begin(*file, survey, &mut questions));
+            upload = Upload::Placing(Placement::begin(*file, survey.spread(file.id, self.has_disk), &mut questions));
         }
         if let Upload::Placing(placement) = &upload
             && let Some(copies) = placement.outcome()

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use chat::file::Copying;
+use chat::file::{Copies, Copying};
 use overlay::PeerId;
 
 use super::questions::{File, Questions};
-use super::survey::Survey;
+use super::survey::{Candidate, Spread};
 
 /// The most questions about one copy that may go unanswered, each because a link changed.
 const MAX_LOST: usize = 3;
@@ -14,9 +14,8 @@ const MAX_LOST: usize = 3;
 #[derive(Clone, Debug)]
 pub(super) struct Placement {
     file: File,
-    copies: usize,
-    wanted: usize,
-    candidates: VecDeque<PeerId>,
+    spread: Spread,
+    unasked: VecDeque<Candidate>,
     /// The peers that are copying, each with the number of questions that it has left unanswered.
     under_way: BTreeMap<PeerId, usize>,
     /// The bytes that the fastest of them has copied.
@@ -24,11 +23,9 @@ pub(super) struct Placement {
 }
 
 impl Placement {
-    pub(super) fn begin(file: File, survey: &Survey, questions: &mut Questions<'_>) -> Self {
-        let copies = survey.copies(file.id);
-        let wanted = survey.wanted_copies();
-        let candidates = survey.candidates(file.id).into();
-        let mut placement = Self { file, copies, wanted, candidates, under_way: BTreeMap::new(), furthest: 0 };
+    pub(super) fn begin(file: File, spread: Spread, questions: &mut Questions<'_>) -> Self {
+        let unasked = spread.lacking.clone().into();
+        let mut placement = Self { file, spread, unasked, under_way: BTreeMap::new(), furthest: 0 };
         placement.ask_candidates(questions);
         placement
     }
@@ -48,7 +45,7 @@ impl Placement {
                 self.furthest = self.furthest.max(bytes);
                 return Some(self.furthest);
             }
-            Some(Copying::Stored) => self.copies += 1,
+            Some(Copying::Stored) => self.spread.handle_stored(peer),
             None if lost + 1 < MAX_LOST => self.ask(peer, lost + 1, questions),
             None | Some(Copying::Failed) => self.ask_candidates(questions),
         }
@@ -57,20 +54,30 @@ impl Placement {
 
     /// Returns the number of members that hold the file, once no copy is under way.
     pub(super) fn outcome(&self) -> Option<usize> {
-        self.under_way.is_empty().then_some(self.copies)
+        self.under_way.is_empty().then_some(self.spread.copies.total())
     }
 
     /// Returns true if the file has fewer copies than the members in reach could hold.
     pub(super) fn is_short(&self) -> bool {
-        self.copies < self.wanted
+        self.spread.is_short()
     }
 
     fn ask_candidates(&mut self, questions: &mut Questions<'_>) {
-        while self.copies + self.under_way.len() < self.wanted
-            && let Some(peer) = self.candidates.pop_front()
+        while let Some(&Candidate { peer, has_disk }) = self.unasked.front()
+            && self.planned().needs(has_disk)
         {
+            self.unasked.pop_front();
             self.ask(peer, 0, questions);
         }
+    }
+
+    /// Returns the copies that there will be if all those under way succeed.
+    fn planned(&self) -> Copies {
+        let mut copies = self.spread.copies;
+        for candidate in self.spread.lacking.iter().filter(|candidate| self.under_way.contains_key(&candidate.peer)) {
+            copies.add(candidate.has_disk);
+        }
+        copies
     }
 
     fn ask(&mut self, peer: PeerId, lost: usize, questions: &mut Questions<'_>) {

@@ -83,8 +83,8 @@ impl Repair {
         if let Some(pass) = &mut self.pass
             && let Step::Checking(file) = pass.step
         {
-            pass.step =
-                if is_held { Step::Placing(Placement::begin(file, &pass.survey, questions)) } else { Step::Choosing };
+            let spread = pass.survey.spread(file.id, self.has_disk);
+            pass.step = if is_held { Step::Placing(Placement::begin(file, spread, questions)) } else { Step::Choosing };
         }
     }
 
@@ -152,7 +152,7 @@ impl Pass {
 
     fn next_to_repair(&mut self, me: PeerId, has_disk: bool) -> Option<File> {
         while let Some(file) = self.batch.pop_front() {
-            if self.survey.copies(file.id) >= self.survey.wanted_copies() {
+            if !self.survey.spread(file.id, has_disk).is_short() {
                 continue;
             }
             // It is enough that the first holder in line acts. But that one may have got its copy after its own pass, so

@@ -1,7 +1,7 @@
 //! Which of the other members hold which files. A peer that does not answer counts neither as a holder nor as a candidate.
 
 use chat::FileId;
-use chat::file::{COPIES, Holdings, rank};
+use chat::file::{Copies, Holdings, rank};
 use overlay::PeerId;
 
 use super::questions::Questions;
@@ -11,6 +11,22 @@ pub(super) struct Survey {
     asked: usize,
     unanswered: usize,
     answers: Vec<(PeerId, Holdings)>,
+}
+
+/// Where one file is, and where it could go.
+#[derive(Clone, Debug)]
+pub(super) struct Spread {
+    pub(super) copies: Copies,
+    /// The peers that lack the file, in the order in which they should get a copy.
+    pub(super) lacking: Vec<Candidate>,
+    /// True if a peer did not answer. It may lack the file, and have a disk.
+    is_partial: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Candidate {
+    pub(super) peer: PeerId,
+    pub(super) has_disk: bool,
 }
 
 impl Survey {
@@ -30,30 +46,40 @@ impl Survey {
         self.unanswered == 0
     }
 
-    /// Returns the number of copies that a file should have among the members that were in reach.
-    pub(super) fn wanted_copies(&self) -> usize {
-        COPIES.min(1 + self.asked)
-    }
-
-    /// Returns the number of copies of a file, counting this member's own.
-    pub(super) fn copies(&self, file: FileId) -> usize {
-        1 + self.holders(file).count()
+    /// Returns the spread of a file that this member holds, on disk or in memory.
+    pub(super) fn spread(&self, file: FileId, has_disk: bool) -> Spread {
+        let mut copies = Copies::default();
+        copies.add(has_disk);
+        let mut lacking = Vec::new();
+        for (peer, holdings) in &self.answers {
+            if holdings.files.contains(&file) {
+                copies.add(holdings.has_disk);
+            } else {
+                lacking.push(Candidate { peer: *peer, has_disk: holdings.has_disk });
+            }
+        }
+        lacking.sort_by_cached_key(|candidate| rank(file, candidate.peer, candidate.has_disk));
+        Spread { copies, lacking, is_partial: self.answers.len() < self.asked }
     }
 
     /// Returns true if this member is the first in line among the holders of a file.
     pub(super) fn is_first_holder(&self, file: FileId, me: PeerId, has_disk: bool) -> bool {
         let own = rank(file, me, has_disk);
-        self.holders(file).all(|(peer, holdings)| own < rank(file, *peer, holdings.has_disk))
+        let mut holders = self.answers.iter().filter(|(_, holdings)| holdings.files.contains(&file));
+        holders.all(|(peer, holdings)| own < rank(file, *peer, holdings.has_disk))
+    }
+}
+
+impl Spread {
+    pub(super) fn handle_stored(&mut self, peer: PeerId) {
+        for holder in self.lacking.extract_if(.., |candidate| candidate.peer == peer) {
+            self.copies.add(holder.has_disk);
+        }
     }
 
-    /// Returns the peers that lack a file, in the order in which they should get a copy.
-    pub(super) fn candidates(&self, file: FileId) -> Vec<PeerId> {
-        let mut lacking: Vec<_> = self.answers.iter().filter(|(_, holdings)| !holdings.files.contains(&file)).collect();
-        lacking.sort_by_key(|(peer, holdings)| rank(file, *peer, holdings.has_disk));
-        lacking.into_iter().map(|(peer, _)| *peer).collect()
-    }
-
-    fn holders(&self, file: FileId) -> impl Iterator<Item = &(PeerId, Holdings)> {
-        self.answers.iter().filter(move |(_, holdings)| holdings.files.contains(&file))
+    /// Returns true if a member in reach may lack a copy that it should have.
+    pub(super) fn is_short(&self) -> bool {
+        self.lacking.iter().any(|candidate| self.copies.needs(candidate.has_disk))
+            || self.is_partial && self.copies.needs(true)
     }
 }

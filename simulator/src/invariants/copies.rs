@@ -1,5 +1,5 @@
-//! Regained copies: at rest, a file that any member holds is at three members, or at all that have room. Its sender is
-//! never told of a copy that was not made.
+//! Regained copies: at rest, a file that any member holds is at three members and on three disks, or at all that have
+//! room. Its sender is never told of a copy that was not made.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,6 +27,8 @@ pub struct Store<'a> {
     pub files: &'a BTreeMap<FileId, u64>,
     /// True if it would take another.
     pub has_room: bool,
+    /// True if its files survive a restart.
+    pub has_disk: bool,
 }
 
 impl Copies {
@@ -67,10 +69,13 @@ impl Copies {
     /// A file has too few copies, although there is a holder to copy from and room for another.
     pub fn check_at_rest(&self, stores: &[Store<'_>]) -> Verdict {
         for file in self.stored.keys() {
-            let copies = stores.iter().filter(|store| store.files.contains_key(file)).count();
-            let has_room = stores.iter().any(|store| store.has_room && !store.files.contains_key(file));
-            if (1..PROMISED).contains(&copies) && has_room {
-                return Err(format!("regained copies: {file} has only {copies}"));
+            let (holders, others): (Vec<&Store<'_>>, Vec<_>) =
+                stores.iter().partition(|store| store.files.contains_key(file));
+            let copies = holders.len();
+            let on_disk = holders.iter().filter(|store| store.has_disk).count();
+            let is_needed = |store: &Store<'_>| copies < PROMISED || store.has_disk && on_disk < PROMISED;
+            if copies > 0 && others.iter().any(|store| store.has_room && is_needed(store)) {
+                return Err(format!("regained copies: {file} has only {copies}, and {on_disk} on disk"));
             }
         }
         Ok(())

@@ -110,6 +110,22 @@ fn a_new_host_becomes_ready_without_a_file_that_it_has_no_room_for() {
     assert!(crew.path("bob").join("files").join(file_of(&small)).exists());
 }
 
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn a_new_host_is_not_excused_from_a_file_by_copies_in_memory() {
+    let mut crew = Crew::of(&[]);
+    let address = crew.mesh.start(crew.host("alice")).address();
+    for name in ["bob", "carol"] {
+        crew.mesh.start(crew.mesh.launch(name).leader(&address)).ready();
+    }
+    crew.mesh.all_linked();
+    let sent = upload(&Visitor::owner(crew.mesh.peer("alice")), "name=runbook", "steps");
+    assert_eq!(sent["copies"], 3);
+    let dave = Visitor::owner(crew.mesh.start(crew.host("dave").leader(&address)));
+    eventually_within(6 * PATIENCE, "dave is ready", || dave.get("/ready").status == 200);
+    assert!(crew.path("dave").join("files").join(file_of(&sent)).exists());
+}
+
 /// Writes until every member has deleted another part of its log.
 fn write_until_trimmed(crew: &Crew) {
     let first = |peer: &Peer| peer.ask(json!({"do": "history", "from": 1}))["first"].as_u64();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use chat::file::{COPIES, Copying, Holdings, Request, rank};
+use chat::file::{Copies, Copying, Holdings, Request, rank};
 use chat::{FileId, TAG_FILE_REQUEST};
 use futures::stream::{FuturesUnordered, Stream, StreamExt as _};
 use overlay::PeerId;
@@ -39,16 +39,16 @@ pub(super) fn survey(exchange: &Arc<Exchange>, files: Vec<FileId>) -> impl Strea
     exchange.peers().into_iter().map(of).collect::<FuturesUnordered<_>>().filter_map(std::future::ready)
 }
 
-/// Counts the files of which the others hold some copies, but too few. Without all answers in time, the rest count too.
+/// Counts the files that the others hold, but on too few disks. Without all answers in time, the rest count too.
 pub(super) async fn count_short(exchange: &Arc<Exchange>, files: &[FileId]) -> usize {
     let mut short = files.len();
     let count = async {
         for batch in files.chunks(COUNT_BATCH) {
-            let mut copies = BTreeMap::<FileId, usize>::new();
+            let mut copies = BTreeMap::<FileId, Copies>::new();
             for (_, holdings) in survey(exchange, batch.to_vec()).collect::<Vec<_>>().await {
-                holdings.files.into_iter().for_each(|id| *copies.entry(id).or_default() += 1);
+                holdings.files.into_iter().for_each(|id| copies.entry(id).or_default().add(holdings.has_disk));
             }
-            short -= batch.iter().filter(|id| copies.get(id).is_none_or(|copies| *copies >= COPIES)).count();
+            short -= batch.iter().filter(|id| copies.get(id).is_none_or(|copies| !copies.needs(true))).count();
         }
     };
     runtime::timeout(COUNT_TIMEOUT, count).await;
@@ -59,11 +59,14 @@ pub(super) async fn count_short(exchange: &Arc<Exchange>, files: &[FileId]) -> u
 /// the next change among the members.
 pub(super) async fn hand_over(exchange: Arc<Exchange>, id: FileId, size: u64) {
     let mut candidates: Vec<_> = survey(&exchange, vec![id]).collect().await;
-    let mut copies = candidates.extract_if(.., |(_, holdings)| holdings.files.contains(&id)).count();
+    let mut copies = Copies::default();
+    for (_, holdings) in candidates.extract_if(.., |(_, holdings)| holdings.files.contains(&id)) {
+        copies.add(holdings.has_disk);
+    }
     candidates.sort_by_key(|(peer, holdings)| rank(id, *peer, holdings.has_disk));
-    for (peer, _) in candidates {
-        if (1..COPIES).contains(&copies) && keeps(&exchange, peer, id, size).await {
-            copies += 1;
+    for (peer, Holdings { has_disk, .. }) in candidates {
+        if copies.total() > 0 && copies.needs(has_disk) && keeps(&exchange, peer, id, size).await {
+            copies.add(has_disk);
         }
     }
 }

@@ -37,6 +37,7 @@ impl World {
             let stores = world.processes.iter().map(|process| Store {
                 files: &process.application.files,
                 has_room: world.workload(process.pid.host).has_room_for_files,
+                has_disk: world.has_disk(process.pid.host),
             });
             world.invariants().copies.check_at_rest(&stores.collect::<Vec<_>>())
         };
