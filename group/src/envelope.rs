@@ -235,7 +235,10 @@ pub(crate) mod tests {
         let vitals =
             Vitals { sync_time: second, slow_links: vec![(peer, second)], has_bandwidth: true, ..Vitals::default() };
         [
-            (Envelope::Vitals(vitals), format!("02000f00000003{one}0000000000{one}{id}{one}0000000000010000{zero}")),
+            (
+                Envelope::Vitals(vitals),
+                format!("02000f00000003{one}0000000000{one}{id}{one}0000000000010000{zero}{zero}"),
+            ),
             (Envelope::Testimony(testimony), format!("020012{one}{two}{one}0001{one}{two}")),
             (
                 Envelope::Doubt(DoubtReport { own: Some(1), yours: Some(2), inquiry: None }),

@@ -93,13 +93,15 @@ pub(crate) struct Vitals {
     pub(crate) is_damaged: bool,
     /// The peers that have [confirmed other entries](history::Log::diverged).
     pub(crate) diverged: Vec<PeerId>,
+    /// The number of messages that are on its disk but not in its log.
+    pub(crate) stranded: u64,
 }
 
 impl Vitals {
     /// Returns true if everybody should know.
     pub(crate) fn is_notable(&self) -> bool {
         let is_slow = self.fitness <= Fitness::Slow || self.has_slow_disk || !self.slow_links.is_empty();
-        is_slow || self.is_damaged || !self.diverged.is_empty()
+        is_slow || self.is_damaged || !self.diverged.is_empty() || self.stranded > 0
     }
 
     /// Returns the delay of its link to a peer, if that is slow.

@@ -61,6 +61,10 @@ impl Monitor {
         let mut own = condition(group, mesh, self.timeout);
         own.has_slow_disk = group.has_slow_disk();
         group.handle_condition(own, now);
+        // During a merge, most displaced messages are about to be confirmed again.
+        if let Some(storage) = outputs.storage.as_ref().filter(|_| !group.is_salvaging()) {
+            group.handle_stranded(storage.details().displaced.stranded);
+        }
         group.handle_seeds(group.is_member() && self.seeds.iter().any(|seed| !self.is_own(seed)), now);
         mesh.set_voters(group.history().log().voters().into_iter().collect());
         for (peer, theirs) in group.conditions().iter().filter(|(_, theirs)| !theirs.addresses.is_empty()) {

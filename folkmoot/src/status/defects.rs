@@ -35,6 +35,11 @@ pub(crate) fn diagnose(group: &Group, findings: &mut Vec<Finding>) {
             format!("the disk of {name} may have lost writes, so its vote counts only when all voters are present");
         findings.push(Finding::new(FindingKind::VoterInDoubt, vec![name], problem));
     }
+    for (peer, count) in group.stranded() {
+        let name = group.name_of(peer);
+        let problem = format!("{name} has messages outside the log ({count}), which no other member can fetch");
+        findings.push(Finding::new(FindingKind::StrandedMessages, vec![name], problem));
+    }
 }
 
 /// Reports what only this member's audit knows.

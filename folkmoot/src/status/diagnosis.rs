@@ -103,6 +103,8 @@ pub enum FindingKind {
     AuditPending,
     /// This member lacks shared files that have too few copies, as a new host does at first.
     MissingFiles,
+    /// A member has messages outside the log, which a host that replaces it would not get.
+    StrandedMessages,
 }
 
 impl Finding {
@@ -118,7 +120,10 @@ impl FindingKind {
     ///
     /// Advice does not make `folkmoot doctor` fail, or a script would press for a restart or an irreversible upgrade.
     pub fn is_advice(self) -> bool {
-        matches!(self, Self::OldLevel | Self::OutdatedVoters | Self::Quarantined | Self::AuditPending)
+        matches!(
+            self,
+            Self::OldLevel | Self::OutdatedVoters | Self::Quarantined | Self::AuditPending | Self::StrandedMessages
+        )
     }
 
     /// Returns a key that sorts the most serious kinds first.
@@ -176,6 +181,9 @@ impl FindingKind {
             Self::LostFacts => "check its disk, set those up again, repeat any lost retraction, and delete that folder",
             Self::MissingFiles => {
                 "wait for the copies before you retire another host, and check its file space if this lasts"
+            }
+            Self::StrandedMessages => {
+                "before you retire that host, move its data directory to the new one, or back it up with --files"
             }
             Self::AuditPending => "run `folkmoot doctor` again in a minute",
             Self::Quarantined => "check its disk, and delete that folder once the group is healthy",

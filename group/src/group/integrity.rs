@@ -26,6 +26,19 @@ impl Group {
         self.step(now, |engine| engine.layers.checkup.integrity.damage = Some(what));
     }
 
+    /// Notes how many messages are on this member's disk but not in its log.
+    pub fn handle_stranded(&mut self, count: u64) {
+        self.engine.layers.checkup.own.stranded = count;
+    }
+
+    /// Returns the members that have such messages, with their counts. Other people's laptops are left out.
+    pub fn stranded(&self) -> impl Iterator<Item = (PeerId, u64)> {
+        let checkup = &self.engine.layers.checkup;
+        let others = checkup.reports.iter().filter(|(peer, _)| !self.is_observer(*peer));
+        let all = others.chain([(self.me().id, &checkup.own)]);
+        all.map(|(peer, vitals)| (peer, vitals.stranded)).filter(|(_, count)| *count > 0)
+    }
+
     /// Makes a leader take a fencing token above one that restored state has recorded.
     pub fn outbid(&mut self, token: Ballot<PeerId>, now: Now) {
         self.step_history(now, |history| history.log_mut().outbid(token, now.instant));

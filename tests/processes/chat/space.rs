@@ -172,12 +172,17 @@ fn a_voter_that_returns_by_snapshot_keeps_its_older_messages_and_files_until_the
     assert!(crew.output("carol", &["search", "notes"]).contains("notes"));
     assert_eq!(crew.output("carol", &["fetch", file_of(&sent), "--output", "-"]), "notes");
     assert!(crew.output("carol", &["backup", "later.db", "--files", "saved"]).contains("1 verified"));
+    let is_told = |name| crew.run(name, &["doctor"]).stdout.concat().contains("carol has messages outside the log");
+    eventually_within(PATIENCE, "an operator is told at any host", || is_told("alice") && is_told("carol"));
 
     crew.mesh.peer("carol").kill();
     crew.mesh.start(launches[2].clone().with("--keep", "1s")).ready();
     let copy = crew.path("carol").join("files").join(file_of(&sent));
     eventually_within(3 * PATIENCE, "carol's copy is deleted", || !copy.exists());
     assert_eq!(crew.mesh.peer("carol").ask(json!({"do": "status"}))["disk"]["stranded"], 0);
+    eventually_within(PATIENCE, "the advice ends", || {
+        !crew.run("alice", &["doctor"]).stdout.concat().contains("outside the log")
+    });
 }
 
 #[test]
