@@ -108,6 +108,12 @@ pub(crate) enum Failure {
     /// A backup whose history is written, without all of its shared files.
     #[error("the history is saved, but not all shared files are: {0}")]
     UnsavedFiles(String),
+    /// A backup that ends before this index, which its member had confirmed.
+    #[error(
+        "the member's disk is behind, so the backup lacks the latest messages, up to #{0}: check that disk, or back \
+         up another member"
+    )]
+    StaleBackup(u64),
     /// The name of a file that is no sound backup.
     #[error("{0} {1}")]
     Unrestorable(String, #[source] folkmoot::backup::Flaw),
@@ -230,6 +236,7 @@ impl Failure {
             Self::History(_)
             | Self::Backup(_)
             | Self::UnsavedFiles(_)
+            | Self::StaleBackup(_)
             | Self::Unrestorable(..)
             | Self::File(_)
             | Self::Output(_)

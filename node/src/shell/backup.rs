@@ -41,11 +41,13 @@ struct Written {
     /// Its last index.
     confirmed: u64,
     lacks_facts: bool,
+    /// The index that its member had confirmed, if it ends before that.
+    short_of: Option<u64>,
 }
 
 impl From<Contents> for Written {
     fn from(Contents { omitted, confirmed, lacks_facts, .. }: Contents) -> Self {
-        Self { omitted: Some(omitted), confirmed, lacks_facts }
+        Self { omitted: Some(omitted), confirmed, lacks_facts, short_of: None }
     }
 }
 
@@ -68,7 +70,7 @@ pub(super) fn run(
         Some(directory) => Origin::Directory(directory),
         None => Origin::Member(find(target)?.for_transfer()?),
     };
-    let Written { omitted, confirmed, lacks_facts } = match &mut origin {
+    let Written { omitted, confirmed, lacks_facts, short_of } = match &mut origin {
         Origin::Directory(directory) => of_directory(directory, file, &scratch)?,
         Origin::Member(member) => of_member(member, file, &scratch)?,
     };
@@ -100,6 +102,9 @@ pub(super) fn run(
         }
         start.iter().try_for_each(|start| stdout::print(start))?;
     }
+    if let Some(wanted) = short_of {
+        return Err(Failure::StaleBackup(wanted));
+    }
     if tally.is_some_and(|tally| !tally.missing.is_empty()) {
         let remedy = "back up a running member while their holders are up, or write a lost one off by creating \
                       ID.expired in the directory of --files";
@@ -123,7 +128,12 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
         });
         let reply: BackedUp = answer?.reply()?;
         may_be_behind |= reply.behind;
-        Ok(Written { omitted: reply.omitted, confirmed: reply.confirmed, lacks_facts: reply.lacks_facts })
+        Ok(Written {
+            omitted: reply.omitted,
+            confirmed: reply.confirmed,
+            lacks_facts: reply.lacks_facts,
+            short_of: None,
+        })
     };
     let streamed = match file {
         Some(path) => backup::create(path, |mut file: &File, _| {
@@ -140,8 +150,9 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
         other => other?,
     };
     if written.confirmed < wanted {
-        stderr::write("the member's disk is behind, so the backup lacks the latest messages");
-    } else if may_be_behind {
+        return Ok(Written { short_of: Some(wanted), ..written });
+    }
+    if may_be_behind {
         stderr::write("the member is not ready, so the backup may lack the latest changes: see `folkmoot doctor`");
     }
     Ok(written)
