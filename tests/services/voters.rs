@@ -77,6 +77,23 @@ fn a_voter_whose_disk_fails_is_never_taken_for_a_new_member() {
 }
 
 #[test]
+fn the_log_reports_a_disk_that_fails_again_and_a_stop_that_loses_changes() {
+    let trio = Trio::new();
+    let alice = spawn("alice", &mut trio.solo(&["--headless"]));
+    trio.until_leads(0);
+    let move_until = |from, to, text, count| {
+        std::fs::rename(trio.path(from), trio.path(to)).unwrap();
+        trio.ask(0, &["say", "tick"]);
+        eventually(text, || alice.stderr().concat().matches(text).count() == count);
+    };
+    move_until("alice", "moved", "the disk takes nothing", 1);
+    move_until("moved", "alice", "the disk works again", 1);
+    move_until("alice", "moved", "the disk takes nothing", 2);
+    assert!(alice.signal(Signal::TERM));
+    fails(&alice, 0, "the latest changes are not on this disk");
+}
+
+#[test]
 fn a_backup_without_a_quorum_is_written_with_a_warning() {
     let trio = Trio::new();
     let [_alice, others @ ..] = trio.found(&[]);

@@ -34,6 +34,8 @@ pub(crate) use self::saved::Saved;
 pub use self::saved::Seen;
 use crate::status::reports::Disk;
 
+const LOG_TARGET: &str = "node::storage";
+
 /// The longest delay before the disk has an unconfirmed message, or the mark of a confirmed one. If more messages follow,
 /// their write contains the mark.
 const FLUSH_AFTER: Duration = Duration::from_millis(50);
@@ -230,6 +232,13 @@ impl Storage {
 
     /// Writes the batches in the store's queue, and what waits for a flush if there is room. Then releases the directory.
     pub(crate) async fn close(mut self) {
+        if let Some(trouble) = &self.trouble {
+            tracing::warn!(
+                target: LOG_TARGET,
+                trouble,
+                "the latest changes are not on this disk, and are lost unless another member has them"
+            );
+        }
         let mut batch = self.pending.take_batch();
         batch.ops.extend(self.unmarked.map(Op::Decided));
         self.submit(batch);

@@ -13,6 +13,7 @@ use crate::display::clock;
 use crate::logs::diagnostics::tell;
 use crate::platform::process::{is_managed, report_ready};
 use crate::stdio::journal::{self, Priority};
+use crate::stdio::stderr;
 
 const LOG_TARGET: &str = "node::cli::headless::state";
 
@@ -58,6 +59,7 @@ pub(super) async fn report(node: Node, changes: Receiver<()>) {
 
 /// Logs good news whatever the level, such as the end of a trouble that was warned of.
 pub(super) fn notice(text: &str) {
+    stderr::forget_repeats();
     tell(&if *journal::IS_STDERR { Priority::Notice.mark(text) } else { format!("{}  INFO {text}", clock::now()) });
 }
 

@@ -109,6 +109,11 @@ pub(crate) fn once(line: &str) -> Option<String> {
     REPEATS.lock().unwrap_or_else(PoisonError::into_inner).pass(line, Instant::now())
 }
 
+/// Lets every warning through once more. After good news, a repeated warning is news too.
+pub(crate) fn forget_repeats() {
+    REPEATS.lock().unwrap_or_else(PoisonError::into_inner).0.clear();
+}
+
 /// Waits until everything is written, for [`LAST_LINES`] at most.
 pub(crate) fn finish() {
     LINES.finish(LAST_LINES);
