@@ -108,11 +108,23 @@ impl Node {
         if unready.is_some() || !self.shared.files.may_await_copies() {
             return Ok(unready);
         }
+        // A spare's success does not last, because it may rest on the copies of the host that it is about to replace.
+        let is_spare = self.is_spare().await?;
         if self.count_missing_files(|id| self.shared.files.has_refused(id)).await? != Some(0) {
             return Ok(Some(Unready::MissingFiles));
         }
-        self.shared.files.note_complete();
+        if !is_spare {
+            self.shared.files.note_complete();
+        }
         of_group().await
+    }
+
+    async fn is_spare(&self) -> Result<bool, Ended> {
+        self.call(|cx| {
+            let log = cx.member.group().history().log();
+            log.fixed_voters().is_some() && !log.voters().contains(&log.me())
+        })
+        .await
     }
 
     /// Returns the fencing token if this member holds the leader's lease at this moment. No two members of one history

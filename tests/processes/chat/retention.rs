@@ -126,6 +126,23 @@ fn a_new_host_is_not_excused_from_a_file_by_copies_in_memory() {
     assert!(crew.path("dave").join("files").join(file_of(&sent)).exists());
 }
 
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn a_spare_that_was_ready_waits_for_the_files_of_a_retired_host() {
+    let mut crew = Crew::of(&[]);
+    for name in NAMES {
+        crew.mesh.start(crew.host(name).with("--voters", 1)).ready();
+    }
+    crew.mesh.all_linked();
+    let sent = upload(&Visitor::owner(crew.mesh.peer("alice")), "name=runbook", "steps");
+    let dave = Visitor::owner(crew.mesh.start(crew.host("dave").with("--voters", 1)));
+    let until_ready = || eventually_within(6 * PATIENCE, "dave is ready", || dave.get("/ready").status == 200);
+    until_ready();
+    crew.mesh.peer("bob").kill();
+    until_ready();
+    assert!(crew.path("dave").join("files").join(file_of(&sent)).exists());
+}
+
 /// Writes until every member has deleted another part of its log.
 fn write_until_trimmed(crew: &Crew) {
     let first = |peer: &Peer| peer.ask(json!({"do": "history", "from": 1}))["first"].as_u64();
