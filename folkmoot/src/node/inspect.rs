@@ -96,6 +96,16 @@ impl Node {
         self.call(|cx| cx.member.group().bottlenecks()).await
     }
 
+    /// Returns true if there are disks in reach, but none takes writes. A removal, a retraction or a similar change then
+    /// holds only in memory, until a disk works again.
+    ///
+    /// # Errors
+    ///
+    /// This member has left.
+    pub async fn have_all_disks_failed(&self) -> Result<bool, Ended> {
+        self.call(|cx| cx.member.group().have_all_disks_failed()).await
+    }
+
     /// Returns why a rollout must not go on to the next host yet, or `None` if this member is ready.
     ///
     /// # Errors

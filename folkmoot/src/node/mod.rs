@@ -427,11 +427,16 @@ impl Node {
         self.call(move |cx| cx.member.chat().unreached(receipt, cx.now.wall).into_iter().collect()).await
     }
 
-    /// Waits a moment for the disk to have the chat's records so far. A disk that fails is reported elsewhere.
+    /// Waits a moment for the disk to have the chat's records so far. If no other disk can have them, waits until this one
+    /// does or has failed, which [`have_all_disks_failed`](Self::have_all_disks_failed) then reports.
     async fn stored(&self) -> Result<(), Ended> {
-        let (caller, written) = oneshot::channel();
+        let (caller, mut written) = oneshot::channel();
         self.call(|cx| cx.outputs.storage.as_mut().map(|storage| storage.push(Job::AwaitRecords(caller)))).await?;
-        runtime::timeout(SETTLE_TIMEOUT, written).await;
+        while runtime::timeout(SETTLE_TIMEOUT, &mut written).await.is_none() {
+            if !self.call(|cx| cx.member.group().has_only_working_disk()).await? {
+                break;
+            }
+        }
         Ok(())
     }
 

@@ -63,6 +63,12 @@ impl<P: Peer> Log<P> {
         failed
     }
 
+    /// Returns the disks of this member and the reachable ones. A blank disk is known only if it has failed.
+    pub fn disks(&self) -> impl Iterator<Item = (P, DiskState)> {
+        let others = self.peers.members().reachable().filter_map(|peer| Some((peer, *self.peers.disks().get(&peer)?)));
+        others.chain([(self.me(), self.disk_state())]).filter(|(_, disk)| disk.has_history || disk.has_failed)
+    }
+
     /// Returns the number of voters in force, if it is [fixed](Self::fix_voters).
     pub fn fixed_voters(&self) -> Option<usize> {
         let founders = self.peers.founders.as_ref()?;

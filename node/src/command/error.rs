@@ -65,6 +65,13 @@ pub(crate) enum CommandError {
     AddressLost(folkmoot::Address, &'static str),
     #[error("this member has no --data-dir, so there is nothing to back up: ask one that has")]
     NoDisk,
+    #[error("nothing was done, because no disk in reach takes writes: make room or repair one, and try again")]
+    NoWorkingDisk,
+    #[error(
+        "this is done, but a restart would undo it, because no disk in reach takes writes: make room or repair one \
+         while the members keep running"
+    )]
+    Unstored,
     #[error("{0}")]
     Backup(String),
     #[error(transparent)]
@@ -219,7 +226,7 @@ impl CommandError {
             Self::Invite(InviteOnceError::Full) => "busy",
             Self::Invite(_) | Self::AddressLost(..) => "no_invitation",
             Self::NoDisk => "no_disk",
-            Self::Backup(_) => "disk_failed",
+            Self::Backup(_) | Self::NoWorkingDisk | Self::Unstored => "disk_failed",
             Self::NameRefused { refusal: NameRefusal::Invalid(_), .. } => "bad_name",
             Self::NameRefused { .. } | Self::HookName(_) | Self::Reserved(_) => "name_in_use",
             Self::Calc(CalcError::Expression(_)) => "bad_expression",

@@ -5,6 +5,7 @@
 mod arguments;
 mod author;
 pub(crate) mod backup;
+mod durability;
 mod error;
 mod fields;
 mod held;
@@ -17,6 +18,7 @@ pub(crate) mod plain;
 mod removal;
 pub(crate) mod reply;
 pub(crate) mod reports;
+mod requests;
 mod rooms;
 mod table;
 pub(crate) mod text;
@@ -24,16 +26,15 @@ pub(crate) mod typed;
 pub(crate) mod wire;
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use folkmoot::{
-    AccountError, FileId, Index, MessageId, MessageKey, NameRefusal, Node, PeerId, Person, Proposal, ProposalState,
-    Query, Status, Timestamp, User, VoteError,
+    AccountError, FileId, Index, MessageId, MessageKey, Node, PeerId, Person, Query, Status, Timestamp, User, VoteError,
 };
 
 pub(crate) use self::arguments::{Arguments, Motion, RoomCommand, Target};
 use self::arguments::{HookCommand, PeopleCommand};
 pub(crate) use self::author::Author;
+use self::durability::Durability;
 pub(crate) use self::error::{BadCommand, CommandError};
 use self::fields::Tagged;
 pub(crate) use self::held::{Held, LockRequest, Promises};
@@ -280,6 +281,10 @@ impl Command {
 
     /// Carries out such a command for a moderator, who may be a user of another member.
     pub(crate) async fn moderate(self, moderator: Person, node: &Node) -> Outcome {
+        self.durability().check(node, self.carry_out_moderation(moderator, node)).await
+    }
+
+    async fn carry_out_moderation(self, moderator: Person, node: &Node) -> Outcome {
         let name = node.lobby().guests().moderator(moderator).cloned().ok_or(AccountError::NotModerator)?;
         let (room, command) = self.split();
         match command {
@@ -309,6 +314,22 @@ impl Command {
         )
     }
 
+    fn durability(&self) -> Durability {
+        match self.inner() {
+            Self::Hook(HookCommand::List) | Self::People(PeopleCommand::List) => Durability::Unchecked,
+            Self::Hook(HookCommand::New { .. }) | Self::People(PeopleCommand::Add { .. }) => Durability::Required,
+            Self::Hook(_)
+            | Self::People(_)
+            | Self::NewWeb
+            | Self::Remove { .. }
+            | Self::Allow { .. }
+            | Self::Retract { .. }
+            | Self::Topic(Some(_))
+            | Self::Room(RoomCommand::Change(..)) => Durability::Reported,
+            _ => Durability::Unchecked,
+        }
+    }
+
     /// Carries out the command.
     pub(crate) async fn run(self, node: &Node) -> Outcome {
         self.run_for(None, node).await
@@ -316,6 +337,10 @@ impl Command {
 
     /// Carries out a command that a user is permitted, or any for the member itself.
     async fn run_for(self, user: Option<&User>, node: &Node) -> Outcome {
+        self.durability().check(node, self.carry_out(user, node)).await
+    }
+
+    async fn carry_out(self, user: Option<&User>, node: &Node) -> Outcome {
         let (room, command) = self.split();
         if command.grants_access() {
             reread_secrets().await;
@@ -333,7 +358,7 @@ impl Command {
             Self::Edit { message, text } => author.edit(message, &text).await?,
             Self::React { message, with, is_on, key } => author.react(message, &with, is_on, key).await?,
             Self::Ack { message, key } => author.ack(message, key).await?,
-            Self::Nick { name } => rename(node, user, name).await?,
+            Self::Nick { name } => requests::rename(node, user, name).await?,
             Self::Vote { .. } if user.is_some() => return Err(VoteError::NotAnElector.into()),
             Self::Send { path } => messages::send(node.speaker().in_room(room), path).await?,
             Self::Fetch { file, output } => Reply::Fetched(wire::Fetched {
@@ -348,7 +373,7 @@ impl Command {
                 Reply::Voters { voters: count, missing: node.status().await?.missing }
             }
             Self::Locks => reports::locks(node.locks().await?),
-            Self::Unlock(name) => unlock(node, name).await?,
+            Self::Unlock(name) => requests::unlock(node, name).await?,
             Self::Runs => reports::runs(node).await?,
             Self::Upgrade => Reply::Upgraded { level: node.upgrade().await? },
             Self::Held(_) | Self::Streamed(_) => {
@@ -368,16 +393,16 @@ impl Command {
             Self::People(command) => command.run(node).await?,
             Self::Calc { expression } => Reply::Calculated { value: node.calc(&expression).await? },
             Self::Propose { text } => Reply::Proposed { proposal: node.propose(&text).await? },
-            Self::Vote { on, consent } => vote(node, on, consent).await?,
+            Self::Vote { on, consent } => requests::vote(node, on, consent).await?,
             Self::Proposals => Reply::Proposals { proposals: node.proposals().await? },
             Self::Remove { name } => removal::remove(node, name).await?,
             Self::Allow { peer } => {
                 node.allow(peer).await?;
                 Reply::Allowed { peer }
             }
-            Self::Invite { seconds } => invite(node, Some(seconds)).await?,
-            Self::InviteAll => invite(node, None).await?,
-            Self::Takeover { lost } => take_over(node, lost).await?,
+            Self::Invite { seconds } => requests::invite(node, Some(seconds)).await?,
+            Self::InviteAll => requests::invite(node, None).await?,
+            Self::Takeover { lost } => requests::take_over(node, lost).await?,
             Self::Status => reports::status(node, node.status().await?, Some(node.details().await?)).await?,
             Self::Doctor => reports::diagnosis(node).await?,
             Self::Web if links().is_none() => return Err(CommandError::NoPage),
@@ -393,53 +418,6 @@ impl Command {
 pub(crate) async fn members_only(node: &Node) -> CommandError {
     let refuse = |status: Status| CommandError::Invalid(format!("only members do that: ask {}", status.name));
     node.status().await.map_or_else(CommandError::from, refuse)
-}
-
-/// Makes an invitation that works once within so many seconds, or else returns the lasting one.
-async fn invite(node: &Node, seconds: Option<u64>) -> Outcome {
-    reports::check_address(node).await?;
-    let Some(seconds) = seconds else { return Ok(Reply::InvitedAll { invitation: node.access().invitation() }) };
-    Ok(Reply::Invited { invitation: node.access().invite_once(Duration::from_secs(seconds))?, seconds })
-}
-
-async fn take_over(node: &Node, lost: Vec<String>) -> Outcome {
-    if let lacking @ 1.. = node.disks_lacking().await? {
-        return Err(CommandError::TooFewDisks(lacking));
-    }
-    node.takeover(lost.clone()).await?;
-    Ok(Reply::TakenOver { lost })
-}
-
-async fn unlock(node: &Node, name: String) -> Outcome {
-    let revoked = node.revoke_lock(&name).await?;
-    Ok(Reply::Unlocked { name, holder: revoked.holder, wait_ms: revoked.wait.as_millis() as u64 })
-}
-
-async fn vote(node: &Node, on: Motion, consent: bool) -> Outcome {
-    let id = match on {
-        Motion::Id(id) => id,
-        Motion::Number(number) => {
-            let found = node.proposals().await?.into_iter().find(|proposal| proposal.number == number);
-            match found.ok_or(CommandError::NoProposal(number))? {
-                Proposal { id, state: ProposalState::Open, .. } => id,
-                Proposal { state, .. } => return Ok(Reply::Decided { state, number }),
-            }
-        }
-    };
-    Ok(Reply::Voted { state: node.vote(id, consent).await? })
-}
-
-/// Asks for another name, for a user or for the member.
-async fn rename(node: &Node, user: Option<&User>, name: String) -> Outcome {
-    let renamed = match (name.parse(), user) {
-        (Ok(name), Some(user)) => user.rename(name).await,
-        (Ok(name), None) => node.rename(name).await,
-        (Err(invalid), _) => Err(NameRefusal::Invalid(invalid).into()),
-    };
-    match renamed {
-        Ok(()) => Ok(Reply::Renamed { name }),
-        Err(refusal) => Err(CommandError::of_name(name, refusal)),
-    }
 }
 
 #[cfg(test)]

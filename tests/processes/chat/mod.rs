@@ -15,6 +15,7 @@ mod space;
 mod streaming;
 mod takedowns;
 mod topic;
+mod unwritable;
 mod visiting;
 
 use std::path::PathBuf;

@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use mesh_tests::http::exchange;
 use mesh_tests::places::{eventually, eventually_within};
 use mesh_tests::{Process, ports};
+use rustix::process::Signal;
 use serde_json::json;
 
 use super::LIMIT;
@@ -90,4 +91,22 @@ fn the_job_runs_on_while_all_disks_are_slow_and_moves_when_one_hangs() {
         hosts.get(0, "/ready").contains("disk does not work")
     });
     hosts.trio.until_works(1);
+}
+
+#[test]
+fn a_change_is_acknowledged_only_once_the_sole_disk_has_it() {
+    let trio = Trio::new();
+    let mut command = trio.solo(&["--json"]);
+    let alice = spawn("alice", command.env("LD_PRELOAD", &*LIBRARY).env("SYNC_TIME", "sync"));
+    trio.until_leads(0);
+    File::create(trio.path("sync")).unwrap().set_len(3_000).unwrap();
+    let mut client = trio.connect(0);
+    // The change queues up behind the sync of this message.
+    assert_eq!(trio.ask(0, &["say", "hello"]).code, 0);
+    client.ask(&json!({"do": "topic", "text": "durable"})).unwrap();
+    assert!(alice.signal(Signal::KILL));
+    drop(alice);
+    let _alice = spawn("alice", &mut trio.solo(&["--json"]));
+    trio.until_leads(0);
+    assert!(trio.ask(0, &["topic"]).stdout.concat().contains("durable"));
 }

@@ -1,0 +1,57 @@
+//! The commands that ask the group for something: an invitation, a takeover, a lock's release, a vote or a name.
+
+use std::time::Duration;
+
+use folkmoot::{NameRefusal, Node, Proposal, ProposalState, User};
+
+use super::arguments::Motion;
+use super::error::CommandError;
+use super::reply::{Outcome, Reply};
+use super::reports;
+
+/// Makes an invitation that works once within so many seconds, or else returns the lasting one.
+pub(super) async fn invite(node: &Node, seconds: Option<u64>) -> Outcome {
+    reports::check_address(node).await?;
+    let Some(seconds) = seconds else { return Ok(Reply::InvitedAll { invitation: node.access().invitation() }) };
+    Ok(Reply::Invited { invitation: node.access().invite_once(Duration::from_secs(seconds))?, seconds })
+}
+
+pub(super) async fn take_over(node: &Node, lost: Vec<String>) -> Outcome {
+    if let lacking @ 1.. = node.disks_lacking().await? {
+        return Err(CommandError::TooFewDisks(lacking));
+    }
+    node.takeover(lost.clone()).await?;
+    Ok(Reply::TakenOver { lost })
+}
+
+pub(super) async fn unlock(node: &Node, name: String) -> Outcome {
+    let revoked = node.revoke_lock(&name).await?;
+    Ok(Reply::Unlocked { name, holder: revoked.holder, wait_ms: revoked.wait.as_millis() as u64 })
+}
+
+pub(super) async fn vote(node: &Node, on: Motion, consent: bool) -> Outcome {
+    let id = match on {
+        Motion::Id(id) => id,
+        Motion::Number(number) => {
+            let found = node.proposals().await?.into_iter().find(|proposal| proposal.number == number);
+            match found.ok_or(CommandError::NoProposal(number))? {
+                Proposal { id, state: ProposalState::Open, .. } => id,
+                Proposal { state, .. } => return Ok(Reply::Decided { state, number }),
+            }
+        }
+    };
+    Ok(Reply::Voted { state: node.vote(id, consent).await? })
+}
+
+/// Asks for another name, for a user or for the member.
+pub(super) async fn rename(node: &Node, user: Option<&User>, name: String) -> Outcome {
+    let renamed = match (name.parse(), user) {
+        (Ok(name), Some(user)) => user.rename(name).await,
+        (Ok(name), None) => node.rename(name).await,
+        (Err(invalid), _) => Err(NameRefusal::Invalid(invalid).into()),
+    };
+    match renamed {
+        Ok(()) => Ok(Reply::Renamed { name }),
+        Err(refusal) => Err(CommandError::of_name(name, refusal)),
+    }
+}

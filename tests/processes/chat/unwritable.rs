@@ -1,0 +1,49 @@
+//! Nothing passes for stored while the disks take no writes.
+
+#![cfg(test)]
+
+use std::fs;
+
+use mesh_tests::Outcome;
+use mesh_tests::places::{eventually, place_of};
+use serde_json::json;
+
+use super::Crew;
+
+#[test]
+fn a_change_that_no_disk_takes_fails_but_holds_and_is_stored_after_the_repair() {
+    let mut crew = Crew::of(&[]);
+    crew.mesh.start(crew.host("alice")).ready();
+    crew.output("alice", &["person", "add", "eli"]);
+    crew.output("alice", &["hook", "new", "monitor"]);
+
+    fs::rename(crew.path("alice"), crew.path("moved")).unwrap();
+    for change in [&["person", "remove", "eli"][..], &["hook", "revoke", "monitor"], &["topic", "full"]] {
+        assert_fails(&crew.run("alice", change), "a restart would undo it");
+    }
+    assert_fails(&crew.run("alice", &["person", "add", "fay"]), "nothing was done");
+    assert_eq!(crew.mesh.peer("alice").ask(json!({"do": "hook"}))["hooks"], json!([]));
+
+    fs::rename(crew.path("moved"), crew.path("alice")).unwrap();
+    eventually("the disk works", || crew.run("alice", &["topic", "repaired"]).code == 0);
+    crew.mesh.peer("alice").kill();
+    assert_eq!(crew.start("alice").ask(json!({"do": "hook"}))["hooks"], json!([]));
+}
+
+#[test]
+fn a_member_with_a_failed_disk_relies_on_the_others_for_a_change_but_fails_its_backup() {
+    let crew = Crew::of(&["alice", "bob", "carol"]);
+    let carol = crew.mesh.peer("carol");
+    place_of(carol, &carol.say("stored"));
+    crew.output("carol", &["backup", "whole.db"]);
+
+    fs::remove_file(crew.path("carol").join("lock")).unwrap();
+    crew.output("carol", &["topic", "one disk has failed"]);
+    place_of(carol, &carol.say("not on this disk"));
+    assert_fails(&crew.run("carol", &["backup", "stale.db"]), "lacks the latest messages");
+    assert!(crew.path("stale.db").exists());
+}
+
+fn assert_fails(outcome: &Outcome, reason: &str) {
+    assert!(outcome.code == 1 && outcome.stderr.concat().contains(reason), "{outcome:?}");
+}
