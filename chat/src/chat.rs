@@ -210,7 +210,10 @@ impl Chat {
         if !std::mem::take(&mut self.has_mail) {
             return Vec::new();
         }
-        let expired = self.mailbox.expire(now);
+        let is_gone = |to: &Known| {
+            to.role == Role::Guest && self.people.here(to).is_none() && self.facts.guests().has_ended(Person::of(to.id))
+        };
+        let expired = self.mailbox.expire(is_gone, now);
         self.report(expired);
         self.mailbox.poll(&self.people, next_id)
     }

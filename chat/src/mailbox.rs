@@ -59,7 +59,7 @@ pub enum KeptState {
     Waiting,
     /// The recipient's client has it.
     Delivered,
-    /// The recipient did not return in time.
+    /// The recipient did not return in time, or never can.
     Expired,
     /// Its author was removed before it could be delivered.
     Retracted,
@@ -203,11 +203,11 @@ impl Mailbox {
         failed.for_each(|letter| letter.attempt = Attempt::Due);
     }
 
-    /// Gives up the messages that have waited for too long, and returns them.
-    pub(crate) fn expire(&mut self, now: Timestamp) -> Vec<Kept> {
+    /// Gives up the messages that have waited for too long or whose recipient `is_gone` for good, and returns them.
+    pub(crate) fn expire(&mut self, is_gone: impl Fn(&Known) -> bool, now: Timestamp) -> Vec<Kept> {
         let is_over = |letter: &Letter| {
             let age = Duration::from_millis(now.as_millis().saturating_sub(letter.sent_at.as_millis()));
-            age >= LIFETIME && letter.attempt != Attempt::UnderWay
+            (age >= LIFETIME || is_gone(&letter.to)) && letter.attempt != Attempt::UnderWay
         };
         self.end_all(KeptState::Expired, is_over)
     }

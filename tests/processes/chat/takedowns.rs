@@ -55,6 +55,20 @@ fn removing_a_guest_frees_their_files_everywhere_unless_another_message_brings_t
 }
 
 #[test]
+fn a_sender_is_told_when_the_account_that_a_message_waits_for_has_ended() {
+    let mut crew = Crew::of(&[]);
+    crew.mesh.start(crew.host("alice")).ready();
+    for (name, ending) in [("eli", &["person", "remove", "eli"][..]), ("zoe", &["web", "new"])] {
+        crew.output("alice", &["person", "add", name]);
+        assert!(crew.output("alice", &["msg", "--keep", name, "call me"]).contains("waiting"));
+        crew.output("alice", ending);
+        crew.mesh
+            .peer("alice")
+            .wait(name, |event| event.is("kept") && event["to"] == name && event["state"] == "expired");
+    }
+}
+
+#[test]
 fn the_waiting_messages_of_a_removed_guest_are_never_delivered() {
     let mut crew = Crew::of_hosts(&["alice", "bob", "carol"]);
     crew.leave("carol");

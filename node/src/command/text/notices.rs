@@ -12,7 +12,9 @@ use super::shown::Shown;
 pub(crate) fn kept(to: &str, state: KeptState) -> Shown {
     match state {
         KeptState::Delivered => Shown::News(format!("**your waiting message is delivered to {to}**")),
-        KeptState::Expired => Shown::Complaint(format!("your message to {to} has expired: {to} did not come back")),
+        KeptState::Expired => {
+            Shown::Complaint(format!("your message to {to} has expired: {to} did not come back, or was signed out"))
+        }
         KeptState::Retracted => Shown::Complaint(format!("your waiting message to {to} is retracted")),
         _ => Shown::Answer(format!(
             "waiting: {to} gets your message on returning, while this member runs (see @waiting)"
