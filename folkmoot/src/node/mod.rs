@@ -417,7 +417,7 @@ impl Node {
             .await;
     }
 
-    /// Waits a moment for a change to spread and to be stored. Returns the members that it has not reached.
+    /// Waits for a change to be stored, and a moment for it to spread. Returns the members that it has not reached.
     async fn settle(&self, receipt: Receipt) -> Result<Vec<Name>, Ended> {
         let spread = runtime::timeout(
             SETTLE_TIMEOUT,
@@ -427,13 +427,12 @@ impl Node {
         self.call(move |cx| cx.member.chat().unreached(receipt, cx.now.wall).into_iter().collect()).await
     }
 
-    /// Waits a moment for the disk to have the chat's records so far. If no other disk can have them, waits until this one
-    /// does or has failed, which [`have_all_disks_failed`](Self::have_all_disks_failed) then reports.
+    /// Waits until the disk has the chat's records so far, or has failed. One that hangs soon counts as failed.
     async fn stored(&self) -> Result<(), Ended> {
         let (caller, mut written) = oneshot::channel();
         self.call(|cx| cx.outputs.storage.as_mut().map(|storage| storage.push(Job::AwaitRecords(caller)))).await?;
         while runtime::timeout(SETTLE_TIMEOUT, &mut written).await.is_none() {
-            if !self.call(|cx| cx.member.group().has_only_working_disk()).await? {
+            if self.call(|cx| cx.member.group().disk_trouble().is_some()).await? {
                 break;
             }
         }

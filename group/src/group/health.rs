@@ -53,13 +53,7 @@ impl Group {
     /// Returns true if there are disks in reach, counting this member's, but none takes writes.
     pub fn have_all_disks_failed(&self) -> bool {
         let mut disks = self.history().log().disks().peekable();
-        disks.peek().is_some() && disks.all(|(_, disk)| disk.has_failed)
-    }
-
-    /// Returns true if this member's disk takes writes, and no other in reach does.
-    pub fn has_only_working_disk(&self) -> bool {
-        let working = self.history().log().disks().filter(|(_, disk)| !disk.has_failed);
-        working.map(|(peer, _)| peer).eq([self.me().id])
+        disks.peek().is_some() && disks.all(|disk| disk.has_failed)
     }
 
     /// Returns true if this member's disk is slow or has failed.

@@ -64,9 +64,9 @@ impl<P: Peer> Log<P> {
     }
 
     /// Returns the disks of this member and the reachable ones. A blank disk is known only if it has failed.
-    pub fn disks(&self) -> impl Iterator<Item = (P, DiskState)> {
-        let others = self.peers.members().reachable().filter_map(|peer| Some((peer, *self.peers.disks().get(&peer)?)));
-        others.chain([(self.me(), self.disk_state())]).filter(|(_, disk)| disk.has_history || disk.has_failed)
+    pub fn disks(&self) -> impl Iterator<Item = DiskState> {
+        let others = self.peers.members().reachable().filter_map(|peer| self.peers.disks().get(&peer).copied());
+        others.chain([self.disk_state()]).filter(|disk| disk.has_history || disk.has_failed)
     }
 
     /// Returns the number of voters in force, if it is [fixed](Self::fix_voters).

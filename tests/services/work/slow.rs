@@ -94,19 +94,21 @@ fn the_job_runs_on_while_all_disks_are_slow_and_moves_when_one_hangs() {
 }
 
 #[test]
-fn a_change_is_acknowledged_only_once_the_sole_disk_has_it() {
+fn a_change_that_was_acknowledged_on_slow_disks_survives_a_crash_of_all_members() {
     let trio = Trio::new();
-    let mut command = trio.solo(&["--json"]);
-    let alice = spawn("alice", command.env("LD_PRELOAD", &*LIBRARY).env("SYNC_TIME", "sync"));
+    let members = [0, 1, 2].map(|at| {
+        let mut command = trio.command(at, &["--json", "--voters", "3"]);
+        spawn(NAMES[at], command.env("LD_PRELOAD", &*LIBRARY).env("SYNC_TIME", "sync"))
+    });
     trio.until_leads(0);
+    eventually("all can vote", || trio.status(0)["missing"] == json!([]));
     File::create(trio.path("sync")).unwrap().set_len(3_000).unwrap();
-    let mut client = trio.connect(0);
     // The change queues up behind the sync of this message.
     assert_eq!(trio.ask(0, &["say", "hello"]).code, 0);
-    client.ask(&json!({"do": "topic", "text": "durable"})).unwrap();
-    assert!(alice.signal(Signal::KILL));
-    drop(alice);
-    let _alice = spawn("alice", &mut trio.solo(&["--json"]));
-    trio.until_leads(0);
+    let reply = trio.connect(0).ask(&json!({"do": "topic", "text": "durable"})).unwrap();
+    assert_eq!(reply["event"], "reply");
+    assert!(members.iter().all(|member| member.signal(Signal::KILL)));
+    drop(members);
+    let _members = trio.found(&[]);
     assert!(trio.ask(0, &["topic"]).stdout.concat().contains("durable"));
 }
