@@ -7,7 +7,7 @@ use super::reply::Outcome;
 
 /// What a command needs of the group's disks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Durability {
+pub(crate) enum Durability {
     /// Nothing, or it has its own confirmation, as a message does.
     Unchecked,
     /// It is carried out in any case, because locking somebody out cannot wait for a repair.
@@ -17,14 +17,14 @@ pub(super) enum Durability {
 }
 
 impl Durability {
-    pub(super) async fn check(self, node: &Node, command: impl Future<Output = Outcome>) -> Outcome {
+    pub(crate) async fn check(self, node: &Node, command: impl Future<Output = Outcome>) -> Outcome {
         if self == Self::Required && node.have_all_disks_failed().await? {
             return Err(CommandError::NoWorkingDisk);
         }
         let reply = command.await?;
         // A member that has just left cannot tell, and its command has succeeded all the same.
         if self != Self::Unchecked && node.have_all_disks_failed().await == Ok(true) {
-            return Err(CommandError::Unstored);
+            return Err(if self == Self::Required { CommandError::UnstoredToken } else { CommandError::Unstored });
         }
         Ok(reply)
     }

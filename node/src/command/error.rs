@@ -72,6 +72,8 @@ pub(crate) enum CommandError {
          while the members keep running"
     )]
     Unstored,
+    #[error("it was created, but no disk in reach could store it: repair one, then remove it and create it again")]
+    UnstoredToken,
     #[error("{0}")]
     Backup(String),
     #[error(transparent)]
@@ -226,7 +228,7 @@ impl CommandError {
             Self::Invite(InviteOnceError::Full) => "busy",
             Self::Invite(_) | Self::AddressLost(..) => "no_invitation",
             Self::NoDisk => "no_disk",
-            Self::Backup(_) | Self::NoWorkingDisk | Self::Unstored => "disk_failed",
+            Self::Backup(_) | Self::NoWorkingDisk | Self::Unstored | Self::UnstoredToken => "disk_failed",
             Self::NameRefused { refusal: NameRefusal::Invalid(_), .. } => "bad_name",
             Self::NameRefused { .. } | Self::HookName(_) | Self::Reserved(_) => "name_in_use",
             Self::Calc(CalcError::Expression(_)) => "bad_expression",

@@ -34,7 +34,7 @@ use folkmoot::{
 pub(crate) use self::arguments::{Arguments, Motion, RoomCommand, Target};
 use self::arguments::{HookCommand, PeopleCommand};
 pub(crate) use self::author::Author;
-use self::durability::Durability;
+pub(crate) use self::durability::Durability;
 pub(crate) use self::error::{BadCommand, CommandError};
 use self::fields::Tagged;
 pub(crate) use self::held::{Held, LockRequest, Promises};
@@ -324,6 +324,7 @@ impl Command {
             | Self::Remove { .. }
             | Self::Allow { .. }
             | Self::Retract { .. }
+            | Self::Edit { .. }
             | Self::Topic(Some(_))
             | Self::Room(RoomCommand::Change(..)) => Durability::Reported,
             _ => Durability::Unchecked,

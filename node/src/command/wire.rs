@@ -156,6 +156,7 @@ pub(crate) struct Disk {
     /// The number of messages that only this member's search finds.
     #[serde(default)]
     pub(crate) stranded: u64,
+    pub(crate) fit: bool,
 }
 
 /// A file that a message brings.

@@ -108,12 +108,9 @@ pub(crate) enum Failure {
     /// A backup whose history is written, without all of its shared files.
     #[error("the history is saved, but not all shared files are: {0}")]
     UnsavedFiles(String),
-    /// A backup that ends before this index, which its member had confirmed.
-    #[error(
-        "the member's disk is behind, so the backup lacks the latest messages, up to #{0}: check that disk, or back \
-         up another member"
-    )]
-    StaleBackup(u64),
+    /// A backup that is written, without all that its member had accepted.
+    #[error("the member's disk is behind, so the backup lacks the latest changes: repair it, or ask another member")]
+    StaleBackup,
     /// The name of a file that is no sound backup.
     #[error("{0} {1}")]
     Unrestorable(String, #[source] folkmoot::backup::Flaw),
@@ -236,7 +233,7 @@ impl Failure {
             Self::History(_)
             | Self::Backup(_)
             | Self::UnsavedFiles(_)
-            | Self::StaleBackup(_)
+            | Self::StaleBackup
             | Self::Unrestorable(..)
             | Self::File(_)
             | Self::Output(_)

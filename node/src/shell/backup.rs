@@ -41,13 +41,13 @@ struct Written {
     /// Its last index.
     confirmed: u64,
     lacks_facts: bool,
-    /// The index that its member had confirmed, if it ends before that.
-    short_of: Option<u64>,
+    /// True if its member is known to have later changes.
+    is_stale: bool,
 }
 
 impl From<Contents> for Written {
     fn from(Contents { omitted, confirmed, lacks_facts, .. }: Contents) -> Self {
-        Self { omitted: Some(omitted), confirmed, lacks_facts, short_of: None }
+        Self { omitted: Some(omitted), confirmed, lacks_facts, is_stale: false }
     }
 }
 
@@ -70,7 +70,7 @@ pub(super) fn run(
         Some(directory) => Origin::Directory(directory),
         None => Origin::Member(find(target)?.for_transfer()?),
     };
-    let Written { omitted, confirmed, lacks_facts, short_of } = match &mut origin {
+    let Written { omitted, confirmed, lacks_facts, is_stale } = match &mut origin {
         Origin::Directory(directory) => of_directory(directory, file, &scratch)?,
         Origin::Member(member) => of_member(member, file, &scratch)?,
     };
@@ -92,6 +92,7 @@ pub(super) fn run(
             "omitted": omitted,
             "confirmed": confirmed,
             "lacks_facts": lacks_facts,
+            "stale": is_stale,
             "files": tally,
         });
         stdout::print(&reply.to_string())?;
@@ -102,8 +103,8 @@ pub(super) fn run(
         }
         start.iter().try_for_each(|start| stdout::print(start))?;
     }
-    if let Some(wanted) = short_of {
-        return Err(Failure::StaleBackup(wanted));
+    if is_stale {
+        return Err(Failure::StaleBackup);
     }
     if tally.is_some_and(|tally| !tally.missing.is_empty()) {
         let remedy = "back up a running member while their holders are up, or write a lost one off by creating \
@@ -117,7 +118,8 @@ pub(super) fn run(
 fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result<Written, Failure> {
     let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
     let none = || Failure::Arguments("this member reports no --data-dir: name a data directory with --from".into());
-    let directory = &status.disk.ok_or_else(none)?.path;
+    let disk = status.disk.ok_or_else(none)?;
+    let directory = &disk.path;
     let wanted = status.confirmed;
     let mut may_be_behind = status.quorum == Some(false);
     let mut has_begun = false;
@@ -132,7 +134,7 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
             omitted: reply.omitted,
             confirmed: reply.confirmed,
             lacks_facts: reply.lacks_facts,
-            short_of: None,
+            is_stale: false,
         })
     };
     let streamed = match file {
@@ -149,8 +151,8 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
         }
         other => other?,
     };
-    if written.confirmed < wanted {
-        return Ok(Written { short_of: Some(wanted), ..written });
+    if written.confirmed < wanted || !disk.fit {
+        return Ok(Written { is_stale: true, ..written });
     }
     if may_be_behind {
         stderr::write("the member is not ready, so the backup may lack the latest changes: see `folkmoot doctor`");

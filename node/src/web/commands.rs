@@ -293,9 +293,12 @@ impl Commands {
     async fn run_as(&self, guest: &Guest, seat: &Seat, command: Command) -> Outcome {
         let lobby = self.node.lobby();
         if command == Command::Leave {
-            lobby.revoke(guest.person).await?;
-            self.seats.review();
-            return Ok(Reply::Leaving);
+            let leave = async {
+                lobby.revoke(guest.person).await?;
+                self.seats.review();
+                Ok(Reply::Leaving)
+            };
+            return command::Durability::Reported.check(&self.node, leave).await;
         }
         if matches!(command, Command::Room(_)) {
             return Err(CommandError::Invalid("only members and moderators change rooms: ask one of them".into()));

@@ -5,6 +5,7 @@
 use std::fs;
 
 use mesh_tests::Outcome;
+use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, place_of};
 use serde_json::json;
 
@@ -16,15 +17,22 @@ fn a_change_that_no_disk_takes_fails_but_holds_and_is_stored_after_the_repair() 
     crew.mesh.start(crew.host("alice")).ready();
     crew.output("alice", &["person", "add", "eli"]);
     crew.output("alice", &["hook", "new", "monitor"]);
+    let alice = crew.mesh.peer("alice");
+    let typo = alice.say("tpyo");
+    let dora = Visitor::owner(alice).user("dora");
+    crew.output("alice", &["backup", "whole.db"]);
 
-    fs::rename(crew.path("alice"), crew.path("moved")).unwrap();
-    for change in [&["person", "remove", "eli"][..], &["hook", "revoke", "monitor"], &["topic", "full"]] {
+    let lock = crew.path("alice").join("lock");
+    fs::rename(&lock, crew.path("moved")).unwrap();
+    for change in [&["person", "remove", "eli"][..], &["hook", "revoke", "monitor"], &["retract", &typo]] {
         assert_fails(&crew.run("alice", change), "a restart would undo it");
     }
     assert_fails(&crew.run("alice", &["person", "add", "fay"]), "nothing was done");
-    assert_eq!(crew.mesh.peer("alice").ask(json!({"do": "hook"}))["hooks"], json!([]));
+    assert_fails(&crew.run("alice", &["backup", "stale.db"]), "lacks the latest changes");
+    assert_eq!(dora.act(r#"{"do":"leave"}"#)["code"], "disk_failed");
+    assert_eq!(alice.ask(json!({"do": "hook"}))["hooks"], json!([]));
 
-    fs::rename(crew.path("moved"), crew.path("alice")).unwrap();
+    fs::rename(crew.path("moved"), &lock).unwrap();
     eventually("the disk works", || crew.run("alice", &["topic", "repaired"]).code == 0);
     crew.mesh.peer("alice").kill();
     assert_eq!(crew.start("alice").ask(json!({"do": "hook"}))["hooks"], json!([]));
@@ -40,7 +48,9 @@ fn a_member_with_a_failed_disk_relies_on_the_others_for_a_change_but_fails_its_b
     fs::remove_file(crew.path("carol").join("lock")).unwrap();
     crew.output("carol", &["topic", "one disk has failed"]);
     place_of(carol, &carol.say("not on this disk"));
-    assert_fails(&crew.run("carol", &["backup", "stale.db"]), "lacks the latest messages");
+    let backup = crew.run("carol", &["backup", "stale.db", "--json"]);
+    assert_fails(&backup, "lacks the latest changes");
+    assert!(backup.stdout.concat().contains(r#""stale":true"#), "{backup:?}");
     assert!(crew.path("stale.db").exists());
 }
 
