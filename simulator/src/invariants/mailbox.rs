@@ -1,5 +1,6 @@
 //! A waiting message is shown to its recipient alone, counts as delivered only once it was shown, and waits for as long as
-//! its sender or its sender's disk exists. At rest, none waits for somebody who is there.
+//! its sender or its sender's disk exists, unless its recipient is revoked. At rest, none waits for somebody who
+//! is there.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -89,6 +90,13 @@ impl Mailbox {
         let letter = self.letters.values_mut().find(|letter| letter.id == id && letter.is_shown);
         letter.ok_or_else(|| format!("waiting message: {id} is delivered, and was not shown"))?.holder = None;
         Ok(())
+    }
+
+    /// Notes that a process gives one up. Returns its recipient, who must have been revoked, since no run lasts a week.
+    pub fn note_expired(&mut self, id: MessageId) -> Option<Person> {
+        let letter = self.letters.values_mut().find(|letter| letter.id == id)?;
+        letter.holder = None;
+        Some(Person::of(letter.to.id))
     }
 
     /// Checks a process at rest, with the messages that wait there and the ids of everybody present.

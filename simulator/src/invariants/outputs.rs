@@ -95,6 +95,9 @@ impl Invariants {
                 self.coverage.mail += 1;
                 self.people.note_delivered(kept.id).unwrap_or_else(|| self.mailbox.note_delivered(kept.id))
             }
+            member::Output::Notice(Notice::Kept(kept)) if kept.state == KeptState::Expired => {
+                self.mailbox.note_expired(kept.id).map_or(Ok(()), |person| self.revocations.note_given_up(run, person))
+            }
             member::Output::VotersChanged(request, verdict) => self.voters.note_verdict(*request, verdict),
             member::Output::Replicated(upload, copies) => self.copies.note_reported(*upload, *copies),
             member::Output::Claimed(request, verdict) => self.requests.note_answer(*request, verdict.is_ok()),

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat::Token;
+use chat::{Person, Token};
 
 use super::Verdict;
 
@@ -66,6 +66,19 @@ impl Revocations {
                 (_, admits) => _ = self.judged.insert((run, *token), admits),
             }
         }
+        Ok(())
+    }
+
+    /// Notes that a process takes somebody to be gone for good, so that it must never admit them again.
+    ///
+    /// # Errors
+    ///
+    /// That is no guest, or nobody can have revoked them.
+    pub fn note_given_up(&mut self, run: u32, person: Person) -> Verdict {
+        let may_be_void = |token: &&Token| self.revoked.contains(token) || !self.replacements.is_empty();
+        let token = self.issued.keys().find(|token| token.person() == person).filter(may_be_void);
+        let token = token.ok_or_else(|| format!("waiting message: process {run} has given up on {person}"))?;
+        self.judged.insert((run, *token), false);
         Ok(())
     }
 
