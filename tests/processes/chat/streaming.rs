@@ -182,7 +182,7 @@ fn a_signal_leaves_no_part_of_a_backup_and_shows_in_the_exit_code() {
         let (backup, socket) = against_a_mock(&crew, &["backup", "b.db"]);
         let mut commands = BufReader::new(&socket);
         assert_eq!(line(&mut commands)["do"], "status");
-        writeln!(&socket, "{}", json!({"event": "reply", "disk": {"path": "/nonexistent"}})).unwrap();
+        writeln!(&socket, "{}", json!({"event": "reply", "disk": {"path": "/nonexistent", "fit": true}})).unwrap();
         assert_eq!(line(&mut commands)["do"], "backup");
         let files = || fs::read_dir(&crew.home).unwrap().count();
         assert_eq!(files(), 2);
