@@ -13,7 +13,7 @@ pub(crate) fn kept(to: &str, state: KeptState) -> Shown {
     match state {
         KeptState::Delivered => Shown::News(format!("**your waiting message is delivered to {to}**")),
         KeptState::Expired => {
-            Shown::Complaint(format!("your message to {to} has expired: {to} did not come back, or was signed out"))
+            Shown::Complaint(format!("your message to {to} has expired: {to} did not come back, or has lost access"))
         }
         KeptState::Retracted => Shown::Complaint(format!("your waiting message to {to} is retracted")),
         _ => Shown::Answer(format!(
