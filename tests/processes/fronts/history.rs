@@ -72,9 +72,10 @@ fn without_a_quorum_it_is_said_and_a_person_takes_over_in_two_steps() {
     });
     alice.line("a line waits", |line| line == "**not confirmed yet: 1 line**");
     alice.complaint("not asked yet", |line| line.contains("type @takeover alone first"));
-    alice.write(b"@history 1\n@status\n@takeover\n\n@takeover yes\n@takeover\n@takeover YES\n");
+    alice.write(b"@history 1\n@status\n");
     alice.line("it waits", |line| line.starts_with('·') && line.ends_with("[Alice] is anybody there?"));
     alice.line("who is missing", |line| line.starts_with("quorum     no: ") && line.contains("Carol"));
+    alice.write(b"@takeover\n\n@takeover yes\n@takeover\n@takeover YES\n");
     alice.line("what may be lost", |line| line.contains("lost"));
     alice.line("taken over", |line| line.starts_with("going on without"));
     alice.line("the quorum is back", |line| line == "**quorum again: lines are confirmed**");
