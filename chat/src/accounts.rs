@@ -72,6 +72,8 @@ pub(crate) struct Accounts {
     /// The people by the keys of their reserved names.
     names: BTreeMap<String, BTreeSet<Person>>,
     removed: BTreeSet<Person>,
+    /// The account that has replaced each renewed one. If a partition has made two, the lesser counts.
+    successors: BTreeMap<Person, Person>,
     /// Each `web close` has a random number, and `web open` undoes only those that it knows. So a concurrent close wins.
     pub(crate) closings: BTreeSet<u64>,
     pub(crate) undone_closings: BTreeSet<u64>,
@@ -95,6 +97,17 @@ impl Accounts {
     pub(crate) fn remove(&mut self, person: Person) {
         self.all.remove(&person);
         self.removed.insert(person);
+    }
+
+    pub(crate) fn renew(&mut self, old: Person, new: Person) {
+        self.remove(old);
+        self.successors.entry(old).and_modify(|known| *known = new.min(*known)).or_insert(new);
+    }
+
+    /// Follows an account through all its renewals. The bound ends a cycle, which only a faulty member can make.
+    pub(crate) fn successor(&self, person: Person) -> Option<Person> {
+        let next = |person: &Person| self.successors.get(person).copied();
+        std::iter::successors(next(&person), next).take(self.successors.len()).last()
     }
 
     pub(crate) fn get(&self, person: Person) -> Option<&Account> {

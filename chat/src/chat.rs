@@ -211,7 +211,7 @@ impl Chat {
             return Vec::new();
         }
         let is_gone = |to: &Known| {
-            to.role == Role::Guest && self.people.here(to).is_none() && self.facts.guests().has_ended(Person::of(to.id))
+            to.role == Role::Guest && self.people.here(to).is_none() && self.facts.guests().is_gone(Person::of(to.id))
         };
         let expired = self.mailbox.expire(is_gone, now);
         self.report(expired);
@@ -241,6 +241,7 @@ impl Chat {
             let guests = self.facts.guests();
             let is_guest = |id| guests.seat(Person::of(id)).is_some();
             self.actions.store([self.people.review_roles(is_guest), self.mailbox.review_roles(is_guest)].concat());
+            self.actions.store(self.mailbox.readdress(|id| guests.current_id(id, self.me)));
             self.actions.notify(Notice::Guests);
         }
         for change in changes {

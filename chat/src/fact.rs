@@ -95,6 +95,8 @@ pub(crate) enum Later {
     /// Its author has retracted this message in all its versions, including those that their member did not know.
     /// [`Fact::Retracted`] cannot say that, because an edit publishes the same fact.
     Withdrawn(MessageId),
+    /// The first account had lapsed, and was added again as the second, which inherits its private messages.
+    AccountRenewed(Person, Person),
 }
 
 /// A file with the message that brings it.

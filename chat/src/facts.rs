@@ -367,6 +367,7 @@ impl Facts {
             Later::HookConfirmed(id, number) => self.hooks.note_confirmed(id, number),
             Later::Account(account) => self.change_accounts().add(account),
             Later::AccountRemoved(person) => self.change_accounts().remove(person),
+            Later::AccountRenewed(old, new) => self.change_accounts().renew(old, new),
             Later::Closed(number) => _ = self.change_accounts().closings.insert(number),
             Later::Reopened(number) => _ = self.change_accounts().undone_closings.insert(number),
             Later::Overflow(Fact::Access(..)) => {}
@@ -382,7 +383,7 @@ impl Facts {
             Later::GuestRemoved(guest, by) => {
                 self.removed.entry(guest).or_insert(by);
                 self.to_clear.insert(guest);
-                self.changes.push(Change::GuestRemoved(guest));
+                self.changes.extend([Change::GuestRemoved(guest), Change::Guests]);
             }
             Later::Abandoned(file, _) => {
                 self.hidden.abandon(file);

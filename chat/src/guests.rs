@@ -83,6 +83,19 @@ impl Guests {
         self.is_revoked(person) || self.seat(person).is_none_or(|seat| self.revoked_links.contains(&seat.link))
     }
 
+    /// Returns true if nobody can ever read a guest's private messages. A lapsed account can still be added again.
+    pub fn is_gone(&self, person: Person) -> bool {
+        match self.accounts.successor(person) {
+            Some(successor) => self.accounts.is_removed(successor),
+            None => self.has_ended(person) && self.accounts.get(person).is_none(),
+        }
+    }
+
+    /// Returns the account that inherits a lapsed account's private messages, once this member knows enough about it.
+    pub fn successor(&self, person: Person) -> Option<Person> {
+        self.accounts.successor(person).filter(|successor| self.has_had_account(*successor))
+    }
+
     /// Returns a guest's account, unless their access is revoked.
     pub fn account(&self, person: Person) -> Option<&Account> {
         self.accounts.get(person).filter(|account| self.is_valid(account))
@@ -140,7 +153,7 @@ impl Guests {
         self.seat(person).is_some_and(|seat| seat.digest == account.digest) && self.get(person).is_some()
     }
 
-    fn is_revoked(&self, person: Person) -> bool {
+    pub(crate) fn is_revoked(&self, person: Person) -> bool {
         self.accounts.is_removed(person)
             || self.parts.get(&person.0[0]).is_some_and(|part| part.revoked.contains(&person))
     }
@@ -148,6 +161,10 @@ impl Guests {
     fn valid_links(&self) -> impl Iterator<Item = Token> {
         let honoured = self.links.iter().filter(|(_, secret)| self.secrets.contains(secret));
         honoured.map(|(token, _)| *token).filter(|token| !self.revoked_links.contains(token))
+    }
+
+    pub(crate) fn current_id(&self, user: PeerId, me: PeerId) -> PeerId {
+        self.successor(Person::of(user)).map_or(user, |successor| successor.user_id(me, 0))
     }
 
     pub(crate) fn generation(&self) -> u64 {

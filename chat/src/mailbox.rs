@@ -168,6 +168,20 @@ impl Mailbox {
         self.letters.iter_mut().filter_map(|letter| letter.to.review_role(&is_guest).then(|| letter.record())).collect()
     }
 
+    /// Follows authors and recipients whose accounts were added again. Returns the changed records.
+    pub(crate) fn readdress(&mut self, current_id: impl Fn(PeerId) -> PeerId) -> Vec<Record> {
+        let mut records = Vec::new();
+        for letter in &mut self.letters {
+            let before = (letter.from.0, letter.to.id);
+            letter.from.0 = current_id(letter.from.0);
+            letter.to.id = current_id(letter.to.id);
+            if before != (letter.from.0, letter.to.id) {
+                records.push(letter.record());
+            }
+        }
+        records
+    }
+
     /// Returns the messages to send now: the oldest of each author to each recipient who is here, so that they arrive in
     /// order.
     pub(crate) fn poll(&mut self, people: &People, mut next_id: impl FnMut() -> MessageId) -> Vec<Private> {

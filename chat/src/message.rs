@@ -122,6 +122,8 @@ pub(crate) mod tests {
             [Later::Account(account), Later::AccountRemoved(Person([3; 6])), Later::Closed(4), Later::Reopened(4)];
         let layout = ((10_u32, 1_u64, [2_u8; 32], "ana", true), (11_u32, [3_u8; 6]), (12_u32, 4_u64), (13_u32, 4_u64));
         assert_eq!(encode(&facts), encode(&layout));
+        let renewed = Later::AccountRenewed(Person([3; 6]), Person([5; 6]));
+        assert_eq!(encode(&renewed), encode(&(18_u32, [3_u8; 6], [5_u8; 6])));
     }
 
     #[test]

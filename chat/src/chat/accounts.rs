@@ -14,7 +14,8 @@ use crate::mention::EVERYONE;
 use crate::people::{Known, Role};
 
 impl Chat {
-    /// Makes a random token that of a new account, which lasts as long as the guest URL with the token `link`.
+    /// Makes a random token that of a new account, which lasts as long as the guest URL with the token `link`. It
+    /// inherits the private messages of a lapsed account with that name.
     ///
     /// # Errors
     ///
@@ -30,6 +31,10 @@ impl Chat {
         self.check_new_account(&name)?;
         let seated = self.enrol(token, link, name.clone(), now.instant)?;
         let lapsed: Vec<_> = self.guests().accounts.named(name.as_str()).map(Account::person).collect();
+        let wanted = |account: &&Account| !self.guests().is_revoked(account.person());
+        if let Some(former) = self.guests().accounts.named(name.as_str()).filter(wanted).min() {
+            self.publish_later(&Later::AccountRenewed(former.person(), token.person()), now.instant);
+        }
         for person in lapsed {
             self.revoke(person, now.instant);
         }
@@ -75,6 +80,16 @@ impl Chat {
         closings.into_iter().map(|number| self.publish_later(&Later::Reopened(number), now)).collect()
     }
 
+    /// Returns true if a guest was removed in a way that retracts their waiting messages.
+    pub fn is_removed(&self, person: Person) -> bool {
+        self.facts.is_removed(person)
+    }
+
+    /// Returns an id of the account that has inherited a user's private messages, or else the user's own.
+    pub fn current_id(&self, user: PeerId) -> PeerId {
+        self.guests().current_id(user, self.me)
+    }
+
     /// Returns true if a name is an account's and also a member's, so that a private message could be for either.
     pub fn is_ambiguous(&self, name: &str) -> bool {
         let is_members = || {
@@ -102,7 +117,10 @@ impl Chat {
     /// Returns whom a name or an id means. A reserved name means its account, even before the first sign-in.
     pub(super) fn resolve(&self, name: &str) -> Option<Known> {
         let guests = self.guests();
-        let account = Name::id_in(name).map_or_else(|| guests.reserved(name), |id| guests.account(Person::of(id)));
+        let account = match Name::id_in(name).map(Person::of) {
+            Some(person) => guests.account(guests.successor(person).unwrap_or(person)),
+            None => guests.reserved(name),
+        };
         let Some(account) = account else { return self.people.find(name).cloned() };
         let id = account.person().user_id(guests.get(account.person())?.home, 0);
         let absent =

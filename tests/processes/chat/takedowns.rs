@@ -58,10 +58,13 @@ fn removing_a_guest_frees_their_files_everywhere_unless_another_message_brings_t
 fn a_sender_is_told_when_the_account_that_a_message_waits_for_has_ended() {
     let mut crew = Crew::of(&[]);
     crew.mesh.start(crew.host("alice")).ready();
-    for (name, ending) in [("eli", &["person", "remove", "eli"][..]), ("zoe", &["web", "new"])] {
+    for (name, lapses_first) in [("eli", false), ("zoe", true)] {
         crew.output("alice", &["person", "add", name]);
         assert!(crew.output("alice", &["msg", "--keep", name, "call me"]).contains("waiting"));
-        crew.output("alice", ending);
+        if lapses_first {
+            crew.output("alice", &["web", "new"]);
+        }
+        crew.output("alice", &["person", "remove", name]);
         crew.mesh
             .peer("alice")
             .wait(name, |event| event.is("kept") && event["to"] == name && event["state"] == "expired");
