@@ -56,6 +56,11 @@ impl Group {
         disks.peek().is_some() && disks.all(|disk| disk.has_failed)
     }
 
+    /// Returns true if this member or a reachable one has the history on a disk that takes writes.
+    pub fn has_working_disk(&self, peer: PeerId) -> bool {
+        self.history().log().disk_of(peer).is_some_and(|disk| disk.has_history && !disk.has_failed)
+    }
+
     /// Returns true if this member's disk is slow or has failed.
     pub fn has_slow_disk(&self) -> bool {
         self.engine.layers.checkup.own.has_slow_disk

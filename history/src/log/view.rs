@@ -69,6 +69,11 @@ impl<P: Peer> Log<P> {
         others.chain([self.disk_state()]).filter(|disk| disk.has_history || disk.has_failed)
     }
 
+    /// Returns the state of this member's disk, or what another last reported about its own.
+    pub fn disk_of(&self, peer: P) -> Option<DiskState> {
+        if peer == self.peers.me() { Some(self.disk_state()) } else { self.peers.disks().get(&peer).copied() }
+    }
+
     /// Returns the number of voters in force, if it is [fixed](Self::fix_voters).
     pub fn fixed_voters(&self) -> Option<usize> {
         let founders = self.peers.founders.as_ref()?;

@@ -80,7 +80,7 @@ impl People {
                     if kept.state == KeptState::Delivered { EntryState::Delivered } else { EntryState::Expired };
                 self.devices.note_outcome(kept.author, kept.id, state);
             }
-            Output::Guests(_) => self.devices.review_all(),
+            Output::Guests(_) | Output::Notice(Notice::Pages) => self.devices.review_all(),
             Output::Annotated(message, annotation) => self.paging.handle_message(message, annotation, cx),
             Output::Omitted(_) if self.paging.is_pager() => cx.outbox.push_back(Output::CallsMissed),
             Output::Group(group::Output::News(news)) if self.paging.is_pager() => {
@@ -106,6 +106,9 @@ impl People {
         }
         if private.from_id == cx.me() {
             self.last_own = Some((private.id, private.sent_at));
+        }
+        if may_wait && self.has_record(to_id, cx) && !cx.chat.is_here(&to_id.to_string()) {
+            self.devices.deposit(Entry::new(private.clone(), to_id, false, cx.now.wall), cx);
         }
         if self.has_record(private.from_id, cx) {
             self.attempts.extend((!may_wait).then_some((private.id, author)));

@@ -41,8 +41,8 @@ pub(crate) fn run(command: SecretCommand) -> Result<(), Failure> {
         SecretCommand::Drop { path, id } => {
             change(SecretFile::open(path)?, |secrets| secrets.drop(id))?;
             crate::stdio::stderr::write(
-                "this signs out all guests and accounts and deletes their private messages, unless `web new` was run \
-                 under a later secret: `folkmoot doctor` names the accounts to add again",
+                "this signs out all guests and accounts, unless `web new` was run under a later secret: \
+                 `folkmoot doctor` names the accounts to add again, and only those keep their private messages",
             );
             return Ok(());
         }

@@ -80,6 +80,35 @@ fn a_former_home_hands_its_record_over_after_a_crash_and_then_deletes_it() {
 }
 
 #[test]
+fn an_unread_message_has_two_copies_while_hosts_are_lost_one_by_one_and_one_once_it_is_read() {
+    play_all(&testkit::seeds("SIM", 100, 12), |seed| {
+        let mut dice = SmallRng::seed_from_u64(seed);
+        let (mut world, mut hosts, [ana, _]) = crew(seed, 5);
+        world.serve_pages();
+        // At her own host, ana would be the author.
+        hosts.rotate_left(dice.random_range(0..5));
+        world.set_connected(hosts[0], ana, dice.random_bool(0.5));
+        world.run(secs(2));
+        world.write_to(pick(&hosts[1..], &mut dice), "ana");
+        for _ in 0..2 {
+            world.run(secs(10));
+            let holders = world.record_holders(ana);
+            assert_eq!(holders.len(), 2, "seed {seed}");
+            let lost = pick(&holders, &mut dice);
+            world.power_off(lost);
+            hosts.retain(|host| *host != lost);
+        }
+        world.run(secs(10));
+        hosts.iter().for_each(|host| world.set_connected(*host, ana, *host == hosts[0]));
+        world.must_share();
+        world.read_calls(hosts[0], ana);
+        assert!(world.invariants().people.calls().values().any(|call| call.is_read), "seed {seed}: it is lost");
+        world.run(secs(5));
+        assert_eq!(world.record_holders(ana), [hosts[0]], "seed {seed}");
+    });
+}
+
+#[test]
 fn pagers_that_do_not_hear_each_other_trip_paged_call() {
     trips("paged call", Mutation::Swallow("Paging"), |world, hosts, ana| {
         world.mention(hosts[0], ana);
@@ -142,6 +171,7 @@ fn play(seed: u64) -> usize {
     let mut dice = SmallRng::seed_from_u64(seed);
     let (mut world, hosts, first) = crew(seed, dice.random_range(2..=4));
     let mut people = first.to_vec();
+    let has_standbys = !seed.is_multiple_of(4);
     for host in &hosts {
         let pager = pick(&[Probe::Passes, Probe::Passes, Probe::Fails, Probe::Hangs], &mut dice);
         world.change_workload(*host, |workload| workload.pager = Some(pager));
@@ -150,6 +180,9 @@ fn play(seed: u64) -> usize {
         let host = pick(&hosts, &mut dice);
         let person = pick(&people, &mut dice);
         let name = pick(&NAMES, &mut dice);
+        if has_standbys {
+            world.serve_pages();
+        }
         match dice.random_range(0..60) {
             0..18 => world.set_connected(host, person, dice.random_bool(0.7)),
             18..36 => world.write_to(host, name),

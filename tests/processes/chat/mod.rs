@@ -7,6 +7,7 @@ mod hosting;
 mod messages;
 mod names;
 mod private;
+mod records;
 mod retention;
 mod rooms;
 mod search;

@@ -29,6 +29,8 @@ pub(super) struct Standing {
     /// The version of the guest's seat, if that makes this member the home.
     pub(super) home_at: Option<u64>,
     pub(super) has_device: bool,
+    /// True if it has chosen the receiver as the record's [standby](super::standby).
+    pub(super) wants_standby: bool,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -92,6 +94,10 @@ impl Link {
         record.version() <= self.acked
     }
 
+    pub(super) fn wants_standby(&self) -> bool {
+        self.peer.is_some_and(|peer| peer.wants_standby)
+    }
+
     pub(super) fn is_volatile(&self) -> bool {
         self.is_volatile
     }
@@ -130,11 +136,11 @@ mod tests {
         let mutes = [("x".into(), (time, true))].into();
         let rooms = [("db".into(), (7, time))].into();
         let marks = Marks { index: 7, time, read: [(id, time)].into(), mutes, reports_reading: true, rooms };
-        let by = Standing { copy: 8, home_at: Some(9), has_device: true };
+        let by = Standing { copy: 8, home_at: Some(9), has_device: true, wants_standby: false };
         let update = Message::Update(by, Delta { after: 10, through: 11, entries: vec![entry], marks: Some(marks) });
         let ack = Message::Ack(Ack { by, copy: 12, after: 10, through: 11, is_on_disk: true });
 
-        let standing = (8_u64, Some(9_u64), true);
+        let standing = (8_u64, Some(9_u64), true, false);
         let entries = vec![(id, "ben", from_id, "ana", to_id, "hi", 5_u64, 6_u64, true, 0_u32)];
         let marks = Some((7_u64, 6_u64, vec![(id, 6_u64)], vec![("x", 6_u64, true)], true, vec![("db", 7_u64, 6_u64)]));
         let layout =

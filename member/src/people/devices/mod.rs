@@ -2,11 +2,13 @@
 //!
 //! A guest is a user of one member, the *home*, which takes their private messages. Any other member with a copy of
 //! their record links to the home, and the two exchange all changes. That one rule serves a second device, a move, and
-//! the return of a former home with messages on its disk. A copy without a device goes once it is as safe at the home.
+//! the return of a former home with messages on its disk. A copy without a device goes once it is as safe at the home,
+//! unless its member is the record's [`standby`].
 
 mod link;
 mod record;
 mod replica;
+mod standby;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -18,7 +20,7 @@ use history::MessageId;
 use overlay::{PeerId, decode};
 use tracing::warn;
 
-use self::link::{Ack, Message};
+use self::link::{Ack, Message, Standing};
 use self::record::{ChangeLog, PersonalRecord};
 use self::replica::Replica;
 use super::context::Context;
@@ -139,12 +141,19 @@ impl Devices {
         let person = Person::of(user);
         let wire_id = private.id;
         let entry = Entry::new(private, user, false, cx.now.wall);
-        if !self.open(person).0.record.has_room_for(&entry) || !self.make_room(entry.size()) {
-            return cx.group.handle_handed(sender, wire_id, false);
+        match self.accept(person, entry, cx.now.wall) {
+            Some(id) => self.unsynced.push((person, sender, Answer::Receipt { wire_id, id })),
+            None => cx.group.handle_handed(sender, wire_id, false),
         }
-        let (replica, log) = self.open(person);
-        let id = replica.record.insert(entry, log, cx.now.wall);
-        self.unsynced.push((person, sender, Answer::Receipt { wire_id, id }));
+    }
+
+    /// Puts a message that waits at this member into its recipient's record too, so that it outlasts this member's disk.
+    pub(super) fn deposit(&mut self, entry: Entry, cx: &Context<'_>) {
+        let Some(guest) = cx.chat.guests().get(Person::of(entry.to_id)) else { return };
+        // The exchange with the home brings the whole record here, which only a possible standby should have.
+        if standby::candidates(cx).any(|peer| peer == cx.me()) {
+            self.accept(guest.person, entry, cx.now.wall);
+        }
     }
 
     /// Notes a private message from a guest, for their other devices.
@@ -176,7 +185,8 @@ impl Devices {
         let Some((from, (person, message))) = envelope::read(extension, TAG_DEVICES) else { return false };
         // The sender tries again until one of the two has the other's facts.
         let Some(guest) = cx.chat.guests().get(person) else { return true };
-        if guest.home == cx.me() || self.replicas.contains_key(&person) {
+        let is_standby = matches!(message, Message::Update(Standing { wants_standby: true, .. }, _));
+        if guest.home == cx.me() || is_standby || self.replicas.contains_key(&person) {
             let (replica, log) = self.open(person);
             let ack = replica.handle_message(from, message, &guest, log, cx);
             self.unsynced.extend(ack.map(|ack| (person, from, Answer::Ack(ack))));
@@ -241,6 +251,15 @@ impl Devices {
         records().map(PersonalRecord::usage).fold(bytes as f64 / MAX_TOTAL_BYTES as f64, f64::max)
     }
 
+    /// Adds an unread message if there is room, and returns its id in the record.
+    fn accept(&mut self, person: Person, entry: Entry, now: Timestamp) -> Option<MessageId> {
+        if !self.open(person).0.record.has_room_for(&entry) || !self.make_room(entry.size()) {
+            return None;
+        }
+        let (replica, log) = self.open(person);
+        Some(replica.record.insert(entry, log, now))
+    }
+
     fn handle_time(&mut self, now: Now) {
         if self.tick_at.take_if(|at| *at <= now.instant).is_some() {
             self.changed.append(&mut self.waiting);
@@ -248,11 +267,14 @@ impl Devices {
         if self.expire_at <= now.instant {
             self.expire_at = now.instant + EXPIRY_INTERVAL;
             self.replicas.values_mut().for_each(|replica| replica.record.expire(&mut self.log, now.wall));
+            self.review_all();
         }
     }
 
     fn review(&mut self, person: Person, cx: &mut Context<'_>) {
         let Some(replica) = self.replicas.get_mut(&person) else { return };
+        replica.record.review_people(cx.chat, &mut self.log);
+        let successor = cx.chat.guests().successor(person);
         let goes = if let Some(guest) = cx.chat.guests().get(person) {
             if replica.poll(&guest, &mut self.log, cx) {
                 self.waiting.insert(person);
@@ -261,10 +283,14 @@ impl Devices {
             replica.is_spare(&guest, self.has_disk, cx)
         } else {
             cx.outbox.extend(replica.placements.drain(..).map(|(request, _)| Output::Placed(request, false)));
-            cx.chat.guests().has_ended(person)
+            successor.is_some() || cx.chat.guests().is_gone(person)
         };
-        if goes && let Some(replica) = self.replicas.remove(&person) {
-            replica.record.delete(&mut self.log);
+        if goes && let Some(former) = self.replicas.remove(&person) {
+            if let Some(successor) = successor {
+                let (replica, log) = self.open(successor);
+                replica.record.inherit(&former.record, log, cx.now.wall);
+            }
+            former.record.delete(&mut self.log);
         }
     }
 

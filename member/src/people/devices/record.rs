@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use chat::{Person, Record};
+use chat::{Chat, Person, Record};
 use group::Timestamp;
 use history::MessageId;
 use serde::{Deserialize, Serialize};
@@ -133,6 +133,23 @@ impl PersonalRecord {
 
     pub(super) fn expire(&mut self, log: &mut ChangeLog, now: Timestamp) {
         self.remove_if(|entry| has_expired(entry, now), log);
+    }
+
+    /// Follows the people whose accounts were added again, and drops the undelivered messages of removed guests.
+    pub(super) fn review_people(&mut self, chat: &Chat, log: &mut ChangeLog) {
+        for Slot { entry, .. } in &mut self.slots {
+            entry.from_id = chat.current_id(entry.from_id);
+            entry.to_id = chat.current_id(entry.to_id);
+        }
+        self.remove_if(|entry| entry.state == EntryState::Waiting && chat.is_removed(entry.author()), log);
+    }
+
+    /// Adds the contents of the record that this guest had before their account lapsed.
+    pub(super) fn inherit(&mut self, former: &Self, log: &mut ChangeLog, now: Timestamp) {
+        self.merge_marks(former.marks.clone(), log);
+        for entry in former.entries() {
+            self.insert(entry.clone(), log, now);
+        }
     }
 
     pub(super) fn delete(mut self, log: &mut ChangeLog) {

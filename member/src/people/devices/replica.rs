@@ -1,6 +1,6 @@
 //! This member's part for one guest: their devices here, its copy of their record, and its links to other copies.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use chat::{Guest, KeptState};
@@ -9,6 +9,7 @@ use overlay::PeerId;
 
 use super::link::{Ack, Link, Message, Standing};
 use super::record::{ChangeLog, Delta, PersonalRecord};
+use super::standby::Standby;
 use crate::envelope::{self, TAG_DEVICES};
 use crate::output::Output;
 use crate::people::context::Context;
@@ -33,8 +34,9 @@ pub(super) struct Replica {
     pub(super) placements: Vec<(u64, Instant)>,
     copy: u64,
     links: BTreeMap<PeerId, Link>,
-    /// The guest, and whether they had a device here, when the links were last told.
-    announced: Option<(Guest, bool)>,
+    standby: Standby,
+    /// The guest, whether they had a device here, and the standby, when the links were last told.
+    announced: Option<(Guest, bool, Option<PeerId>)>,
     /// The version of which the driver has heard.
     reported: u64,
     claimed_at: Option<Instant>,
@@ -49,6 +51,7 @@ impl Replica {
             placements: Vec::new(),
             copy,
             links: BTreeMap::new(),
+            standby: Standby::default(),
             announced: None,
             reported: 0,
             claimed_at: None,
@@ -80,7 +83,7 @@ impl Replica {
                     self.record.insert(entry, log, cx.now.wall);
                 }
                 return Some(Ack {
-                    by: self.standing(guest, cx),
+                    by: self.standing(from, guest, cx),
                     copy: standing.copy,
                     after,
                     through,
@@ -98,6 +101,7 @@ impl Replica {
 
     /// Does all that is due. Returns true if it waits for some time to pass.
     pub(super) fn poll(&mut self, guest: &Guest, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
+        let lacks_standby = self.choose_standby(guest, cx);
         let is_sending = self.send_changes(guest, log, cx);
         if !self.devices.is_empty() && self.reported < self.record.version() {
             self.reported = self.record.version();
@@ -111,7 +115,7 @@ impl Replica {
             }
             waits
         });
-        self.settle_home(guest, cx) || is_sending
+        self.settle_home(guest, cx) || is_sending || lacks_standby
     }
 
     /// Returns true if nothing here needs this copy, and all of it is as safe at the home.
@@ -121,14 +125,23 @@ impl Replica {
         self.devices.is_empty()
             && self.placements.is_empty()
             && (is_void || self.links.get(&guest.home).is_some_and(is_safe))
+            && !self.links.iter().any(|(peer, link)| link.wants_standby() && cx.peers.contains(peer))
             // The guest's other devices must hear what becomes of a message that waits here.
             && cx.chat.kept(guest.person).iter().all(|kept| kept.state != KeptState::Waiting)
     }
 
+    /// Returns true while a standby is needed and may yet be found.
+    fn choose_standby(&mut self, guest: &Guest, cx: &Context<'_>) -> bool {
+        if self.record.unread().next().is_none() {
+            self.standby = Standby::default();
+            return false;
+        }
+        self.standby.choose(guest.home, !self.devices.is_empty(), |peer| self.links.contains_key(peer), cx)
+    }
+
     /// Returns true while a reachable peer lacks anything.
     fn send_changes(&mut self, guest: &Guest, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
-        let standing = self.standing(guest, cx);
-        let state = Some((guest.clone(), standing.has_device));
+        let state = Some((guest.clone(), !self.devices.is_empty(), self.standby.peer()));
         if self.announced != state {
             self.announced = state;
             self.record.touch(log);
@@ -137,11 +150,11 @@ impl Replica {
         if self.links.len() > MAX_IDLE_LINKS {
             self.links.retain(|peer, _| cx.peers.contains(peer));
         }
-        if cx.peers.contains(&guest.home) {
-            self.links.entry(guest.home).or_default();
-        }
+        let peers: BTreeSet<_> = self.links.keys().copied().chain([guest.home]).chain(self.standby.peer()).collect();
         let mut is_sending = false;
-        for (peer, link) in self.links.iter_mut().filter(|(peer, _)| cx.peers.contains(peer)) {
+        for peer in peers.intersection(cx.peers) {
+            let standing = self.standing(*peer, guest, cx);
+            let link = self.links.entry(*peer).or_default();
             if let Some(delta) = link.poll(&self.record, cx.now.instant) {
                 envelope::send(vec![*peer], TAG_DEVICES, &(guest.person, Message::Update(standing, delta)), cx.outbox);
             }
@@ -170,8 +183,9 @@ impl Replica {
         is_vacant || !self.placements.is_empty() || is_older && !self.devices.is_empty()
     }
 
-    fn standing(&self, guest: &Guest, cx: &Context<'_>) -> Standing {
+    fn standing(&self, to: PeerId, guest: &Guest, cx: &Context<'_>) -> Standing {
         let home_at = (guest.home == cx.me()).then_some(guest.version);
-        Standing { copy: self.copy, home_at, has_device: !self.devices.is_empty() }
+        let wants_standby = self.standby.peer() == Some(to);
+        Standing { copy: self.copy, home_at, has_device: !self.devices.is_empty(), wants_standby }
     }
 }
