@@ -18,8 +18,8 @@ use crate::services::handlers::Fence;
 use crate::status::Status;
 use crate::status::diagnosis::Finding;
 use crate::status::reports::Details;
-use crate::status::{defects, files};
-use crate::storage::Storage;
+use crate::status::{capacity, defects, files};
+use crate::storage::{Job, Storage};
 
 /// How long a diagnosis waits for the audit of the store.
 const AUDIT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -106,6 +106,12 @@ impl Node {
         self.call(|cx| cx.member.group().have_all_disks_failed()).await
     }
 
+    /// Starts a sync, so that a member with nothing to write finds out whether its disk hangs.
+    #[doc(hidden)]
+    pub async fn probe_disk(&self) -> Result<(), Ended> {
+        self.call(|cx| cx.outputs.storage.iter_mut().for_each(|storage| storage.push(Job::Probe))).await
+    }
+
     /// Returns why a rollout must not go on to the next host yet, or `None` if this member is ready.
     ///
     /// # Errors
@@ -164,12 +170,13 @@ impl Node {
     ///
     /// This member has left.
     pub async fn diagnose(&self) -> Result<Vec<Finding>, Ended> {
-        let (pending, missing) = futures::try_join!(self.audit_store(), self.audit_copies())?;
+        let (pending, missing, full) = futures::try_join!(self.audit_store(), self.audit_copies(), self.audit_space())?;
         let damage = self.audit_state().await?;
         let mut findings = self.call(|cx| cx.findings()).await?;
         findings.extend(damage);
         findings.extend(pending);
         findings.extend(missing);
+        findings.extend(full);
         findings.sort_by_key(|finding| finding.kind.urgency());
         Ok(findings)
     }
@@ -189,6 +196,14 @@ impl Node {
             defects::diagnose_pending(cx.member.group(), &storage.audit_report())
         })
         .await
+    }
+
+    /// A disk that does not answer yields no finding here, because the check of its writes reports it.
+    async fn audit_space(&self) -> Result<Option<Finding>, Ended> {
+        let Some(disk) = self.details().await?.disk else { return Ok(None) };
+        let measure = transport::runtime::spawn_blocking(move || crate::platform::free_space(&disk.path));
+        let Some(Ok(Some(free))) = transport::runtime::timeout(AUDIT_TIMEOUT, measure).await else { return Ok(None) };
+        self.call(move |cx| capacity::diagnose_disk(cx.member.group().name(), free)).await
     }
 
     async fn audit_copies(&self) -> Result<Option<Finding>, Ended> {

@@ -1,6 +1,7 @@
 //! The findings about limits that are nearly used up (pure).
 
 use chat::Capacity;
+use group::Name;
 use group::text::quote;
 use keyspace::reserve::most_common;
 use member::Member;
@@ -9,6 +10,18 @@ use super::diagnosis::{Finding, FindingKind};
 
 /// The part of a limit from which `doctor` warns.
 pub const WARN_FROM: f64 = 0.8;
+
+/// The free disk space below which `doctor` warns.
+const MIN_FREE_BYTES: u64 = 32 << 20;
+
+pub(crate) fn diagnose_disk(me: &Name, free_bytes: u64) -> Option<Finding> {
+    (free_bytes < MIN_FREE_BYTES).then(|| Finding {
+        kind: FindingKind::NearLimit,
+        members: vec![me.clone()],
+        problem: format!("{me} has only {} free on the disk of its data directory", chat::file::size(free_bytes)),
+        remedy: "free some space there, discard files that `folkmoot files` lists, or limit the history with --keep",
+    })
+}
 
 pub(crate) fn diagnose(member: &Member, usage: Vec<(Capacity, f64)>) -> impl Iterator<Item = Finding> {
     let me = member.group().name();

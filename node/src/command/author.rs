@@ -5,6 +5,7 @@ use folkmoot::{
 };
 
 use super::arguments::Target;
+use super::durability::has_disk_failed;
 use super::error::CommandError;
 use super::messages::posts;
 use super::paging::MAX_LINES;
@@ -46,6 +47,9 @@ impl<'a> Author<'a> {
 
     pub(super) async fn keep(self, to: String, text: String) -> Outcome {
         let Kept { id: message, state, to: name, .. } = self.speaker.keep(&to, &text).await?;
+        if state == KeptState::Waiting && has_disk_failed(self.node).await {
+            return Err(CommandError::UnstoredMessage);
+        }
         let to = if Name::id_in(&to).is_some() { name.to_string() } else { to };
         Ok(Reply::Sent { message, delivered: state == KeptState::Delivered, state: Some(state), to, text })
     }

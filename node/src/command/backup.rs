@@ -1,13 +1,26 @@
 //! Backups of a running member's data directory.
 
 use std::fs::{self, File};
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::pin::pin;
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use folkmoot::backup::{self, BackupError, Contents};
 use folkmoot::internal::free_space;
+use folkmoot::{FileError, Node};
+use transport::runtime;
+
+use super::durability::has_disk_failed;
+use super::error::CommandError;
+use super::wire::Progress;
+
+/// The time between two reports on a backup that is being made.
+const REPORT_INTERVAL: Duration = Duration::from_millis(250);
+
+/// How long a backup may make no progress on a disk that has failed. On one that is merely slow, there is no limit.
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The longest wait for a member's disk to mark all that the member has confirmed.
 const MARK_TIMEOUT: Duration = Duration::from_secs(5);
@@ -36,8 +49,36 @@ pub(crate) fn wait_for_mark(directory: &Path, confirmed: u64) -> Result<(), Back
     Ok(())
 }
 
+/// Makes a backup on another thread, and reports its progress. Gives up on a disk that hangs.
+pub(crate) async fn make(
+    node: &Node,
+    directory: PathBuf,
+    confirmed: u64,
+    report: impl Fn(Progress),
+) -> Result<Unnamed, CommandError> {
+    let (sender, latest) = async_channel::bounded(1);
+    let note = move |done, total| _ = sender.force_send(Progress { done, total });
+    let mut work = pin!(runtime::spawn_blocking(move || beside(&directory, confirmed, note)));
+    let mut checked_at = Instant::now();
+    loop {
+        if let Some(made) = runtime::timeout(REPORT_INTERVAL, &mut work).await {
+            return made.map_err(FileError::Thread)?.map_err(|failed| CommandError::Backup(failed.to_string()));
+        }
+        if let Ok(progress) = latest.try_recv() {
+            checked_at = Instant::now();
+            report(progress);
+        } else if checked_at.elapsed() >= STALL_TIMEOUT {
+            if has_disk_failed(node).await {
+                return Err(CommandError::StalledBackup);
+            }
+            node.probe_disk().await?;
+            checked_at = Instant::now();
+        }
+    }
+}
+
 /// Makes a backup on the disk of a member's own data directory, unless that would fill the disk.
-pub(crate) fn beside(directory: &Path, confirmed: u64, progress: impl FnMut(u64, u64)) -> Result<Unnamed, BackupError> {
+fn beside(directory: &Path, confirmed: u64, progress: impl FnMut(u64, u64)) -> Result<Unnamed, BackupError> {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _turn = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
     let scratch = directory.join(SCRATCH);

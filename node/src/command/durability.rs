@@ -16,6 +16,11 @@ pub(crate) enum Durability {
     Required,
 }
 
+/// Returns true if this member has a data directory, and its writes fail or hang.
+pub(super) async fn has_disk_failed(node: &Node) -> bool {
+    node.details().await.is_ok_and(|details| details.disk.is_some_and(|disk| !disk.fit))
+}
+
 impl Durability {
     pub(crate) async fn check(self, node: &Node, command: impl Future<Output = Outcome>) -> Outcome {
         if self == Self::Required && node.have_all_disks_failed().await? {

@@ -74,6 +74,13 @@ pub(crate) enum CommandError {
     Unstored,
     #[error("it was created, but no disk in reach could store it: repair one, then remove it and create it again")]
     UnstoredToken,
+    #[error(
+        "the message waits, but this member's disk does not work, so a restart can lose it: repair the disk, or send \
+         it from another member"
+    )]
+    UnstoredMessage,
+    #[error("the backup is stuck, and this member's disk does not work: back up another member")]
+    StalledBackup,
     #[error("{0}")]
     Backup(String),
     #[error(transparent)]
@@ -228,7 +235,10 @@ impl CommandError {
             Self::Invite(InviteOnceError::Full) => "busy",
             Self::Invite(_) | Self::AddressLost(..) => "no_invitation",
             Self::NoDisk => "no_disk",
-            Self::Backup(_) | Self::NoWorkingDisk | Self::Unstored | Self::UnstoredToken => "disk_failed",
+            Self::Backup(_) | Self::NoWorkingDisk | Self::Unstored | Self::UnstoredToken | Self::UnstoredMessage => {
+                "disk_failed"
+            }
+            Self::StalledBackup => "disk_stalled",
             Self::NameRefused { refusal: NameRefusal::Invalid(_), .. } => "bad_name",
             Self::NameRefused { .. } | Self::HookName(_) | Self::Reserved(_) => "name_in_use",
             Self::Calc(CalcError::Expression(_)) => "bad_expression",

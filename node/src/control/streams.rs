@@ -1,7 +1,7 @@
 //! The commands whose bytes travel on the connection, so that the member needs no access to the client's files.
 
 use std::io::{self, Read};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use async_channel::{Receiver, Sender};
 use bytes::{Buf as _, Bytes};
@@ -16,9 +16,6 @@ use crate::command::{CommandError, Reply, Streamed, backup};
 
 /// The longest silence within an upload. Meanwhile it holds one of the member's few turns to write a file.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The time between two reports on a backup that is being made.
-const REPORT_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Something for the client that comes before the answer.
 pub(super) enum Piece {
@@ -91,14 +88,9 @@ async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<BackedUp, Command
     let directory = node.details().await?.disk.ok_or(CommandError::NoDisk)?.path;
     let is_unready = node.unready().await?.is_some_and(|why| why != folkmoot::Unready::MissingFiles);
     let wanted = node.status().await?.confirmed;
+    let report = |progress| _ = pieces.try_send(Piece::Progress(progress));
+    let mut made = backup::make(node, directory, wanted, report).await?;
     let work = move || -> Result<_, Box<dyn std::error::Error + Send + Sync>> {
-        let mut reported = Instant::now();
-        let mut made = backup::beside(&directory, wanted, |done, total| {
-            if reported.elapsed() >= REPORT_INTERVAL {
-                reported = Instant::now();
-                let _ = pieces.try_send(Piece::Progress(Progress { done, total }));
-            }
-        })?;
         let size = made.file.metadata()?.len();
         loop {
             let mut chunk = Vec::with_capacity(CHUNK_BYTES);

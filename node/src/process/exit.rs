@@ -353,10 +353,6 @@ impl AskError {
         }
     }
 
-    pub(crate) fn is_refusal(&self) -> bool {
-        matches!(self, Self::Refused { .. })
-    }
-
     /// Returns the exit code that scripts see.
     pub(crate) fn exit_code(&self) -> u8 {
         match self {

@@ -20,7 +20,7 @@ use super::streams;
 use crate::command::backup::{Unnamed, by_way_of, wait_for_mark};
 use crate::command::wire::{BackedUp, Status};
 use crate::platform::process::requests_to_end;
-use crate::process::exit::Failure;
+use crate::process::exit::{AskError, Failure};
 use crate::settings::place::Target;
 use crate::stdio::{stderr, stdout};
 
@@ -145,7 +145,7 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
     };
     let written = match streamed {
         // The member is too old to stream, or its disk has no room for a copy. Its directory may be in reach from here.
-        Err(Failure::Ask(refused)) if refused.is_refusal() && !has_begun && is_of(directory, &status.id) => {
+        Err(Failure::Ask(refused)) if allows_reading(&refused) && !has_begun && is_of(directory, &status.id) => {
             wait_for_mark(directory, wanted)?;
             copy(directory, file, scratch)?
         }
@@ -176,6 +176,11 @@ fn of_directory(directory: &Path, file: Option<&Path>, scratch: &Path) -> Result
         ));
     }
     Ok(written)
+}
+
+/// Returns true if a member has refused a backup, but not because of a disk on which this process would hang too.
+fn allows_reading(error: &AskError) -> bool {
+    matches!(error, AskError::Refused { code, .. } if code != "disk_stalled")
 }
 
 /// Returns true if a directory is that of a member. In a container, the member's path may name another one here.

@@ -3,10 +3,12 @@
 #![cfg(test)]
 
 use std::fs;
+use std::process::Command;
+use std::sync::Arc;
 
-use mesh_tests::Outcome;
 use mesh_tests::http::Visitor;
 use mesh_tests::places::{eventually, place_of};
+use mesh_tests::{Outcome, Process, program};
 use serde_json::json;
 
 use super::Crew;
@@ -16,6 +18,7 @@ fn a_change_that_no_disk_takes_fails_but_holds_and_is_stored_after_the_repair() 
     let mut crew = Crew::of(&[]);
     crew.mesh.start(crew.host("alice")).ready();
     crew.output("alice", &["person", "add", "eli"]);
+    crew.output("alice", &["person", "add", "gus"]);
     crew.output("alice", &["hook", "new", "monitor"]);
     let alice = crew.mesh.peer("alice");
     let typo = alice.say("tpyo");
@@ -29,6 +32,7 @@ fn a_change_that_no_disk_takes_fails_but_holds_and_is_stored_after_the_repair() 
     }
     assert_fails(&crew.run("alice", &["person", "add", "fay"]), "nothing was done");
     assert_fails(&crew.run("alice", &["backup", "stale.db"]), "lacks the latest changes");
+    assert_fails(&crew.run("alice", &["msg", "--keep", "gus", "call me"]), "a restart can lose it");
     assert_eq!(dora.act(r#"{"do":"leave"}"#)["code"], "disk_failed");
     assert_eq!(alice.ask(json!({"do": "hook"}))["hooks"], json!([]));
 
@@ -52,6 +56,27 @@ fn a_member_with_a_failed_disk_relies_on_the_others_for_a_change_but_fails_its_b
     assert_fails(&backup, "lacks the latest changes");
     assert!(backup.stdout.concat().contains(r#""stale":true"#), "{backup:?}");
     assert!(crew.path("stale.db").exists());
+}
+
+#[test]
+fn the_doctor_reports_a_nearly_full_disk_before_a_write_fails() {
+    if !Command::new("unshare").args(["--mount", "true"]).output().is_ok_and(|output| output.status.success()) {
+        return testkit::skip("a mount namespace needs root");
+    }
+    let crew = Crew::of(&[]);
+    let script = "mkdir disk; mount -t tmpfs -o size=40m none disk; echo $$
+        exec $0 --name alice --port 0 --json --data-dir disk/data --control alice.sock";
+    let mut unshare = program::clean("unshare");
+    unshare.args(["--mount", "sh", "-ec", script]).arg(program::node()).current_dir(&crew.home);
+    let alice = Process::start("alice", &mut unshare, Arc::default(), |_| ());
+    let filler = format!("/proc/{}/cwd/disk/filler", alice.line("with its process id", |_| true));
+    eventually("it is healthy", || crew.run("alice", &["doctor"]).code == 0);
+
+    fs::write(&filler, vec![0; 16 << 20]).unwrap();
+    let report = crew.run("alice", &["doctor"]);
+    assert!(report.code == 1 && report.stdout.concat().contains("free on the disk"), "{report:?}");
+    fs::remove_file(&filler).unwrap();
+    assert_eq!(crew.run("alice", &["doctor"]).code, 0);
 }
 
 fn assert_fails(outcome: &Outcome, reason: &str) {

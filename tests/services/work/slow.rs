@@ -94,6 +94,21 @@ fn the_job_runs_on_while_all_disks_are_slow_and_moves_when_one_hangs() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn a_backup_gives_up_on_a_hung_disk_and_works_once_that_recovers() {
+    let hosts = Hosts::start();
+    hosts.set_sync_time(1, 600_000);
+    let mut command = hosts.trio.shell(1, &["backup", "backup.db"]);
+    let backup = spawn("backup", &mut command);
+    eventually_within(LIMIT * 2, "it gives up", || backup.stderr().concat().contains("back up another member"));
+    assert_eq!(backup.exit_code(), 1);
+
+    hosts.set_sync_time(1, 0);
+    eventually_within(LIMIT, "the disk works", || hosts.trio.status(1)["disk"]["fit"] == true);
+    assert_eq!(spawn("backup", &mut command).exit_code(), 0);
+}
+
+#[test]
 fn a_change_that_was_acknowledged_on_slow_disks_survives_a_crash_of_all_members() {
     let trio = Trio::new();
     let members = [0, 1, 2].map(|at| {
