@@ -190,6 +190,10 @@ impl Bootstrap {
                 Some(_) => {}
             }
         }
+        // Only this member's disk stands between it and a sealed charter.
+        if self.sealing().is_some() {
+            return None;
+        }
         let known: BTreeSet<_> = listed.iter().filter_map(|(_, peer)| *peer).collect();
         let is_whole = listed.iter().all(|(_, peer)| peer.is_some());
         let differs = |founders: &[PeerId], peer| !founders.contains(&peer) || is_whole && !known.iter().eq(founders);

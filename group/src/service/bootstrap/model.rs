@@ -10,7 +10,7 @@ use overlay::{Address, PeerId};
 use stateright::{Checker as _, HasDiscoveries, Model, Property};
 use uuid::Uuid;
 
-use super::{Bootstrap, Stance};
+use super::{Bootstrap, Obstacle, Stance};
 
 const SINGLE_FOUNDATION: &str = "at most one history is founded";
 const FOUNDED: &str = "all three have the sealed charter";
@@ -84,7 +84,9 @@ impl Model for Founding {
                     .into_iter()
                     .flatten()
                     .for_each(|(id, stance)| bootstrap.handle_report(id, stance.clone()));
-                if bootstrap.poll_store().is_some() {
+                if let Some(charter) = bootstrap.poll_store() {
+                    let warns = matches!(bootstrap.obstacle(), Some((Obstacle::Interrupted(_), _)));
+                    assert!(!(charter.is_sealed && warns), "a complete founding is called interrupted");
                     assert_eq!(bootstrap.stance(), &me.disk, "a stance is told before it is on disk");
                     bootstrap.handle_stored();
                     let step = Step::Store(at, bootstrap.stance().clone());
