@@ -91,6 +91,13 @@ impl Guests {
         }
     }
 
+    /// Returns a lapsed account as a guest whom no member serves.
+    pub fn lapsed(&self, person: Person) -> Option<Guest> {
+        let account =
+            self.accounts.get(person).filter(|account| !self.is_valid(account) && !self.is_revoked(person))?;
+        Some(Guest { person, name: account.name.clone(), home: PeerId::new(Default::default()), version: 0 })
+    }
+
     /// Returns the account that inherits a lapsed account's private messages, once this member knows enough about it.
     pub fn successor(&self, person: Person) -> Option<Person> {
         self.accounts.successor(person).filter(|successor| self.has_had_account(*successor))

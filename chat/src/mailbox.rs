@@ -87,6 +87,9 @@ pub enum KeepError {
     /// The name is that of both an account and a member.
     #[error("`{}` is both an account and a member, so nothing was sent: rename the member, or use an id", group::text::quote(.0))]
     Ambiguous(String),
+    /// The recipient's account has ended with the guest URL, and has not been added again.
+    #[error("{0} cannot sign in until a member runs `person add {0}`: nothing was sent")]
+    Lapsed(Name),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

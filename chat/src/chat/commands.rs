@@ -166,7 +166,8 @@ impl Chat {
         }
         let to = self.resolve(to).ok_or_else(|| KeepError::Unknown(to.into()))?;
         if to.role == Role::Guest && self.people.here(&to).is_none() && self.guests().get(Person::of(to.id)).is_none() {
-            return Err(KeepError::Revoked(to.name));
+            let lapsed = self.guests().lapsed(Person::of(to.id));
+            return Err(lapsed.map_or(KeepError::Revoked(to.name), |account| KeepError::Lapsed(account.name)));
         }
         let letter = Letter { id, from, to, text, sent_at: now.wall, sent_as: Some(id), attempt: Attempt::Due };
         self.mailbox.check_room(&letter, self.me, self.people.here(&letter.to).is_some())?;

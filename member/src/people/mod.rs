@@ -107,7 +107,7 @@ impl People {
         if private.from_id == cx.me() {
             self.last_own = Some((private.id, private.sent_at));
         }
-        if may_wait && self.has_record(to_id, cx) && !cx.chat.is_here(&to_id.to_string()) {
+        if may_wait && self.has_record(to_id, cx) {
             self.devices.deposit(Entry::new(private.clone(), to_id, false, cx.now.wall), cx);
         }
         if self.has_record(private.from_id, cx) {

@@ -248,9 +248,10 @@ impl CommandError {
             Self::NoMessage(_) | Self::Post(PostError::Unknown(_)) => "unknown_message",
             Self::Post(PostError::Reaction(_)) => "bad_reaction",
             Self::Post(PostError::NotAuthor(_)) => "not_author",
-            Self::Keep(KeepError::Unknown(_) | KeepError::Revoked(_) | KeepError::Ambiguous(_)) | Self::Away(_) => {
-                "unknown_member"
-            }
+            Self::Keep(
+                KeepError::Unknown(_) | KeepError::Revoked(_) | KeepError::Ambiguous(_) | KeepError::Lapsed(_),
+            )
+            | Self::Away(_) => "unknown_member",
             Self::Keep(KeepError::Ended(_)) => "left",
             Self::Post(_) | Self::Keep(_) | Self::Full(_) => "quota",
             Self::Propose(error) => propose_code(error),

@@ -103,7 +103,7 @@ fn an_unread_message_has_two_copies_while_hosts_are_lost_one_by_one_and_one_once
         world.must_share();
         world.read_calls(hosts[0], ana);
         assert!(world.invariants().people.calls().values().any(|call| call.is_read), "seed {seed}: it is lost");
-        world.run(secs(5));
+        world.run(secs(125));
         assert_eq!(world.record_holders(ana), [hosts[0]], "seed {seed}");
     });
 }

@@ -29,6 +29,37 @@ fn unread_and_waiting_messages_outlast_the_disk_of_their_host() {
 }
 
 #[test]
+fn messages_that_queue_behind_a_closed_page_outlast_their_sender_in_order() {
+    let crew = Crew::of_hosts(&["alice", "bob", "carol"]);
+    let ana = add(&crew, "ana");
+    drop(ana.follow_as_device());
+    let bob = crew.mesh.peer("bob");
+    bob.wait("ana is here", |event| event.is("joined") && event["name"] == "ana");
+    let texts = ["note one", "note two", "note three"];
+    for text in texts {
+        bob.tell(json!({"do": "msg", "to": "ana", "text": text, "keep": true}));
+    }
+    eventually("her home has the last", || is_on_disk(&crew, "alice", "note three"));
+    bob.kill();
+    let mut tab = ana.follow_as_device();
+    for text in texts {
+        assert_eq!(tab.until(text, |event| event["event"] == "private").1["text"], text);
+    }
+}
+
+#[test]
+fn the_messages_of_a_lapsed_account_move_to_a_new_host() {
+    let mut crew = Crew::of_hosts(&["bob"]);
+    crew.output("bob", &["person", "add", "ana"]);
+    crew.output("bob", &["msg", "--keep", "ana", "still unread"]);
+    crew.output("bob", &["web", "new"]);
+    crew.start_with("alice", &[]);
+    eventually("the new host has it", || is_on_disk(&crew, "alice", "still unread"));
+    crew.leave("bob");
+    assert_eq!(first_message(&add(&crew, "ana"))["text"], "still unread");
+}
+
+#[test]
 fn a_personal_page_gets_no_copy() {
     let mut crew = Crew::of_hosts(&["laptop"]);
     for host in ["alice", "bob"] {

@@ -147,11 +147,13 @@ impl Devices {
         }
     }
 
-    /// Puts a message that waits at this member into its recipient's record too, so that it outlasts this member's disk.
+    /// Puts a message that may wait here into its recipient's record too, so that it outlasts this member's disk.
     pub(super) fn deposit(&mut self, entry: Entry, cx: &Context<'_>) {
         let Some(guest) = cx.chat.guests().get(Person::of(entry.to_id)) else { return };
         // The exchange with the home brings the whole record here, which only a possible standby should have.
-        if standby::candidates(cx).any(|peer| peer == cx.me()) {
+        let is_trusted = standby::candidates(cx).any(|peer| peer == cx.me());
+        // An older home would never report that the message is read.
+        if is_trusted && !cx.group.predates_accounts(guest.home) {
             self.accept(guest.person, entry, cx.now.wall);
         }
     }
@@ -184,7 +186,7 @@ impl Devices {
     pub(super) fn handle_envelope(&mut self, extension: &Extension, cx: &mut Context<'_>) -> bool {
         let Some((from, (person, message))) = envelope::read(extension, TAG_DEVICES) else { return false };
         // The sender tries again until one of the two has the other's facts.
-        let Some(guest) = cx.chat.guests().get(person) else { return true };
+        let Some(guest) = cx.chat.guests().get(person).or_else(|| cx.chat.guests().lapsed(person)) else { return true };
         let is_standby = matches!(message, Message::Update(Standing { wants_standby: true, .. }, _));
         if guest.home == cx.me() || is_standby || self.replicas.contains_key(&person) {
             let (replica, log) = self.open(person);
@@ -275,16 +277,20 @@ impl Devices {
         let Some(replica) = self.replicas.get_mut(&person) else { return };
         replica.record.review_people(cx.chat, &mut self.log);
         let successor = cx.chat.guests().successor(person);
-        let goes = if let Some(guest) = cx.chat.guests().get(person) {
-            if replica.poll(&guest, &mut self.log, cx) {
-                self.waiting.insert(person);
-                self.tick_at.get_or_insert(cx.now.instant + TICK);
-            }
-            replica.is_spare(&guest, self.has_disk, cx)
+        let waits;
+        let goes;
+        if let Some(guest) = cx.chat.guests().get(person) {
+            waits = replica.poll(&guest, &mut self.log, cx);
+            goes = replica.is_spare(&guest, self.has_disk, cx);
         } else {
             cx.outbox.extend(replica.placements.drain(..).map(|(request, _)| Output::Placed(request, false)));
-            successor.is_some() || cx.chat.guests().is_gone(person)
-        };
+            waits = cx.chat.guests().lapsed(person).is_some_and(|guest| replica.replicate(&guest, &mut self.log, cx));
+            goes = successor.is_some() || cx.chat.guests().is_gone(person);
+        }
+        if waits {
+            self.waiting.insert(person);
+            self.tick_at.get_or_insert(cx.now.instant + TICK);
+        }
         if goes && let Some(former) = self.replicas.remove(&person) {
             if let Some(successor) = successor {
                 let (replica, log) = self.open(successor);

@@ -80,7 +80,10 @@ impl Replica {
                 self.links.entry(from).or_default().handle_update(standing, through);
                 self.record.merge_marks(marks.unwrap_or_default(), log);
                 for entry in entries.into_iter().filter(|entry| group::text::check(&entry.text).is_ok()) {
-                    self.record.insert(entry, log, cx.now.wall);
+                    // An undelivered message obeys the limit, because its sender still has it and tries again.
+                    if entry.is_own || entry.state != EntryState::Waiting || self.record.has_room_for(&entry) {
+                        self.record.insert(entry, log, cx.now.wall);
+                    }
                 }
                 return Some(Ack {
                     by: self.standing(from, guest, cx),
@@ -101,8 +104,7 @@ impl Replica {
 
     /// Does all that is due. Returns true if it waits for some time to pass.
     pub(super) fn poll(&mut self, guest: &Guest, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
-        let lacks_standby = self.choose_standby(guest, cx);
-        let is_sending = self.send_changes(guest, log, cx);
+        let is_replicating = self.replicate(guest, log, cx);
         if !self.devices.is_empty() && self.reported < self.record.version() {
             self.reported = self.record.version();
             cx.outbox.push_back(Output::RecordChanged(guest.person));
@@ -115,7 +117,13 @@ impl Replica {
             }
             waits
         });
-        self.settle_home(guest, cx) || is_sending || lacks_standby
+        self.settle_home(guest, cx) || is_replicating
+    }
+
+    /// Keeps the other copies up to date. Returns true if it waits for some time to pass.
+    pub(super) fn replicate(&mut self, guest: &Guest, log: &mut ChangeLog, cx: &mut Context<'_>) -> bool {
+        let lacks_standby = self.choose_standby(guest, cx);
+        self.send_changes(guest, log, cx) || lacks_standby
     }
 
     /// Returns true if nothing here needs this copy, and all of it is as safe at the home.
@@ -133,10 +141,10 @@ impl Replica {
     /// Returns true while a standby is needed and may yet be found.
     fn choose_standby(&mut self, guest: &Guest, cx: &Context<'_>) -> bool {
         if self.record.unread().next().is_none() {
-            self.standby = Standby::default();
+            self.standby.release(cx.now.instant);
             return false;
         }
-        self.standby.choose(guest.home, !self.devices.is_empty(), |peer| self.links.contains_key(peer), cx)
+        self.standby.choose(guest.home, |peer| self.links.contains_key(peer), cx)
     }
 
     /// Returns true while a reachable peer lacks anything.
