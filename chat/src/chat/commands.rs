@@ -164,7 +164,10 @@ impl Chat {
         if self.is_ambiguous(to) {
             return Err(KeepError::Ambiguous(to.into()));
         }
-        let to = self.resolve(to).ok_or_else(|| KeepError::Unknown(to.into()))?;
+        let Some(to) = self.resolve(to) else {
+            let lapsed = self.guests().lapsed_accounts().find(|account| account.name.key() == Name::key_of(to));
+            return Err(lapsed.map_or(KeepError::Unknown(to.into()), |account| KeepError::Lapsed(account.name.clone())));
+        };
         if to.role == Role::Guest && self.people.here(&to).is_none() && self.guests().get(Person::of(to.id)).is_none() {
             let lapsed = self.guests().lapsed(Person::of(to.id));
             return Err(lapsed.map_or(KeepError::Revoked(to.name), |account| KeepError::Lapsed(account.name)));

@@ -144,6 +144,7 @@ impl Member {
         if let Some(locks) = &mut self.locks {
             locks.holds.leave(&mut self.group, &mut self.outbox, now);
         }
+        self.with_people(now, |people, cx| people.devices.leave(cx));
         self.group.leave(now);
     }
 

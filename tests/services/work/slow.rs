@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
-use mesh_tests::http::exchange;
+use mesh_tests::http::{Visitor, exchange};
 use mesh_tests::places::{eventually, eventually_within};
 use mesh_tests::{Process, ports};
 use rustix::process::Signal;
@@ -17,7 +17,7 @@ use crate::trio::{NAMES, Trio, spawn};
 static LIBRARY: LazyLock<PathBuf> = LazyLock::new(|| preload::compile("work/slow.c"));
 
 struct Hosts {
-    _members: [Process; 3],
+    members: [Process; 3],
     trio: Trio,
     pages: [u16; 3],
 }
@@ -33,7 +33,7 @@ impl Hosts {
             spawn(NAMES[at], command.args(["--", "sh", "-c", "echo $FOLKMOOT_NAME >>starts; exec sleep 600"]))
         });
         trio.until_works(0);
-        let hosts = Self { _members: members, trio, pages };
+        let hosts = Self { members, trio, pages };
         eventually("the job has begun", || hosts.starts().ends_with("alice\n"));
         hosts
     }
@@ -106,6 +106,27 @@ fn a_backup_gives_up_on_a_hung_disk_and_works_once_that_recovers() {
     hosts.set_sync_time(1, 0);
     eventually_within(LIMIT, "the disk works", || hosts.trio.status(1)["disk"]["fit"] == true);
     assert_eq!(spawn("backup", &mut command).exit_code(), 0);
+}
+
+#[test]
+fn a_host_that_stops_hands_all_its_private_messages_to_a_slow_standby() {
+    let hosts = Hosts::start();
+    let account = hosts.trio.ask(2, &["person", "add", "ana", "--json"]).stdout.concat();
+    let account: serde_json::Value = serde_json::from_str(&account).unwrap();
+    (0..2).for_each(|at| hosts.set_sync_time(at, 2_000));
+    let texts = ["one", "two", "three"];
+    for text in texts {
+        assert_eq!(hosts.trio.ask(2, &["msg", "--keep", "ana", text]).code, 0);
+    }
+    hosts.members[2].signal(Signal::TERM);
+    assert_eq!(hosts.members[2].exit_code(), 0);
+
+    (0..2).for_each(|at| hosts.set_sync_time(at, 0));
+    let link = format!("http://localhost:{}/#{}", hosts.pages[0], account["token"].as_str().unwrap());
+    let mut tab = Visitor::with_link(&link).follow_as_device();
+    for text in texts {
+        assert_eq!(tab.until(text, |event| event["event"] == "private").1["text"], text);
+    }
 }
 
 #[test]

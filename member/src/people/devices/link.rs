@@ -90,6 +90,12 @@ impl Link {
         Some(record.delta(self.acked))
     }
 
+    /// Returns all deltas that the peer has not acknowledged.
+    pub(super) fn remainder(&self, record: &PersonalRecord) -> impl Iterator<Item = Delta> {
+        let after = |version| (version < record.version()).then(|| record.delta(version));
+        std::iter::successors(after(self.acked), move |last| after(last.through))
+    }
+
     pub(super) fn has_all_of(&self, record: &PersonalRecord) -> bool {
         record.version() <= self.acked
     }

@@ -13,7 +13,7 @@ mod standby;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{Person, Record};
+use chat::{Guest, Person, Record};
 use group::extension::Extension;
 use group::{Direct, Now, Timestamp};
 use history::MessageId;
@@ -186,7 +186,7 @@ impl Devices {
     pub(super) fn handle_envelope(&mut self, extension: &Extension, cx: &mut Context<'_>) -> bool {
         let Some((from, (person, message))) = envelope::read(extension, TAG_DEVICES) else { return false };
         // The sender tries again until one of the two has the other's facts.
-        let Some(guest) = cx.chat.guests().get(person).or_else(|| cx.chat.guests().lapsed(person)) else { return true };
+        let Some(guest) = owner(person, cx) else { return true };
         let is_standby = matches!(message, Message::Update(Standing { wants_standby: true, .. }, _));
         if guest.home == cx.me() || is_standby || self.replicas.contains_key(&person) {
             let (replica, log) = self.open(person);
@@ -232,6 +232,16 @@ impl Devices {
             if self.has_disk { cx.outbox.push_back(Output::SyncRecords) } else { self.handle_synced(false, cx) }
         }
         has_work
+    }
+
+    /// Hands the latest changes to the standbys, because this member's disk may never return.
+    pub(crate) fn leave(&mut self, cx: &mut Context<'_>) {
+        self.poll(cx);
+        for (person, replica) in &self.replicas {
+            if let Some(guest) = owner(*person, cx) {
+                replica.flush(&guest, cx);
+            }
+        }
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
@@ -326,4 +336,10 @@ impl Devices {
         });
         (replica, &mut self.log)
     }
+}
+
+/// Returns the guest or lapsed account to whom a record belongs.
+fn owner(person: Person, cx: &Context<'_>) -> Option<Guest> {
+    let guests = cx.chat.guests();
+    guests.get(person).or_else(|| guests.lapsed(person))
 }

@@ -126,6 +126,15 @@ impl Replica {
         self.send_changes(guest, log, cx) || lacks_standby
     }
 
+    /// Sends the standby all that it may lack, without waiting for its disk between deltas.
+    pub(super) fn flush(&self, guest: &Guest, cx: &mut Context<'_>) {
+        let Some((&peer, link)) = self.standby.peer().and_then(|peer| self.links.get_key_value(&peer)) else { return };
+        for delta in link.remainder(&self.record) {
+            let update = Message::Update(self.standing(peer, guest, cx), delta);
+            envelope::send(vec![peer], TAG_DEVICES, &(guest.person, update), cx.outbox);
+        }
+    }
+
     /// Returns true if nothing here needs this copy, and all of it is as safe at the home.
     pub(super) fn is_spare(&self, guest: &Guest, has_disk: bool, cx: &Context<'_>) -> bool {
         let is_safe = |home: &Link| home.has_all_of(&self.record) && !(has_disk && home.is_volatile());
