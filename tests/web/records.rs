@@ -90,7 +90,11 @@ fn delivered_private_messages_outlast_a_flood_and_a_crash_but_are_in_no_backup_o
 
 #[test]
 fn a_home_that_returns_hands_over_its_unread_messages_and_a_new_account_gets_none() {
-    let mut crew = Crew::of(&["alice", "bob", "carol"]);
+    // Only carol's page is shared, so the record has no standby.
+    let mut crew = Crew::with(&["alice", "bob", "carol"], |launch, _| match launch.name() {
+        "carol" => launch.with("--web-url", "http://carol.example/"),
+        _ => launch,
+    });
     let ana = account(crew.peer("alice"), "ana");
     let (mut stream, _) = open_device(&ana.at(crew.peer("carol")));
     crew.peer("alice").meets("ana");
