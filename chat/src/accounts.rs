@@ -104,10 +104,10 @@ impl Accounts {
         self.successors.entry(old).and_modify(|known| *known = new.min(*known)).or_insert(new);
     }
 
-    /// Follows an account through all its renewals. The bound ends a cycle, which only a faulty member can make.
+    /// Follows an account through all its renewals. A cycle, which only a faulty member can make, leads to nobody.
     pub(crate) fn successor(&self, person: Person) -> Option<Person> {
         let next = |person: &Person| self.successors.get(person).copied();
-        std::iter::successors(next(&person), next).take(self.successors.len()).last()
+        std::iter::successors(next(&person), next).take(self.successors.len()).find(|last| next(last).is_none())
     }
 
     pub(crate) fn get(&self, person: Person) -> Option<&Account> {
@@ -128,5 +128,21 @@ impl Accounts {
 
     pub(crate) fn closings_in_force(&self) -> impl Iterator<Item = u64> {
         self.closings.difference(&self.undone_closings).copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_chain_of_renewals_leads_to_its_end_and_a_cycle_to_nobody() {
+        let [first, second, third] = [1, 2, 3].map(|byte| Person([byte; 6]));
+        let mut accounts = Accounts::default();
+        accounts.renew(first, second);
+        accounts.renew(second, third);
+        assert_eq!(accounts.successor(first), Some(third));
+        accounts.renew(third, first);
+        assert_eq!(accounts.successor(first), None);
     }
 }
