@@ -7,6 +7,7 @@ import sys
 
 from asking import Member
 from dist import PackagesCase, attempt, packaged, run
+from hosts import eventually
 
 IMAGE = "localhost/folkmoot:latest"
 # Podman's own limits can exceed what this machine lets it set. crun refuses machines with both versions of cgroups.
@@ -100,6 +101,8 @@ class PodmanCase(PackagesCase):
         for name in run(*self.podman, "ps", "--all", "--format={{.Names}}").split():
             self.logs[name] = attempt(*self.podman, "logs", "--tail=20", name).stderr
         run(*self.podman, "rm", "--all", "--force", "--time=0")
+        # Podman cleans up after each container in the background, which can mount the store again.
+        eventually("Podman has finished", lambda: attempt("pgrep", "--full", f"{self.work}/root").returncode == 1)
         # Podman leaves its store mounted on itself.
         attempt("umount", self.work / "root/overlay")
 
