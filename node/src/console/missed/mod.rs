@@ -4,11 +4,12 @@
 //! does not matter whether the terminal was closed, suspended, cut off or flooded.
 
 mod record;
+mod schedule;
 mod search;
 
 use std::collections::VecDeque;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use folkmoot::mention::Callee;
 use folkmoot::{Event, HistoryError, Index, Message, MessageId, Node, Reaction, Timestamp, Update, text};
@@ -16,16 +17,11 @@ use futures::FutureExt as _;
 use futures::future::{self, LocalBoxFuture};
 
 use self::record::{Position, Record, RecordFile};
+use self::schedule::{MAX_DELAY, Schedule};
 use self::search::{Findings, Search};
 use crate::command::text::history;
 use crate::command::text::shown::Shown;
 use crate::display::clock;
-
-/// The silence that ends a burst of messages. A list that is printed earlier would scroll away too.
-const QUIET: Duration = Duration::from_secs(1);
-
-/// The longest wait for that silence, and the pause after a search that has failed.
-const MAX_DELAY: Duration = Duration::from_secs(10);
 
 /// A call counts as missed if this many messages follow it in the same burst.
 const BURIED_AFTER: usize = 100;
@@ -41,16 +37,9 @@ pub(super) struct MissedCalls {
     confirmed: Option<Index>,
     /// True if the history may end with messages that never reach the console.
     has_gap: bool,
-    due: Option<Due>,
+    schedule: Schedule,
     running: Option<LocalBoxFuture<'static, Result<Findings, HistoryError>>>,
     has_failed: bool,
-}
-
-/// The time of the next search.
-#[derive(Clone, Copy)]
-struct Due {
-    at: Instant,
-    latest: Instant,
 }
 
 impl MissedCalls {
@@ -68,7 +57,7 @@ impl MissedCalls {
             burst: VecDeque::new(),
             confirmed: None,
             has_gap: true,
-            due: Some(Due { at: now, latest: now }),
+            schedule: Schedule::at(now),
             running: None,
             has_failed: false,
         }
@@ -82,7 +71,10 @@ impl MissedCalls {
                 let is_reply = annotation.reply_to.is_some() && Reaction::of(&message.text, annotation).is_none();
                 self.note(message, is_reply || callee.is_mentioned(message));
             }
-            Update::Event(Event::Confirmed { index, .. }) => self.confirmed = Some(*index),
+            Update::Event(Event::Confirmed { id, index }) => {
+                self.confirmed = Some(*index);
+                self.schedule.handle_confirmation(*id);
+            }
             Update::Event(Event::Unconfirmed { was, .. }) => {
                 // Another history has other messages from there on.
                 let shared = Position { index: was.number() - 1, message: None };
@@ -93,12 +85,11 @@ impl MissedCalls {
             Update::Event(Event::Skipped { .. } | Event::Lagged { .. }) | Update::Omitted(_) => self.has_gap = true,
             _ => return,
         }
-        let latest = self.due.map_or(now + MAX_DELAY, |due| due.latest);
-        self.due = Some(Due { at: latest.min(now + QUIET), latest });
+        self.schedule.postpone(now);
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.due.filter(|_| self.running.is_none()).map(|due| due.at)
+        self.schedule.due().filter(|_| self.running.is_none())
     }
 
     /// Begins a search if one is due.
@@ -106,7 +97,7 @@ impl MissedCalls {
         if self.poll_timeout().is_none_or(|due| now < due) {
             return;
         }
-        self.due = None;
+        self.schedule = Schedule::default();
         if self.end_burst() {
             self.save();
         }
@@ -131,8 +122,7 @@ impl MissedCalls {
         match outcome {
             Ok(findings) => self.report(findings),
             Err(error) => {
-                let at = Instant::now() + MAX_DELAY;
-                self.due = Some(Due { at, latest: at });
+                self.schedule = Schedule::at(Instant::now() + MAX_DELAY);
                 self.has_gap = true;
                 let complaint = format!("cannot look for missed calls yet: {}", text::escape(&error.to_string()));
                 if had_failed { Vec::new() } else { vec![Shown::Complaint(complaint)] }
@@ -152,6 +142,7 @@ impl MissedCalls {
     fn note(&mut self, message: &Message, may_call: bool) {
         if !message.earlier {
             self.burst.push_back(may_call.then_some(message.id));
+            self.schedule.handle_message(message.id);
         }
         if self.burst.len() > BURIED_AFTER {
             self.burst.pop_front();
