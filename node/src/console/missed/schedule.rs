@@ -50,7 +50,8 @@ mod tests {
     #[test]
     fn silence_ends_a_burst_only_after_its_last_message_is_confirmed() {
         let [first, last] = [1, 2].map(|number| format!("{}:{number}", uuid::Uuid::nil()).parse().unwrap());
-        let (mut schedule, start) = (Schedule::default(), Instant::now());
+        let mut schedule = Schedule::default();
+        let start = Instant::now();
         schedule.handle_message(first);
         schedule.handle_message(last);
         schedule.handle_confirmation(first);
