@@ -69,6 +69,7 @@ fn take_part(mesh: &Cluster, link: &Visitor, host: &Peer, name: &str) -> Visitor
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn chat_guests_and_files_work_after_either_version_has_replaced_the_url() {
     let mixed = Mixed::of(&["old", "alice"]);
     let (mesh, mut earlier) = (&mixed.mesh, Vec::new());
@@ -85,6 +86,7 @@ fn chat_guests_and_files_work_after_either_version_has_replaced_the_url() {
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn concurrent_new_urls_void_each_other_at_the_release_too() {
     let mut mixed = Mixed::of(&["old", "alice"]);
     let first = renew(mixed.mesh.peer("alice"));
@@ -103,6 +105,7 @@ fn concurrent_new_urls_void_each_other_at_the_release_too() {
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_takedown_and_a_removal_hide_messages_and_delete_files_at_the_release() {
     let mixed = Mixed::of(&["old", "alice"]);
     let (old, alice) = (mixed.mesh.peer("old"), mixed.mesh.peer("alice"));
@@ -124,6 +127,7 @@ fn a_takedown_and_a_removal_hide_messages_and_delete_files_at_the_release() {
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn under_the_release_a_returning_member_waits_until_a_guest_gives_up_its_name() {
     let mut mixed = Mixed::of(&["old", "gamma"]);
     let id = mixed.mesh.peer("gamma").id();
@@ -138,6 +142,7 @@ fn under_the_release_a_returning_member_waits_until_a_guest_gives_up_its_name() 
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_data_directory_goes_back_to_the_release_and_forward_again_with_its_retractions_and_people() {
     let mut mixed = Mixed::of(&["alice", "bob"]);
     mixed.mesh.peer("bob").leave();

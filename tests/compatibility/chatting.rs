@@ -14,6 +14,7 @@ use transport::runtime;
 use crate::release::V0_1_0;
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_release_reads_plain_text_and_current_members_get_the_rest_from_each_other() {
     let (released, home, mut mesh) = (V0_1_0.node(), tempfile::tempdir().unwrap(), Cluster::empty());
     mesh.start(mesh.launch("old").using(&released).with("--priority", 9)).ready();
@@ -53,6 +54,7 @@ fn the_release_reads_plain_text_and_current_members_get_the_rest_from_each_other
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_retraction_reaches_a_member_that_gets_its_snapshot_from_the_release() {
     let (released, mut mesh) = (V0_1_0.node(), Cluster::empty());
     mesh.start(mesh.launch("old").using(&released).with("--priority", 9)).ready();

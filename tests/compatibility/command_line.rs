@@ -2,12 +2,13 @@
 
 use std::fs;
 
-use mesh_tests::places::{eventually, place_of, until_voters};
-use mesh_tests::{Cluster, Control, Outcome, help, ports, program};
+use mesh_tests::places::{place_of, until_voters};
+use mesh_tests::{Cluster, Outcome, help, ports, program};
 use serde_json::json;
 
 use crate::recording::assert_compatible;
-use crate::release::{V0_1_0, V0_1_1, V0_1_2};
+use crate::release::{V0_1_0, V0_1_1, V0_1_2, V0_1_3};
+use crate::solo::Solo;
 
 #[test]
 fn every_command_keeps_its_flags() {
@@ -173,23 +174,13 @@ fn shell_commands_for_locks_hooks_and_files_keep_their_exit_codes() {
                             topic,topic db1 is down,topic --json,topic -,search db* from:alice,\
                             files,fetch FILE --output -,export --files saved,discard FILE,discard nonsense,backup -";
     assert_compatible(V0_1_2, |version, recording| {
-        let home = tempfile::tempdir().unwrap();
-        let socket = home.path().join("control");
-        fs::write(home.path().join("notes"), "notes\n").unwrap();
-        let mut mesh = Cluster::empty();
-        let launch = mesh.launch("alice").using(version).with("--voters", 1).switch("--locks").with("--web", 0);
-        let launch = launch.with("--data-dir", home.path().join("data").display());
-        let alice = mesh.start(launch.with("--control", socket.display()));
-        eventually("locks have begun", || alice.ask(json!({"do": "status"}))["locks"]["begun"] == true);
-        let mut holder = Control::connect(&socket).unwrap();
+        let solo = Solo::found(version);
+        fs::write(solo.path("notes"), "notes\n").unwrap();
+        let mut holder = solo.connect();
         assert_eq!(holder.ask(&json!({"do": "lock", "name": "taken", "ttl_ms": 600_000})).unwrap()["held"], true);
-        let run = |words: &str| {
-            let mut command = program::clean(version);
-            Outcome::of(words, command.args(words.split(' ')).env("FOLKMOOT_CONTROL", &socket).current_dir(&home))
-        };
-        let file = run("send notes --name renamed.txt").stdout.concat();
+        let file = solo.run("send notes --name renamed.txt").stdout.concat();
         for words in COMMANDS.split(',') {
-            let outcome = run(&words.replace("FILE", &file));
+            let outcome = solo.run(&words.replace("FILE", &file));
             recording.note(format!("{words}: exit {}, silent: {}", outcome.code, outcome.stdout.is_empty()));
         }
     });
@@ -222,5 +213,23 @@ fn init_keeps_its_settings_and_check_its_verdicts() {
                 recording.note(format!("{file}: {line}"));
             }
         }
+    });
+}
+
+#[test]
+fn the_options_for_announcements_accounts_and_locks_keep_their_exit_codes() {
+    /// `MEMBER` stands for the options that every member needs.
+    const CASES: &str = "MEMBER --voters 1 --data-dir data --announce,MEMBER --announce,MEMBER --notify-person true,\
+                         MEMBER --web 0 --notify-person true,MEMBER --web 0 --web-name localhost,\
+                         MEMBER --web-name localhost,MEMBER --web 0 --web-name a/b,dev --data-dir data,\
+                         dev --invite-file missing,init crew 127.0.0.1 --locks,check --syntax crew.env";
+    assert_compatible(V0_1_3, |version, recording| {
+        let home = tempfile::tempdir().unwrap();
+        for case in CASES.split(',') {
+            let words = case.replace("MEMBER", "--name alice --port 0 --control none --json");
+            let outcome = Outcome::of(case, program::clean(version).args(words.split(' ')).current_dir(&home));
+            recording.note(format!("{case}: exit {}", outcome.code));
+        }
+        assert!(fs::read_to_string(home.path().join("crew.env")).unwrap().contains("FOLKMOOT_LOCKS=1"));
     });
 }

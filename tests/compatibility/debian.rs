@@ -139,9 +139,11 @@ fn the_program_runs_under_the_released_units_and_settings() {
             ("FOLKMOOT_WEB_BIND", "127.0.0.1".to_owned()),
             ("FOLKMOOT_WEB_CERT", "web.crt".to_owned()),
             ("FOLKMOOT_WEB_KEY", "web.key".to_owned()),
+            ("FOLKMOOT_WEB_NAME", "localhost".to_owned()),
             ("FOLKMOOT_HOST_CHECK", "test -e job".to_owned()),
             ("FOLKMOOT_JOB", JOB.to_owned()),
             ("FOLKMOOT_NOTIFY", "true".to_owned()),
+            ("FOLKMOOT_NOTIFY_PERSON", "true".to_owned()),
         ]);
         command.envs(variables_in(&release.path(SETTINGS)).iter().map(|variable| (variable, &values[&**variable])));
         let systemd = UnixDatagram::bind(inside("notify")).unwrap();

@@ -1,6 +1,7 @@
-//! Hooks and the topic beside members of 0.1.2, and of 0.1.1, which know neither.
+//! Hooks and the topic beside released members, including those of 0.1.1, which know neither.
 
 use std::cell::Cell;
+use std::path::Path;
 
 use mesh_tests::http::Hook;
 use mesh_tests::places::{eventually, place_of, until_voters};
@@ -11,6 +12,7 @@ use crate::access::{Mixed, texts};
 use crate::release::{V0_1_1, V0_1_2};
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_release_shows_each_alert_once_and_the_topic_as_a_message_whoever_leads() {
     let mut mixed = Mixed::of(&["old", "alice", "bob"]);
     let follower = mixed.launch("follower").using(&V0_1_1.node());
@@ -39,6 +41,7 @@ fn the_release_shows_each_alert_once_and_the_topic_as_a_message_whoever_leads() 
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_data_directory_goes_back_to_the_release_and_forward_again_with_its_hooks_and_topic() {
     let mut mixed = Mixed::of(&["alice"]);
     let alice = mixed.mesh.peer("alice");
@@ -59,12 +62,16 @@ fn a_data_directory_goes_back_to_the_release_and_forward_again_with_its_hooks_an
 
 #[test]
 fn either_version_posts_the_alerts_that_the_other_receives() {
+    V0_1_2.and_later().for_each(|release| post_each_others_alerts(&release.node()));
+}
+
+fn post_each_others_alerts(released: &Path) {
     let mut mixed = Mixed::of(&["alice", "bob"]);
     let hook = Hook::create(mixed.mesh.peer("alice"), "prom");
     let number = Cell::new(0);
     // The poster is the member with the least id, so each version is the poster once.
     for (older, newer) in [("alice", "bob"), ("bob", "alice")] {
-        mixed.restart(older, &V0_1_2.node()).ready();
+        mixed.restart(older, released).ready();
         mixed.restart(newer, program::node()).ready();
         mixed.mesh.agree();
         eventually("one member posts the alerts of both", || {

@@ -239,6 +239,10 @@ fn locks_and_work_keep_their_fields_codes_and_metrics() {
         worker.ask(json!({"do": "lead"}));
         eventually("the rival waits", || status()["locks"]["waiting"] == 1);
         eventually("the work runs", || status()["work"]["at"] == "alice");
+        eventually("the lock's age is known, if this version reports ages", || {
+            let locks = alice.ask(json!({"do": "locks"}));
+            locks["since"].is_null() || locks["since"]["a"].is_string()
+        });
         for command in ["status", "locks", "upgrade"] {
             recording.ask(alice, command, json!({"do": command}));
         }

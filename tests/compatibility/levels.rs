@@ -17,6 +17,7 @@ use crate::trio::{NAMES, Trio, start, stop};
 const SPARE: &str = "--data-dir dave --port 0";
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_rolled_group_is_raised_while_its_job_runs_and_then_refuses_the_release() {
     let released = V0_1_1.node();
     let mut trio = Trio::found([&released; 3]);
@@ -40,6 +41,7 @@ fn a_rolled_group_is_raised_while_its_job_runs_and_then_refuses_the_release() {
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_group_that_both_versions_found_stays_at_level_1_and_can_go_back() {
     let (current, released) = (program::node(), V0_1_1.node());
     let mut trio = Trio::found([current, &released, current]);
@@ -51,6 +53,7 @@ fn a_group_that_both_versions_found_stays_at_level_1_and_can_go_back() {
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_current_member_displaces_the_job_of_the_release_only_if_it_has_the_job_too() {
     /// Far longer than a member with a higher priority waits before it asks for the lead.
     const WATCH: Duration = Duration::from_secs(4);
@@ -77,6 +80,7 @@ fn a_current_member_displaces_the_job_of_the_release_only_if_it_has_the_job_too(
 
 /// While the release looks for founders it reports no failed dial, so only the current member can say what is wrong.
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_blank_voter_of_the_release_waits_in_vain_and_a_new_group_says_why() {
     let (home, mut mesh) = (tempfile::tempdir().unwrap(), Cluster::empty());
     let voter = |launch: Launch, folder: &str| {

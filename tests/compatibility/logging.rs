@@ -1,4 +1,4 @@
-//! A `RUST_LOG` filter that was written for 0.1.2 selects the same events.
+//! A `RUST_LOG` filter that was written for 0.1.2 or a later release selects the same events.
 
 use std::collections::BTreeSet;
 use std::net::TcpStream;
@@ -7,14 +7,14 @@ use std::process::Command;
 
 use mesh_tests::{Cluster, program};
 
-use crate::release::V0_1_2;
+use crate::release::{Release, V0_1_2, V0_1_3};
 
 #[test]
 fn a_filter_selects_the_same_events_of_the_library_and_of_the_program() {
     let filter = "node::gateway::server=debug,node::cli::session=info";
-    for version in [&V0_1_2.node(), program::node()] {
+    for version in V0_1_2.and_later().map(Release::node).chain([program::node().to_owned()]) {
         let mut mesh = Cluster::empty();
-        let alice = mesh.start(mesh.launch("alice").using(version).with("--gateway", 0).env("RUST_LOG", filter));
+        let alice = mesh.start(mesh.launch("alice").using(&version).with("--gateway", 0).env("RUST_LOG", filter));
         let _client = TcpStream::connect(("127.0.0.1", alice.gateway())).unwrap();
         alice.process().complaint("the library's event", |line| line.contains("node::gateway::server: a client"));
         alice.leave();
@@ -23,14 +23,30 @@ fn a_filter_selects_the_same_events_of_the_library_and_of_the_program() {
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn every_module_that_logged_still_has_its_target() {
     let files = grep(&V0_1_2.path("node/src"), &["-rlE", r"\b(trace|debug|info|warn|error)!\("]);
     assert!(files.len() > 30, "{files:?}");
-    let targets = grep(program::root(), &["-rhoP", r#"LOG_TARGET: &str = "\K[^"]+"#, "folkmoot/src", "node/src"]);
+    let targets = targets_in(program::root());
     for file in files {
         let module = file.trim_end_matches(".rs").trim_end_matches("/mod").replace('/', "::");
         assert!(targets.contains(&format!("node::{module}")), "no event has the target node::{module}");
     }
+}
+
+#[test]
+fn every_declared_target_remains() {
+    let current = targets_in(program::root());
+    for release in V0_1_3.and_later() {
+        let released = targets_in(&release.path("."));
+        assert!(released.len() > 30, "{released:?}");
+        let lost: Vec<_> = released.difference(&current).collect();
+        assert!(lost.is_empty(), "only in {release:?}: {lost:?}");
+    }
+}
+
+fn targets_in(sources: &Path) -> BTreeSet<String> {
+    grep(sources, &["-rhoP", r#"LOG_TARGET: &str = "\K[^"]+"#, "folkmoot/src", "node/src"])
 }
 
 fn grep(directory: &Path, arguments: &[&str]) -> BTreeSet<String> {

@@ -1,36 +1,48 @@
-//! What worked with a release still works. `scripts/check compatibility` builds the releases and runs this.
+//! What worked with a release still works. `scripts/compatibility` builds the latest release and runs this.
+//!
+//! With `--all` it builds every release, repeats the tests with each, and includes the ignored ones.
 
 #![cfg(test)]
 
 mod access;
-mod both_levels;
+mod account_commands;
+mod backups;
 mod chatting;
+mod chosen_level;
 mod command_line;
 mod consul;
 #[expect(dead_code, reason = "these tests need only part of the client")]
 #[path = "../services/locks/http.rs"]
 mod consul_client;
 mod debian;
+mod each_level;
 mod exchanging;
 mod hooks;
+mod incidents;
 mod jobs;
 mod json;
 mod levels;
 mod logging;
 mod observers;
+mod pair;
 mod people;
 mod python;
 mod recording;
 mod release;
 mod rolling;
+mod rolling_incidents;
+mod room_commands;
 mod rooms;
 mod routes;
+mod saved_groups;
 mod services;
 mod snapshots;
+mod solo;
 mod trio;
 mod variables;
 #[path = "../processes/chat/visiting.rs"]
 mod visiting;
+mod work_commands;
 
 use std::fs;
 

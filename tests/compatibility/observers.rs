@@ -1,4 +1,4 @@
-//! A laptop that opens the group of a release, which knows nothing of observers.
+//! A laptop that opens the group of a release, even of 0.1.2, which knows nothing of observers.
 
 use mesh_tests::places::eventually;
 use mesh_tests::program;
@@ -12,7 +12,7 @@ use crate::trio::{Trio, start, stop};
 fn a_released_leader_gives_a_laptop_no_seat_and_does_not_miss_its_locks() {
     for (release, locks) in V0_1_2.and_later().flat_map(|release| [(release, ""), (release, "--locks")]) {
         let trio = Trio::found_with([&*release.node(); 3], |_| locks.into());
-        eventually("the group is at level 2", || trio.ask("alice", "status")["level"] == 2);
+        eventually("the group has its level", || trio.ask("alice", "status")["level"] == release.level);
         let options = "open --headless --data-dir ana --secret-file secret --bind 127.0.0.1 --discover=false";
         let _ana = start("ana", trio.member("ana", program::node(), options).args(["--leader", &trio.address(0)]));
         eventually("the laptop has the log", || {

@@ -12,6 +12,7 @@ use crate::release::V0_1_2;
 use crate::visiting::say;
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn accounts_and_guests_chat_at_both_versions_and_a_call_from_the_release_is_paged() {
     let home = tempfile::tempdir().unwrap();
     let mesh = mixed(home.path());
@@ -48,6 +49,7 @@ fn accounts_and_guests_chat_at_both_versions_and_a_call_from_the_release_is_page
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn web_close_fails_at_the_release_and_names_it_as_a_member_that_still_admits() {
     let home = tempfile::tempdir().unwrap();
     let mesh = mixed(home.path());
@@ -74,6 +76,7 @@ fn web_close_fails_at_the_release_and_names_it_as_a_member_that_still_admits() {
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_data_directory_goes_back_to_the_release_and_forward_again_with_its_accounts_and_private_messages() {
     let home = tempfile::tempdir().unwrap();
     let mut mesh = Cluster::empty();

@@ -7,9 +7,9 @@ use std::process::Command;
 
 use mesh_tests::{PATIENCE, Process, ports, program};
 
-use crate::release::V0_1_1;
+use crate::release::{Release, V0_1_1, V0_1_3};
 
-/// Runs every test but the one that compares the version of the wheel with that of the program inside it.
+/// Runs the modules that its arguments name, without the test that compares the wheel's version with its program's.
 ///
 /// The released tests pick ephemeral ports, which any other process may be given before a member listens there. So they
 /// get ports from outside that range.
@@ -18,12 +18,21 @@ import os, unittest, test_client
 ports = os.environ["FREE_PORTS"].split()
 test_client.free_port = lambda: int(ports.pop())
 del test_client.ClientTest.test_the_package_carries_its_own_version_of_the_program
-unittest.main(test_client, verbosity=2)
+unittest.main(module=None, verbosity=2)
 "#;
 
 #[test]
 fn the_released_client_passes_its_tests_with_the_current_program() {
-    for release in V0_1_1.and_later() {
+    run_tests(V0_1_1, &["test_client"]);
+}
+
+#[test]
+fn the_released_client_passes_its_tests_of_restarts_and_rooms_with_the_current_program() {
+    run_tests(V0_1_3, &["test_restarts", "test_rooms"]);
+}
+
+fn run_tests(first: Release, modules: &[&str]) {
+    for release in first.and_later() {
         // One test starts Python with an empty environment, so the client has to be installed.
         let home = tempfile::tempdir().unwrap();
         run(Command::new("python3").args(["-m", "venv", "--without-pip"]).arg(home.path()));
@@ -36,7 +45,7 @@ fn the_released_client_passes_its_tests_with_the_current_program() {
         symlink(program::node(), packages.join("bin/folkmoot")).unwrap();
         let ports = [(); 100].map(|()| ports::free().to_string()).join(" ");
         let tests = release.path("clients/python/tests");
-        run(python().args(["-B", "-c", RUN_TESTS]).env("FREE_PORTS", ports).current_dir(tests));
+        run(python().args(["-B", "-c", RUN_TESTS]).args(modules).env("FREE_PORTS", ports).current_dir(tests));
     }
 }
 

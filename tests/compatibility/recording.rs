@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use mesh_tests::{Peer, program};
+use mesh_tests::{Outcome, Peer, program};
 use serde_json::{Value, json};
 
 use crate::release::Release;
@@ -17,8 +17,8 @@ const MEASURED: [&str; 1] = ["rtt_us"];
 #[derive(Default)]
 pub(crate) struct Recording(BTreeSet<String>);
 
-/// Plays a scenario with the current program, and with every release from `first` on. The current one may add facts,
-/// but must not lose or change any.
+/// Plays a scenario with the current program, and with the releases of [`Release::and_later`]. The current one may add
+/// facts, but must not lose or change any.
 pub(crate) fn assert_compatible(first: Release, scenario: fn(&Path, &mut Recording)) {
     let record = |version: &Path| {
         let mut recording = Recording::default();
@@ -47,6 +47,23 @@ impl Recording {
         answer["ref"].take();
         self.shape(label, &answer);
         answer
+    }
+
+    /// Gives a member each command of a text in turn. The answers go by their positions, so commands may hold ids.
+    pub(crate) fn ask_each(&mut self, peer: &Peer, label: &str, commands: &str) {
+        let commands = serde_json::Deserializer::from_str(commands).into_iter::<Value>().map(Result::unwrap);
+        for (position, command) in commands.enumerate() {
+            let label = format!("{label} {position} {}", command["do"]);
+            self.ask(peer, &label, command);
+        }
+    }
+
+    /// Notes the exit code of a subcommand, whether it printed anything, and the shape of any JSON object.
+    pub(crate) fn outcome(&mut self, label: &str, outcome: &Outcome) {
+        self.note(format!("{label}: exit {}, silent: {}", outcome.code, outcome.stdout.is_empty()));
+        if let Ok(object @ Value::Object(_)) = serde_json::from_str::<Value>(&outcome.stdout.concat()) {
+            self.shape(label, &object);
+        }
     }
 
     /// Notes the path and type of everything in a JSON value.

@@ -10,7 +10,7 @@ use mesh_tests::{Cluster, Event, Launch, Outcome, Peer, program};
 use serde_json::{Value, json};
 
 use crate::access::texts;
-use crate::release::{V0_1_0, V0_1_2};
+use crate::release::{V0_1_0, V0_1_1, V0_1_2};
 use crate::visiting::{say, upload};
 
 /// Prints the code with which the current client refuses each use of a room.
@@ -28,6 +28,7 @@ asyncio.run(main())
 "#;
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_release_and_gateway_clients_read_everything_as_text_and_can_answer() {
     let home = tempfile::tempdir().unwrap();
     let mesh = mixed(home.path());
@@ -61,6 +62,7 @@ fn the_release_and_gateway_clients_read_everything_as_text_and_can_answer() {
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn an_alert_is_in_its_room_unless_the_release_both_receives_and_posts_it() {
     let home = tempfile::tempdir().unwrap();
     let mesh = mixed(home.path());
@@ -76,6 +78,7 @@ fn an_alert_is_in_its_room_unless_the_release_both_receives_and_posts_it() {
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_guest_of_the_release_writes_into_a_room_through_a_current_member_and_private_lines_stay_private() {
     let home = tempfile::tempdir().unwrap();
     let mesh = mixed(home.path());
@@ -119,8 +122,9 @@ fn a_guest_of_the_release_writes_into_a_room_through_a_current_member_and_privat
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_shell_and_python_refuse_a_room_that_a_release_would_ignore() {
-    for release in V0_1_0.and_later() {
+    for release in [V0_1_0, V0_1_1, V0_1_2] {
         let home = tempfile::tempdir().unwrap();
         let mut mesh = Cluster::empty();
         mesh.start(launch(&mesh, "old", home.path()).using(&release.node())).ready();
@@ -148,6 +152,7 @@ fn the_shell_and_python_refuse_a_room_that_a_release_would_ignore() {
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_release_keeps_the_rooms_and_their_index_in_a_data_directory() {
     let home = tempfile::tempdir().unwrap();
     let mut mesh = Cluster::empty();

@@ -8,11 +8,13 @@ use mesh_tests::{Cluster, program};
 use crate::release::{V0_1_0, V0_1_1};
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_release_is_kept_out_of_a_group_at_level_1() {
     keep_out(&V0_1_1.node(), "version 0.1.0");
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn the_release_is_kept_out_of_a_group_at_level_3() {
     keep_out(program::node(), "version 0.1.2 or older");
 }

@@ -3,12 +3,12 @@
 use std::fs;
 
 use mesh_tests::http::Visitor;
-use mesh_tests::places::eventually;
-use mesh_tests::{Cluster, Control, Outcome, help, program, unique_group};
+use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::{Cluster, Control, Outcome, PATIENCE, help, program, unique_group};
 use serde_json::json;
 
 use crate::recording::assert_compatible;
-use crate::release::{V0_1_0, V0_1_1, V0_1_2};
+use crate::release::{V0_1_0, V0_1_1, V0_1_2, V0_1_3};
 
 /// A value that no option accepts shows that the variable is read.
 #[test]
@@ -87,5 +87,27 @@ fn checks_and_the_pager_keep_their_variables_and_input() {
             }
         }
         recording.shape("page", &serde_json::from_slice(&fs::read(path("FOLKMOOT_NOTIFY.input")).unwrap()).unwrap());
+    });
+}
+
+#[test]
+fn the_pager_of_accounts_keeps_its_variables_and_input() {
+    const PAGER: &str = r#"cd "$OUTPUT" && cat >"$FOLKMOOT_PERSON.part" &&
+        mv "$FOLKMOOT_PERSON.part" "$FOLKMOOT_PERSON at $FOLKMOOT_NAME of $FOLKMOOT_GROUP""#;
+    assert_compatible(V0_1_3, |version, recording| {
+        let home = tempfile::tempdir().unwrap();
+        let mut mesh = Cluster::empty();
+        let launch = mesh.launch("alice").using(version).with("--web", 0).env("FOLKMOOT_NOTIFY_PERSON", PAGER);
+        let alice = mesh.start(launch.env("OUTPUT", home.path().display()));
+        for name in ["ana", "ben"] {
+            alice.ask(json!({"do": "person", "add": name}));
+        }
+        alice.say("wake up, @ana");
+        alice.ask(json!({"do": "msg", "to": "ben", "text": "call me", "keep": true}));
+        for name in ["ana", "ben"] {
+            let page = home.path().join(format!("{name} at alice of {}", mesh.group()));
+            eventually_within(3 * PATIENCE, &format!("{name} is paged"), || page.exists());
+            recording.shape(name, &serde_json::from_slice(&fs::read(page).unwrap()).unwrap());
+        }
     });
 }

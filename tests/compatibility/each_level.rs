@@ -11,10 +11,11 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::consul_client::Api;
-use crate::release::{V0_1_1, V0_1_2};
+use crate::release::{Release, V0_1_1, V0_1_2, V0_1_3};
 use crate::trio::{NAMES, Trio, start, stop};
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_group_at_level_1_rolls_forward_and_back_and_can_be_raised_while_mixed() {
     for release in V0_1_2.and_later() {
         let released = release.node();
@@ -32,18 +33,29 @@ fn a_group_at_level_1_rolls_forward_and_back_and_can_be_raised_while_mixed() {
         }
         trio.restart(1, program::node(), Signal::TERM);
         eventually("the upgrade is accepted", || trio.run("bob", "upgrade").code == 0);
-        until_level(&trio, 2);
+        until_level(&trio, release.level);
         NAMES.iter().for_each(|name| trio.claim_the_used_keys(name));
     }
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_group_at_level_2_rolls_forward_and_back_with_its_hooks_keys_sessions_and_locks() {
-    for release in V0_1_2.and_later() {
+    roll_with_locks(V0_1_2);
+}
+
+#[test]
+fn a_group_at_level_3_rolls_forward_and_back_with_its_hooks_keys_sessions_and_locks() {
+    roll_with_locks(V0_1_3);
+}
+
+/// One voter begins as the `founder`, which gives the group its level.
+fn roll_with_locks(founder: Release) {
+    for release in founder.and_later() {
         let released = release.node();
         let mut hooks = Hooks::new();
         let apis = NAMES.map(|_| Api(ports::free()));
-        let founders = [&*released, &released, &V0_1_2.node()];
+        let founders = [&*released, &released, &founder.node()];
         let mut trio = Trio::found_with(founders, |at| format!("{} --consul {}", hooks.option(at), apis[at].0));
         eventually("locks have begun", || NAMES.iter().all(|name| trio.ask(name, "status")["locks"]["begun"] == true));
         hooks.add(&trio, 0);
@@ -65,17 +77,19 @@ fn a_group_at_level_2_rolls_forward_and_back_with_its_hooks_keys_sessions_and_lo
             assert!(first["fence"].as_str().unwrap() < second["fence"].as_str().unwrap(), "{first} {second}");
             hooks.check(&trio, at);
             hooks.add(&trio, at);
-            until_level(&trio, 2);
+            until_level(&trio, founder.level);
         }
     }
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_group_that_is_founded_with_a_member_of_0_1_2_starts_at_level_2() {
     until_level(&Trio::found([program::node(), &V0_1_2.node(), program::node()]), 2);
 }
 
 #[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
 fn a_lock_and_the_once_keys_last_from_a_mixed_group_into_level_3() {
     let released = V0_1_2.node();
     let mut trio = Trio::found_with([&released, program::node(), program::node()], |_| "--locks".into());
@@ -106,12 +120,12 @@ fn a_lock_and_the_once_keys_last_from_a_mixed_group_into_level_3() {
 }
 
 /// Upgrades voters that leave, and downgrades killed ones. The leader is second, so each version leads the other.
-fn steps(released: &Path) -> impl Iterator<Item = (usize, &Path, Signal)> {
+pub(crate) fn steps(released: &Path) -> impl Iterator<Item = (usize, &Path, Signal)> {
     let directions = [(program::node(), Signal::TERM), (released, Signal::KILL)];
     directions.into_iter().flat_map(|(version, signal)| [1, 0, 2].map(|at| (at, version, signal)))
 }
 
-fn until_level(trio: &Trio, level: u8) {
+pub(crate) fn until_level(trio: &Trio, level: u8) {
     for name in NAMES {
         eventually(&format!("{name} is at level {level}"), || trio.ask(name, "status")["level"] == level);
     }

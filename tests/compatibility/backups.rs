@@ -1,0 +1,70 @@
+//! `backup --files` and `restore`, within each version and between them.
+
+use std::fs;
+use std::path::Path;
+
+use mesh_tests::http::{Hook, Visitor};
+use mesh_tests::places::{eventually, history, place_of};
+use mesh_tests::{Cluster, program};
+use serde_json::json;
+
+use crate::recording::assert_compatible;
+use crate::release::V0_1_3;
+use crate::solo::Solo;
+use crate::visiting::{file_of, upload};
+
+#[test]
+fn backup_and_restore_keep_their_fields_and_exit_codes() {
+    const COMMANDS: &str = "backup copy.db --files saved --json,backup copy.db,backup plain.db --json,\
+                            restore copy.db --check,restore copy.db --files saved --check --json,\
+                            restore copy.db --files saved --data-dir restored --json,\
+                            restore copy.db --data-dir restored,restore copy.db --files empty --check --json,\
+                            restore copy.db,restore missing.db --check,restore data/mark --check";
+    assert_compatible(V0_1_3, |version, recording| {
+        let solo = Solo::found(version);
+        fill(&solo);
+        fs::create_dir(solo.path("empty")).unwrap();
+        COMMANDS.split(',').for_each(|words| recording.outcome(words, &solo.run(words)));
+    });
+}
+
+#[test]
+fn either_version_restores_a_backup_of_the_other() {
+    for release in V0_1_3.and_later() {
+        restore(&release.node(), program::node());
+        restore(program::node(), &release.node());
+    }
+}
+
+fn restore(writer: &Path, reader: &Path) {
+    let solo = Solo::found(writer);
+    let file = fill(&solo);
+    let backup = solo.run("backup copy.db --files saved");
+    assert_eq!(backup.code, 0, "{backup:?}");
+    solo.alice().kill();
+    let restored = solo.run_with(reader, "restore copy.db --files saved --data-dir restored");
+    assert_eq!(restored.code, 0, "{restored:?}");
+
+    let launch = solo.alice().launch().clone();
+    fs::remove_dir_all(solo.path("data")).unwrap();
+    fs::rename(solo.path("restored"), solo.path("data")).unwrap();
+    let mut mesh = Cluster::empty();
+    let alice = mesh.start(launch.using(reader));
+    eventually("the takeover begins", || alice.ask(json!({"do": "takeover", "lost": ["alice"]})).is("reply"));
+    place_of(alice, &alice.say("restored"));
+    assert_eq!(history(alice)[0]["room"], "db");
+    assert_eq!(Visitor::owner(alice).get(&format!("/files/{file}")).body, "notes");
+    assert_eq!(alice.ask(json!({"do": "hook"}))["hooks"][0]["name"], "prom");
+    assert_eq!(alice.ask(json!({"do": "runs"}))["runs"][0]["key"], "nightly");
+}
+
+/// Gives the group a hook, a run, and a room with a file. Returns the file's id.
+fn fill(solo: &Solo) -> String {
+    Hook::create(solo.alice(), "prom");
+    for words in ["room new db", "run --once nightly -- true"] {
+        assert_eq!(solo.run(words).code, 0, "{words}");
+    }
+    let sent = upload(&Visitor::owner(solo.alice()), "name=notes&room=db", "notes");
+    place_of(solo.alice(), sent["message"].as_str().unwrap());
+    file_of(&sent).into()
+}
