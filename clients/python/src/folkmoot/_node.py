@@ -8,13 +8,18 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from functools import partial
 
 from ._commands import Commands
+from ._errors import Ended
 from ._guard import acquire_lease
 from ._lease import Leases
 from ._lines import Connection, Event, connect, read
+from ._listeners import Listeners
 from ._locks import LockRequest
 
 # The most events that wait for `Node.events`. Beyond that the oldest are dropped, and an error event says so.
 MAX_WAITING_EVENTS = 10_000
+
+# These see work through that has already begun, so they do not depend on the node's events.
+WORK_COMMANDS = ("finish", "release", "resume")
 
 
 class Default(int):
@@ -37,6 +42,8 @@ class Node:
         self.address: str = status["address"]
         self._may_restart = may_restart
         self._commands = Commands(control, commands, may_restart=may_restart)
+        self._first_connection = commands
+        self._listeners = Listeners(control)
         self._leases = Leases()
         self._waiting: deque[Event] = deque(maxlen=MAX_WAITING_EVENTS)
         self._dropped = 0
@@ -46,7 +53,10 @@ class Node:
 
     async def ask(self, command: str, /, **fields: object) -> Event:
         """Carries out any command of the JSON interface, and returns the reply."""
-        return await self._commands.ask(command, **fields)
+        if self._listeners.are_lost and self._has_outlived_member() and command not in WORK_COMMANDS:
+            raise Ended(f"the events of this node have ended with the member at {self.control}: attach again")
+        with self._listeners.watch_command():
+            return await self._commands.ask(command, **fields)
 
     async def say(self, text: str, *, reply_to: str | None = None, room: str | None = None) -> str:
         """Sends a message to everyone, and returns its id. Without a room, a reply goes to that of `reply_to`."""
@@ -105,7 +115,13 @@ class Node:
         return leader if leader["id"] else None
 
     async def events(self) -> AsyncGenerator[Event, None]:
-        """Yields what has happened since `start` or `attach`, until the member ends. Each event is yielded once."""
+        """Yields what has happened since `start` or `attach`, until the member ends. Each event is yielded once.
+
+        Once a restart of the member has ended the iteration, commands raise `Ended`: see `attach`.
+        """
+        if not self._has_outlived_member():
+            self._listeners.replace_outer()
+        self._listeners.begin()
         while self._waiting or not self._reading.done():
             if self._dropped:
                 dropped, self._dropped = self._dropped, 0
@@ -115,6 +131,7 @@ class Node:
             else:
                 self._news.clear()
                 await self._news.wait()
+        self._listeners.end()
 
     def leading(self) -> AbstractAsyncContextManager[str]:
         """Waits until this member holds the leader's lease, and yields the fencing token.
@@ -166,6 +183,9 @@ class Node:
         """Returns the runs of once-keys, the oldest first, each with `key`, `runner`, `since`, `state` and `code`."""
         return list((await self.ask("runs"))["runs"])
 
+    def _has_outlived_member(self) -> bool:
+        return self._may_restart and self._first_connection.has_ended()
+
     async def _read(self, reader: asyncio.StreamReader) -> None:
         while event := await read(reader):
             self._dropped += len(self._waiting) == MAX_WAITING_EVENTS
@@ -185,6 +205,7 @@ async def serve(control: str, events: asyncio.StreamReader, *, may_restart: bool
                 try:
                     await node._leases.close()
                 finally:
+                    node._listeners.retire()
                     node._commands.close()
                     node._reading.cancel()
                     await asyncio.wait([node._reading])
@@ -195,6 +216,9 @@ async def attach(control: str | os.PathLike[str]) -> AsyncIterator[Node]:
     """Uses a member that already runs, through its control socket. It stays in its group afterwards.
 
     Commands, locks and once-runs carry on after a restart of the member, whereas `events` and `leading` end with it.
+
+    Once a restart has ended a listener, commands raise `Ended`, so that the program does not stay deaf. Locks and
+    `finish` still work, and so does the rest once the program attaches and listens again within this block.
     """
     async with connect(os.fspath(control)) as following:
         await following.ask("events")

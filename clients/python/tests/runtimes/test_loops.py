@@ -17,11 +17,17 @@ PARTS = 2
 
 # Python only warns if sitecustomize fails, so this checks the runtime. The omitted test needs an installed wheel.
 SUITE = f"""
-import asyncio, os, sys, unittest, test_client, test_restarts, test_rooms
+import asyncio, os, sys, unittest, test_client, test_listeners, test_restarts, test_rooms
 with asyncio.Runner() as runner:
     assert os.environ["TEST_RUNTIME"] in type(runner.get_loop()).__module__ + os.fork.__module__
 del test_client.ClientTest.test_the_package_carries_its_own_version_of_the_program
-cases = [test_client.ClientTest, test_restarts.RestartTest, test_restarts.ProtocolTest, test_rooms.RoomsTest]
+cases = [
+    test_client.ClientTest,
+    test_listeners.ListenerTest,
+    test_restarts.RestartTest,
+    test_restarts.ProtocolTest,
+    test_rooms.RoomsTest,
+]
 names = [test.id() for case in cases for test in unittest.TestLoader().loadTestsFromTestCase(case)]
 unittest.main("__main__", names[int(sys.argv.pop()) :: {PARTS}], verbosity=2)
 """
