@@ -1,18 +1,20 @@
 #!/usr/bin/env python3
-"""Records data directories and backups of a release from 0.1.2 on.
+"""Records data directories and backups of a release from 0.1.3 on.
 
     scripts/compatibility --build
-    scripts/record_features.py target/releases/COMMIT/bin tests/stores/COMMIT
+    scripts/record_features.py target/releases/COMMIT/bin tests/stores/COMMIT [RECORDING...]
 
-The first folder holds the release's `node` and `kv`. The second gets, for each level N:
+The first folder holds the release's `node` and `kv`. The second gets the named recordings, or all, for each level N:
 
-    chat/       a group without --voters: history, retractions, files, guests, waiting messages, hooks and the topic
-    voters-N/   the same under --voters 1, with a once-key and, from level 2 on, keys, sessions and a lock
+    chat/       a group without --voters: history, retractions, files, guests, waiting messages, hooks, the topic,
+                rooms, accounts and private messages
+    voters-N/   the same under --voters 1, with runs and, from level 2 on, keys, sessions and locks
     state-N/    examples/kv, after a snapshot has replaced the entries of a value and of a once-key
-    keyspace/   keys, sessions and locks, half of them only in a snapshot
+    keyspace/   keys, sessions, locks and runs, half of them only in a snapshot
+    saved/      two members of `folkmoot open`, with a closed guest URL, a lapsed account and a renewed one
 
-Each has a backup, and the release's own account in expected.json. Waiting messages and once-keys expire, so the member
-that stores them runs in the year 2100, which needs Debian's `faketime`.
+Each has the release's own account in expected.json, and all but the last have a backup. Private messages and once-keys
+expire, so the member that stores them runs in the year 2100, which needs Debian's `faketime`.
 """
 
 import json
@@ -31,6 +33,9 @@ from typing import Any
 from urllib.request import ProxyHandler, build_opener
 
 import record_keyspace
+import record_people
+import record_rooms
+import record_runs
 from launcher import Member, Process, Site, Visitor, until
 from record_store import TEXTS
 
@@ -38,19 +43,24 @@ Json = Any
 
 # Stores remember addresses. No test listens on these ports, so a recorded member disturbs none when it dials them.
 PORTS = {"alice": 9401, "bob": 9402, "carol": 9403}
+SAVED_WEB_PORT = 9405
 
-# A new group gets the latest level that its founder knows, so each level is founded by the release that introduced it.
-FOUNDERS = {1: "73ed25f", 2: "cfab34b"}
+# A new group gets the latest level. For a lower one, the release continues a recording of this earlier release.
+LATEST_LEVEL = 3
+PREDECESSORS = {1: "cfab34b", 2: "cfab34b"}
+
+STORES = Path(__file__).resolve().parents[1] / "tests/stores"
 
 CONSUL = f"--consul={record_keyspace.CONSUL_PORT}"
 
-FUTURE = ["faketime", "--exclude-monotonic", "2100-01-01"]
+# Later than the recordings that are continued, but within the week for which their messages wait.
+FUTURE = ["faketime", "--exclude-monotonic", "2100-01-02"]
 
 # More than two chunks, no two of them alike. The tests have a copy of this formula.
 REPORT = "".join(f"line {number:059}\n" for number in range(2100))
 
 # What a member makes anew at each start.
-TRANSIENT = ["lock", "search.db*", "*-shm", "*-wal"]
+TRANSIENT = ["lock", "*.lock", "control.sock", "search.db*", "*-shm", "*-wal"]
 
 
 class Group:
@@ -60,12 +70,6 @@ class Group:
         self.site = site
         self.node = str(programs / "node")
         self.options = ["--voters=1"] if level else []
-        if level:
-            founder = programs.parents[1] / FOUNDERS[level] / "bin/node"
-            command = [str(founder), "--name=alice", f"--port={PORTS['alice']}", "--data-dir=alice", "--control=none"]
-            alice = Member(site, [*command, *self.options])
-            until(lambda: alice.ask("leader")["lease"] and alice.ask("status").get("level", 1) == level)
-            alice.finish()
 
     @contextmanager
     def member(self, name: str, *options: str, in_future: bool = False) -> Iterator[Member]:
@@ -95,8 +99,46 @@ class Group:
         self.shell("run", "--once", key, "--", "sh", "-c", f"exit {code}", code=code)
 
 
+def inherit(kind: str, level: int | None) -> Json:
+    """Copies the data directories that a lower level continues, and returns their account. Otherwise returns None."""
+    if level is None or level == LATEST_LEVEL:
+        return None
+    recording = STORES / PREDECESSORS[level] / f"{kind}-{level}"
+    shutil.copytree(recording, Path(), ignore=shutil.ignore_patterns("backup"), dirs_exist_ok=True)
+    for path in Path().rglob("*"):
+        path.chmod(0o700 if path.is_dir() else 0o600)
+    return json.loads(Path("expected.json").read_text())
+
+
 def record_chat(site: Site, programs: Path, level: int | None) -> Json:
     group = Group(site, programs, level)
+    expected = inherit("voters", level) or found_chat(group)
+    options = [CONSUL] if level and level >= 2 else []
+    with group.alice(*options) as alice:
+        expected |= record_rooms.fill(alice)
+    # The pager fails, so its calls stay open.
+    with group.alice(*options, "--notify-person=false", in_future=True) as alice:
+        if level == LATEST_LEVEL:
+            group.run_once("nightly", 3)
+        if level:
+            record_runs.fill(alice, "logged")
+            expected["runs"] = alice.ask("runs")["runs"]
+        if CONSUL in options:
+            record_keyspace.fill(alice, "continued" if "keys" in expected else "logged")
+            expected |= record_keyspace.describe(alice)
+        if "waiting" not in expected:
+            for name in ["bob", "carol"]:
+                alice.ask("msg", to=name, text=f"welcome back, {name}", keep=True)
+        expected |= record_people.fill(alice)
+        expected["hooks"] = alice.ask("hook")["hooks"]
+        expected["waiting"] = alice.ask("waiting")["messages"]
+        expected["history"] = confirmed_history(alice)
+        expected["proposals"] = alice.ask("proposals")["proposals"]
+        group.back_up("--files=backup/files")
+    return expected
+
+
+def found_chat(group: Group) -> Json:
     with group.alice() as alice:
         expected = {"id": alice.ask("status")["id"], **write_history(alice), **admit_guests(alice), **add_hooks(alice)}
         seed = f"--leader=127.0.0.1:{PORTS['alice']}"
@@ -105,20 +147,12 @@ def record_chat(site: Site, programs: Path, level: int | None) -> Json:
             with group.member(name, *options) as member:
                 member.ask("propose", text=f"proposal of {name}")
         until(lambda: alice.ask("status")["voters"] == 1)
-    has_locks = level is not None and level >= 2
-    with group.alice(*([CONSUL] if has_locks else []), in_future=True) as alice:
-        if level:
-            group.run_once("nightly", 3)
-        if has_locks:
-            record_keyspace.fill(alice, "logged")
-            expected |= record_keyspace.describe(alice)
-        for name in ["bob", "carol"]:
-            alice.ask("msg", to=name, text=f"welcome back, {name}", keep=True)
-        expected["waiting"] = alice.ask("waiting")["messages"]
-        expected["history"] = alice.ask("history", last=100)["entries"]
-        expected["proposals"] = alice.ask("proposals")["proposals"]
-        group.back_up()
     return expected
+
+
+def confirmed_history(member: Member) -> Json:
+    until(lambda: member.ask("status")["unconfirmed"] == 0)
+    return member.ask("history", last=100)["entries"]
 
 
 def write_history(alice: Member) -> Json:
@@ -157,28 +191,52 @@ def add_hooks(alice: Member) -> Json:
         build_opener(ProxyHandler({})).open(hook["url"], f"an alert of {name}".encode()).close()
         tokens[name] = hook["token"]
     alice.ask("hook", revoke="former")
-    return {
-        "topic": {field: topic[field] for field in ["text", "by", "set_at"]},
-        "hooks": alice.ask("hook")["hooks"],
-        "hook_tokens": tokens,
-    }
+    return {"topic": {field: topic[field] for field in ["text", "by", "set_at"]}, "hook_tokens": tokens}
 
 
 def record_keyspace_snapshot(site: Site, programs: Path) -> Json:
-    group = Group(site, programs, max(FOUNDERS))
-    with group.alice(CONSUL, "--keep=1MiB") as alice:
+    group = Group(site, programs, LATEST_LEVEL)
+    with group.alice(CONSUL, "--keep=1MiB", in_future=True) as alice:
+        record_runs.fill(alice, "only-in-the-snapshot")
         record_keyspace.fill(alice, "only-in-the-snapshot")
         push_out("only-in-the-snapshot", lambda filler: record_keyspace.consul("PUT", "kv/filler", filler.encode()))
         record_keyspace.consul("DELETE", "kv/filler")
         record_keyspace.fill(alice, "only-in-the-log")
+        record_runs.fill(alice, "only-in-the-log")
         group.back_up()
-        return record_keyspace.describe(alice)
+        return {**record_keyspace.describe(alice), "runs": alice.ask("runs")["runs"]}
+
+
+def record_saved(site: Site, programs: Path) -> Json:
+    def open_crew(name: str, *options: str) -> Member:
+        command = [str(programs / "node"), "open", "crew", f"--name={name}", f"--data-dir={name}", "--control=none"]
+        return Member(site, [*command, f"--port={PORTS[name]}", "--bind=127.0.0.1", "--discover=false", *options])
+
+    alice = open_crew("alice", "--new", f"--web={SAVED_WEB_PORT}")
+    invitation = alice.last["ready"]["invitation"]
+    Path("invitation").touch(0o600)
+    Path("invitation").write_text(invitation)
+    bob = open_crew("bob", "--invite-file=invitation", "--web=0")
+    for name in ["lapsed", "renewed"]:
+        alice.ask("person", add=name)
+    door = Visitor(alice.ask("web", new=True)["link"])
+    tokens = {"url": door.token, "renewed": alice.ask("person", add="renewed")["token"]}
+    alice.ask("web", close=True)
+    expected = {"invitation": invitation, "tokens": tokens, "people": record_people.describe(alice)}
+    ids = {}
+    for name, member in [("bob", bob), ("alice", alice)]:
+        member.ask("say", text=f"goodbye from {name}")
+        ids[name] = member.ask("status")["id"]
+        expected["history"] = confirmed_history(member)
+        member.finish()
+    return {**expected, "ids": ids, "web_port": SAVED_WEB_PORT}
 
 
 def record_state(site: Site, programs: Path, level: int) -> Json:
     group = Group(site, programs, level)
-    with group.alice(in_future=True):
-        group.run_once("nightly", 3)
+    if not inherit("state", level):
+        with group.alice(in_future=True):
+            group.run_once("nightly", 3)
     address = f"127.0.0.1:{PORTS['alice']}"
     command = [str(programs / "kv"), "alice", "alice", address, "127.0.0.1:0", address]
     values = {"first": "only-in-the-snapshot", "last": "only-in-the-log"}
@@ -229,23 +287,26 @@ def keep(expected: Json, folder: Path) -> None:
                 sys.exit(f"{file} contains `{trace}`: delete the recording")
 
 
-def main(programs: Path, folder: Path) -> None:
-    folder.mkdir(parents=True)
+def main(programs: Path, folder: Path, names: list[str]) -> None:
+    folder.mkdir(parents=True, exist_ok=True)
     recordings: dict[str, Callable[[Site, Path], Json]] = {
         "chat": partial(record_chat, level=None),
         "keyspace": record_keyspace_snapshot,
+        "saved": record_saved,
     }
-    for level in FOUNDERS:
+    for level in [*PREDECESSORS, LATEST_LEVEL]:
         recordings[f"voters-{level}"] = partial(record_chat, level=level)
         recordings[f"state-{level}"] = partial(record_state, level=level)
-    for name, record in recordings.items():
+    if unknown := set(names) - set(recordings):
+        sys.exit(f"there is no recording {min(unknown)}: choose from {', '.join(recordings)}")
+    for name in names or recordings:
         with Site() as site:
             os.chdir(site.home)
-            keep(record(site, programs), folder / name)
+            keep(recordings[name](site, programs), folder / name)
             os.chdir(folder)
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 3:
+    if len(sys.argv) < 3:
         sys.exit(__doc__)
-    main(*(Path(argument).resolve() for argument in sys.argv[1:]))
+    main(Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve(), sys.argv[3:])

@@ -1,13 +1,13 @@
 """Fills a member's keyspace for record_features.py: keys, sessions and named locks."""
 
 import json
-import socket
 import sys
 from contextlib import closing
 from http.client import HTTPConnection
 from typing import Any
 
 from launcher import PATIENCE, Member, until
+from record_control import connect
 
 Json = Any
 
@@ -18,7 +18,7 @@ TTL_SECONDS = 24 * 60 * 60
 
 
 def fill(member: Member, prefix: str) -> None:
-    """Writes keys, two sessions that hold a key each, and a named lock. All their names begin with the prefix."""
+    """Writes keys, two sessions that hold a key each, and named locks. All their names begin with the prefix."""
     until(lambda: member.ask("status")["locks"]["begun"])
     consul("PUT", f"kv/{prefix}/binary?flags={2**64 - 1}", bytes(range(256)))
     consul("PUT", f"kv/{prefix}/empty")
@@ -31,7 +31,10 @@ def fill(member: Member, prefix: str) -> None:
         terms = {"Name": name, "TTL": f"{TTL_SECONDS}s", "Behavior": behavior, "LockDelay": "7s"}
         session = consul("PUT", "session/create", json.dumps(terms).encode())["ID"]
         consul("PUT", f"kv/{name}?acquire={session}", b"held")
-    abandon_lock(f"{member.last['ready']['name']}.sock", prefix)
+    abandon_lock(member, prefix)
+    if member.ask("status")["level"] >= 3:
+        abandon_lock(member, f"{prefix}-revoked")
+        member.ask("unlock", name=f"{prefix}-revoked")
 
 
 def describe(member: Member) -> Json:
@@ -40,6 +43,7 @@ def describe(member: Member) -> Json:
         "keys": consul("GET", "kv/?recurse"),
         "sessions": consul("GET", "session/list"),
         "locks": member.ask("locks")["locks"],
+        "locked_since": member.ask("locks")["since"],
     }
 
 
@@ -54,12 +58,8 @@ def consul(method: str, path: str, body: bytes = b"") -> Json:
     return json.loads(content)
 
 
-def abandon_lock(control: str, name: str) -> None:
+def abandon_lock(member: Member, name: str) -> None:
     """Takes a lock and hangs up without releasing it, so that it stays held until it expires."""
-    with socket.socket(socket.AF_UNIX) as connection, connection.makefile("rw") as lines:
-        connection.settimeout(PATIENCE)
-        connection.connect(control)
-        print(json.dumps({"do": "lock", "name": name, "ttl_ms": TTL_SECONDS * 1000}), file=lines, flush=True)
-        reply = json.loads(lines.readline())
-    if not reply.get("held"):
-        sys.exit(f"the lock {name} was refused: {reply}")
+    with connect(member) as ask:
+        ask("lock", name=name, ttl_ms=TTL_SECONDS * 1000)
+        until(lambda: name in member.ask("locks")["since"])

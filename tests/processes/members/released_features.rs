@@ -5,17 +5,18 @@
 #![cfg(test)]
 
 use std::fs;
-use std::path::PathBuf;
 
 use mesh_tests::http::Visitor;
 use mesh_tests::kv::Kv;
 use mesh_tests::places::{eventually, history, place_of};
-use mesh_tests::{Cluster, Launch, Outcome, Peer, ports, program};
-use serde_json::{Value, json};
-use tempfile::TempDir;
+use mesh_tests::{Launch, ports, program};
+use serde_json::json;
 
 use super::released_keyspace::{check_keys_and_sessions, check_locks};
-use super::released_stores::{assert_has, copy_of};
+use super::released_people::{check_accounts, check_lapsed_accounts, check_private_messages};
+use super::released_recording::Recorded;
+use super::released_rooms::{check_further_edit, check_rooms};
+use super::released_stores::assert_has;
 
 #[test]
 fn a_chat_of_0_1_1_opens_whole() {
@@ -81,80 +82,61 @@ fn state_snapshots_of_0_1_2_and_their_backups_open_whole_at_both_levels() {
     }
 }
 
-/// A copy of a recording, and the members that run on it.
-struct Recorded {
-    mesh: Cluster,
-    home: TempDir,
-    expected: Value,
-    consul_port: u16,
+#[test]
+fn a_chat_of_0_1_3_and_its_backup_open_whole() {
+    check_recording_of_0_1_3("b3d5b3bc/chat", None);
 }
 
-impl Recorded {
-    fn copy(name: &str) -> Self {
-        println!("opening {name}");
-        let home = copy_of(&program::root().join("tests/stores").join(name)).unwrap();
-        let expected = serde_json::from_slice(&fs::read(home.path().join("expected.json")).unwrap()).unwrap();
-        Self { mesh: Cluster::empty(), home, expected, consul_port: ports::free() }
-    }
+#[test]
+fn fixed_voters_of_0_1_3_at_level_1_and_their_backup_open_whole() {
+    check_recording_of_0_1_3("b3d5b3bc/voters-1", Some(1));
+}
 
-    /// Starts alice on a copy. It is her second start, which reads whatever the first has migrated.
-    fn open(name: &str, level: Option<u64>) -> Self {
-        let mut recorded = Self::copy(name);
-        let launch = recorded.launch_alice("alice");
-        assert_eq!(launch.run().code, 0);
-        recorded.mesh.start(launch).ready();
-        recorded.until_alice_leads(level);
-        recorded
-    }
+#[test]
+fn fixed_voters_of_0_1_3_at_level_2_and_their_backup_open_whole() {
+    check_recording_of_0_1_3("b3d5b3bc/voters-2", Some(2));
+}
 
-    /// Starts a new alice on a copy of the backup, and has her take over from the recorded one.
-    fn restore(name: &str, level: Option<u64>) -> Self {
-        let mut recorded = Self::copy(name);
-        let alice = recorded.mesh.start(recorded.launch_alice("backup"));
-        eventually("the takeover begins", || alice.ask(json!({"do": "takeover", "lost": ["alice"]})).is("reply"));
-        recorded.until_alice_leads(level);
-        recorded
-    }
+#[test]
+fn fixed_voters_of_0_1_3_at_level_3_and_their_backup_open_whole() {
+    check_recording_of_0_1_3("b3d5b3bc/voters-3", Some(3));
+}
 
-    /// Also checks that the group still has its level, or none if its voters are not fixed.
-    fn until_alice_leads(&self, level: Option<u64>) {
-        eventually("alice holds the lease", || self.alice().ask(json!({"do": "leader"}))["lease"] == true);
-        let status = self.alice().ask(json!({"do": "status"}));
-        assert_eq!(status["level"].as_u64(), level);
-        assert_eq!(status["fixed_voters"] == 1, level.is_some());
+#[test]
+fn a_keyspace_snapshot_of_0_1_3_and_its_backup_open_whole() {
+    for start in [Recorded::open, Recorded::restore_by_command] {
+        let recorded = start("b3d5b3bc/keyspace", Some(3));
+        check_runs(&recorded);
+        check_keyspace(&recorded);
     }
+}
 
-    fn launch_alice(&self, directory: &str) -> Launch {
-        let launch = Launch::new("alice", "default").with("--data-dir", self.path(directory).display());
-        let launch = launch.with("--web", 0).with("--control", self.path("control").display());
-        match self.expected.get("keys") {
-            Some(_) => launch.with("--voters", 1).with("--consul", self.consul_port),
-            None => launch,
+/// Checks a data directory that also has accounts, rooms and runs, and a backup that has the shared files.
+fn check_recording_of_0_1_3(name: &str, level: Option<u64>) {
+    let check_common = |recorded: &Recorded| {
+        check_hooks_and_topic(recorded);
+        check_rooms(recorded);
+        if level.is_some() {
+            check_runs(recorded);
+            check_once_key(recorded);
         }
-    }
+        if level >= Some(2) {
+            check_keyspace(recorded);
+        }
+    };
+    let mut recorded = Recorded::open(name, level);
+    check_accounts(&recorded);
+    check_private_messages(&recorded);
+    check_group(&mut recorded);
+    check_common(&recorded);
+    check_further_edit(&recorded);
+    drop(recorded);
 
-    fn launch(&self, name: &str) -> Launch {
-        Launch::new(name, "default").with("--data-dir", self.path(name).display())
-    }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.home.path().join(name)
-    }
-
-    fn alice(&self) -> &Peer {
-        self.mesh.peer("alice")
-    }
-
-    fn visitor(&self, token: &Value) -> Visitor {
-        let port = Visitor::owner(self.alice()).port();
-        Visitor::with_link(&format!("http://localhost:{port}/#{}", token.as_str().unwrap()))
-    }
-
-    fn run_once(&self, key: &str) -> Outcome {
-        let mut command = program::clean(program::node());
-        command.args(["run", "--once", key, "--control"]).arg(self.path("control")).args(["--", "echo", "ran"]);
-        Outcome::of(key, &mut command)
-    }
+    let mut restored = Recorded::restore_by_command(name, level);
+    check_lapsed_accounts(&restored);
+    check_files(&restored);
+    check_history(&mut restored);
+    check_common(&restored);
 }
 
 /// Checks a group's data directory and its backup, and makes `further` checks on both.
@@ -215,8 +197,7 @@ fn check_guests(recorded: &Recorded) {
     assert_eq!(recorded.alice().hears("still here")["from"], "dora");
     recorded.visitor(&recorded.expected["tokens"]["url"]).join("gil");
     for revoked in ["url", "eve", "fay"] {
-        let refusal = recorded.visitor(&recorded.expected["revoked_tokens"][revoked]).try_follow("").err();
-        assert!(refusal.is_some_and(|status| status.contains(" 401 ")), "{revoked} is not refused");
+        assert!(recorded.refuses(&recorded.expected["revoked_tokens"][revoked]), "{revoked} is not refused");
     }
 }
 
@@ -256,6 +237,19 @@ fn check_once_key(recorded: &Recorded) {
     assert!(again.code == 0 && again.stdout.is_empty(), "{again:?}");
     assert!(again.stderr.concat().contains("ended with 3"), "{again:?}");
     assert_eq!(recorded.run_once("weekly").stdout, ["ran"]);
+}
+
+/// Each run has its outcome and does not run again, whereas a withdrawn key is free.
+fn check_runs(recorded: &Recorded) {
+    let runs = &recorded.expected["runs"];
+    assert_has(&recorded.alice().ask(json!({"do": "runs"}))["runs"], runs);
+    let keys = runs.as_array().unwrap().iter().map(|run| run["key"].as_str().unwrap());
+    // A key that 0.1.2 claimed is listed only by its hash.
+    for key in keys.filter(|key| !key.starts_with('#')) {
+        let again = recorded.run_once(key);
+        assert!(again.code == 0 && again.stdout.is_empty(), "{again:?}");
+    }
+    assert_eq!(recorded.run_once("withdrawn").stdout, ["ran"]);
 }
 
 fn check_keyspace(recorded: &Recorded) {

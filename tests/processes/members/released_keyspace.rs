@@ -36,7 +36,11 @@ pub(super) fn check_keys_and_sessions(port: u16, expected: &Value) {
 /// Checks that the recorded locks are still held, with their fencing tokens, and that another can be taken.
 pub(super) fn check_locks(socket: &Path, expected: &Value) {
     let mut control = Control::connect(socket).unwrap();
-    assert_has(&control.ask(&json!({"do": "locks"})).unwrap()["locks"], &expected["locks"]);
+    let held = control.ask(&json!({"do": "locks"})).unwrap();
+    assert_has(&held["locks"], &expected["locks"]);
+    if let Some(since) = expected.get("locked_since") {
+        assert_eq!(held["since"], *since);
+    }
     let mut attempt = |name: &Value| control.ask(&json!({"do": "lock", "name": name, "no_wait": true})).unwrap();
     for lock in expected["locks"].as_array().unwrap() {
         assert_eq!(attempt(&lock["name"])["code"], "held");

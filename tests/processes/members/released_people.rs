@@ -1,0 +1,57 @@
+//! Checks of the accounts, private messages and calls that a release stored under `scripts/record_people.py`.
+
+#![cfg(test)]
+
+use mesh_tests::PATIENCE;
+use mesh_tests::places::eventually_within;
+use serde_json::{Value, json};
+
+use super::released_recording::Recorded;
+use super::released_stores::assert_has;
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn the_calls_that_0_1_3_left_open_are_paged() {
+    let mut recorded = Recorded::copy("b3d5b3bc/chat");
+    let pager = format!("touch '{}'/paged-$FOLKMOOT_PERSON", recorded.home.path().display());
+    recorded.mesh.start(recorded.launch_alice("alice").with("--notify-person", pager)).ready();
+    eventually_within(3 * PATIENCE, "ana and cy are paged", || {
+        recorded.path("paged-ana").exists() && recorded.path("paged-cy").exists()
+    });
+}
+
+/// Everybody keeps their id and role, the reopened guest URL is open, and a removed account stays out.
+pub(super) fn check_accounts(recorded: &Recorded) {
+    let list = recorded.alice().ask(json!({"do": "person"}));
+    assert_has(&list["people"], &recorded.expected["people"]);
+    assert_eq!(list["closed"], false);
+    assert!(recorded.refuses(&recorded.expected["account_tokens"]["dan"]));
+}
+
+/// After a restore, the accounts are listed with their roles, but none can sign in.
+pub(super) fn check_lapsed_accounts(restored: &Recorded) {
+    let people = restored.expected["people"].as_array().unwrap();
+    let accounts = people.iter().filter(|person| person["role"] != "guest");
+    let lapsed: Value =
+        accounts.map(|account| json!({"name": account["name"], "role": account["role"], "lapsed": true})).collect();
+    assert_has(&restored.alice().ask(json!({"do": "person"}))["people"], &lapsed);
+    for (name, token) in restored.expected["account_tokens"].as_object().unwrap() {
+        assert!(restored.refuses(token), "{name} is not refused");
+    }
+}
+
+/// A device gets the sent, read and unread messages and the read marks, and a waiting message is delivered.
+pub(super) fn check_private_messages(recorded: &Recorded) {
+    let device = |name: &str| recorded.visitor(&recorded.expected["account_tokens"][name]).follow_as_device();
+    for name in ["ana", "ben"] {
+        let mut opening = device(name).through("the status", |event| event["ref"] == "status");
+        opening.retain(|event| matches!(event["event"].as_str(), Some("private" | "private_sent" | "reading")));
+        assert_has(&json!(opening), &recorded.expected["records"][name]);
+    }
+    let mut ana = device("ana");
+    let mut cy = device("cy");
+    let (_, private) = cy.until("the waiting message", |event| event["event"] == "private");
+    assert_eq!(private["from"], "ana");
+    assert_eq!(private["text"], "welcome, cy");
+    ana.until("the receipt", |event| event["event"] == "private_state" && event["state"] == "delivered");
+}
