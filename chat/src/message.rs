@@ -145,6 +145,22 @@ pub(crate) mod tests {
     }
 
     #[test]
+    fn the_facts_about_restored_hooks_and_withdrawals_keep_their_bytes() {
+        let hook = crate::HookId([2; 32]);
+        let hook_hex = "02".repeat(32);
+        let id = MessageId { session: Session::new(Uuid::from_u128(1)), number: 2 };
+        for (fact, hex) in [
+            (Later::HookRestored(hook, 3), format!("00000008{hook_hex}0000000000000003")),
+            (Later::HookConfirmed(hook, 3), format!("00000009{hook_hex}0000000000000003")),
+            (Later::Withdrawn(id), format!("00000011{:032x}0000000000000002", 1)),
+        ] {
+            let bytes = encode(&fact);
+            assert_eq!(bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>(), hex);
+            assert_eq!(LaterFact::new(&fact).read(), Some(fact));
+        }
+    }
+
+    #[test]
     fn the_bytes_on_the_wire_never_change() {
         let hex = |bytes: Vec<u8>| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>() + "\n";
         assert_eq!(samples().into_iter().map(hex).collect::<String>(), include_str!("../tests/golden.txt"));

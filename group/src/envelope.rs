@@ -205,6 +205,7 @@ pub(crate) mod tests {
     use uuid::Uuid;
 
     use super::*;
+    use crate::fitness::Fitness;
     use crate::lease::Outstanding;
     use crate::service::resize::CountSet;
     use crate::service::{Charter, Level};
@@ -270,9 +271,41 @@ pub(crate) mod tests {
         ]
     }
 
+    /// The other variants of tags 15 to 19, with their bytes.
+    fn golden_variants() -> [(Envelope, String); 9] {
+        let uuid = Uuid::from_bytes([7; 16]);
+        let id = "07".repeat(16);
+        let zero = "0000000000000000";
+        let one = "0000000000000001";
+        let two = "0000000000000002";
+        let second = Duration::from_secs(1);
+        let message = history::MessageId { session: Session::new(uuid), number: 2 };
+        let peer = PeerId::new(uuid);
+        let ballot = Ballot { regime: Regime::founded(peer), round: 1, peer };
+        // An inquiry's fields are private, so only its debug form shows that they were read in the right order.
+        let inquiry: Inquiry<PeerId> = decode(&encode(&(2_u64, ballot)).unwrap()).unwrap();
+        assert_eq!(format!("{inquiry:?}"), format!("Inquiry {{ doubt: 2, ballot: {ballot:?} }}"));
+        let vitals = |fitness| Envelope::Vitals(Vitals { fitness, ..Vitals::default() });
+        let no_troubles = format!("{zero}0000000000{zero}00000000{zero}{zero}");
+        [
+            (vitals(Fitness::Broken), format!("02000f00000000{no_troubles}")),
+            (vitals(Fitness::Slow), format!("02000f00000001{no_troubles}")),
+            (vitals(Fitness::Unproven), format!("02000f00000002{no_troubles}")),
+            (Envelope::Probe(Probe::Pong(second)), format!("02001000000001{one}00000000")),
+            (Envelope::Probe(Probe::Burst(second, "a".into())), format!("02001000000002{one}00000000{one}61")),
+            (Envelope::Flow(FlowMessage::Request(history::Feed::Everything)), "0200110000000100000000".into()),
+            (Envelope::Flow(FlowMessage::Request(history::Feed::Messages)), "0200110000000100000001".into()),
+            (Envelope::Flow(FlowMessage::Recap(message)), format!("02001100000002{id}{two}")),
+            (
+                Envelope::Doubt(DoubtReport { own: None, yours: Some(2), inquiry: Some(inquiry) }),
+                format!("0200130001{two}01{two}{zero}{id}{one}{id}"),
+            ),
+        ]
+    }
+
     #[test]
     fn envelopes_keep_their_bytes_and_unknown_tags_are_dropped() {
-        for (envelope, hex) in golden() {
+        for (envelope, hex) in golden().into_iter().chain(golden_variants()) {
             let frame = envelope.to_frame().unwrap();
             assert_eq!(frame.iter().map(|byte| format!("{byte:02x}")).collect::<String>(), hex);
             assert_eq!(Envelope::read(&frame[1..]).unwrap(), envelope);

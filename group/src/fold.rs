@@ -361,6 +361,89 @@ mod tests {
     use super::*;
     use crate::service::{ClaimTime, RunName};
 
+    const NAME: &str = "db1-backup-29";
+    const NAME_HEX: &str = "000000000000000d6462312d6261636b75702d3239";
+
+    /// The beginnings of the SHA-256 of that name, with its digits and without them.
+    const KEY_HEX: &str = "9fc1fbdf224e2b9b6a9d4f8620160395";
+    const FAMILY_HEX: &str = "ed6e23cf59c5d0e2";
+
+    const CLAIM_HEX: &str = "000000000000000000000000000000010000000000000002";
+    const RUNNER_HEX: &str = "0000000000000002616c";
+
+    fn hex(bytes: &[u8]) -> String {
+        bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    }
+
+    fn message_id(session: u128, number: u64) -> MessageId {
+        MessageId { session: history::Session::new(uuid::Uuid::from_u128(session)), number }
+    }
+
+    fn family_claim() -> once::Step {
+        let name: RunName = NAME.parse().unwrap();
+        let runner = "al".parse().unwrap();
+        let at = Timestamp::from_millis(3);
+        let time = ClaimTime::new(vec![Timestamp::from_millis(4), Timestamp::from_millis(5)], 6).unwrap();
+        once::Step::FamilyClaim { key: name.key(), runner, at, time, family: name.family() }
+    }
+
+    fn label() -> Label {
+        Label { claim: message_id(1, 2), name: NAME.parse().unwrap() }
+    }
+
+    #[test]
+    fn a_family_claim_keeps_its_bytes() {
+        let body = family_claim().to_body();
+        let times = "0000000000000003000000000000000400000000000000050000000000000006";
+        assert_eq!(hex(&body), format!("0000000500000004{KEY_HEX}{RUNNER_HEX}{times}{FAMILY_HEX}"));
+        assert_eq!(once::Step::read(&body).unwrap().to_body(), body);
+    }
+
+    #[test]
+    fn a_label_keeps_its_bytes() {
+        let body = label().to_body();
+        assert_eq!(hex(&body), format!("000000040001{CLAIM_HEX}{NAME_HEX}"));
+        assert_eq!(Label::read(&body).unwrap().to_body(), body);
+    }
+
+    #[test]
+    fn the_note_of_level_3_keeps_its_bytes() {
+        let note = Entry::<PeerId>::Note { tag: Level::THREE.note(), body: Bytes::new() };
+        assert_eq!(hex(&overlay::encode(&note).unwrap()), "0000000200070000000000000000");
+        assert!(matches!(step_of(&note), Some(Step::Level(Level::THREE))));
+    }
+
+    #[test]
+    fn a_snapshot_at_level_3_keeps_its_bytes() {
+        let mut fold = Fold::default();
+        let request = resize::Request { after: None, count: 3.try_into().unwrap() };
+        fold.state.apply(7, Step::Level(Level::THREE));
+        fold.state.apply(8, Step::Machine(Machine::Keyspace));
+        fold.state.apply(9, Step::Runs(message_id(1, 2), family_claim()));
+        // A label from another session adopts the run.
+        fold.state.apply(10, Step::Label(message_id(12, 1), label()));
+        fold.state.apply(11, Step::Resize(message_id(12, 2), request));
+
+        let zero = "0000000000000000";
+        let one = "0000000000000001";
+        let adopter = "0000000000000000000000000000000c";
+        let proposals_leaders_and_lease = format!("{zero}{zero}{zero}{zero}00000000");
+        let run = format!("{CLAIM_HEX}{RUNNER_HEX}000000000000000300000000");
+        let keys = format!("{one}{KEY_HEX}{run}00000000000000090000000000000005000100");
+        let resizes = format!("01{adopter}000000000000000200000000000000030008");
+        let machine = "01000000010000000000000008";
+        let origin = "010000000000000007";
+        let kinships = format!("{one}01{FAMILY_HEX}00");
+        let labels = format!("{one}{KEY_HEX}{NAME_HEX}{one}{KEY_HEX}{CLAIM_HEX}{adopter}");
+        let golden =
+            format!("ffffffffffffff03{proposals_leaders_and_lease}{keys}{resizes}{machine}{origin}{kinships}{labels}");
+        assert_eq!(hex(&fold.kept()), golden);
+
+        let mut restored = Fold::default();
+        restored.restore(11, &fold.kept());
+        assert_eq!(hex(&restored.kept()), golden);
+    }
+
     #[test]
     fn a_snapshot_at_level_3_keeps_the_reserve_and_as_many_texts_as_fit() {
         let claim = |fold: &mut Fold, minute: u64, name: &RunName| {

@@ -175,3 +175,22 @@ fn merge_latest<K: Ord + Clone, V: Ord + Copy>(ours: &mut BTreeMap<K, V>, theirs
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_states_of_an_entry_keep_their_bytes() {
+        for (state, bytes) in [
+            (EntryState::Waiting, [0, 0, 0, 0_u8]),
+            (EntryState::Unknown, [0, 0, 0, 1]),
+            (EntryState::Expired, [0, 0, 0, 2]),
+            (EntryState::Delivered, [0, 0, 0, 3]),
+            (EntryState::Read, [0, 0, 0, 4]),
+        ] {
+            assert_eq!(overlay::encode(&state).unwrap(), bytes);
+            assert_eq!(overlay::decode::<EntryState>(&bytes).unwrap(), state);
+        }
+    }
+}

@@ -54,3 +54,26 @@ impl Testimony {
         earlier.run != self.own.run && self.opened < earlier.synced && !has_recovered
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_record_keeps_its_bytes() {
+        let voter = PeerId::new(uuid::Uuid::from_bytes([7; 16]));
+        let seen = BTreeMap::from([(voter, CommitCount { run: Incarnation(3), synced: 4 })]);
+        let seen_hex = format!("0000000000000001{}00000000000000030000000000000004", "07".repeat(16));
+        for (record, hex) in [
+            (
+                WitnessRecord { is_in_doubt: false, recovered_in: Some(Incarnation(2)), seen },
+                format!("00010000000000000002{seen_hex}"),
+            ),
+            (WitnessRecord { is_in_doubt: true, ..WitnessRecord::default() }, "01000000000000000000".into()),
+        ] {
+            let bytes = overlay::encode(&record).unwrap();
+            assert_eq!(bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>(), hex);
+            assert_eq!(overlay::decode::<WitnessRecord>(&bytes).unwrap(), record);
+        }
+    }
+}

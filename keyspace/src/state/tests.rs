@@ -157,10 +157,26 @@ fn entries_and_snapshots_keep_their_bytes() {
     log.state.save(&mut saved).unwrap();
     assert_eq!(Keyspace::load(&mut &saved[..]).unwrap(), log.state);
     assert!((0..saved.len()).all(|length| Keyspace::load(&mut &saved[..length]).is_err()));
-    let hex = |bytes: Vec<u8>| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>() + "\n";
     assert_eq!(
         commands.iter().map(Command::encode).chain([saved]).map(hex).collect::<String>(),
         include_str!("golden.hex")
+    );
+}
+
+#[test]
+fn entries_and_snapshots_at_level_3_keep_their_bytes() {
+    let mut log = Log::default();
+    log.state.enter_level_3();
+    log.apply(Command::Watch(fence(1)));
+    assert_eq!([2, 3].map(|session| log.apply(lock(session, true))), [YES; 2]);
+    let commands = [Command::Revoke(id(2)), Command::Date(id(2), 7), Command::Dequeue(id(3))];
+    assert_eq!(commands.clone().map(|command| log.apply(command)), [YES; 3]);
+    let mut saved = Vec::new();
+    log.state.save(&mut saved).unwrap();
+    assert_eq!(Keyspace::load(&mut &saved[..]).unwrap(), log.state);
+    assert_eq!(
+        commands.iter().map(Command::encode).chain([saved]).map(hex).collect::<String>(),
+        include_str!("golden_level_3.hex")
     );
 }
 
@@ -215,6 +231,10 @@ impl Log {
     fn write(&mut self, operation: Operation) -> Outcome {
         self.write_as(1, self.index, operation)
     }
+}
+
+fn hex(bytes: Vec<u8>) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>() + "\n"
 }
 
 fn id(number: u128) -> SessionId {

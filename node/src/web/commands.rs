@@ -354,3 +354,29 @@ impl Commands {
         Ok(Object([("token", token), ("id", id), ("name", json!(user.name()))]))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use chat::file::Manifest;
+
+    use super::*;
+
+    #[test]
+    fn forwarded_commands_and_uploads_keep_their_bytes() {
+        let mut file = Attachment::new(&Manifest::default(), "a.png".to_owned().into(), b"GIF89a");
+        file.id = chat::FileId([6; 32]);
+        file.size = 9;
+        let id = MessageId { session: history::Session::new(uuid::Uuid::from_u128(1)), number: 2 };
+        let upload = Upload { file, copies: 3, key: Some(MessageKey([4; 16])), reply_to: Some(id) };
+        let file_hex = format!("{}0000000000000005612e706e67000000000000000901", "06".repeat(32));
+        let upload_hex = format!("{file_hex}000000000000000301{}01{:032x}0000000000000002", "04".repeat(16), 1);
+        for (forwarded, hex) in [
+            (Forwarded::Command("a".into()), "00000000000000000000000161".to_owned()),
+            (Forwarded::Upload(upload.clone()), format!("00000001{upload_hex}")),
+            (Forwarded::LabelledUpload(upload, "b".into()), format!("00000002{upload_hex}000000000000000162")),
+        ] {
+            let bytes = overlay::encode(&forwarded).unwrap();
+            assert_eq!(bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>(), hex);
+        }
+    }
+}
