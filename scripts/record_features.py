@@ -234,12 +234,15 @@ def record_saved(site: Site, programs: Path) -> Json:
 
 def record_state(site: Site, programs: Path, level: int) -> Json:
     group = Group(site, programs, level)
-    if not inherit("state", level):
+    values = {"first": "only-in-the-snapshot", "last": "only-in-the-log"}
+    if inherited := inherit("state", level):
+        # The new snapshot has the earlier value of `last`, which must not pass for the one in the log.
+        values = {key: f"{value}-again" for key, value in inherited["values"].items()}
+    else:
         with group.alice(in_future=True):
             group.run_once("nightly", 3)
     address = f"127.0.0.1:{PORTS['alice']}"
     command = [str(programs / "kv"), "alice", "alice", address, "127.0.0.1:0", address]
-    values = {"first": "only-in-the-snapshot", "last": "only-in-the-log"}
     kv = Process(site, command, KV_KEEP_MIB="1")
     [(_, port)] = until(lambda: kv.find(r"^serving.*:(\d+)"))
     write(port, "first", values["first"])

@@ -75,10 +75,7 @@ fn a_keyspace_snapshot_of_0_1_2_and_its_backup_open_whole() {
 #[test]
 fn state_snapshots_of_0_1_2_and_their_backups_open_whole_at_both_levels() {
     for level in [1, 2] {
-        let name = format!("cfab34b/state-{level}");
-        check_state(&name, "alice");
-        check_state(&name, "backup");
-        check_once_key(&Recorded::open(&name, Some(level)));
+        check_state_recording("cfab34b", level);
     }
 }
 
@@ -108,6 +105,13 @@ fn a_keyspace_snapshot_of_0_1_3_and_its_backup_open_whole() {
         let recorded = start("b3d5b3bc/keyspace", Some(3));
         check_runs(&recorded);
         check_keyspace(&recorded);
+    }
+}
+
+#[test]
+fn state_snapshots_of_0_1_3_and_their_backups_open_whole_at_every_level() {
+    for level in [1, 2, 3] {
+        check_state_recording("b3d5b3bc", level);
     }
 }
 
@@ -255,6 +259,13 @@ fn check_runs(recorded: &Recorded) {
 fn check_keyspace(recorded: &Recorded) {
     check_keys_and_sessions(recorded.consul_port, &recorded.expected);
     check_locks(&recorded.path("control"), &recorded.expected);
+}
+
+fn check_state_recording(release: &str, level: u64) {
+    let name = format!("{release}/state-{level}");
+    check_state(&name, "alice");
+    check_state(&name, "backup");
+    check_once_key(&Recorded::open(&name, Some(level)));
 }
 
 /// `examples/kv` reads one value from the snapshot and one from the log, in the directory `alice` or `backup`.

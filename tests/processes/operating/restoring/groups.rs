@@ -10,8 +10,14 @@ use super::{Site, complains, released};
 
 #[test]
 fn every_released_backup_is_sound_and_is_restored_byte_for_byte() {
-    let recordings = ["chat", "keyspace", "state-1", "state-2", "voters-1", "voters-2"];
-    for recording in recordings.map(|name| format!("cfab34b/{name}")).into_iter().chain(["73ed25f/chat".into()]) {
+    let releases: [(&str, &[&str]); 3] = [
+        ("73ed25f", &["chat"]),
+        ("cfab34b", &["chat", "keyspace", "state-1", "state-2", "voters-1", "voters-2"]),
+        ("b3d5b3bc", &["chat", "keyspace", "state-1", "state-2", "state-3", "voters-1", "voters-2", "voters-3"]),
+    ];
+    let recordings =
+        releases.into_iter().flat_map(|(release, names)| names.iter().map(move |name| format!("{release}/{name}")));
+    for recording in recordings {
         let site = Site::with_backup(&recording);
         let report = site.json("restore backup.db --check --data-dir data");
         assert_eq!(report["fixed_voters"], !recording.ends_with("chat"), "{recording}");
