@@ -21,6 +21,9 @@ MAX_LINE_BYTES = 16 << 20
 # The pause before another attempt to connect while the member's listen backlog is full.
 BACKLOG_SECONDS = 0.02
 
+# The releases whose `upgrade` ignores the field `to`.
+IGNORING_UPGRADE_GOALS = ("0.1.0", "0.1.1", "0.1.2", "0.1.3")
+
 
 async def read(reader: asyncio.StreamReader) -> Event | None:
     """Returns the next line, or None at the end. A member that is killed may leave half of one."""
@@ -65,6 +68,8 @@ class Connection:
         async with self._turn:
             if fields.get("room") is not None or (command == "hook" and "move" in fields):
                 await self._require_rooms()
+            if command == "upgrade" and "to" in fields:
+                await self._require_upgrade_goals()
             return await self.reply(command, self.send(command, **fields))
 
     def send(self, command: str, /, **fields: object) -> int:
@@ -108,6 +113,16 @@ class Connection:
                 raise
             raise CommandError("this member is too old for rooms, so upgrade it", error.code) from None
         self._knows_rooms = True
+
+    async def _require_upgrade_goals(self) -> None:
+        """Fails at a member before 0.1.4, which would raise the level as far as it can, with no way back."""
+        status = await self.reply("status", self.send("status"))
+        version = status.get("versions", {}).get(status["name"])
+        if version is None or version in IGNORING_UPGRADE_GOALS:
+            raise CommandError(
+                "nothing has changed: `to` needs version 0.1.4 or later at this member, so upgrade and restart it",
+                "bad_command",
+            )
 
 
 @asynccontextmanager
