@@ -150,7 +150,12 @@ impl RoomList {
     pub(crate) fn place_alert(&self, body: &str, bound: Option<&RoomName>) -> String {
         let is_open = |name: &&RoomName| self.by_key.get(&name.key()).is_none_or(|room| !room.is_archived);
         let labelled = bound.filter(is_open).map(|name| name.label(body));
-        labelled.filter(|text| text::check(text).is_ok()).unwrap_or_else(|| label::neutralise(body))
+        match labelled {
+            Some(text) if text::check(&text).is_ok() => text,
+            _ if self.room_of(body).is_some() => label::neutralise(body),
+            // A ticket number such as `[#INC-12]` only looks like a label.
+            _ => body.into(),
+        }
     }
 
     /// Returns a room as it would be after a change.

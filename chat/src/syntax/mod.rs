@@ -48,7 +48,7 @@ impl<'a> Parts<'a> {
             body,
             reaction: Reaction::of(text, annotation),
             alert: (Person::of(message.from_id) == Person::HOOK)
-                .then(|| Headline::of(label::strip(text), &message.from, annotation.key.map(|(_, key)| key))),
+                .then(|| Headline::of(body, &message.from, annotation.key.map(|(_, key)| key))),
         }
     }
 }

@@ -41,6 +41,8 @@ fn an_alert_goes_to_the_room_of_its_hook_and_never_to_one_that_it_names() {
         alert.text
     };
     ana.chat.create_hook(hook, "prom".parse().unwrap(), "ana".parse().unwrap(), now).unwrap();
+    assert_eq!(placed(&ana, "[#web] down", false), "[#web] down");
+    change(&mut ana, "web", Create(String::new())).unwrap();
     assert_eq!(placed(&ana, "[#web] down", false), "(#web) down");
     assert_eq!(placed(&ana, "[#web] down", true), "[#web] down");
     change(&mut ana, "db", Create(String::new())).unwrap();

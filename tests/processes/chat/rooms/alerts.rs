@@ -7,6 +7,17 @@ use serde_json::json;
 use super::{Crew, done, entries, heard, react, texts};
 
 #[test]
+fn a_ticket_number_that_looks_like_a_label_stays_in_the_text_and_the_headline() {
+    let crew = Crew::with_rooms(&["alice"], &["db"]);
+    let alice = crew.mesh.peer("alice");
+    let hook = Hook::create(alice, "tickets");
+    for text in ["[#INC-12] opened", "[#INC-13] opened"] {
+        assert_eq!(hook.post(alice, text).status, 200);
+        assert_eq!(alice.hears(text)["alert"]["headline"], text);
+    }
+}
+
+#[test]
 fn a_hook_posts_once_into_its_room_and_into_main_while_that_is_archived() {
     let crew = Crew::with_rooms(&["alice", "bob"], &["db", "web"]);
     let [alice, bob] = ["alice", "bob"].map(|name| crew.mesh.peer(name));
