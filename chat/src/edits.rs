@@ -118,8 +118,7 @@ impl Edits {
         let latest = self.corrections_of(message.0).next_back().map(|(version, _)| version);
         let original = latest.map_or(message, |latest| latest.original);
         let number = latest.map_or(0, |latest| latest.number).saturating_add(1);
-        let hash = blake3::derive_key("folkmoot edit key v1", &encode(&(original, number, text)));
-        let key = (author, MessageKey(*hash.first_chunk().expect("a hash has 32 bytes")));
+        let key = (author, correction_key(original, number, text));
         if number <= MAX_EDITS { Ok(Version { original, number, key }) } else { Err(EditError::TooOften) }
     }
 
@@ -139,4 +138,14 @@ impl Edits {
         let original = self.versions.get(&id).map_or(id, |version| version.original.0);
         self.corrections.get(&original).into_iter().flatten()
     }
+}
+
+/// Returns true if a message with this key and text is a correction of `original`. It needs no fact about the edit.
+pub(crate) fn corrects(key: MessageKey, text: &str, original: Keyed) -> bool {
+    (1..=MAX_EDITS).any(|number| correction_key(original, number, text) == key)
+}
+
+fn correction_key(original: Keyed, number: u32, text: &str) -> MessageKey {
+    let hash = blake3::derive_key("folkmoot edit key v1", &encode(&(original, number, text)));
+    MessageKey(*hash.first_chunk().expect("a hash has 32 bytes"))
 }

@@ -36,6 +36,7 @@ mod limits;
 mod mailbox;
 pub mod markup;
 pub mod mention;
+mod mentioned;
 mod message;
 mod people;
 mod record;
@@ -58,6 +59,8 @@ pub use crate::hooks::{Hook, HookError};
 pub use crate::id::{FileId, HookId, MessageKey, ParseIdError, Person, Token};
 pub use crate::limits::{Capacity, Full};
 pub use crate::mailbox::{KeepError, Kept, KeptState};
+#[doc(hidden)]
+pub use crate::mentioned::Mentioned;
 pub use crate::message::{
     AlertRequest, TAG_ALERT, TAG_ANSWER, TAG_CHAT, TAG_FILE_REQUEST, TAG_GUEST_COMMAND, TAG_LATER_FACTS,
     TAG_STATE_REQUEST,

@@ -3,6 +3,7 @@
 use std::fmt::{Display, Write as _};
 use std::net::SocketAddr;
 
+use chat::Mentioned;
 use folkmoot::mention::{Audience, Callee};
 use folkmoot::{
     Address, Annotation, ByeReason, Entry, Event, Member, Message, MessageId, Name, Node, PeerId, Report, Update,
@@ -30,6 +31,7 @@ pub(crate) struct EventLines {
     pub(crate) node: Option<Node>,
     /// The message of the last update, if that was a takedown. Its retraction needs no second line.
     taken_down: Option<MessageId>,
+    mentioned: Mentioned,
 }
 
 impl EventLines {
@@ -89,7 +91,7 @@ impl EventLines {
         first.into_iter().chain(rest.into_iter().flatten())
     }
 
-    fn message(&self, message: &Message, annotation: &Annotation) -> String {
+    fn message(&mut self, message: &Message, annotation: &Annotation) -> String {
         #[derive(Serialize)]
         struct Fields<'a> {
             #[serde(flatten)]
@@ -99,9 +101,10 @@ impl EventLines {
             #[serde(skip_serializing_if = "std::ops::Not::not")]
             mention: bool,
         }
+        let mention = self.is_mentioned(message) && self.mentioned.insert(message, annotation);
         let rooms = self.node.as_ref().map(|node| node.rooms().known()).unwrap_or_default();
         let annotation = Annotated::new(annotation, rooms.read(message, annotation));
-        let fields = Fields { message, annotation, mention: self.is_mentioned(message) };
+        let fields = Fields { message, annotation, mention };
         line("message", self.marked(fields, &message.text, message.from_id))
     }
 

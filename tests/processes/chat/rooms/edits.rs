@@ -38,6 +38,20 @@ fn a_correction_keeps_its_room_and_quote_and_any_versions_id_means_it() {
 }
 
 #[test]
+fn only_the_first_version_that_calls_a_bot_has_a_mention() {
+    let mesh = Cluster::of(["ana", "bot"]);
+    let [ana, bot] = ["ana", "bot"].map(|name| mesh.peer(name));
+    let original = ana.say("restrat db1");
+    for (text, calls) in [("@bot restrat db1", true), ("@bot restart db1", false), ("no", false), ("@bot yes", false)] {
+        edit(ana, &original, text);
+        assert_eq!(bot.hears(text)["mention"] == true, calls, "{text}");
+    }
+    let another = ana.say("@bot stop bd2");
+    assert_eq!(heard(bot, &another)["mention"], true);
+    assert_ne!(heard(bot, &edit(ana, &another, "@bot stop db2"))["mention"], true);
+}
+
+#[test]
 fn an_edit_can_return_to_an_earlier_text() {
     let mesh = Cluster::of(["alice"]);
     let alice = mesh.peer("alice");
