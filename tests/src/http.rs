@@ -209,6 +209,15 @@ impl Visitor {
         self.open_stream("Folkmoot-Devices: 1").unwrap_or_else(|refusal| panic!("{refusal}"))
     }
 
+    /// Opens a stream whose private messages count as delivered only after the command `seen`.
+    ///
+    /// # Panics
+    ///
+    /// The member refuses.
+    pub fn follow_with_receipts(&self) -> EventStream {
+        self.open_stream("Folkmoot-Receipts: 1").unwrap_or_else(|refusal| panic!("{refusal}"))
+    }
+
     fn open_stream(&self, header: &str) -> Result<EventStream, String> {
         let (port, token) = (self.port, &self.token);
         let mut stream = TcpStream::connect(("127.0.0.1", port)).expect("the page accepts connections");

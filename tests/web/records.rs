@@ -89,6 +89,50 @@ fn delivered_private_messages_outlast_a_flood_and_a_crash_but_are_in_no_backup_o
 }
 
 #[test]
+fn a_bot_gets_an_order_until_it_has_acknowledged_it() {
+    let mut crew = Crew::of(&["alice"]);
+    let [ana, bot] = ["ana", "bot"].map(|name| account(crew.peer("alice"), name));
+    let opening = |mut stream: EventStream| stream.through("the end of the opening", |event| event["ref"] == "status");
+    let mut stream = bot.follow_with_receipts();
+    let first = keep(&ana, "bot", "first");
+    keep(&ana, "bot", "second");
+    before("second", &mut stream);
+    done(&bot, &json!({"do": "seen", "message": first}));
+    assert_eq!(texts(&opening(bot.follow_with_receipts()), "private"), ["second"]);
+
+    crew.peer("alice").leave();
+    let bot = bot.at(crew.start("alice"));
+    assert_eq!(texts(&opening(bot.follow_with_receipts()), "private"), ["second"]);
+    // Without receipts, a recent message returns, because the last connection may have lost it.
+    for _ in 0..2 {
+        assert_eq!(texts(&opening(bot.follow("")), "private"), ["second"]);
+    }
+    assert_eq!(texts(&open_device(&bot).1, "private"), ["first", "second"]);
+}
+
+#[test]
+fn a_bot_gets_an_order_that_it_has_skipped_again_but_none_that_it_has_acknowledged_elsewhere() {
+    let mesh = mesh(&["alice", "bob"]);
+    let [ana, bot] = ["ana", "bot"].map(|name| account(mesh.peer("alice"), name));
+    let opening = |mut stream: EventStream| stream.through("the end of the opening", |event| event["ref"] == "status");
+    let mut stream = bot.follow_with_receipts();
+    let first = keep(&ana, "bot", "first");
+    before("first", &mut stream);
+    let moved = bot.at(mesh.peer("bob"));
+    let mut stream = moved.follow_with_receipts();
+    before("first", &mut stream);
+    done(&moved, &json!({"do": "seen", "message": first}));
+    eventually("alice knows of it", || texts(&opening(bot.follow_with_receipts()), "private").is_empty());
+
+    let mut stream = bot.follow_with_receipts();
+    keep(&ana, "bot", "skipped");
+    let last = keep(&ana, "bot", "last");
+    before("last", &mut stream);
+    done(&bot, &json!({"do": "seen", "message": last}));
+    assert_eq!(texts(&opening(bot.follow_with_receipts()), "private"), ["skipped"]);
+}
+
+#[test]
 fn a_home_that_returns_hands_over_its_unread_messages_and_a_new_account_gets_none() {
     // Only carol's page is shared, so the record has no standby.
     let mut crew = Crew::with(&["alice", "bob", "carol"], |launch, _| match launch.name() {

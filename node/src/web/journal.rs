@@ -1,6 +1,6 @@
 //! The last events as JSON, numbered (pure). A stream that broke goes on behind the last event that it carried.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::task::Waker;
 
 use folkmoot::{MessageId, Node, Person};
@@ -39,6 +39,8 @@ struct Entry {
     only: Option<Reader>,
     /// The only kind of device at which they do.
     device: Option<Device>,
+    /// The private message in it, if that counts as delivered although no receipt has named it.
+    presumed: Option<MessageId>,
     line: String,
 }
 
@@ -52,6 +54,12 @@ pub(super) enum Receipt {
 }
 
 impl Receipt {
+    fn message(&self) -> MessageId {
+        match self {
+            Self::Guest(.., id) | Self::Owner(_, id) => *id,
+        }
+    }
+
     pub(super) fn send(self) {
         match self {
             Self::Guest(node, guest, id) => node.report_for(guest, Report::Received(id)),
@@ -90,12 +98,12 @@ impl Journal {
 
     /// Adds an event. Streams go on after [`Journal::wake`].
     pub(super) fn push(&mut self, only: Option<Reader>, line: String) {
-        self.add(Entry { only, device: None, line });
+        self.add(Entry { only, device: None, presumed: None, line });
     }
 
     /// Adds an event for a guest, and perhaps for only one kind of their devices.
     pub(super) fn push_to(&mut self, guest: Person, device: Option<Device>, line: String) {
-        self.add(Entry { only: Some(Reader::Guest(guest)), device, line });
+        self.add(Entry { only: Some(Reader::Guest(guest)), device, presumed: None, line });
     }
 
     fn add(&mut self, entry: Entry) {
@@ -146,19 +154,37 @@ impl Journal {
     /// Acknowledges a reader's private messages before the event `next`.
     pub(super) fn acknowledge(&mut self, reader: Reader, next: u64) {
         while let Some((&key, _)) = self.unseen.range((reader, 0)..(reader, next)).next() {
-            self.unseen.remove(&key).into_iter().for_each(Receipt::send);
+            let Some(receipt) = self.unseen.remove(&key) else { return };
+            if let Some(entry) = key.1.checked_sub(self.first).and_then(|offset| self.entries.get_mut(offset as usize))
+            {
+                entry.presumed = Some(receipt.message());
+            }
+            receipt.send();
         }
     }
 
     /// Acknowledges a reader's private messages up to this one.
     pub(super) fn acknowledge_message(&mut self, reader: Reader, id: MessageId) {
         let mut own = self.unseen.range((reader, 0)..(reader, self.end()));
-        let is_it = |receipt: &Receipt| match receipt {
-            Receipt::Guest(.., other) | Receipt::Owner(_, other) => *other == id,
-        };
-        if let Some((&(_, number), _)) = own.rfind(|(_, receipt)| is_it(receipt)) {
+        if let Some((&(_, number), _)) = own.rfind(|(_, receipt)| receipt.message() == id) {
             self.acknowledge(reader, number + 1);
         }
+        for entry in self.entries.iter_mut().filter(|entry| entry.only == Some(reader)) {
+            entry.presumed.take_if(|presumed| *presumed == id);
+        }
+    }
+
+    /// Stops waiting for the receipts of messages that have been delivered, perhaps by another member.
+    pub(super) fn cancel_receipts(&mut self, reader: Reader, delivered: &BTreeSet<MessageId>) {
+        if !delivered.is_empty() {
+            self.unseen.retain(|(other, _), receipt| *other != reader || !delivered.contains(&receipt.message()));
+        }
+    }
+
+    /// Returns the recent private messages that count as delivered only because they were written to a stream, or
+    /// because a later one was acknowledged.
+    pub(super) fn presumed_delivered(&self, reader: Reader) -> BTreeSet<MessageId> {
+        self.entries.iter().filter(|entry| entry.only == Some(reader)).filter_map(|entry| entry.presumed).collect()
     }
 
     /// Returns a reader's private messages that are still here.

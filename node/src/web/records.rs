@@ -30,9 +30,9 @@ pub(super) struct Backlog {
 
 struct Line {
     text: String,
-    /// True if only a sharing device knows what to do with it.
-    needs_sharing: bool,
-    /// The message whose sender waits for a receipt.
+    /// The message in it, if the guest has received it and not read it.
+    unread: Option<MessageId>,
+    /// The same, if its sender still waits for a receipt. Any other change is news only to a sharing device.
     awaited: Option<MessageId>,
 }
 
@@ -67,8 +67,11 @@ impl RecordFeed {
         let is_first = version.is_none();
         *version = (*version).max(Some(news.version));
         let mut journal = journal.borrow_mut();
+        let changed = news.added.iter().chain(&news.updated);
+        let delivered = changed.filter(|entry| !entry.is_own && entry.state >= EntryState::Delivered);
+        journal.cancel_receipts(Reader::Guest(self.person), &delivered.map(|entry| entry.id).collect());
         for line in lines(&news, &audience).filter(|line| !is_first || line.awaited.is_some()) {
-            journal.push_to(self.person, line.needs_sharing.then_some(Device::Sharing), line.text);
+            journal.push_to(self.person, line.awaited.is_none().then_some(Device::Sharing), line.text);
             if let Some(id) = line.awaited {
                 journal.await_receipt(Reader::Guest(self.person), receipt(id));
             }
@@ -76,7 +79,14 @@ impl RecordFeed {
         }
 
         let mut backlog = Backlog { lines: Vec::new(), receipt: None, next: journal.end() };
-        for line in lines(&all, &audience).filter(|line| !line.needs_sharing || opening == Some(Device::Sharing)) {
+        // A bot would obey an acknowledged message twice, whereas a sharing device keeps track of what it has shown.
+        let presumed = opening.map(|_| journal.presumed_delivered(Reader::Guest(self.person))).unwrap_or_default();
+        let is_replayed = |line: &Line| {
+            opening == Some(Device::Sharing)
+                || line.awaited.is_some()
+                || line.unread.is_some_and(|id| presumed.contains(&id))
+        };
+        for line in lines(&all, &audience).filter(is_replayed) {
             backlog.lines.push(line.text);
             backlog.receipt = line.awaited.map(receipt).or(backlog.receipt);
         }
@@ -89,8 +99,7 @@ fn lines(changes: &Changes, audience: &Audience) -> impl Iterator<Item = Line> {
     let states = updated.map(|entry| {
         line("private_state", Object([("id", json!(entry.id.to_string())), ("state", json!(entry.state))]))
     });
-    let others =
-        changes.marks.iter().map(reading).chain(states).map(|text| Line { text, needs_sharing: true, awaited: None });
+    let others = changes.marks.iter().map(reading).chain(states).map(|text| Line { text, unread: None, awaited: None });
     others.chain(changes.added.iter().map(|entry| message(entry, audience)))
 }
 
@@ -106,8 +115,8 @@ fn message(entry: &Entry, audience: &Audience) -> Line {
             with_mentions(Fields { private, more: Object([("read", json!(is_read))]) }, audience, &private.text),
         )
     };
-    let awaited = (!entry.is_own && entry.state == EntryState::Waiting).then_some(entry.id);
-    Line { text, needs_sharing: entry.is_own || is_read, awaited }
+    let unread = (!entry.is_own && !is_read).then_some(entry.id);
+    Line { text, unread, awaited: unread.filter(|_| entry.state == EntryState::Waiting) }
 }
 
 fn reading(marks: &Marks) -> String {
