@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::process::ExitStatusExt as _;
+use std::process::Command;
 
 use mesh_tests::places::{eventually, eventually_within};
 use mesh_tests::{Outcome, PATIENCE};
@@ -129,6 +130,21 @@ fn processes_that_a_command_leaves_may_finish_and_are_not_cut_short_in_silence()
     assert_eq!(code(&["--leave-running"], "mkfifo in; (read line <in; touch alive) >/dev/null 2>&1 &"), 0);
     assert_eq!(code(&["--no-wait"], "echo >in"), 0);
     eventually("the daemon has lived", || trio.path("alive").exists());
+}
+
+#[test]
+fn the_helpers_of_ssh_gpg_and_git_are_stopped_at_once_and_excuse_no_other_process() {
+    if ["ssh-agent", "gpg-agent", "git"].iter().any(|tool| Command::new(tool).arg("--version").output().is_err()) {
+        return testkit::skip("ssh-agent, gpg-agent or git is missing");
+    }
+    let trio = Trio::new();
+    let _alice = solo(&trio, &[]);
+    let helpers = r#"set -e; cd "$(mktemp -d -p .)"; ssh-agent -a "$PWD/../agent"; gpg-agent --homedir . --daemon
+        printf 'url=https://example.org\nusername=a\npassword=b\n' | git credential-cache --socket "$PWD/cache" store"#;
+    let code = |time, script: &str| spawn("lock", &mut locked(&trio, 0, &["--stop-after", time], script)).exit_code();
+    assert_eq!(code("1m", helpers), 0);
+    assert!(!trio.path("agent").exists(), "the agent removes its socket when it is stopped");
+    assert_eq!(code("0.5", &format!("{helpers}; setsid sleep 600 &")), 77);
 }
 
 #[test]

@@ -99,21 +99,32 @@ impl Family {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Process {
     pub(super) id: Pid,
-    parent: Pid,
+    pub(super) parent: Pid,
     pub(super) group: Pid,
     is_supervisor: bool,
     /// It is 0 if the session began in another namespace.
-    session: u32,
+    pub(super) session: u32,
     /// The uptime at which it started.
     pub(super) started: Duration,
 }
 
 /// Returns the descendants of this process that are in another session.
 pub(super) fn daemons() -> impl Iterator<Item = Pid> {
-    let stat = fs::read("/proc/self/stat").unwrap_or_default();
-    let own = fields(&String::from_utf8_lossy(&stat)).and_then(|mut fields| fields.nth(2)?.parse().ok());
+    let own = own_session();
     let all = descendants(process::getpid()).into_iter();
-    all.filter(move |process| own.is_some_and(|own: u32| own != process.session)).map(|process| process.id)
+    all.filter(move |process| own.is_some_and(|own| own != process.session)).map(|process| process.id)
+}
+
+pub(super) fn own_session() -> Option<u32> {
+    let stat = fs::read("/proc/self/stat").ok()?;
+    fields(&String::from_utf8_lossy(&stat))?.nth(2)?.parse().ok()
+}
+
+/// Returns the descendants of this process, parents first, or `None` if the search reaches the uptime `until`.
+pub(super) fn descendants_in_time(until: Duration) -> Option<Vec<Process>> {
+    let all = all_ids().into_iter().take_while(|_| uptime() < until).filter_map(read);
+    let found = descendants_among(process::getpid(), all).collect();
+    (uptime() < until).then_some(found)
 }
 
 /// Returns the descendants of a process, parents first. Without `/proc` there are none.

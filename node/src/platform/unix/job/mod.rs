@@ -3,6 +3,7 @@
 mod check;
 mod family;
 mod foreground;
+mod helpers;
 mod input;
 mod program;
 mod sentinel;

@@ -14,6 +14,7 @@ use transport::clock::uptime;
 use transport::runtime::{block_on, sleep, timeout};
 
 use super::family::Family;
+use super::helpers::{Purpose, purpose_of_leftovers};
 use super::sentinel::Sentinel;
 use super::{input, program};
 use crate::platform::orders::{Cause, Leftovers, Line, Order, Report};
@@ -86,13 +87,25 @@ async fn watch(
         (Some(code), Leftovers::Leave) => return Report::Ended { code, cause: Cause::Exited },
         (Some(_), Leftovers::Await) => {
             let end = uptime() + stop_after;
+            let mut next_search = uptime() + LAST_CHILDREN;
             while may_run && !family.reap() && uptime() < end {
+                if next_search <= uptime() {
+                    if purpose_of_leftovers(until) == Purpose::Standby {
+                        break;
+                    }
+                    next_search = uptime() + MAX_NAP;
+                }
                 may_run = nap(STOPPING_NAP, &mut family, &mut until, line, signals).await;
             }
         }
         _ => {}
     }
-    let cause = cause(&mut family, until, signals).await;
+    let cause = match cause(&mut family, until, signals).await {
+        Cause::LeftProcesses if leftovers == Leftovers::Await && purpose_of_leftovers(until) < Purpose::Work => {
+            Cause::Exited
+        }
+        cause => cause,
+    };
     let kill_at = until.min(uptime()) + stop_after;
     line.send(&Report::Stopping(kill_at)).await;
     if !stop(&mut family, kill_at, signals).await {
