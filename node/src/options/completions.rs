@@ -24,7 +24,8 @@ impl Completions {
         let named = |name, command: App<'static, 'static>| command.name(name);
         let run = named("run", JobArguments::clap())
             .about("Run a command on one machine")
-            .arg_from_usage("--once [KEY] 'Run it once for this key'");
+            .arg_from_usage("--once [KEY] 'Run it once for this key'")
+            .arg_from_usage("--signal [WHOM] 'With --once, the processes that get signals: all or first'");
         let join = named("join", Arguments::clap()).about("Join by pasting an invitation");
         let others = [
             named("open", OpenArguments::clap()).about("Create, join or resume a saved group"),

@@ -22,7 +22,7 @@ const WITH_VALUE: [&str; 1] = ["discover"];
 const TYPED_ONLY: [&str; 2] = ["help", "version"];
 
 /// The variables that are meant for other commands, for the unit of jobs, or for programs that a member starts.
-const OTHERS: [&str; 3] = ["MEMBER", "FENCE", "JOB"];
+const OTHERS: [&str; 4] = ["MEMBER", "SIGNAL", "FENCE", "JOB"];
 
 /// The kinds of options.
 enum Kind {

@@ -252,6 +252,9 @@ fn parse_run(
     if is_once {
         return Ok(Parsed::Once(parse_both::<OnceArguments>(arguments, environment).map_err(invalid)?.with(command)));
     }
+    if has("--signal") {
+        return Err(refuse("--signal needs --once, because the end of a lease must stop all of a job's processes"));
+    }
     let JobArguments { restart, mut member, .. } = parse_both(arguments, environment.clone()).map_err(invalid)?;
     let stop_after = *member.service.stop_after.get_or_insert(run::STOP_AFTER);
     let mut options = checked::<JobArguments>(member.into_options(None)?, &environment)?;

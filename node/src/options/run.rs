@@ -11,7 +11,7 @@ use structopt::clap::AppSettings;
 use super::arguments::Arguments;
 use super::help::HELP_WIDTH;
 use super::target::TargetOptions;
-use crate::platform::orders::Leftovers;
+use crate::platform::orders::{Leftovers, SignalScope};
 use crate::settings::place::Target;
 
 /// The time between SIGTERM and SIGKILL without `--stop-after`.
@@ -22,7 +22,7 @@ Runs a command on one machine of a group with --voters, without a shell.
 
 USAGE:
     folkmoot run --on-leader [--restart WHEN] [options of a member] -- CMD...
-    folkmoot run --once KEY [--control PATH] -- CMD...
+    folkmoot run --once KEY [--signal WHOM] [--control PATH] -- CMD...
 
 OPTIONS:
     --on-leader       Start a member, and run CMD while it holds the lease. CMD
@@ -37,6 +37,8 @@ OPTIONS:
     --once <KEY>      Ask the member on this machine, and run CMD unless
                       somebody in the group has had this key. Choose the member
                       with --control, --member or --group
+    --signal <WHOM>   With --once, pass signals on to all of CMD's processes,
+                      or only to the first: all or first [default: all]
 
 EXIT CODES:
     That of CMD, or 128 + n if signal n ended it
@@ -76,6 +78,7 @@ pub(crate) struct Once {
     pub(crate) key: String,
     pub(crate) target: Target,
     pub(crate) command: CommandLine,
+    pub(crate) signal: SignalScope,
 }
 
 #[derive(StructOpt)]
@@ -96,13 +99,21 @@ pub(super) struct OnceArguments {
     #[structopt(long, value_name = "KEY", validator = |key| key.parse::<RunKey>().map(drop).map_err(|why| why.to_string()))]
     once: Option<String>,
 
+    #[structopt(long, value_name = "WHOM", parse(try_from_str = signal_scope))]
+    signal: Option<SignalScope>,
+
     #[structopt(flatten)]
     target: TargetOptions,
 }
 
 impl OnceArguments {
     pub(super) fn with(self, command: CommandLine) -> Once {
-        Once { key: self.once.unwrap_or_default(), target: self.target.into(), command }
+        Once {
+            key: self.once.unwrap_or_default(),
+            target: self.target.into(),
+            command,
+            signal: self.signal.unwrap_or_default(),
+        }
     }
 }
 
@@ -116,6 +127,14 @@ impl FromStr for Restart {
             "always" => Ok(Self::Always),
             _ => Err(format!("`{text}` is not a rule for restarts: write never, on-failure or always")),
         }
+    }
+}
+
+fn signal_scope(text: &str) -> Result<SignalScope, String> {
+    match text {
+        "all" => Ok(SignalScope::All),
+        "first" => Ok(SignalScope::First),
+        _ => Err(format!("`{text}` does not say which processes get signals: write all or first")),
     }
 }
 

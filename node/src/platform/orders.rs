@@ -31,9 +31,19 @@ pub(crate) enum Order {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Leftovers {
     Stop,
-    /// They first get the stopping time to finish, as far as the deadline allows.
+    /// They first get the stopping time to finish, as far as the deadline allows. Helpers such as ssh-agent do not
+    /// count as left behind.
     Await,
     Leave,
+}
+
+/// The processes of a command to which `run --once` passes signals.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum SignalScope {
+    #[default]
+    All,
+    /// Only the first, which then stops the others in its own way.
+    First,
 }
 
 /// Each start is answered by `Failed`, or by `Ended` after perhaps the others.

@@ -25,7 +25,7 @@ const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 /// # Errors
 ///
 /// No member answers, nobody was named, or the command cannot be started.
-pub(crate) fn run(Once { key, target, command }: Once) -> Result<u8, Failure> {
+pub(crate) fn run(Once { key, target, command, signal }: Once) -> Result<u8, Failure> {
     // A machine that lacks the command must not use up the key.
     let failed = |source| Failure::Command { program: command.program.clone(), source };
     job::find(&command.program).map_err(failed)?;
@@ -42,7 +42,7 @@ pub(crate) fn run(Once { key, target, command }: Once) -> Result<u8, Failure> {
         let (_running, ended) = mpsc::channel();
         // Without this thread, the run only looks lost between a restart of the member and its own end.
         let _ = thread::Builder::new().spawn_scoped(scope, || stay_attached(&mut member, &resume, ended));
-        job::run_to_end(&command.program, &command.arguments).map_err(failed)
+        job::run_to_end(&command.program, &command.arguments, signal).map_err(failed)
     });
     let finish = json!({ "do": "finish", "code": ended.as_ref().ok(), "withdraw": ended.is_err() });
     let is_confirmed = member

@@ -7,7 +7,7 @@ use mesh_tests::{PATIENCE, program};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::solo;
-use crate::trio::{Trio, spawn};
+use crate::trio::{Trio, fails, spawn};
 
 /// Prints a line for each SIGTERM, and ends a second after the last one.
 const COUNTER: &str = r#"trap 'echo "term $1"; left=1' TERM
@@ -43,6 +43,28 @@ fn one_sigterm_reaches_every_process_once() {
         eventually("all have ended", || count("done") == 3);
         assert_eq!(count("term"), 3, "{nesting:?}: {:?}", outer.stdout());
         outer.exit_code();
+    }
+}
+
+#[test]
+fn with_signal_first_a_script_finishes_its_current_step() {
+    let trio = Trio::new();
+    let _alice = solo(&trio, &[]);
+    let script = "exec 3<&0; (read code <&3; exit $code) & trap 'echo asked; wait $!; exit $?' TERM; echo ready; wait";
+    let mut command = trio.shell(0, &["run", "--once", "k", "--signal", "first"]);
+    let run = spawn("run", command.args(["--", "sh", "-c", script]));
+    run.line("its start", |line| line == "ready");
+    assert!(run.signal(Signal::TERM));
+    run.line("the signal", |line| line == "asked");
+    run.write(b"9\n");
+    assert_eq!(run.exit_code(), 9);
+}
+
+#[test]
+fn signal_takes_only_its_two_values_and_needs_once() {
+    let trio = Trio::new();
+    for (options, why) in [("--once k --signal TERM", "all or first"), ("--on-leader --signal first", "needs --once")] {
+        fails(&spawn("run", trio.shell(0, &["run"]).args(options.split(' ')).args(["--", "true"])), 2, why);
     }
 }
 

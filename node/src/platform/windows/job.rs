@@ -5,6 +5,7 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use super::socket::UnixStream;
+use crate::platform::orders::SignalScope;
 
 fn refusal() -> io::Error {
     io::Error::new(
@@ -35,6 +36,6 @@ pub(crate) fn run_check(_: &str, _: &[(&str, String)], _: Instant) -> io::Result
     Err(refusal())
 }
 
-pub(crate) fn run_to_end(_: &OsStr, _: &[OsString]) -> io::Result<u8> {
+pub(crate) fn run_to_end(_: &OsStr, _: &[OsString], _: SignalScope) -> io::Result<u8> {
     Err(refusal())
 }

@@ -23,6 +23,7 @@ use transport::runtime::block_on;
 use super::super::process::{heed_children, ignores_hangup};
 use super::family::{self, Family};
 use super::program;
+use crate::platform::orders::SignalScope;
 
 /// The time in which a sender that goes through the processes one by one has reached the canaries.
 const SETTLING: Duration = Duration::from_millis(50);
@@ -33,15 +34,15 @@ const REACTION: Duration = Duration::from_millis(100);
 /// The longest wait for a canary's answer. One that is merely suspended counts as alive.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Runs a command in the foreground, passes signals on to all its processes, and returns its exit code.
-pub(crate) fn run_to_end(program: &OsStr, arguments: &[OsString]) -> io::Result<u8> {
+/// Runs a command in the foreground, passes signals on to its processes in `scope`, and returns its exit code.
+pub(crate) fn run_to_end(program: &OsStr, arguments: &[OsString], scope: SignalScope) -> io::Result<u8> {
     heed_children()?;
     // A handler would keep the command from inheriting an ignored SIGHUP.
     let hangup = (!ignores_hangup()).then_some(Signal::Hup);
     let wanted = [Signal::Child, Signal::Int, Signal::Quit, Signal::Term, Signal::Usr1, Signal::Usr2];
     let mut signals = Signals::new(wanted.into_iter().chain(hangup))?;
     Family::adopt_orphans();
-    let mut relay = Relay::new();
+    let mut relay = Relay::new(scope);
     let child = program::spawn(program, arguments, |_| {})?;
     let mut family = Family::of(Some(child.id()));
     loop {
@@ -63,6 +64,7 @@ pub(crate) fn run_to_end(program: &OsStr, arguments: &[OsString]) -> io::Result<
 }
 
 struct Relay {
+    scope: SignalScope,
     /// The processes that were there before the command, such as the logger in `> >(logger)`.
     bystanders: Vec<Pid>,
     /// A system without a shell has no canaries.
@@ -71,9 +73,9 @@ struct Relay {
 }
 
 impl Relay {
-    fn new() -> Self {
+    fn new(scope: SignalScope) -> Self {
         let bystanders = family::descendants(process::getpid()).iter().map(|process| process.id).collect();
-        Self { bystanders, inside: Canary::start(None).ok(), outside: Canary::start(Some(0)).ok() }
+        Self { scope, bystanders, inside: Canary::start(None).ok(), outside: Canary::start(Some(0)).ok() }
     }
 
     fn has_dead_canary(&self) -> bool {
@@ -88,6 +90,7 @@ impl Relay {
         let canaries = self.inside.iter().chain(&self.outside).map(|canary| canary.id);
         let spared: Vec<_> = canaries.chain(self.bystanders.iter().copied()).collect();
         let mut processes = family::unsupervised(&spared);
+        processes.retain(|process| self.scope == SignalScope::All || process.id == head);
         // What the command has started since it got the signal is its cleanup, which must not be interrupted.
         processes.retain(|process| !has_reached_group || process.started + REACTION < caught_at);
         let mut targets: Vec<_> = processes.iter().map(|it| (it.id, it.group)).collect();
