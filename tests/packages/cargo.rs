@@ -42,10 +42,6 @@ fn the_readmes_command_installs_from_git() {
     let command = readme.lines().find_map(|line| line.strip_prefix("cargo install --locked --git URL")).unwrap();
     let rest = command.split_whitespace().take_while(|word| *word != "#");
     let mut install = cargo(home.path());
-    // Only the simulators need these optimised, which takes minutes.
-    for package in ["chat", "election", "group", "history", "member", "overlay"] {
-        install.arg(format!("--config=profile.dev.package.{package}.opt-level=0"));
-    }
     run(install.args(["install", "--locked", "--git", &url()]).args(rest).args(["--debug", "--root", "."]));
     assert_eq!(fs::read_dir(home.path().join("bin")).unwrap().count(), 1);
     survives_its_leader(&home.path().join("bin/folkmoot"));

@@ -100,7 +100,7 @@ fn place() -> (PathBuf, String) {
     let directory = test.ancestors().nth(2).expect("the test program lies in deps");
     let target = directory.parent().expect("a profile's directory lies in the target directory");
     let profile = match directory.file_name().and_then(|name| name.to_str()) {
-        Some("debug") | None => "dev",
+        Some("debug") | None => "test",
         Some(other) => other,
     };
     (target.to_owned(), profile.to_owned())

@@ -2,6 +2,7 @@
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
@@ -14,7 +15,18 @@ use super::{User, assert_says, start};
 
 #[test]
 fn with_the_lines_of_the_readme_alice_chats_on_after_the_leader_is_killed() {
-    let readme = fs::read_to_string(program::root().join("README.md")).unwrap();
+    follow_the_readme(Some(program::node()));
+}
+
+#[test]
+#[ignore = "it builds another program in the place of the tests' own; `scripts/check build` runs it alone"]
+fn the_lines_of_the_readme_build_the_program_only_once() {
+    follow_the_readme(None);
+}
+
+/// Types the README's first screen. A `prebuilt` program takes the place of the one that cargo would build.
+fn follow_the_readme(prebuilt: Option<&Path>) {
+    let readme = fs::read_to_string(program::root().join("README.md")).expect("the README exists");
     let screen: Vec<_> = readme.lines().take(40).collect();
     let line = |start: &str| *screen.iter().find(|line| line.starts_with(start)).expect(start);
     line("cargo test --workspace");
@@ -27,11 +39,12 @@ fn with_the_lines_of_the_readme_alice_chats_on_after_the_leader_is_killed() {
         let mut command = program::clean(ip);
         program::forget_package(command.env("CARGO_TERM_QUIET", "false"));
         command.args(within).args(["bash", "-c", line]).current_dir(program::root()).env("TMPDIR", user.home());
+        command.envs(prebuilt.map(|program| ("MESH_NODE", program)));
         command
     };
     // Cargo may have to build, or wait for an editor's build.
     let until_built = |cargo: &Process| {
-        let has_finished = || !cargo.is_running() || cargo.stderr().concat().contains("Finished");
+        let has_finished = || prebuilt.is_some() || !cargo.is_running() || cargo.stderr().concat().contains("Finished");
         eventually_within(Duration::from_secs(1_800), "the program is built", has_finished);
     };
 
@@ -40,14 +53,17 @@ fn with_the_lines_of_the_readme_alice_chats_on_after_the_leader_is_killed() {
     mesh.line("the table", |line| line.contains("Ctrl-C"));
     let peers = table(&mesh);
     assert_eq!(peers.iter().map(|peer| peer.port).collect::<Vec<_>>(), [8000, 8002, 8003, 8004, 8005]);
-    let alice = start(&mut typed(&format!("exec {}", line("cargo run"))));
+    let through_cargo = "cargo run -p node --";
+    let node = if prebuilt.is_some() { r#""$MESH_NODE""# } else { through_cargo };
+    let alice = start(&mut typed(&format!("exec {}", line(through_cargo).replace(through_cargo, node))));
     until_built(&alice);
+    assert!(!alice.stderr().concat().contains("Compiling"), "{:?}", alice.stderr());
     alice.complaint("the notice", |line| line.contains("invitation that spawn_mesh.sh left"));
     alice.line("the leader", |line| line.contains("ada is now the leader"));
-    assert!(typed(&line("kill").replace("PID", &peers[0].pid.to_string())).status().unwrap().success());
+    assert!(typed(&line("kill").replace("PID", &peers[0].pid.to_string())).status().expect("bash runs").success());
     alice.line("the next leader", |line| line.contains("bob is now the leader"));
     alice.write(b"still here\n");
-    let zoe = start(&mut typed(&format!("exec {} --name zoe --leader localhost:8003", program::node().display())));
+    let zoe = start(&mut typed(&format!("exec {node} --name zoe --leader localhost:8003")));
     zoe.line("her message", |line| line.contains("[alice] still here"));
 }
 
