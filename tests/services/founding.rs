@@ -57,6 +57,23 @@ fn founders_wait_for_all_and_say_for_whom() {
 }
 
 #[test]
+fn upgrade_accepts_a_level_that_is_reached_and_refuses_an_unknown_one() {
+    let trio = Trio::new();
+    let _members = trio.found(&[]);
+    for level in ["1", "2", "3"] {
+        let reached = trio.ask(0, &["upgrade", "--to", level]);
+        assert!(reached.code == 0 && reached.stdout[0].contains("at level 3"), "{reached:?}");
+    }
+    for level in ["0", "4", "65538", "0.1.2", ""] {
+        let refused = trio.ask(0, &["upgrade", "--to", level]);
+        assert!(refused.code == 2 && refused.stderr[0].contains("from 1 to 3"), "{refused:?}");
+    }
+    for level in [json!(0), json!(4), json!("2"), json!(null)] {
+        assert_eq!(trio.connect(0).ask(&json!({ "do": "upgrade", "to": level })).unwrap()["code"], "bad_command");
+    }
+}
+
+#[test]
 fn a_wiped_founder_that_is_alone_founds_nothing_and_later_takes_its_old_seat() {
     let trio = Trio::new();
     let [alice, bob, carol] = trio.found(&[]);

@@ -93,6 +93,16 @@ impl Node {
         self.ask_member(member::Member::upgrade).await?
     }
 
+    /// Raises a group with fixed voters to `goal` and no further, which keeps the way back to the versions that
+    /// understand it. Returns the group's level, which is higher if it had passed `goal` before.
+    ///
+    /// # Errors
+    ///
+    /// See [`UpgradeError`].
+    pub async fn upgrade_to(&self, goal: Level) -> Result<Level, UpgradeError> {
+        self.ask_member(move |member, request, now| member.upgrade_to(request, goal, now)).await?
+    }
+
     /// Moves a group with fixed voters to 1, 3, 5 or 7 of them, and returns once the new voters have confirmed that. Any
     /// member may call it, from level 2 on. Repeating a call is harmless.
     ///

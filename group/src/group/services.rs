@@ -94,8 +94,13 @@ impl Group {
     ///
     /// A member that could never return is present, or may be among the absent voters.
     pub fn upgrade(&mut self, now: Now) -> Result<(), UpgradeError> {
-        self.check_upgrade(now.instant)?;
-        let goal = self.attainable_level();
+        self.upgrade_to(self.default_upgrade_goal(), now)
+    }
+
+    /// Begins to raise the group to `goal`, unless it has reached that.
+    #[doc(hidden)]
+    pub fn upgrade_to(&mut self, goal: Level, now: Now) -> Result<(), UpgradeError> {
+        self.check_upgrade_to(goal, now.instant)?;
         self.step(now, |engine| engine.gate.upgrade.bind(goal));
         Ok(())
     }
@@ -106,12 +111,26 @@ impl Group {
     ///
     /// Those of [`upgrade`](Self::upgrade).
     pub fn check_upgrade(&self, now: Instant) -> Result<(), UpgradeError> {
+        self.check_upgrade_to(self.default_upgrade_goal(), now)
+    }
+
+    /// Returns the goal of an upgrade that names none. It stops at level 3 for good, so that a playbook which repeats
+    /// the command never ends the way back from a later release.
+    #[doc(hidden)]
+    pub fn default_upgrade_goal(&self) -> Level {
+        self.attainable_level().clamp(Level::TWO, Level::THREE)
+    }
+
+    fn check_upgrade_to(&self, goal: Level, now: Instant) -> Result<(), UpgradeError> {
         self.charter().ok_or(UpgradeError::NeedsVoters)?;
         let peers = self.engine.members.peers();
-        let older: Vec<Name> = peers.reachable().filter(|id| self.is_older(*id)).map(|id| peers.name_of(id)).collect();
+        let is_older = |id: &PeerId| self.engine.gate.upgrade.understood_by(*id) < goal;
+        let older: Vec<Name> = peers.reachable().filter(is_older).map(|id| peers.name_of(id)).collect();
         match self.missing_voters() {
-            _ if self.level() >= self.attainable_level().max(Level::TWO) => Ok(()),
-            _ if !older.is_empty() => Err(UpgradeError::Older(older)),
+            _ if self.level() >= goal => Ok(()),
+            _ if Level::LATEST < goal => Err(UpgradeError::Unsupported(goal, vec![peers.name_of(self.me().id)])),
+            _ if !older.is_empty() && goal == Level::TWO => Err(UpgradeError::Older(older)),
+            _ if !older.is_empty() => Err(UpgradeError::Unsupported(goal, older)),
             absent if !absent.is_empty() => Err(UpgradeError::Absent(absent)),
             _ => self.readiness(now).map_err(|_| UpgradeError::Behind),
         }

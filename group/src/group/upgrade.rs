@@ -93,7 +93,7 @@ impl Upgrade {
         self.bound <= self.understood_by(peer)
     }
 
-    fn understood_by(&self, peer: PeerId) -> Level {
+    pub(super) fn understood_by(&self, peer: PeerId) -> Level {
         self.reports.get(&peer).map_or(Level::ONE, |report| report.understood)
     }
 }

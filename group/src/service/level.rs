@@ -43,6 +43,11 @@ impl Level {
     /// The highest level that this version understands.
     pub const LATEST: Self = Self::THREE;
 
+    /// Returns the level with this number, if this version understands it.
+    pub fn new(number: u16) -> Option<Self> {
+        (Self::ONE.0..=Self::LATEST.0).contains(&number).then_some(Self(number))
+    }
+
     /// Returns the level that a program must understand to read a disk after this change.
     pub fn needed_for(op: &Op<PeerId>) -> Self {
         let of_piece = |piece: &Piece<PeerId>| match piece {
@@ -121,6 +126,9 @@ pub enum UpgradeError {
     /// The member has left.
     #[error(transparent)]
     Ended(#[from] Ended),
+    /// These members do not understand the level that was asked for.
+    #[error("some members are too old for level {0}: upgrade or stop {names}", names = list(.1))]
+    Unsupported(Level, Vec<Name>),
 }
 
 fn list(names: &[Name]) -> String {

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use chat::{Alert, AlertError, Annotation, FileId, Person};
-use group::service::{RunKey, RunName, RunState, StepDownError, VoterCount};
+use group::service::{Level, RunKey, RunName, RunState, StepDownError, VoterCount};
 use group::{Name, NameRefusal, Now, SayError};
 use history::MessageId;
 use keyspace::SessionId;
@@ -124,7 +124,13 @@ impl Member {
 
     /// Raises the group to the highest level that all its members understand. [`Output::Upgraded`] follows.
     pub fn upgrade(&mut self, request: u64, now: Now) {
-        match Upgrade::begin(&mut self.group, now) {
+        self.upgrade_to(request, self.group.default_upgrade_goal(), now);
+    }
+
+    /// Raises the group to `goal`, unless it has reached that. [`Output::Upgraded`] follows.
+    #[doc(hidden)]
+    pub fn upgrade_to(&mut self, request: u64, goal: Level, now: Now) {
+        match Upgrade::begin(goal, &mut self.group, now) {
             Ok(upgrade) => self.operations.add(request, Operation::Upgrade(upgrade)),
             Err(error) => self.outbox.push_back(Output::Upgraded(request, Err(error))),
         }

@@ -14,9 +14,9 @@ pub(crate) struct Upgrade {
 }
 
 impl Upgrade {
-    pub(crate) fn begin(group: &mut Group, now: Now) -> Result<Self, UpgradeError> {
-        group.upgrade(now)?;
-        Ok(Self { goal: group.attainable_level(), deadline: now.instant + confirm_timeout(group) })
+    pub(crate) fn begin(goal: Level, group: &mut Group, now: Now) -> Result<Self, UpgradeError> {
+        group.upgrade_to(goal, now)?;
+        Ok(Self { goal, deadline: now.instant + confirm_timeout(group) })
     }
 
     pub(super) fn verdict(&self, group: &Group, now: Instant) -> Option<Result<Level, UpgradeError>> {

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use folkmoot::{Index, MessageId, Name, RoomChange, text};
+use folkmoot::{Index, Level, MessageId, Name, RoomChange, text};
 
 /// The arguments of a command, in the form of a front end: programs name them, and a person types them in their order.
 ///
@@ -114,6 +114,13 @@ pub(crate) enum PeopleCommand {
     Remove(String),
     /// Closes the guest URL to newcomers (true), or opens it.
     SetClosed(bool),
+}
+
+/// Parses the number of a level that this version understands.
+pub(crate) fn level(given: &str) -> Result<Level, String> {
+    given.parse().ok().and_then(Level::new).ok_or_else(|| {
+        format!("`{}` is not a level that this version knows: choose from 1 to {}", text::quote(given), Level::LATEST)
+    })
 }
 
 pub(super) fn parse<T: FromStr<Err: Display>>(given: &str, what: &str) -> Result<T, String> {

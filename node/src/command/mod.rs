@@ -28,9 +28,11 @@ pub(crate) mod wire;
 use std::path::PathBuf;
 
 use folkmoot::{
-    AccountError, FileId, Index, MessageId, MessageKey, Node, PeerId, Person, Query, Status, Timestamp, User, VoteError,
+    AccountError, FileId, Index, Level, MessageId, MessageKey, Node, PeerId, Person, Query, Status, Timestamp, User,
+    VoteError,
 };
 
+pub(crate) use self::arguments::level;
 pub(crate) use self::arguments::{Arguments, Motion, RoomCommand, Target};
 use self::arguments::{HookCommand, PeopleCommand};
 pub(crate) use self::author::Author;
@@ -104,7 +106,7 @@ pub(crate) enum Command {
     StepDown {
         heir: Option<String>,
     },
-    Upgrade,
+    Upgrade(Option<Level>),
     Voters(usize),
     Locks,
     Unlock(String),
@@ -238,7 +240,7 @@ impl Command {
                 (MembersOnly, false)
             }
             Self::InviteAll | Self::Streamed(_) => (MembersOnly, false),
-            Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } | Self::Upgrade | Self::Voters(_) => {
+            Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } | Self::Upgrade(_) | Self::Voters(_) => {
                 (MembersOnly, true)
             }
             Self::Send { .. }
@@ -376,7 +378,8 @@ impl Command {
             Self::Locks => reports::locks(node.locks().await?),
             Self::Unlock(name) => requests::unlock(node, name).await?,
             Self::Runs => reports::runs(node).await?,
-            Self::Upgrade => Reply::Upgraded { level: node.upgrade().await? },
+            Self::Upgrade(None) => Reply::Upgraded { level: node.upgrade().await? },
+            Self::Upgrade(Some(goal)) => Reply::Upgraded { level: node.upgrade_to(goal).await? },
             Self::Held(_) | Self::Streamed(_) => {
                 return Err(CommandError::Invalid("only the control socket takes this command".into()));
             }

@@ -229,8 +229,11 @@ pub(crate) enum Reply {
 }
 
 fn upgraded(level: Level) -> String {
+    if level == Level::ONE {
+        return "the group is at level 1, and can still go back to version 0.1.1".into();
+    }
     if level < Level::LATEST {
-        let rest = "level 3 needs version 0.1.3 at every member, and `status` shows their versions";
+        let rest = "if you want level 3, check with `status` that every member has version 0.1.3 or later";
         return format!("the group is at level {level}, and there is no way back to version 0.1.1; {rest}");
     }
     format!("the group is at level {level}, and there is no way back to version 0.1.2")

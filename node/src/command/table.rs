@@ -5,7 +5,7 @@ mod readers;
 use group::service::VoterCount;
 
 use self::readers::{history, hook, key, person, react, room, say, search, web};
-use super::arguments::{Arguments, parse};
+use super::arguments::{Arguments, level, parse};
 use super::error::BadCommand;
 use super::held::{self, Held};
 use super::{Command, Streamed};
@@ -160,9 +160,11 @@ pub(crate) static COMMANDS: &[Definition] = &[
     })
     .in_shell(&["name"], "Hand the lead over, to NAME or to the next that can work")
     .waits(Wait::AtLength),
-    define("upgrade", "", "raises a group with fixed voters to a higher level, for good", |_| Ok(Command::Upgrade))
-        .in_shell(&[], "Raise the group's level; there is no way back to earlier versions")
-        .waits(Wait::AtLength),
+    define("upgrade", "", "raises a group with fixed voters to a higher level, for good", |given| {
+        Ok(Command::Upgrade(given.number("to")?.map(|number| level(&number.to_string())).transpose()?))
+    })
+    .in_shell(&[], "Raise the group's level; there is no way back to earlier versions")
+    .waits(Wait::AtLength),
     define("voters", "COUNT", "changes the number of fixed voters to 1, 3, 5 or 7", |given| {
         let count = given.number("count")?.ok_or("the number of voters is missing: give 1, 3, 5 or 7")?;
         count.to_string().parse::<VoterCount>().map(|count| Command::Voters(count.get())).map_err(|why| why.to_string())

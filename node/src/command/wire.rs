@@ -3,6 +3,7 @@
 //! The two may be of different versions. So a field that some release lacks is optional, unknown fields are ignored, and
 //! each enum has a variant for words that it does not know. Fields stand in the order in which releases write them.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use folkmoot::{FindingKind, KeptState};
@@ -99,6 +100,14 @@ pub(crate) struct Leadership {
     pub(crate) fence: Option<String>,
     /// Whether the member holds the lease. Version 0.1.0 does not say.
     pub(crate) lease: Option<bool>,
+}
+
+/// The part of the reply to `status` that tells the member's own version.
+#[derive(Debug, Deserialize)]
+pub(crate) struct Versions {
+    pub(crate) name: String,
+    #[serde(default)]
+    pub(crate) versions: BTreeMap<String, String>,
 }
 
 /// The reply to `history` and `search`: messages, the oldest first.

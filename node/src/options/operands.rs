@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use structopt::clap::{App, Arg, ArgMatches};
 
 use super::values::{count, voters};
-use crate::command::Definition;
+use crate::command::{Definition, level};
 
 /// Returns the subcommand for a command, if the shell has one.
 pub(super) fn subcommand<'a, 'b>(command: &Definition) -> Option<App<'a, 'b>> {
@@ -36,6 +36,9 @@ pub(super) fn fields(command: &Definition, given: &ArgMatches<'_>) -> Value {
         if let Some(text) = words(argument) {
             fields[field] = json!(text);
         }
+    }
+    if let Some(goal) = given.value_of("level") {
+        fields["to"] = json!(level(goal).ok());
     }
     let flags = ["keep", "moderator"].into_iter().filter(|flag| given.is_present(flag));
     for switch in flags.chain(given.value_of("switch")) {
@@ -86,6 +89,13 @@ fn own_arguments(command: &str) -> Vec<Arg<'static, 'static>> {
         ],
         "msg" => vec![stdin, option("--keep 'Let the message wait at this member if its recipient is away'")],
         "edit" => vec![stdin],
+        "upgrade" => vec![
+            Arg::with_name("level")
+                .long("to")
+                .value_name("LEVEL")
+                .validator(|text| level(&text).map(drop))
+                .help("Stop at this level [default: 3, or 2 beside a 0.1.2 member]"),
+        ],
         "history" => vec![filter, option("--full 'Do not fold alerts to their headlines in a terminal'")],
         "search" | "files" => vec![filter],
         "topic" => vec![room("The room whose topic is meant [default: main]")],

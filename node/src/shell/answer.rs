@@ -6,8 +6,11 @@ use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
+use crate::command::BadCommand;
+use crate::command::json::{Wishes, failure};
 use crate::command::wire::{Cause, Failed, Kind};
-use crate::process::exit::AskError;
+use crate::process::exit::{AskError, Failure};
+use crate::stdio::stdout;
 
 /// The answer to a command, or an event that comes before it.
 #[derive(Debug, Deserialize)]
@@ -38,6 +41,20 @@ impl Answer {
     /// Takes a line that this process has made in the member's place.
     pub(super) fn of(line: String) -> Self {
         Self::parse(line).expect("this program's own lines have an event")
+    }
+
+    /// Refuses a command in the place of a member that is too old for it.
+    pub(super) fn unknown_command(why: &str) -> Self {
+        let wishes = Wishes { reference: None, shown: false };
+        Self::of(failure(&wishes, &BadCommand::Unknown(why.into()).into()))
+    }
+
+    /// Fails if a preliminary question was refused. With `json`, the refusal is printed like any other.
+    pub(super) fn require(&self, json: bool) -> Result<(), Failure> {
+        if json && self.failed().is_some() {
+            stdout::print(&self.line)?;
+        }
+        Ok(self.check()?)
     }
 
     /// Returns the fields of a reply.

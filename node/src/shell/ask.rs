@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::answer::Answer;
 use super::find::find;
 use super::member::Member;
-use super::{fetch, pages, rooms, send};
+use super::{fetch, pages, rooms, send, upgrade};
 use crate::command::paging::USUAL_LINES;
 use crate::command::text::history;
 use crate::command::wire::{Closed, Diagnosis, Finding, Leadership, Sent, SentState, Text};
@@ -52,6 +52,9 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
             let mut member = find(&target)?;
             if rooms::are_needed(name, &fields) {
                 rooms::require(&mut member, json)?;
+            }
+            if name == "upgrade" && fields.get("to").is_some() {
+                upgrade::require_goals(&mut member, json)?;
             }
             let answer = whole_answer(&mut member, &fields, handling)?;
             if handling.report == Report::Events {

@@ -21,6 +21,7 @@ mod rooms;
 pub(crate) mod secret;
 mod send;
 mod streams;
+mod upgrade;
 mod writeback;
 
 pub(crate) use self::ask::ask;

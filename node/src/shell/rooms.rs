@@ -4,10 +4,7 @@ use serde_json::{Value, json};
 
 use super::answer::Answer;
 use super::member::Member;
-use crate::command::BadCommand;
-use crate::command::json::{Wishes, failure};
 use crate::process::exit::Failure;
-use crate::stdio::stdout;
 
 const TOO_OLD: &str = "nothing was done: this member is too old for rooms, reactions and edits, so upgrade it";
 
@@ -16,13 +13,9 @@ const TOO_OLD: &str = "nothing was done: this member is too old for rooms, react
 pub(super) fn require(member: &mut Member, json: bool) -> Result<(), Failure> {
     let mut answer = member.ask(&json!({ "do": "room", "name": "main" }))?;
     if answer.is_unknown_command() {
-        let wishes = Wishes { reference: None, shown: false };
-        answer = Answer::of(failure(&wishes, &BadCommand::Unknown(TOO_OLD.into()).into()));
+        answer = Answer::unknown_command(TOO_OLD);
     }
-    if json && answer.failed().is_some() {
-        stdout::print(&answer.line)?;
-    }
-    Ok(answer.check()?)
+    answer.require(json)
 }
 
 /// Returns true if only a member that knows rooms can carry out this command.

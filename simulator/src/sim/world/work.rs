@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use group::service::VotersError;
+use group::service::{Level, VotersError};
 
 use super::World;
 use crate::invariants::work::{self, Host, Truth};
@@ -55,6 +55,11 @@ impl World {
             has_begun
         };
         self.drive(host, upgrade) == Some(true)
+    }
+
+    /// Runs `upgrade --to`.
+    pub fn upgrade_to(&mut self, host: HostId, goal: Level) {
+        self.drive(host, |driver| driver.step_member(|member, now| member.upgrade_to(0, goal, now)));
     }
 
     /// Runs `voters N`, and returns the number of the request. Returns `None` unless an unpaused member runs on that host.

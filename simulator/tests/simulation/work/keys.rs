@@ -110,6 +110,29 @@ fn a_claimant_that_vanishes_before_its_verdict_is_not_reported_as_the_runner() {
 }
 
 #[test]
+fn an_upgrade_to_level_2_stays_there_through_restarts() {
+    let (mut world, hosts) = loud_world(1, 3);
+    let all_have = |world: &World, level| hosts.iter().all(|host| world.group(*host).unwrap().level() == level);
+    let restart_all = |world: &mut World| {
+        hosts.iter().for_each(|host| world.crash(*host));
+        recover(world, &hosts);
+        world.run(SECOND * 5);
+    };
+    world.mutate(Mutation::Swallow("Levels"));
+    recover(&mut world, &hosts);
+    world.upgrade_to(hosts[0], Level::THREE);
+    world.mend();
+    restart_all(&mut world);
+    assert!(all_have(&world, Level::ONE), "a refusal changes nothing");
+    for goal in [Level::TWO, Level::THREE] {
+        world.upgrade_to(hosts[1], goal);
+        world.run(SECOND);
+        restart_all(&mut world);
+        assert!(all_have(&world, goal), "{goal}");
+    }
+}
+
+#[test]
 fn an_upgrade_keeps_the_keys_and_the_job_and_reaches_a_member_that_restarts() {
     let (mut world, hosts) = loud_world(1, 3);
     let level = |world: &World, host| world.group(host).unwrap().level();
