@@ -428,11 +428,11 @@ impl Overlay {
         }
     }
 
-    /// Returns the lost peers that closed their link to this one and have not reported that, as a live peer would.
+    /// Returns the lost peers that have not reported the end of a link, as a live peer would, although its other end has.
     /// New links are announced late, so the news of one can arrive after the peer at its end has died.
     fn presumed_dead(&self) -> FixedBitSet {
-        let closed = self.lost.keys().filter(|peer| self.ended.get(peer) == Some(&Unreachable::Ended));
-        closed.filter_map(|peer| self.table.number(*peer)).filter(|number| self.table.lists(*number, ME)).collect()
+        let lost = self.lost.keys().filter_map(|peer| self.table.number(*peer));
+        lost.filter(|number| self.table.is_outdated(*number)).collect()
     }
 
     fn why_lost(&self, number: usize) -> Unreachable {

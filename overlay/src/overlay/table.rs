@@ -33,6 +33,8 @@ struct Place {
     listed: FixedBitSet,
     /// The listed peers that list it as well.
     edges: FixedBitSet,
+    /// The listed peers that have reported the end of their edge to it.
+    dropped_by: FixedBitSet,
 }
 
 /// The parts of a link state other than the links.
@@ -62,7 +64,13 @@ impl Table {
         if number == MAX_PEERS {
             return None;
         }
-        self.places.push(Place { id, state: None, listed: FixedBitSet::new(), edges: FixedBitSet::new() });
+        self.places.push(Place {
+            id,
+            state: None,
+            listed: FixedBitSet::new(),
+            edges: FixedBitSet::new(),
+            dropped_by: FixedBitSet::new(),
+        });
         self.numbers.insert(id, number);
         Some(number)
     }
@@ -110,6 +118,10 @@ impl Table {
         for other in self.places[number].listed.clone().ones() {
             self.list(number, other, false);
         }
+        // It has reported nothing, and its neighbours may rightly go on listing it.
+        for place in &mut self.places {
+            set(&mut place.dropped_by, number, false);
+        }
         self.stated -= usize::from(self.places[number].state.is_some());
         self.places[number].state = None;
         self.live.grow(number + 1);
@@ -118,6 +130,12 @@ impl Table {
 
     /// Records that `a` lists `b` as its neighbour, or no longer does.
     pub(super) fn list(&mut self, a: usize, b: usize, listed: bool) {
+        if self.lists(a, b) == listed {
+            return;
+        }
+        let ends_edge = self.places[a].edges.contains(b);
+        set(&mut self.places[b].dropped_by, a, ends_edge);
+        set(&mut self.places[a].dropped_by, b, false);
         set(&mut self.places[a].listed, b, listed);
         let edge = listed && self.places[b].listed.contains(a);
         set(&mut self.places[a].edges, b, edge);
@@ -137,6 +155,11 @@ impl Table {
 
     pub(super) fn lists(&self, a: usize, b: usize) -> bool {
         self.places[a].listed.contains(b)
+    }
+
+    /// Returns true if a peer still lists a link that the other end has given up.
+    pub(super) fn is_outdated(&self, number: usize) -> bool {
+        !self.places[number].dropped_by.is_clear()
     }
 
     /// Returns the peers that a peer lists.
@@ -177,6 +200,10 @@ impl Table {
             for neighbour in self.listed(number).ones() {
                 let neighbour = table.place(self.id(neighbour))?;
                 table.list(to, neighbour, true);
+            }
+            for neighbour in self.places[number].dropped_by.ones() {
+                let neighbour = table.place(self.id(neighbour))?;
+                table.places[to].dropped_by.grow_and_insert(neighbour);
             }
         }
         Some(table)

@@ -129,6 +129,11 @@ impl Owners {
         self.owners.get(&run).map_or((0, 0), |owner| (owner.departures.values().sum(), owner.leaders))
     }
 
+    /// Returns the greatest number of times that any owner was told of a member's departure.
+    pub fn most_departures(&self, member: PeerId) -> u32 {
+        self.owners.values().filter_map(|owner| owner.departures.get(&member).copied()).max().unwrap_or(0)
+    }
+
     /// Looks whether what an owner was told is what is.
     ///
     /// # Errors

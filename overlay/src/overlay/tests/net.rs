@@ -85,6 +85,15 @@ impl Net {
         }
     }
 
+    /// Ends a peer without a goodbye. What it has sent still arrives.
+    pub(super) fn kill(&mut self, n: u128) {
+        self.peers.remove(&id(n));
+        self.links.retain(|(a, b)| *a != id(n) && *b != id(n));
+        for (_, queue) in self.queues.iter_mut().filter(|((from, _), _)| *from == id(n)) {
+            queue.push_back(Sent::Down(Unreachable::Ended));
+        }
+    }
+
     /// Makes a peer say goodbye to all, and ends it.
     pub(super) fn leave(&mut self, n: u128) {
         let version = self.peer(n).leave();

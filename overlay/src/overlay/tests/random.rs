@@ -31,6 +31,17 @@ fn act() -> impl Strategy<Value = Act> {
     ]
 }
 
+/// The size of a mesh whose links are still coming up.
+const FORMING: u128 = 5;
+
+fn forming() -> impl Strategy<Value = Act> {
+    prop_oneof![
+        2 => (1..=FORMING, 1..=FORMING).prop_map(|(a, b)| Act::Link(a, b)),
+        20 => (0usize..100).prop_map(Act::Deliver),
+        3 => (0u64..50).prop_map(Act::Pass),
+    ]
+}
+
 fn linked(net: &Net, a: u128, b: u128) -> bool {
     net.links.contains(&(id(a.min(b)), id(a.max(b))))
 }
@@ -100,6 +111,26 @@ fn events(events: &[Event]) -> BTreeSet<PeerId> {
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 400, ..ProptestConfig::default() })]
+
+    #[test]
+    fn no_news_from_others_brings_back_a_peer_that_died_while_the_mesh_formed(
+        before in proptest::collection::vec(forming(), 0..150),
+        after in proptest::collection::vec(forming(), 50),
+    ) {
+        let mut net = Net::new(FORMING);
+        (2..=FORMING).for_each(|n| net.link(1, n));
+        net.settle();
+        before.into_iter().for_each(|act| apply(&mut net, act, &mut 1));
+        net.kill(FORMING);
+        after.into_iter().for_each(|act| apply(&mut net, act, &mut 1));
+        net.repair();
+        for n in 1..FORMING {
+            let events = net.events(n);
+            let gone = events.iter().position(|it| matches!(it, Event::Unreachable { peer, .. } if *peer == id(FORMING)));
+            let is_back = |it: &Event| matches!(it, Event::Reachable { peer, direct: false } if peer.id == id(FORMING));
+            prop_assert!(gone.is_some_and(|at| !events[at..].iter().any(is_back)), "at {}: {:?}", n, events);
+        }
+    }
 
     #[test]
     fn reachability_comes_to_be_what_the_links_are(acts in proptest::collection::vec(act(), 1..200)) {

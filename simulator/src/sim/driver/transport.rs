@@ -138,6 +138,7 @@ impl Driver<'_> {
                 self.deliver(from, frame.kind, frames);
             }
             Payload::Relayed(relay, frame) => self.handle_relayed(relay, frame),
+            Payload::Links(_) if self.is_leftover(end, from) => {}
             Payload::Links(message) => {
                 let message = self.mutations.incoming(self.host(), Rc::unwrap_or_clone(message));
                 self.process.overlay.handle_message(from, message, now);
@@ -150,6 +151,11 @@ impl Driver<'_> {
             }
             Payload::End => self.close(end, Unreachable::Ended),
         }
+    }
+
+    /// Returns true if a lost peer has closed this link already. The real transport ignores its gossip too.
+    fn is_leftover(&self, end: LinkEnd, peer: PeerId) -> bool {
+        self.network.is_read_closed(end) && self.process.overlay.knows(peer) && !self.process.overlay.is_reachable(peer)
     }
 
     /// Returns `first` and the frames that arrive over the same link at the same instant, as one read would.

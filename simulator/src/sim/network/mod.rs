@@ -335,6 +335,11 @@ impl Network {
 
     // Queries.
 
+    /// Returns true if the other end has closed the connection, so that only what it left behind can still arrive.
+    pub(super) fn is_read_closed(&self, at: LinkEnd) -> bool {
+        self.end(at.other()).is_closed
+    }
+
     pub(super) fn routes(&self) -> &Routes {
         &self.routes
     }

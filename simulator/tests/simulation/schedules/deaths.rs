@@ -29,6 +29,27 @@ fn kill_leader_until_one() {
 }
 
 #[test]
+fn a_member_that_dies_while_others_join_is_reported_gone_only_once() {
+    for seed in testkit::seeds("SIM", 1200, 100) {
+        let mut world = World::new(seed);
+        let mut hosts = world.group_of(2);
+        for _ in 0..3 {
+            let host = world.add_host();
+            world.start(&simulator::sim::Start::joining(host, &hosts[..2]));
+            hosts.push(host);
+        }
+        world.run(ms(20 + seed * 7 % 83));
+        let victim = hosts[seed as usize % hosts.len()];
+        let id = world.group(victim).expect("it runs").me().id;
+        world.crash(victim);
+        world.run(secs(1));
+        if world.invariants().owners.most_departures(id) > 1 {
+            world.fail(&format!("{victim} was reported gone, back and gone"));
+        }
+    }
+}
+
+#[test]
 fn kill_two_of_three_at_once() {
     // They must keep chatting; that they stop confirming waits for the log.
     let mut world = World::new(1);
