@@ -24,7 +24,7 @@ const MERGE_ALLOWANCE: usize = 128 * 1024;
 pub(super) struct Intake<P> {
     /// The weight of the entries learnt since this member fell behind.
     learnt: usize,
-    /// The weight of the live messages since then, for each peer that is not muted.
+    /// The weight of the live messages since then, or since a start with a backlog, for each peer that is not muted.
     pushed: BTreeMap<P, usize>,
     muted: BTreeSet<P>,
     /// The peers that were muted when this member last caught up.
@@ -53,13 +53,25 @@ impl<P: Peer> Intake<P> {
         }
     }
 
-    pub(super) fn note_pushed(&mut self, from: P, weight: usize, position: Position) {
-        if self.muted.contains(&from) {
-            return;
+    pub(super) fn note_pushed(&mut self, from: P, weight: usize) {
+        if !self.muted.contains(&from) {
+            *self.pushed.entry(from).or_default() += weight;
         }
-        *self.pushed.entry(from).or_default() += weight;
+    }
+
+    pub(super) fn forget_pushed(&mut self) {
+        self.pushed.clear();
+    }
+
+    /// Returns true if live messages have exceeded their share.
+    pub(super) fn is_crowded(&self, position: Position) -> bool {
         let allowance = if position == Position::Merging { MERGE_ALLOWANCE } else { ALLOWANCE };
-        if self.pushed.values().sum::<usize>() > allowance + self.learnt / LEARNT_PER_LIVE_BYTE
+        self.pushed.values().sum::<usize>() > allowance + self.learnt / LEARNT_PER_LIVE_BYTE
+    }
+
+    /// Mutes authors until the others are within that share.
+    pub(super) fn mute_heaviest(&mut self, position: Position) {
+        while self.is_crowded(position)
             && let Some((&heaviest, _)) = self.pushed.iter().max_by_key(|(_, weight)| **weight)
         {
             self.pushed.remove(&heaviest);

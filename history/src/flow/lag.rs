@@ -49,6 +49,8 @@ pub(super) struct Lag<P> {
     latest: Option<Mark>,
     /// When this member first knew a leader.
     joined_at: Option<Instant>,
+    /// True until this member first knows whether it is behind.
+    is_starting: bool,
     /// When this member first came close to the leader after it had fallen behind.
     close_at: Option<Instant>,
     caught_up_at: Option<Instant>,
@@ -70,6 +72,7 @@ impl<P: Peer> Lag<P> {
             marks: VecDeque::new(),
             latest: None,
             joined_at: None,
+            is_starting: true,
             close_at: None,
             caught_up_at: None,
             relapsed_at: None,
@@ -104,11 +107,28 @@ impl<P: Peer> Lag<P> {
         }
     }
 
-    pub(super) fn review(&mut self, log: &Log<P>, now: Instant) {
+    /// `is_crowded` says that live messages take more of the link than a member that is behind would allow.
+    pub(super) fn review(&mut self, log: &Log<P>, is_crowded: bool, now: Instant) {
         if self.leader != log.leader() {
-            *self = Self { leader: log.leader(), joined_at: self.joined_at.or(Some(now)), ..Self::new() };
+            *self = Self {
+                leader: log.leader(),
+                joined_at: self.joined_at.or(Some(now)),
+                is_starting: self.is_starting,
+                ..Self::new()
+            };
+        }
+        if self.is_starting
+            && is_crowded
+            && let Some(first) = self.marks.front_mut()
+        {
+            // Every live message that arrives while the lag is being measured will have to be fetched again.
+            first.at = first.at.min(now.checked_sub(log.heartbeat() * LAG_HEARTBEATS).unwrap_or(now));
         }
         let lag = self.measure(log, now);
+        let is_level = self.latest.is_some() && self.marks.is_empty();
+        if is_level || self.position != Position::InStep || log.established().is_some() {
+            self.is_starting = false;
+        }
         // The patience of slow links would not do as a limit, because it grows with the very queue that must be avoided.
         let limit = log.heartbeat() * LAG_HEARTBEATS;
         let is_close = lag < limit / 2;
@@ -133,6 +153,10 @@ impl<P: Peer> Lag<P> {
     /// Returns true if this member has fallen behind again soon after it had caught up.
     pub(super) fn has_relapsed(&self) -> bool {
         self.relapsed_at.is_some()
+    }
+
+    pub(super) fn is_starting(&self) -> bool {
+        self.is_starting
     }
 
     pub(super) fn position(&self) -> Position {

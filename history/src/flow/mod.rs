@@ -102,8 +102,8 @@ impl<P: Peer> Flow<P> {
 
     /// Counts messages that a peer has sent to the pool.
     pub(crate) fn note_received(&mut self, from: P, lines: &Batch) {
-        if self.is_behind() {
-            self.intake.note_pushed(from, lines.weight(), self.lag.position());
+        if self.is_behind() || self.lag.is_starting() {
+            self.intake.note_pushed(from, lines.weight());
         }
     }
 
@@ -115,7 +115,12 @@ impl<P: Peer> Flow<P> {
 
     /// Follows the log. Call it after every input. It needs no timer, because the pool's fires every second.
     pub(crate) fn review(&mut self, log: &mut Log<P>, now: Instant) {
-        self.lag.review(log, now);
+        self.lag.review(log, self.intake.is_crowded(Position::Behind), now);
+        if self.is_behind() {
+            self.intake.mute_heaviest(self.lag.position());
+        } else if !self.lag.is_starting() {
+            self.intake.forget_pushed();
+        }
         if self.is_merging() {
             self.rejoins_at = Some(now + 2 * log.patience());
         }

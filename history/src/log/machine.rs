@@ -249,6 +249,7 @@ impl<P: Peer> Log<P> {
 
     /// Does the same for a peer that has caught up.
     pub(crate) fn resume_entries(&mut self, peer: P) {
+        self.peers.pacing.note_caught_up(peer);
         if let Some(leading) = self.lead.leading_mut() {
             leading.resume(peer);
         }

@@ -48,7 +48,8 @@ impl Backlog {
         Ok(())
     }
 
-    fn missing_after(&self, time: Duration) -> f64 {
+    /// Returns the bytes that the member needs if its catch-up takes this long.
+    pub fn missing_after(&self, time: Duration) -> f64 {
         self.bytes as f64 + self.growth as f64 * time.as_secs_f64()
     }
 }

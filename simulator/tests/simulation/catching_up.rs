@@ -58,8 +58,12 @@ fn a_welcome_arrives_in_time_beside_live_messages() {
 
 #[test]
 fn the_first_seconds_after_a_return_do_not_waste_a_thin_link() {
-    let short_messages = Absence { authors: &[0, 1], bytes: 312, percent: 50, ..Absence::default() };
-    Absence { is_spare: true, bandwidth: MBIT / 4, ..short_messages }.must_be_made_up(65);
+    // These are the most wasteful loads. They need a margin to the limit of 1.5, or fresh seeds would fail by chance.
+    let spare = Absence { is_spare: true, authors: &[0, 1], bandwidth: MBIT / 4, percent: 50, ..Absence::default() };
+    for (seed, bytes) in [(65, 312), (1055, 2_000), (395, 30_000)] {
+        let ratio = Absence { bytes, ..spare }.must_be_made_up(seed);
+        assert!(ratio < 1.42, "seed {seed}: it received {ratio:.2} times what it lacked");
+    }
 }
 
 #[test]
@@ -246,7 +250,8 @@ impl Default for Absence {
 }
 
 impl Absence {
-    fn must_be_made_up(&self, seed: u64) {
+    /// Returns how many bytes the member received for each that it lacked.
+    fn must_be_made_up(&self, seed: u64) -> f64 {
         println!("{self:?}");
         let (mut world, hosts) = three_voters(seed);
         let member = if self.is_spare { world.add_host() } else { hosts[2] };
@@ -265,9 +270,11 @@ impl Absence {
         world.serve(member, Identity::Kept, 0);
         // With a fifth of the link to spare, what is written during one round trip takes five to make up.
         let lag = secs(1) + self.round_trip * 5;
-        must_come_within(&mut world, member, lag, Backlog { bytes: 6 * growth, growth, bandwidth: self.bandwidth });
+        let backlog = Backlog { bytes: 6 * growth, growth, bandwidth: self.bandwidth };
+        let ratio = must_come_within(&mut world, member, lag, backlog);
         must_keep_up(&mut world, member, secs(5));
         must_end_well(&mut world);
+        ratio
     }
 }
 
@@ -276,15 +283,18 @@ fn must_catch_up(world: &mut World, member: HostId, backlog: Backlog) {
     must_come_within(world, member, secs(1), backlog);
 }
 
-fn must_come_within(world: &mut World, member: HostId, lag: Duration, backlog: Backlog) {
+fn must_come_within(world: &mut World, member: HostId, lag: Duration, backlog: Backlog) -> f64 {
     world.forget_counts();
     let began = world.elapsed();
     let mut took = None;
     while took.is_none() && world.elapsed() - began < backlog.deadline() {
         took = reaches_the_others(world, member, lag).then(|| world.elapsed() - began);
     }
-    println!("caught up after {took:?} with {} bytes: {backlog:?}", world.received_by(member));
-    backlog.check(took, world.received_by(member)).unwrap_or_else(|what| world.fail(&what));
+    let received = world.received_by(member);
+    backlog.check(took, received).unwrap_or_else(|what| world.fail(&what));
+    let ratio = received as f64 / backlog.missing_after(world.elapsed() - began);
+    println!("caught up after {took:?} with {ratio:.2} times what was missing: {backlog:?}");
+    ratio
 }
 
 /// Checks for 20 s that a member never trails the others by more than `lag`.

@@ -49,10 +49,14 @@ impl<P: Peer> Learner<'_, P> {
         self.replica.see(theirs.seen);
         let is_reachable = self.peers.members().is_reachable(from);
         let is_news = is_reachable && self.peers.statuses().get(from).and_then(Standing::regime) != regime;
+        let mine = self.replica.decided_history();
         if is_reachable {
+            let is_arrival = self.peers.statuses().get(from).is_none();
+            if is_arrival && self.peers.is_elected() && (regime.is_none() || regime == mine) {
+                self.peers.pacing.note_arrival(from, decided, self.replica.prefix());
+            }
             self.peers.note(from, theirs, self.effects);
         }
-        let mine = self.replica.decided_history();
         let own_hash = self.replica.prefix().hash_at(decided);
         if own_hash == Some(hash) && self.peers.divergence.note_agreement(from, decided) {
             self.effects.review(Review::Quorum);

@@ -284,14 +284,23 @@ impl<P: Peer> Leading<P> {
         let sure = is_unrivalled() && self.has_fresh_quorum(replica, peers);
         effects.send_all(synced, LogMessage::Beat(Beat { ballot, regime, len, decided, sync: true, sure }));
         let sent_to_learners = std::mem::replace(&mut self.sent_to_learners, decided);
+        let beat = LogMessage::Beat(Beat { ballot, regime, len, decided, sync: false, sure });
         if sent_to_learners < decided
             && sent_to_learners >= replica.prefix().base()
             && let Some(batch) = replica.prefix().batch(sent_to_learners)
         {
-            effects.send_all(learners.iter().copied().filter(is_fed).collect(), LogMessage::Learn(batch));
+            let fed = learners.iter().copied().filter(is_fed);
+            // A peer reports its log only after its welcome, which can take seconds on a thin link.
+            let may_have_backlog = |peer: &P| peers.statuses().get(*peer).is_none() || peers.pacing.has_backlog(*peer);
+            let (fetching, in_step) = fed.partition(may_have_backlog);
+            effects.send_all(in_step, LogMessage::Learn(batch));
+            // One that has caught up from another source answers with a fetch, which ends its backlog.
+            if !beats {
+                effects.send_all(fetching, beat.clone());
+            }
         }
         if beats {
-            effects.send_all(learners, LogMessage::Beat(Beat { ballot, regime, len, decided, sync: false, sure }));
+            effects.send_all(learners, beat);
         }
     }
 

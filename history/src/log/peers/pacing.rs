@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use crate::log::entry::Peer;
 use crate::log::limits::{MAX_MESSAGE_BYTES, MAX_SYNC_BYTES};
 use crate::log::message::Lesson;
-use crate::log::replica::prefix::within;
+use crate::log::replica::prefix::{Prefix, within};
 
 /// The weight of the first batch: half a second at 256 kbit/s.
 const MIN_BATCH_BYTES: usize = 16 * 1024;
@@ -35,6 +35,8 @@ struct Pace {
     streak: u8,
     /// The entries that were sent before their fetch. It is empty while they are being read, or if they are the last.
     ahead: Option<Range<u64>>,
+    /// True from the arrival of a peer that lacks more than a batch, until it has reached the end of this log.
+    has_backlog: bool,
 }
 
 impl<P: Peer> Pacing<P> {
@@ -55,6 +57,26 @@ impl<P: Peer> Pacing<P> {
     /// Notes that a peer has fallen behind.
     pub(crate) fn note_behind(&mut self, peer: P) {
         self.0.entry(peer).or_insert(Pace::FIRST);
+    }
+
+    /// Notes how many entries a peer has on its arrival. It needs seconds to find out by itself that it is behind.
+    pub(crate) fn note_arrival(&mut self, peer: P, decided: u64, prefix: &Prefix<P>) {
+        let room = prefix.after(decided).try_fold(MIN_BATCH_BYTES, |room, piece| room.checked_sub(piece.weight()));
+        if room.is_none() {
+            self.0.entry(peer).or_insert(Pace::FIRST).has_backlog = true;
+        }
+    }
+
+    /// Notes that a peer has the latest entries, or that they are on their way to it.
+    pub(crate) fn note_caught_up(&mut self, peer: P) {
+        if let Some(pace) = self.0.get_mut(&peer) {
+            pace.has_backlog = false;
+        }
+    }
+
+    /// Returns true if a peer would have to discard new entries, because it lacks those before them.
+    pub(crate) fn has_backlog(&self, peer: P) -> bool {
+        self.0.get(&peer).is_some_and(|pace| pace.has_backlog)
     }
 
     /// Returns the index after which to send entries in answer to a fetch, unless all are under way.
@@ -82,6 +104,8 @@ impl<P: Peer> Pacing<P> {
             pace.last = Some((end, now));
             pace.ahead = pace.ahead.map(|_| batch.from..end);
             self.0.insert(peer, pace);
+        } else {
+            self.note_caught_up(peer);
         }
     }
 
@@ -100,7 +124,7 @@ impl<P: Peer> Pacing<P> {
 }
 
 impl Pace {
-    const FIRST: Self = Self { window: MIN_BATCH_BYTES, last: None, streak: 0, ahead: None };
+    const FIRST: Self = Self { window: MIN_BATCH_BYTES, last: None, streak: 0, ahead: None, has_backlog: false };
 
     /// Takes the time between two batches.
     fn adapt(&mut self, took: Duration) {
