@@ -242,15 +242,19 @@ impl Spread {
         if self.lossy {
             return Ok(());
         }
+        // For each process, when the first line that it lacks was said.
+        let mut first_lacking = BTreeMap::new();
         for line in &self.lines {
             let lacking = line.hearers & self.living & !line.shown;
             if lacking == 0 || now.saturating_duration_since(line.said) <= WITHIN {
                 continue;
             }
             for run in runs(lacking) {
-                let lacks_earlier = |other: &Line| other.said < line.said && other.shown & bit(run) == 0;
+                let first = first_lacking.entry(run).or_insert_with(|| {
+                    self.lines.iter().filter(|other| other.shown & bit(run) == 0).map(|other| other.said).min()
+                });
                 let follows =
-                    self.proposed_at.is_some_and(|at| at <= line.said) || self.lines.iter().any(lacks_earlier);
+                    self.proposed_at.is_some_and(|at| at <= line.said) || first.is_some_and(|at| at < line.said);
                 self.check_one(line, run, if follows { WITHIN + HOLD } else { WITHIN }, now)?;
             }
         }

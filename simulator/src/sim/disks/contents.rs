@@ -246,9 +246,10 @@ impl Contents {
     }
 
     fn decided_after(&self, index: u64) -> Vec<((u64, Session), Say)> {
-        let entries = (self.log.base + 1..=self.log.decided).zip(self.log.entries.iter());
-        let lines = entries.filter_map(|(at, entry)| match &*entry {
-            Entry::Line(say) if index < at => Some(((say.lamport, say.id.session), say.clone())),
+        let base = self.log.base;
+        let entries = (index.max(base)..self.log.decided).filter_map(|at| self.log.entries.get(at - base));
+        let lines = entries.filter_map(|entry| match &*entry {
+            Entry::Line(say) => Some(((say.lamport, say.id.session), say.clone())),
             _ => None,
         });
         lines.collect()
