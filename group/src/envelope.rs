@@ -3,7 +3,7 @@
 //! Each is a frame of its own: the byte [`ENVELOPE`], a `u16` tag, and the content. Members of version 0.1.0 drop all
 //! such frames, and later ones drop the tags they do not know. The content of a tag never changes.
 
-use history::{Ballot, DiskState, FlowMessage, Holes, Inquiry, Offer, Regime};
+use history::{Ballot, CompactLesson, DiskState, FlowMessage, Holes, Inquiry, Offer, Regime};
 use overlay::{DecodeError, PeerId, decode, encode};
 use serde::{Deserialize, Serialize};
 
@@ -53,6 +53,9 @@ pub(crate) const DOUBTS: u64 = 1024;
 /// The bit of a member whose layers honour accounts, and understand the envelopes about devices and pages.
 pub(crate) const PEOPLE: u64 = 2048;
 
+/// The bit of a member that understands tag 20.
+pub(crate) const COMPACT_LEARN: u64 = 4096;
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Envelope {
     /// Tag 0, the first message on each new contact, even before admission. A peer answers the first one it gets,
@@ -96,6 +99,8 @@ pub(crate) enum Envelope {
     Testimony(Testimony),
     /// Tag 19, urgent, whenever it changes, and once a second while either end is in doubt.
     Doubt(DoubtReport),
+    /// Tag 20, from the leader to members without a vote: decided entries that only name their long messages.
+    CompactLearn(Box<CompactLesson<PeerId>>),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -152,6 +157,7 @@ impl Envelope {
             Self::Flow(message) => encode(&(ENVELOPE, 17_u16, message)),
             Self::Testimony(testimony) => encode(&(ENVELOPE, 18_u16, testimony)),
             Self::Doubt(report) => encode(&(ENVELOPE, 19_u16, report)),
+            Self::CompactLearn(lesson) => encode(&(ENVELOPE, 20_u16, lesson)),
         }
     }
 
@@ -178,6 +184,7 @@ impl Envelope {
             [0, 17, content @ ..] => decode(content).map(Self::Flow),
             [0, 18, content @ ..] => decode(content).map(Self::Testimony),
             [0, 19, content @ ..] => decode(content).map(Self::Doubt),
+            [0, 20, content @ ..] => decode(content).map(Self::CompactLearn),
             _ => Err(DecodeError::FrameKind(ENVELOPE)),
         }
     }
@@ -301,6 +308,16 @@ pub(crate) mod tests {
                 format!("0200130001{two}01{two}{zero}{id}{one}{id}"),
             ),
         ]
+    }
+
+    #[test]
+    fn a_compact_lesson_keeps_its_bytes() {
+        // Its entries are those of `Compact`, which has golden bytes of its own.
+        let frame =
+            [&[2, 0, 20][..], &[0; 8], &[7; 16], &1_u64.to_be_bytes(), &[0], &[0; 8], &2_u64.to_be_bytes()].concat();
+        let envelope = Envelope::read(&frame[1..]).unwrap();
+        assert!(format!("{envelope:?}").ends_with("from: 1, hash: None, entries: CompactEntries([]), decided: 2 })"));
+        assert_eq!(envelope.to_frame().unwrap(), frame);
     }
 
     #[test]

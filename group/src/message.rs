@@ -205,6 +205,7 @@ impl Message {
             Self::Log(message) => message.kind(),
             Self::Claims(_) => "Claims",
             Self::Compact(_) => "Compact",
+            Self::Envelope(Envelope::CompactLearn(_)) => "CompactLearn",
             Self::Decisions(_) => "Decisions",
             Self::Envelope(Envelope::Renewal(_) | Envelope::Grant(..)) => "Lease",
             Self::Envelope(Envelope::Stance(..)) => "Stance",
@@ -223,7 +224,11 @@ impl Message {
             Self::Decisions(_) => true,
             Self::Envelope(envelope) => matches!(
                 envelope,
-                Envelope::Offers(_) | Envelope::Private(..) | Envelope::Vitals(_) | Envelope::Probe(_)
+                Envelope::Offers(_)
+                    | Envelope::Private(..)
+                    | Envelope::Vitals(_)
+                    | Envelope::Probe(_)
+                    | Envelope::CompactLearn(_)
             ),
             Self::Have(_) | Self::Pull | Self::Roster(_) | Self::Change(_) | Self::Join(_) | Self::Welcome(_) => false,
             Self::Refused { .. } | Self::Election(_) | Self::PrivateAck(_) | Self::Response(..) => false,

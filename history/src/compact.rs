@@ -6,12 +6,14 @@
 //! entries, as after any loss.
 
 mod inbox;
+mod lesson;
 mod naming;
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 pub(crate) use self::inbox::Inbox;
+pub use self::lesson::CompactLesson;
 pub(crate) use self::naming::Naming;
 use crate::batch::Stamp;
 use crate::early::Early;
@@ -33,9 +35,14 @@ pub(crate) struct Received<'a, P> {
 pub struct CompactAccept<P> {
     ballot: Ballot<P>,
     prev_len: u64,
-    pieces: Vec<CompactPiece<P>>,
+    pieces: CompactEntries<P>,
     decided: u64,
 }
+
+/// Entries in which some batches are only named.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(transparent)]
+struct CompactEntries<P>(Vec<CompactPiece<P>>);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 enum CompactPiece<P> {
@@ -63,6 +70,28 @@ impl<P: Peer> CompactAccept<P> {
     /// Leaves the chosen lines out of a message. Returns `None` if there are none.
     fn naming(message: &LogMessage<P>, is_known: impl Fn(&Batch) -> bool) -> Option<Self> {
         let LogMessage::Accept { ballot, prev_len, entries, decided } = message else { return None };
+        let pieces = CompactEntries::new(entries, is_known)?;
+        Some(Self { ballot: *ballot, prev_len: *prev_len, pieces, decided: *decided })
+    }
+
+    /// Returns true if the log needs these entries next, and a third member may still deliver lines that they name.
+    fn awaits_author(&self, received: Received<'_, P>, log: &Log<P>) -> bool {
+        log.follows(self.ballot)
+            && self.prev_len == log.accepted_len()
+            && self.pieces.awaits_author(self.ballot.peer, received, log)
+    }
+
+    /// Completes the message with received lines. Without them, or if they are not exactly the named ones, the
+    /// result has no entries, and the log asks for them.
+    fn complete(self, received: Option<Received<'_, P>>) -> LogMessage<P> {
+        let Self { ballot, prev_len, pieces, decided } = self;
+        LogMessage::Accept { ballot, prev_len, entries: pieces.complete(received).unwrap_or_default(), decided }
+    }
+}
+
+impl<P: Peer> CompactEntries<P> {
+    /// Names the chosen batches. Returns `None` if there are none.
+    fn new(entries: &Entries<P>, is_known: impl Fn(&Batch) -> bool) -> Option<Self> {
         if !entries.batches().any(&is_known) {
             return None;
         }
@@ -70,44 +99,39 @@ impl<P: Peer> CompactAccept<P> {
             Some(lines) => CompactPiece::Known(KnownLines::new(lines)),
             None => CompactPiece::Whole(piece.clone()),
         };
-        let pieces = entries.pieces().map(compact).collect();
-        Some(Self { ballot: *ballot, prev_len: *prev_len, pieces, decided: *decided })
+        Some(Self(entries.pieces().map(compact).collect()))
     }
 
-    /// Returns true if the log needs these entries next, and a third member may still deliver lines that they name.
-    fn awaits_author(&self, received: Received<'_, P>, log: &Log<P>) -> bool {
+    /// Returns true if a member other than the leader may still deliver named lines.
+    fn awaits_author(&self, leader: P, received: Received<'_, P>, log: &Log<P>) -> bool {
         let is_under_way = |piece: &CompactPiece<P>| match piece {
             CompactPiece::Whole(_) => false,
             CompactPiece::Known(known) => {
-                !known.has_arrived(received)
-                    && log.reachable().any(|peer| peer != self.ballot.peer && known.stamp.is_from(peer))
+                !known.has_arrived(received) && log.reachable().any(|peer| peer != leader && known.stamp.is_from(peer))
             }
         };
-        log.follows(self.ballot) && self.prev_len == log.accepted_len() && self.pieces.iter().any(is_under_way)
+        self.0.iter().any(is_under_way)
     }
 
-    /// Returns roughly how many bytes the message takes in memory.
+    /// Returns roughly how many bytes they take in memory.
     fn weight(&self) -> usize {
         let weight = |piece: &CompactPiece<P>| match piece {
             CompactPiece::Whole(piece) => piece.weight(),
             CompactPiece::Known(_) => MIN_KNOWN_BYTES,
         };
-        self.pieces.iter().map(weight).sum()
+        self.0.iter().map(weight).sum()
     }
 
-    /// Completes the message with received lines. Without them, or if they are not exactly the named ones, the
-    /// result has no entries, and the log asks for them.
-    fn complete(self, received: Option<Received<'_, P>>) -> LogMessage<P> {
-        let Self { ballot, prev_len, pieces, decided } = self;
-        let count = pieces.len();
-        let found = pieces.into_iter().map_while(|piece| match piece {
+    /// Returns the whole entries, if exactly the named lines were received.
+    fn complete(self, received: Option<Received<'_, P>>) -> Option<Entries<P>> {
+        let count = self.0.len();
+        let found = self.0.into_iter().map_while(|piece| match piece {
             CompactPiece::Whole(piece) => Some(piece.normal()),
             CompactPiece::Known(known) => known.find(received?).map(Piece::Lines),
         });
         // A few names may stand for more lines than an honest message has.
         let entries = within_message(found);
-        let entries = if entries.pieces().count() == count { entries } else { Entries::default() };
-        LogMessage::Accept { ballot, prev_len, entries, decided }
+        (entries.pieces().count() == count).then_some(entries)
     }
 }
 
@@ -192,7 +216,7 @@ mod tests {
         let [row, single] = [&lines[..2], &lines[2..]].map(|lines| Batch::gather(lines.to_vec()).remove(0));
         let message = accept([Piece::Lines(row), note(), Piece::Lines(single)]);
         let compact = CompactAccept::new(&message, session()).unwrap();
-        let are_known = compact.pieces.iter().map(|piece| matches!(piece, CompactPiece::Known(_)));
+        let are_known = compact.pieces.0.iter().map(|piece| matches!(piece, CompactPiece::Known(_)));
         assert!(are_known.eq([true, false, true]));
         assert_eq!(completed(compact, &lines), message);
     }
@@ -220,7 +244,7 @@ mod tests {
         let lines = [line(0, 60_000, 1)];
         let CompactAccept { ballot, prev_len, pieces, decided } =
             CompactAccept::new(&accept(lines.iter().map(entry)), session()).unwrap();
-        let pieces = std::iter::repeat_n(pieces, 100).flatten().collect();
+        let pieces = CompactEntries(std::iter::repeat_n(pieces.0, 100).flatten().collect());
         let many = CompactAccept { ballot, prev_len, pieces, decided };
         assert_eq!(completed(many, &lines), accept([]));
     }

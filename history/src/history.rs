@@ -6,7 +6,7 @@ use std::time::Instant;
 use bytes::Bytes;
 
 use crate::batch::GrowingBatch;
-use crate::compact::{Inbox, Naming, Received};
+use crate::compact::{CompactLesson, Inbox, Naming, Received};
 use crate::confirmation::Confirmation;
 use crate::early::Early;
 use crate::event::HistoryEvent;
@@ -298,6 +298,7 @@ impl<P: Peer> History<P> {
             LogMessage::Ask { ballot, accepted, .. } if accepted == Some(ballot) && self.log.follows(ballot) => {
                 self.naming.handle_loss(from, now);
             }
+            LogMessage::Fetch { .. } => self.naming.handle_fetch(from, self.log.decided(), now),
             LogMessage::Beat(Beat { regime: Some(history), decided, .. }) => {
                 self.flow.handle_message(from, FlowMessage::Progress { history, decided }, &mut self.log, now);
             }
@@ -313,6 +314,13 @@ impl<P: Peer> History<P> {
     /// Handles a message from another log that names lines instead of having them.
     pub fn handle_compact(&mut self, from: P, accept: CompactAccept<P>, now: Instant) {
         self.inbox.push_compact(from, accept, now);
+        self.pump(now);
+    }
+
+    /// Does the same for decided entries.
+    #[doc(hidden)]
+    pub fn handle_lesson(&mut self, from: P, lesson: CompactLesson<P>, now: Instant) {
+        self.inbox.push_lesson(from, lesson, now);
         self.pump(now);
     }
 
@@ -400,6 +408,18 @@ impl<P: Peer> History<P> {
         now: Instant,
     ) -> Option<(Vec<P>, CompactAccept<P>)> {
         self.naming.split(transmit, can_wait, now)
+    }
+
+    /// Does the same for a leader's news of decided entries, and the receivers whose version `understands` the result.
+    #[doc(hidden)]
+    pub fn split_lesson(
+        &mut self,
+        transmit: &mut LogTransmit<P>,
+        understands: impl Fn(P) -> bool,
+        now: Instant,
+    ) -> Option<(Vec<P>, CompactLesson<P>)> {
+        self.log.established()?;
+        self.naming.split_lesson(transmit, understands, now)
     }
 
     /// Leaves own lines out of a message of this log, if all receivers most likely have them. Returns `None` otherwise.

@@ -75,6 +75,8 @@ pub use author::Author;
 pub use batch::Batch;
 pub use bodies::Bodies;
 pub use compact::CompactAccept;
+#[doc(hidden)]
+pub use compact::CompactLesson;
 pub use event::HistoryEvent;
 pub use flow::{Feed, FlowMessage};
 pub use history::History;

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use super::{CompactAccept, Received};
+use super::{CompactAccept, CompactLesson, Received};
 use crate::{Log, LogMessage, Peer};
 
 /// The longest wait while the leader may need this member's vote, so that a slow author cannot hold up the others.
@@ -35,6 +35,7 @@ struct Held<P> {
 #[derive(Clone, Debug)]
 enum Content<P> {
     Compact(CompactAccept<P>),
+    Lesson(CompactLesson<P>),
     Whole(Box<LogMessage<P>>),
 }
 
@@ -45,7 +46,11 @@ impl<P: Peer> Inbox<P> {
 
     pub(crate) fn push_compact(&mut self, from: P, accept: CompactAccept<P>, now: Instant) {
         self.decided = accept.decided;
-        self.push(from, accept.weight(), Content::Compact(accept), now);
+        self.push(from, accept.pieces.weight(), Content::Compact(accept), now);
+    }
+
+    pub(crate) fn push_lesson(&mut self, from: P, lesson: CompactLesson<P>, now: Instant) {
+        self.push(from, lesson.weight(), Content::Lesson(lesson), now);
     }
 
     /// Returns a message for the log, unless it has to wait behind an earlier one.
@@ -62,6 +67,9 @@ impl<P: Peer> Inbox<P> {
                 self.decided = beat.decided;
                 0
             }
+            // Either would show a gap, and the log would fetch the very entries that wait here.
+            LogMessage::Learn(lesson) if self.is_lesson_first() => lesson.entries.weight(),
+            LogMessage::Status { .. } if self.is_lesson_first() => 0,
             _ => return Some(message),
         };
         self.push(from, weight, Content::Whole(Box::new(message)), now);
@@ -70,36 +78,52 @@ impl<P: Peer> Inbox<P> {
 
     /// Returns the next message whose wait is over, with its sender.
     pub(crate) fn pop(&mut self, received: Received<'_, P>, log: &Log<P>, now: Instant) -> Option<(P, LogMessage<P>)> {
-        let may_wait = now < self.deadline(log)? && self.weight < MAX_BYTES;
-        if let Content::Compact(accept) = &self.queue.front()?.content
-            && may_wait
-            && accept.awaits_author(received, log)
-        {
-            return None;
-        }
-        let Held { from, content, weight, .. } = self.queue.pop_front()?;
-        self.weight -= weight;
-        let message = match content {
-            Content::Whole(message) => *message,
-            Content::Compact(accept) => {
-                // The log would not take the entries of another leader, so they are not worth the work.
-                let is_followed = accept.ballot.peer == from && log.follows(accept.ballot);
-                accept.complete(is_followed.then_some(received))
+        loop {
+            let may_wait = now < self.deadline(log)? && self.weight < MAX_BYTES;
+            if may_wait && self.queue.front()?.awaits_author(received, log) {
+                return None;
             }
-        };
-        Some((from, message))
+            let Held { from, content, weight, .. } = self.queue.pop_front()?;
+            self.weight -= weight;
+            let message = match content {
+                Content::Whole(message) => Some(*message),
+                Content::Lesson(lesson) => lesson.complete(from, received, log),
+                Content::Compact(accept) => {
+                    // The log would not take the entries of another leader, so they are not worth the work.
+                    let is_followed = accept.ballot.peer == from && log.follows(accept.ballot);
+                    Some(accept.complete(is_followed.then_some(received)))
+                }
+            };
+            if let Some(message) = message {
+                return Some((from, message));
+            }
+        }
     }
 
     /// Returns the time at which the first message stops waiting.
     pub(crate) fn deadline(&self, log: &Log<P>) -> Option<Instant> {
         let came = self.queue.front()?.came;
-        let is_decided_by_others = log.accepted_len() < self.decided;
+        let is_decided_by_others = self.is_lesson_first() || log.accepted_len() < self.decided;
         Some(came + if is_decided_by_others { log.patience() } else { VOTE_WAIT })
+    }
+
+    fn is_lesson_first(&self) -> bool {
+        self.queue.front().is_some_and(|first| matches!(first.content, Content::Lesson(_)))
     }
 
     fn push(&mut self, from: P, weight: usize, content: Content<P>, now: Instant) {
         let weight = weight + MESSAGE_OVERHEAD;
         self.weight += weight;
         self.queue.push_back(Held { from, content, weight, came: now });
+    }
+}
+
+impl<P: Peer> Held<P> {
+    fn awaits_author(&self, received: Received<'_, P>, log: &Log<P>) -> bool {
+        match &self.content {
+            Content::Compact(accept) => accept.awaits_author(received, log),
+            Content::Lesson(lesson) => lesson.awaits_author(self.from, received, log),
+            Content::Whole(_) => false,
+        }
     }
 }

@@ -1,9 +1,9 @@
 //! The leader's choice of the followers to which it names messages instead of sending them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use super::{CompactAccept, is_worth_a_name};
+use super::{CompactAccept, CompactLesson, is_worth_a_name};
 use crate::{Batch, LogMessage, LogTransmit, Peer};
 
 /// The time for which a follower gets whole entries after it has lost some. During a flood, its pool may lack messages
@@ -17,17 +17,34 @@ const EXCUSE_TIME: Duration = Duration::from_secs(1);
 pub(crate) struct Naming<P> {
     whole_until: BTreeMap<P, Instant>,
     excused_until: BTreeMap<P, Instant>,
+    /// The decided length at each peer's last fetch. Entries up to there answer that fetch, and so must be whole.
+    fetched_through: BTreeMap<P, u64>,
+    /// The peers that were sent a compact lesson since their last fetch.
+    learners: BTreeSet<P>,
 }
 
 impl<P: Peer> Naming<P> {
     pub(crate) fn new() -> Self {
-        Self { whole_until: BTreeMap::new(), excused_until: BTreeMap::new() }
+        Self {
+            whole_until: BTreeMap::new(),
+            excused_until: BTreeMap::new(),
+            fetched_through: BTreeMap::new(),
+            learners: BTreeSet::new(),
+        }
     }
 
     /// Notes that a follower has asked for entries again, perhaps because it could not resolve a name.
     pub(crate) fn handle_loss(&mut self, follower: P, now: Instant) {
         if self.excused_until.get(&follower).is_none_or(|until| *until <= now) {
             self.whole_until.insert(follower, now + WHOLE_TIME);
+        }
+    }
+
+    /// Notes a fetch while this log has `decided` entries. That is how a member without a vote reports a loss.
+    pub(crate) fn handle_fetch(&mut self, peer: P, decided: u64, now: Instant) {
+        self.fetched_through.insert(peer, decided);
+        if self.learners.remove(&peer) {
+            self.handle_loss(peer, now);
         }
     }
 
@@ -40,6 +57,8 @@ impl<P: Peer> Naming<P> {
     pub(crate) fn forget(&mut self, follower: P) {
         self.whole_until.remove(&follower);
         self.excused_until.remove(&follower);
+        self.fetched_through.remove(&follower);
+        self.learners.remove(&follower);
     }
 
     /// Returns true if no follower needs whole entries.
@@ -60,8 +79,7 @@ impl<P: Peer> Naming<P> {
         let resolves = |follower: &P| {
             // The leader's messages travel ahead of their entries, whereas a third member's may arrive after them.
             let is_there = |lines: &Batch| lines.stamp().is_from(ballot.peer) || lines.stamp().is_from(*follower);
-            self.whole_until.get(follower).is_none_or(|until| *until <= now)
-                && (can_wait(*follower) || named().all(is_there))
+            self.suits(*follower, now) && (can_wait(*follower) || named().all(is_there))
         };
         let (resolving, others): (Vec<P>, Vec<P>) = transmit.to.iter().copied().partition(resolves);
         if resolving.is_empty() {
@@ -70,5 +88,26 @@ impl<P: Peer> Naming<P> {
         let accept = CompactAccept::naming(&transmit.message, is_worth_a_name)?;
         transmit.to = others;
         Some((resolving, accept))
+    }
+
+    /// Does the same for the news of decided entries.
+    pub(crate) fn split_lesson(
+        &mut self,
+        transmit: &mut LogTransmit<P>,
+        understands: impl Fn(P) -> bool,
+        now: Instant,
+    ) -> Option<(Vec<P>, CompactLesson<P>)> {
+        let LogMessage::Learn(lesson) = &transmit.message else { return None };
+        let is_news = |peer: &P| self.fetched_through.get(peer).is_none_or(|end| *end <= lesson.from);
+        let resolves = |peer: &P| understands(*peer) && is_news(peer) && self.suits(*peer, now);
+        transmit.to.iter().find(|peer| resolves(peer))?;
+        let compact = CompactLesson::new(lesson)?;
+        let resolving: Vec<P> = transmit.to.extract_if(.., |peer| resolves(peer)).collect();
+        self.learners.extend(&resolving);
+        Some((resolving, compact))
+    }
+
+    fn suits(&self, follower: P, now: Instant) -> bool {
+        self.whole_until.get(&follower).is_none_or(|until| *until <= now)
     }
 }

@@ -30,6 +30,7 @@ fn a_voter_catches_up_while_a_follower_writes_long_messages() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_voter_catches_up_while_a_follower_writes_short_messages() {
     Absence { authors: &[1], bytes: 150, bandwidth: MBIT / 4, ..Absence::default() }.must_be_made_up(4);
 }
@@ -164,6 +165,24 @@ fn a_thin_leader_does_not_repeat_what_a_follower_has_sent_to_all() {
         assert!(world.sent_by(hosts[0]) < world.sent_by(hosts[1]) / 3, "{:?}", world.counters());
         must_end_well(&mut world);
     }
+}
+
+#[test]
+fn a_member_without_a_vote_receives_a_long_message_once_or_fetches_it_if_its_author_is_slow() {
+    let (mut world, hosts) = three_voters(1);
+    let spare = world.add_host();
+    world.serve(spare, Identity::Lost, 0);
+    world.must_settle();
+    for author in [hosts[0], hosts[1]] {
+        world.forget_counts();
+        let bytes = write(&mut world, author, 30, 10_000);
+        assert_eq!(confirmed(&world, spare), confirmed(&world, hosts[0]));
+        assert!(world.received_by(spare) < bytes * 5 / 4, "{:?}", world.counters());
+    }
+    world.rule(Rule::new(Who::One(hosts[1]), Who::One(spare), secs(0)..secs(9), Verdict::Lose(1.0)));
+    write(&mut world, hosts[1], 1, 10_000);
+    assert!(reaches_the_others(&mut world, spare, secs(1)));
+    must_end_well(&mut world);
 }
 
 #[test]

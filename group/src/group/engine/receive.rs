@@ -116,7 +116,7 @@ impl Engine {
             | Message::Log(_)
             | Message::Compact(_)
             | Message::Private(_)
-            | Message::Envelope(Envelope::Private(..))
+            | Message::Envelope(Envelope::Private(..) | Envelope::CompactLearn(_))
                 if !membership.is_member() => {}
             Message::Pool(message) => cx.timeline.history_mut().handle_pool_message(from, message, now),
             Message::Log(message) => {
@@ -124,6 +124,9 @@ impl Engine {
                 cx.timeline.history_mut().handle_log_message(from, *message, now);
             }
             Message::Compact(accept) => cx.timeline.history_mut().handle_compact(from, *accept, now),
+            Message::Envelope(Envelope::CompactLearn(lesson)) => {
+                cx.timeline.history_mut().handle_lesson(from, *lesson, now)
+            }
             Message::Private(line) | Message::Envelope(Envelope::Private(_, line))
                 if !members.peers().is_private_session(from, line.id.session) =>
             {

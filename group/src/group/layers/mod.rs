@@ -37,7 +37,7 @@ use self::versions::Versions;
 use super::context::Context;
 use super::members::Members;
 use super::settings::Settings;
-use crate::envelope::{EXTENSIONS, Envelope, FLOW, NETWORKS};
+use crate::envelope::{EXTENSIONS, Envelope, NETWORKS};
 use crate::extension::Extension;
 use crate::fitness::Fitness;
 use crate::lease::{self, Action, Leasing, Record, Wish};
@@ -118,7 +118,7 @@ impl Layers {
 
     pub(super) fn handle_unreachable(&mut self, peer: PeerId, why: Unreachable, cx: &mut Context) {
         self.versions.handle_unreachable(peer);
-        cx.timeline.note_flow_control(peer, false);
+        cx.timeline.forget_features(peer);
         cx.outbox.extend(Extension::Lost(peer));
         self.recovery.handle_unreachable(peer, cx);
         self.pre_vote.handle_unreachable(peer);
@@ -144,7 +144,7 @@ impl Layers {
     ) {
         match envelope {
             Envelope::Hello(hello) => {
-                cx.timeline.note_flow_control(from, hello.features & FLOW != 0);
+                cx.timeline.note_features(from, hello.features);
                 if self.versions.handle_hello(from, &hello) {
                     self.greet(from, members, cx);
                 }
@@ -188,6 +188,7 @@ impl Layers {
             Envelope::Doubt(report) => self.doubts.handle_report(from, report, cx),
             // The engine gives these to other parts.
             Envelope::Private(..)
+            | Envelope::CompactLearn(_)
             | Envelope::Stance(..)
             | Envelope::Levels(_)
             | Envelope::Counts(_)

@@ -36,7 +36,7 @@ use super::output::Output;
 use super::peers::{Peers, run_of};
 use super::settings::Settings;
 use crate::body::Body;
-use crate::envelope::Envelope;
+use crate::envelope::{COMPACT_LEARN, Envelope, FLOW};
 use crate::error::BacklogFull;
 use crate::event::Event;
 use crate::fold::Fold;
@@ -83,8 +83,8 @@ pub(super) struct Timeline {
     quorum: Quorum,
     coalescing: Coalescing,
     activity: Activity,
-    /// The reachable peers whose versions have flow control.
-    flow_peers: BTreeSet<PeerId>,
+    /// The feature bits in the hello of each reachable peer.
+    features: BTreeMap<PeerId, u64>,
     /// The entries after the welcome's that were decided along with some of those.
     later: Option<Decided>,
     /// The voters that are back under another id, so that nobody misses them.
@@ -117,7 +117,7 @@ impl Timeline {
                 history,
                 delivery,
                 quorum: Quorum::default(),
-                flow_peers: BTreeSet::new(),
+                features: BTreeMap::new(),
                 activity: Activity::new(now),
                 later: None,
                 excused: Vec::new(),
@@ -292,13 +292,12 @@ impl Timeline {
         self.quorum.name_missing(peers, outbox);
     }
 
-    /// Notes whether a peer takes part in flow control.
-    pub(super) fn note_flow_control(&mut self, peer: PeerId, takes_part: bool) {
-        if takes_part {
-            self.flow_peers.insert(peer);
-        } else {
-            self.flow_peers.remove(&peer);
-        }
+    pub(super) fn note_features(&mut self, peer: PeerId, features: u64) {
+        self.features.insert(peer, features);
+    }
+
+    pub(super) fn forget_features(&mut self, peer: PeerId) {
+        self.features.remove(&peer);
     }
 
     /// Sends the messages of the pool and of flow control. `partners` are the members in reach.
@@ -311,7 +310,7 @@ impl Timeline {
             outbox.multicast(to, Message::Pool(transmit.message));
         }
         while let Some((to, message)) = self.history.poll_flow_transmit() {
-            let receivers = partners.intersection(&self.flow_peers).copied();
+            let receivers = partners.iter().copied().filter(|peer| supports(&self.features, *peer, FLOW));
             let receivers = receivers.filter(|peer| to == To::All || to == To::One(*peer));
             outbox.multicast(receivers.collect(), Message::Envelope(Envelope::Flow(message)));
         }
@@ -336,9 +335,13 @@ impl Timeline {
             self.coalescing.push(transmit, now);
         }
         while let Some(mut transmit) = self.coalescing.poll_transmit(now) {
-            let can_wait = |peer| self.flow_peers.contains(&peer);
+            let can_wait = |peer| supports(&self.features, peer, FLOW);
             if let Some((to, accept)) = self.history.split_compact(&mut transmit, can_wait, now) {
                 outbox.multicast(to, Message::Compact(Box::new(accept)));
+            }
+            let understands = |peer| supports(&self.features, peer, COMPACT_LEARN);
+            if let Some((to, lesson)) = self.history.split_lesson(&mut transmit, understands, now) {
+                outbox.multicast(to, Message::Envelope(Envelope::CompactLearn(Box::new(lesson))));
             }
             outbox.multicast(transmit.to, Message::Log(Box::new(transmit.message)));
         }
@@ -439,4 +442,8 @@ fn describe(alarm: Alarm<PeerId>, peers: &Peers) -> String {
         }
         Alarm::Altered { index } => format!("the line #{index} is not what its author said"),
     }
+}
+
+fn supports(features: &BTreeMap<PeerId, u64>, peer: PeerId, feature: u64) -> bool {
+    features.get(&peer).is_some_and(|bits| bits & feature != 0)
 }

@@ -1,0 +1,46 @@
+//! The leader's news for members without a vote, which get entries only once they are decided.
+
+use serde::{Deserialize, Serialize};
+
+use super::{CompactEntries, Received, is_worth_a_name};
+use crate::log::{Lesson, RunningHash};
+use crate::{Log, LogMessage, Peer, Regime};
+
+/// A [`Learn`](LogMessage::Learn) without the messages that its receivers have from their authors.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CompactLesson<P> {
+    regime: Regime<P>,
+    from: u64,
+    hash: Option<RunningHash>,
+    entries: CompactEntries<P>,
+    decided: u64,
+}
+
+impl<P: Peer> CompactLesson<P> {
+    /// Returns `None` if no message is long enough to be worth a name.
+    pub(super) fn new(lesson: &Lesson<P>) -> Option<Self> {
+        let Lesson { regime, from, hash, ref entries, decided } = *lesson;
+        Some(Self { regime, from, hash, entries: CompactEntries::new(entries, is_worth_a_name)?, decided })
+    }
+
+    pub(super) fn weight(&self) -> usize {
+        self.entries.weight()
+    }
+
+    /// Returns true if the log needs these entries next, and a third member may still deliver messages that they name.
+    pub(super) fn awaits_author(&self, sender: P, received: Received<'_, P>, log: &Log<P>) -> bool {
+        self.is_next(sender, log) && self.entries.awaits_author(sender, received, log)
+    }
+
+    /// Returns the whole message if the log can use it. Otherwise it counts as lost, and the next beat causes a fetch.
+    pub(super) fn complete(self, sender: P, received: Received<'_, P>, log: &Log<P>) -> Option<LogMessage<P>> {
+        let received = self.is_next(sender, log).then_some(received);
+        let Self { regime, from, hash, entries, decided } = self;
+        Some(LogMessage::Learn(Lesson { regime, from, hash, entries: entries.complete(received)?, decided }))
+    }
+
+    fn is_next(&self, sender: P, log: &Log<P>) -> bool {
+        log.leader() == Some(sender) && self.from == log.decided()
+    }
+}
