@@ -106,6 +106,7 @@ fn rare_schedules_with_guests_come_to_rest() {
 /// A member that is far behind loses the answer to its fetch. A member on probation finds no quorum to try its links
 /// against. A voter's complaint about the leader's link outlives the congestion.
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn members_recover_promptly_once_a_slow_spell_is_over() {
     for seed in [1_798_600_016_218, 1_798_600_017_933, 1_798_600_018_921] {
         played(seed).unwrap();

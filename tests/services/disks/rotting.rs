@@ -10,6 +10,7 @@ use super::site::{ALL, Site, spoil};
 use crate::trio::{Trio, query, spawn};
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn two_rotten_voters_keep_the_quorum_and_start_over_one_after_the_other() {
     let site = with_a_stored_key(&[1, 2]);
     let ids = ALL.map(|at| site.trio.status(at)["id"].clone());

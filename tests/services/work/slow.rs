@@ -56,6 +56,7 @@ impl Hosts {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_slow_leader_of_a_quiet_group_makes_way_is_named_everywhere_and_returns_once_it_is_well() {
     let hosts = Hosts::start();
     hosts.set_sync_time(0, 1_300);

@@ -73,6 +73,7 @@ fn a_restarted_member_pages_a_call_behind_300_reactions() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_restarted_pager_of_accounts_pages_a_call_behind_300_reactions() {
     assert_reactions_bury_no_call("--notify-person", "ana");
 }

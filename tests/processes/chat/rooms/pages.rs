@@ -28,6 +28,7 @@ const LABELS: [(&str, &str); 15] = [
 ];
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn every_message_is_in_one_rooms_pages_with_and_without_a_disk() {
     let mut crew = Crew::with_rooms(&["alice"], &["db", "db-2", "ärger"]);
     crew.mesh.join("diskless");
