@@ -91,12 +91,10 @@ fn delivered_private_messages_outlast_a_flood_and_a_crash_but_are_in_no_backup_o
 #[test]
 fn a_bot_gets_an_order_until_it_has_acknowledged_it() {
     let mut crew = Crew::of(&["alice"]);
-    let [ana, bot] = ["ana", "bot"].map(|name| account(crew.peer("alice"), name));
-    let opening = |mut stream: EventStream| stream.through("the end of the opening", |event| event["ref"] == "status");
+    let bot = account(crew.peer("alice"), "bot");
     let mut stream = bot.follow_with_receipts();
-    let first = keep(&ana, "bot", "first");
-    keep(&ana, "bot", "second");
-    before("second", &mut stream);
+    let first = order(crew.peer("alice"), "first", &mut stream);
+    order(crew.peer("alice"), "second", &mut stream);
     done(&bot, &json!({"do": "seen", "message": first}));
     assert_eq!(texts(&opening(bot.follow_with_receipts()), "private"), ["second"]);
 
@@ -113,11 +111,10 @@ fn a_bot_gets_an_order_until_it_has_acknowledged_it() {
 #[test]
 fn a_bot_gets_an_order_that_it_has_skipped_again_but_none_that_it_has_acknowledged_elsewhere() {
     let mesh = mesh(&["alice", "bob"]);
-    let [ana, bot] = ["ana", "bot"].map(|name| account(mesh.peer("alice"), name));
-    let opening = |mut stream: EventStream| stream.through("the end of the opening", |event| event["ref"] == "status");
+    let alice = mesh.peer("alice");
+    let bot = account(alice, "bot");
     let mut stream = bot.follow_with_receipts();
-    let first = keep(&ana, "bot", "first");
-    before("first", &mut stream);
+    let first = order(alice, "first", &mut stream);
     let moved = bot.at(mesh.peer("bob"));
     let mut stream = moved.follow_with_receipts();
     before("first", &mut stream);
@@ -125,9 +122,8 @@ fn a_bot_gets_an_order_that_it_has_skipped_again_but_none_that_it_has_acknowledg
     eventually("alice knows of it", || texts(&opening(bot.follow_with_receipts()), "private").is_empty());
 
     let mut stream = bot.follow_with_receipts();
-    keep(&ana, "bot", "skipped");
-    let last = keep(&ana, "bot", "last");
-    before("last", &mut stream);
+    order(alice, "skipped", &mut stream);
+    let last = order(alice, "last", &mut stream);
     done(&bot, &json!({"do": "seen", "message": last}));
     assert_eq!(texts(&opening(bot.follow_with_receipts()), "private"), ["skipped"]);
 }
@@ -206,6 +202,16 @@ fn marks_are_only_for_guests_and_have_their_limits() {
 
 fn keep(author: &Visitor, to: &str, text: &str) -> Value {
     done(author, &json!({"do": "msg", "to": to, "text": text, "keep": true}))["message"].clone()
+}
+
+/// Sends the bot a private message without waiting for its receipt, and returns its id.
+fn order(sender: &Peer, text: &str, stream: &mut EventStream) -> Value {
+    sender.tell(json!({"do": "msg", "to": "bot", "text": text}));
+    stream.until(text, |event| event["event"] == "private" && event["text"] == text).1["id"].clone()
+}
+
+fn opening(mut stream: EventStream) -> Vec<Value> {
+    stream.through("the end of the opening", |event| event["ref"] == "status")
 }
 
 /// Sends ana a private message that does not wait. Returns its id if it is delivered.
