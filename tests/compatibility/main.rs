@@ -53,7 +53,8 @@ use crate::release::V0_1_0;
 #[test]
 fn the_gateway_answers_the_conversations_of_each_release_byte_for_byte() {
     for release in V0_1_0.and_later() {
-        let conversations = fs::read_to_string(release.path("docs/guide/vectors.txt")).unwrap();
+        let read = |path| fs::read_to_string(release.path(path));
+        let conversations = read("docs/reference/vectors.txt").or_else(|_| read("docs/guide/vectors.txt")).unwrap();
         for version in [&release.node(), program::node()] {
             let mut mesh = Cluster::empty();
             mesh.start(mesh.launch("alice").using(version).with("--gateway", 0)).ready();

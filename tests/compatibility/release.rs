@@ -1,7 +1,7 @@
 //! The releases that `scripts/compatibility` has built.
 
 use std::env;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Release {
@@ -38,6 +38,11 @@ impl Release {
 
     pub(crate) fn node(self) -> PathBuf {
         self.path("bin/node")
+    }
+
+    /// Returns true for this release's program, which need not be built.
+    pub(crate) fn is_node(self, program: &Path) -> bool {
+        program.ends_with(Path::new(self.commit).join("bin/node"))
     }
 
     pub(crate) fn kv(self) -> PathBuf {

@@ -66,7 +66,7 @@ fn the_routes_of_files_and_guests_keep_their_statuses_and_content() {
         assert_eq!(dora.get(&file).body, "notes");
         // 0.1.1 refused this with the status 200, which passed for a success. The error itself is the same.
         let mut oversized = upload(dora.token(), "?name=a", "Content-Length: 1000000000\r\n\r\n");
-        if version == V0_1_1.node() {
+        if V0_1_1.is_node(version) {
             oversized.status = 413;
         }
         for (case, answer) in [
