@@ -58,7 +58,8 @@ impl Pipes {
     fn of(id: Pid) -> Self {
         let mut pipes = Self::default();
         for link in fs::read_dir(format!("/proc/{}/fd", id.as_raw_nonzero())).into_iter().flatten().flatten() {
-            let (Ok(target), Ok(metadata)) = (fs::read_link(link.path()), link.metadata()) else { continue };
+            let Ok(target) = fs::read_link(link.path()) else { continue };
+            let Ok(metadata) = link.metadata() else { continue };
             if target.to_string_lossy().starts_with("pipe:") {
                 // The permissions of the link say which end is open.
                 let ends = if metadata.permissions().readonly() { &mut pipes.read } else { &mut pipes.written };
