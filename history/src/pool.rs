@@ -298,6 +298,13 @@ impl<P: Copy + Ord + Debug> Pool<P> {
         lines.into_iter()
     }
 
+    /// Returns one of those lines.
+    #[doc(hidden)]
+    pub fn line(&self, id: MessageId) -> Option<Say> {
+        let stream = self.streams.get(id.session).filter(|stream| id.number < stream.delivered())?;
+        stream.numbered(id.number..id.number + 1).next()?.lines().find(|say| say.id == id)
+    }
+
     /// Returns the weight of the kept lines in bytes. [`Limits::total_bytes`] bounds it.
     pub fn weight(&self) -> usize {
         self.streams.weight()

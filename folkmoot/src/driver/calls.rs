@@ -21,6 +21,7 @@ use transport::{Mesh, runtime};
 
 use super::monitor::{self, Monitor};
 use super::outputs::Outputs;
+use super::unconfirmed;
 use crate::messaging::commands::UserCommand;
 use crate::messaging::query::Query;
 use crate::services::handlers::{Fence, Handlers};
@@ -121,6 +122,12 @@ impl Context<'_> {
         query: Query,
         room: Option<TextFilter>,
     ) -> BoxFuture<'static, Result<Page, HistoryError>> {
+        let by_index = |query| self.lines_by_index(query, room.clone());
+        unconfirmed::page(query, room.clone(), by_index, self.member.group(), self.now.wall)
+    }
+
+    /// Does the same, but searches only confirmed messages, and ignores the message of [`Query::Beyond`].
+    fn lines_by_index(&self, query: Query, room: Option<TextFilter>) -> BoxFuture<'static, Result<Page, HistoryError>> {
         let store = self.outputs.storage.as_ref().map(|storage| storage.archive().0);
         if let Some(page) = room.as_ref().and_then(|room| rooms::page(&query, room, store, self.member.group())) {
             return page;
@@ -159,6 +166,7 @@ fn look_up_in_memory(
         Query::Before(before, most) => return ready(Ok(group.lines_before(before, most).1)).boxed(),
         Query::Search(words, last, before) => (Pattern::words(&words), last, before),
         Query::Matching(query, last, before) => (Pattern::parse(&query), last, before),
+        Query::Beyond(_, query) => return look_up_in_memory(*query, room, group),
     };
     let searchable = before.into_iter().fold(group.searchable(), Searchable::before);
     let found = runtime::spawn_blocking(move || Ok(searchable.find(&pattern?.within(room), last)));

@@ -12,6 +12,7 @@ mod monitor;
 mod outputs;
 mod readers;
 mod replies;
+mod unconfirmed;
 mod users;
 
 use std::time::{Duration, Instant};

@@ -2,7 +2,7 @@
 
 use chat::{Annotation, Parts, RoomName};
 use group::{HistoryQuery, Line, Page, Timestamp};
-use history::Index;
+use history::{Index, MessageId};
 
 /// A query for at most so many messages.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -18,6 +18,12 @@ pub enum Query {
     Search(String, usize, Option<Index>),
     /// The same for a query, which may also have `"phrases"`, `prefix*` and `from:NAME`.
     Matching(String, usize, Option<Index>),
+    /// A query that continues beyond a message without an index.
+    ///
+    /// [`From`](Self::From) leaves out the unconfirmed messages up to and including this one. Messages that have been
+    /// confirmed since the previous page come again, so skip the ids that you have seen. Every other query ends before
+    /// this message instead of at its own index, and finds nothing if the member does not have the message.
+    Beyond(MessageId, Box<Query>),
 }
 
 /// A message of the history with all that is known about it.
@@ -52,6 +58,8 @@ pub struct Posts {
     pub posts: Vec<Post>,
     /// True if the history may have more than these.
     pub more: bool,
+    /// Takes the place of `more` if a search's first result is unconfirmed. [`Query::Beyond`] finds the earlier ones.
+    pub truncated: bool,
 }
 
 impl Post {
@@ -71,29 +79,57 @@ impl Posts {
     /// Creates a page.
     #[doc(hidden)]
     pub fn new(posts: Vec<Post>, more: bool) -> Self {
-        Self { posts, more }
+        Self { posts, more, truncated: false }
+    }
+
+    /// Returns true if the query may have further results, whether or not an index leads to them.
+    pub fn is_partial(&self) -> bool {
+        self.more || self.truncated
     }
 }
 
 impl Query {
     pub(crate) fn most(&self) -> usize {
-        let (Self::Last(most)
-        | Self::From(_, most)
-        | Self::Before(_, most)
-        | Self::Search(_, most, _)
-        | Self::Matching(_, most, _)) = self;
-        *most
+        match self {
+            Self::Last(most)
+            | Self::From(_, most)
+            | Self::Before(_, most)
+            | Self::Search(_, most, _)
+            | Self::Matching(_, most, _) => *most,
+            Self::Beyond(_, query) => query.most(),
+        }
     }
 
-    /// Returns the query for up to `most` messages beyond a page that this one brought, if the page says where that is.
-    pub(crate) fn beyond(&self, page: &Page, most: usize) -> Option<Self> {
-        let mut indexes = page.lines.iter().filter_map(|line| line.index);
-        match self {
-            Self::From(..) => Some(Self::From(Index::new(page.lines.last()?.index?.number().checked_add(1)?)?, most)),
-            Self::Last(_) | Self::Before(..) => Some(Self::Before(indexes.next()?, most)),
-            Self::Search(words, ..) => Some(Self::Search(words.clone(), most, Some(indexes.min()?))),
-            Self::Matching(query, ..) => Some(Self::Matching(query.clone(), most, Some(indexes.min()?))),
+    /// Returns the query without the message beyond which it continues.
+    #[doc(hidden)]
+    pub fn base(&self) -> &Self {
+        if let Self::Beyond(_, query) = self { query.base() } else { self }
+    }
+
+    /// Returns the query for the last `most` results before an index, or else for the last of all confirmed ones.
+    pub(crate) fn ending_at(&self, before: Option<Index>, most: usize) -> Self {
+        match self.base() {
+            Self::Search(words, ..) => Self::Search(words.clone(), most, before),
+            Self::Matching(query, ..) => Self::Matching(query.clone(), most, before),
+            _ => Self::Before(before.or(Index::new(u64::MAX)).expect("only zero is no index"), most),
         }
+    }
+
+    /// Returns the query for up to `most` messages beyond a page that this one brought, unless the page is empty.
+    pub(crate) fn beyond(&self, page: &Page, most: usize) -> Option<Self> {
+        let indexes = page.lines.iter().filter_map(|line| line.index);
+        let (next, unconfirmed) = if let Self::From(from, _) = self.base() {
+            let last = page.lines.last()?;
+            let from = indexes.max().map_or(Some(*from), |index| Index::new(index.number().checked_add(1)?))?;
+            (Self::From(from, most), last.index.is_none().then_some(last))
+        } else {
+            let before = indexes.min();
+            (self.ending_at(before, most), before.is_none().then_some(page.lines.first()?))
+        };
+        Some(match unconfirmed {
+            Some(line) => Self::Beyond(line.message.id, next.into()),
+            None => next,
+        })
     }
 }
 
@@ -108,7 +144,8 @@ impl From<HistoryQuery> for Query {
 }
 
 impl From<Posts> for Page {
-    fn from(Posts { posts, more }: Posts) -> Self {
-        Self { lines: posts.into_iter().map(|post| post.line).collect(), more }
+    fn from(page: Posts) -> Self {
+        let more = page.is_partial();
+        Self { lines: page.posts.into_iter().map(|post| post.line).collect(), more }
     }
 }

@@ -17,7 +17,11 @@ use super::Node;
 use super::progress::Progress;
 use crate::events::update::Stage;
 use crate::messaging::query::{Original, Post, Posts, Query};
+use crate::storage::{Job, Storage};
 use crate::transfer::files::{Download, FileError};
+
+/// The most messages that one step reads to get past hidden ones, unless the query itself asks for more.
+const MAX_STRIDE: usize = 1000;
 
 /// The history of one member, with replies and files: see [`Node::archive`].
 #[derive(Clone, Copy, Debug)]
@@ -74,39 +78,60 @@ impl Archive<'_> {
         self.posts_in(None, query).await
     }
 
-    pub(super) async fn posts_in(self, room: Option<TextFilter>, mut query: Query) -> Result<Posts, HistoryError> {
+    pub(super) async fn posts_in(self, room: Option<TextFilter>, query: Query) -> Result<Posts, HistoryError> {
         self.await_facts().await?;
-        let (most, goes_forward) = (query.most(), matches!(query, Query::From(..)));
+        let is_search = matches!(query.base(), Query::Search(..) | Query::Matching(..));
+        let mut page = self.fill_page(room, query).await?;
+        for post in &mut page.posts {
+            self.add_original(post).await?;
+        }
+        let first = page.posts.first().filter(|post| post.line.index.is_none()).map(|post| post.line.message.id);
+        if let Some(first) = first.filter(|_| is_search && page.more) {
+            // After a search, `more` invites the caller to continue by index. Stranded messages are not in memory.
+            page.truncated = self.0.call(move |cx| cx.member.group().find(first).is_some()).await?;
+            page.more = !page.truncated;
+        }
+        Ok(page)
+    }
+
+    /// Reads on past hidden messages until a page is full.
+    async fn fill_page(self, room: Option<TextFilter>, mut query: Query) -> Result<Posts, HistoryError> {
+        let most = query.most();
+        let goes_forward = matches!(query.base(), Query::From(..));
         let mut posts = Vec::new();
         loop {
-            let asked = query.clone();
+            let asked = self.prefer_index(query.clone()).await?;
             let room = room.clone();
-            let mut page = self.0.call(|cx| cx.lines(asked, room)).await?.await?;
-            let beyond = query.beyond(&page, most.max(page.lines.len()));
-            let (count, mut keys) = (page.lines.len(), BTreeSet::new());
-            let mut shown = self.reveal(std::mem::take(&mut page.lines)).await?;
-            // Repeats are recorded only once they are confirmed.
-            shown.retain(|(post, hidden)| hidden.is_none() && post.annotation.key.is_none_or(|key| keys.insert(key)));
-            let is_short = page.more && shown.len() < count && posts.len() + shown.len() < most;
+            let page = self.0.call(|cx| cx.lines(asked, room)).await?.await?;
+            let beyond = query.beyond(&page, most.max(MAX_STRIDE.min(2 * page.lines.len())));
+            let unfiltered = posts.len() + page.lines.len();
+            let shown = self.reveal(page.lines).await?.into_iter().filter(|(_, hidden)| hidden.is_none());
             let at = if goes_forward { posts.len() } else { 0 };
-            posts.splice(at..at, shown.into_iter().map(|(post, _)| post));
-            query = match (beyond, query) {
-                (Some(beyond), _) if is_short => beyond,
-                // None of them is confirmed, so there is no index to go on from.
-                (None, Query::Last(asked)) if is_short && count >= asked => {
-                    posts.clear();
-                    Query::Last(2 * asked)
-                }
+            posts.splice(at..at, shown.map(|(post, _)| post));
+            drop_repeats(&mut posts);
+            match beyond {
+                Some(beyond) if page.more && posts.len() < unfiltered.min(most) => query = beyond,
                 _ => {
                     let surplus = posts.len().saturating_sub(most);
                     posts.drain(if goes_forward { posts.len() - surplus..posts.len() } else { 0..surplus });
-                    for post in &mut posts {
-                        self.add_original(post).await?;
-                    }
-                    return Ok(Posts { posts, more: page.more || surplus > 0 });
+                    return Ok(Posts::new(posts, page.more || surplus > 0));
                 }
-            };
+            }
         }
+    }
+
+    /// Replaces the message before which a query ends with its index, if it has one by now.
+    async fn prefer_index(self, query: Query) -> Result<Query, HistoryError> {
+        let id = match query {
+            Query::Beyond(id, _) if !matches!(query.base(), Query::From(..)) => id,
+            _ => return Ok(query),
+        };
+        let end = match self.0.call(move |cx| cx.member.group().find(id)).await? {
+            Some(line) => line.index,
+            // Nothing comes before a message that is unknown or stranded.
+            None => self.find_as_sent(id).await?.and_then(|line| line.index).or(Some(Index::FIRST)),
+        };
+        Ok(if end.is_some() { query.ending_at(end, query.most()) } else { query })
     }
 
     /// Returns the latest version of one message, unless it is retracted or this member does not have it.
@@ -245,6 +270,14 @@ impl Archive<'_> {
         self.0.shared.files.discard(file)
     }
 
+    /// Waits until the disk has the unconfirmed messages so far, or has failed. Otherwise they are written with a delay.
+    #[doc(hidden)]
+    pub async fn flush(self) -> Result<(), Ended> {
+        let flush = |cx: crate::driver::Context<'_>| cx.outputs.storage.as_mut().map(Storage::flush);
+        let Some(flushed) = self.0.call(flush).await? else { return Ok(()) };
+        self.0.await_disk(move |caller| Job::AwaitMessages { caller, flushed }).await
+    }
+
     /// Returns true while the history lacks messages from before this member joined or returned.
     #[doc(hidden)]
     pub async fn is_catching_up(self) -> bool {
@@ -307,4 +340,14 @@ impl Archive<'_> {
         let is_withdrawn = self.0.call(move |cx| cx.member.chat().is_withdrawn(file)).await?;
         if is_withdrawn { Err(FileError::Retracted(file)) } else { Ok(()) }
     }
+}
+
+/// Keeps the first message with each key, since repeats are recorded only once they are confirmed. A message that was
+/// confirmed between two steps of a read also comes twice, and keeps the copy with its index.
+fn drop_repeats(posts: &mut Vec<Post>) {
+    let mut seen: BTreeSet<_> =
+        posts.iter().filter_map(|post| post.line.index.and(Some(post.line.message.id))).collect();
+    let mut keys = BTreeSet::new();
+    posts.retain(|post| post.line.index.is_some() || seen.insert(post.line.message.id));
+    posts.retain(|post| post.annotation.key.is_none_or(|key| keys.insert(key)));
 }

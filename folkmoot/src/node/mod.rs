@@ -429,8 +429,13 @@ impl Node {
 
     /// Waits until the disk has the chat's records so far, or has failed. One that hangs soon counts as failed.
     async fn stored(&self) -> Result<(), Ended> {
+        self.await_disk(Job::AwaitRecords).await
+    }
+
+    /// Waits for the answer of a job, unless the disk fails.
+    async fn await_disk(&self, job: impl FnOnce(oneshot::Sender<()>) -> Job + Send + 'static) -> Result<(), Ended> {
         let (caller, mut written) = oneshot::channel();
-        self.call(|cx| cx.outputs.storage.as_mut().map(|storage| storage.push(Job::AwaitRecords(caller)))).await?;
+        self.call(|cx| cx.outputs.storage.as_mut().map(|storage| storage.push(job(caller)))).await?;
         while runtime::timeout(SETTLE_TIMEOUT, &mut written).await.is_none() {
             if self.call(|cx| cx.member.group().disk_trouble().is_some()).await? {
                 break;

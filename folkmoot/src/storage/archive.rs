@@ -41,6 +41,7 @@ impl Archive<'_> {
             Query::Matching(query, most, before) => {
                 return self.search(Pattern::parse(&query), filter, most, before, group);
             }
+            Query::Beyond(_, query) => return self.lines(*query, filter, group),
         };
         async move { Ok(pages::page(&query, memory, last, older.await?)) }.boxed()
     }

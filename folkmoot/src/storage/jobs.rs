@@ -38,6 +38,11 @@ pub(crate) enum Job {
         ticket: u64,
         flushed: Instant,
     },
+    /// Answer once those batches are written.
+    AwaitMessages {
+        caller: oneshot::Sender<()>,
+        flushed: Instant,
+    },
     /// Answer once the chat's records so far are written.
     AwaitRecords(oneshot::Sender<()>),
     /// The same for the receipt of a private message from a member.
@@ -81,6 +86,7 @@ impl Job {
                 | Self::Sync
                 | Self::Probe
                 | Self::SyncMessages { .. }
+                | Self::AwaitMessages { .. }
                 | Self::AwaitRecords(_)
                 | Self::Acknowledge(..)
                 | Self::SyncRecords
@@ -133,10 +139,12 @@ impl Job {
                 then(store.save_records(Vec::new()), move |is_stored| Done::Kept(sender, id, is_stored))
             }
             Self::SyncRecords => then(store.save_records(Vec::new()), Done::RecordsSynced),
-            Self::AwaitRecords(caller) => then(store.save_records(Vec::new()), |_| {
-                let _ = caller.send(());
-                Done::Nothing
-            }),
+            Self::AwaitRecords(caller) | Self::AwaitMessages { caller, .. } => {
+                then(store.save_records(Vec::new()), |_| {
+                    let _ = caller.send(());
+                    Done::Nothing
+                })
+            }
         }
     }
 }

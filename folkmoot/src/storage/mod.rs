@@ -135,9 +135,8 @@ impl Storage {
                 self.push(Job::Sync);
             }
             Output::SyncMessages(ticket) => {
-                let batch = self.pending.take_batch();
-                self.submit(batch);
-                self.push(Job::SyncMessages { ticket, flushed: Instant::now() });
+                let flushed = self.flush();
+                self.push(Job::SyncMessages { ticket, flushed });
             }
             Output::Store(records) => {
                 drop(self.store.save_records(records));
@@ -146,6 +145,13 @@ impl Storage {
             other => return Some(other),
         }
         None
+    }
+
+    /// Submits the unconfirmed messages without the usual delay, and returns the time for a job that waits for them.
+    pub(crate) fn flush(&mut self) -> Instant {
+        let batch = self.pending.take_batch();
+        self.submit(batch);
+        Instant::now()
     }
 
     /// Queues a job. It starts at the end of the driver's turn at the earliest, after all outputs so far.
@@ -157,7 +163,7 @@ impl Storage {
     pub(crate) fn start_job(&mut self) -> Option<BoxFuture<'static, Done>> {
         let position = self.jobs.iter().position(|(ticket, job)| match job {
             // Batches of unconfirmed messages have no tickets of their own, and a sync could overtake them.
-            Job::SyncMessages { flushed, .. } => self.has_written(*flushed),
+            Job::SyncMessages { flushed, .. } | Job::AwaitMessages { flushed, .. } => self.has_written(*flushed),
             _ => *ticket <= self.written,
         });
         let (_, job) = self.jobs.remove(position?)?;

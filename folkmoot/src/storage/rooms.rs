@@ -22,6 +22,7 @@ pub(crate) fn page(
         Query::From(from, _) => (Some(from), None),
         Query::Before(before, _) => (None, Some(before)),
         Query::Search(..) | Query::Matching(..) => return None,
+        Query::Beyond(..) => return page(query.base(), filter, store, group),
     };
     let most = query.most();
     let recent = group.select(filter.clone());

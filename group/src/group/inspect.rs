@@ -391,7 +391,15 @@ impl Group {
         self.engine.voting.proposals()
     }
 
-    pub(crate) fn waiting_lines(&self) -> Vec<crate::reply::Line> {
+    /// Returns the unconfirmed messages that a search finds: those that have had to wait for a quorum, or are overdue.
+    #[doc(hidden)]
+    pub fn delayed_lines(&self, now: Timestamp) -> Vec<crate::reply::Line> {
+        self.engine.cx.timeline.delayed_lines(now)
+    }
+
+    /// Returns all unconfirmed messages, in the order in which the history lists them.
+    #[doc(hidden)]
+    pub fn waiting_lines(&self) -> Vec<crate::reply::Line> {
         self.lookup().unconfirmed()
     }
 

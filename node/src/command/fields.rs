@@ -251,7 +251,12 @@ pub(super) fn entry(post: &Post) -> Entry<'_> {
 
 /// Returns a page on which each message has the fields that `entry` gives it.
 pub(super) fn page<'a, T>(posts: &'a Posts, first: Option<Index>, entry: impl Fn(&'a Post) -> T) -> Page<T> {
-    Page { entries: posts.posts.iter().map(entry).collect(), more: posts.more, first: first.map(Index::number) }
+    Page {
+        entries: posts.posts.iter().map(entry).collect(),
+        more: posts.more,
+        truncated: posts.truncated,
+        first: first.map(Index::number),
+    }
 }
 
 pub(super) fn of_history<S: Serializer>(

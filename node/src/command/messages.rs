@@ -47,6 +47,9 @@ pub(super) async fn send(speaker: Speaker<'_>, path: PathBuf) -> Outcome {
 
 /// Returns messages of one room, or of all.
 pub(super) async fn posts(node: &Node, room: Option<&str>, query: Query) -> Result<Posts, CommandError> {
+    if let Query::Beyond(id, _) = query {
+        node.archive().find_as_sent(id).await?.ok_or(PostError::Unknown(id))?;
+    }
     Ok(match room {
         Some(room) => node.rooms().posts(room, query).await?,
         None => node.archive().posts(query).await?,
@@ -61,14 +64,18 @@ pub(super) async fn files(node: &Node, room: Option<&str>) -> Outcome {
 }
 
 pub(super) async fn history(node: &Node, room: Option<&str>, query: Query, since: Option<Timestamp>) -> Outcome {
-    let Query::From(mut from, most) = query else {
+    let Query::From(mut from, most) = *query.base() else {
         return Ok(Reply::History { posts: paging::keep_last(posts(node, room, query).await?), first: None });
     };
     let first = if let Err(HistoryError::Gone(first)) = node.entries(from, 0).await { Index::new(first) } else { None };
     if let Some(time) = since {
         from = node.archive().skip_to(time, from).await?;
     }
-    Ok(Reply::History { posts: paging::keep_first(posts(node, room, Query::From(from, most)).await?), first })
+    let query = match query {
+        Query::Beyond(id, _) => Query::Beyond(id, Query::From(from, most).into()),
+        _ => Query::From(from, most),
+    };
+    Ok(Reply::History { posts: paging::keep_first(posts(node, room, query).await?), first })
 }
 
 pub(super) async fn find(node: &Node, id: MessageId) -> Outcome {

@@ -28,8 +28,7 @@ pub(crate) mod wire;
 use std::path::PathBuf;
 
 use folkmoot::{
-    AccountError, FileId, Index, Level, MessageId, MessageKey, Node, PeerId, Person, Query, Status, Timestamp, User,
-    VoteError,
+    AccountError, FileId, Level, MessageId, MessageKey, Node, PeerId, Person, Query, Status, Timestamp, User, VoteError,
 };
 
 pub(crate) use self::arguments::level;
@@ -115,7 +114,7 @@ pub(crate) enum Command {
     Streamed(Streamed),
     History(Query),
     /// The history from an index on, which skips what was sent before a time as far as that is cheap.
-    Since(Timestamp, Index, usize),
+    Since(Timestamp, Query),
     Find(MessageId),
     Search(Query),
     /// Sets the topic, or asks for it.
@@ -385,12 +384,12 @@ impl Command {
             }
             Self::Leaders => Reply::Leaders { leaders: node.leaders().await? },
             Self::History(query) => messages::history(node, room, query, None).await?,
-            Self::Since(time, from, most) => messages::history(node, room, Query::From(from, most), Some(time)).await?,
+            Self::Since(time, query) => messages::history(node, room, query, Some(time)).await?,
             Self::Discard(file) if node.archive().discard(file) => Reply::Discarded {},
             Self::Discard(file) => return Err(CommandError::NoCopy(file)),
             Self::Files => messages::files(node, room).await?,
             Self::Find(id) => messages::find(node, id).await?,
-            Self::Search(query) => Reply::Found(paging::keep_last(messages::posts(node, room, query).await?)),
+            Self::Search(query) => Reply::Found(paging::keep_last_hits(messages::posts(node, room, query).await?)),
             Self::Topic(text) => rooms::topic(node, room, text, None).await?,
             Self::Room(command) => command.run(node, None).await?,
             Self::Hook(command) => command.run(node).await?,

@@ -34,6 +34,17 @@ pub(crate) fn keep_last(mut page: Posts) -> Posts {
     page
 }
 
+/// Does the same for a search, which has `more` only if an index leads to the rest.
+pub(crate) fn keep_last_hits(page: Posts) -> Posts {
+    let found = page.posts.len();
+    let mut page = keep_last(page);
+    if page.posts.len() < found {
+        page.more = page.posts.iter().any(|post| post.line.index.is_some());
+        page.truncated = !page.more;
+    }
+    page
+}
+
 /// Counts the lines that fit on one page.
 fn fitting<'a>(lines: impl Iterator<Item = &'a Post>) -> usize {
     let bytes = lines.scan(0, |bytes, post| {

@@ -289,7 +289,7 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
         Ok(Reply::Runs { runs, current }) => runs::list(runs, *current),
         Ok(Reply::Leaders { leaders }) => format::leaders(leaders),
         Ok(Reply::History { posts: page, .. }) => return Some(history::last(history::rows(page), page.more)),
-        Ok(Reply::Found(page)) => return Some(history::found(history::rows(page), page.more)),
+        Ok(Reply::Found(page)) => return Some(history::found(history::rows(page), page.is_partial())),
         Ok(Reply::Waiting { messages }) => notices::waiting(messages),
         Ok(Reply::Retracted { unreached, notice, .. }) => {
             format!("retracted, but {notice}{}", notices::unreached(unreached))

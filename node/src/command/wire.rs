@@ -115,6 +115,9 @@ pub(crate) struct Versions {
 pub(crate) struct Page<T> {
     pub(crate) entries: Vec<T>,
     pub(crate) more: bool,
+    /// Takes the place of `more` if a search's first result is unconfirmed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) truncated: bool,
     /// The first index that the member has, if that is later than the one asked for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) first: Option<u64>,

@@ -108,7 +108,7 @@ impl Answers {
         }
         let mut rows = history::rows(page);
         let hint = history::condense(&mut rows, &targets, view).then_some(history::UNFOLD);
-        [format(rows, page.more)].into_iter().chain(hint).collect()
+        [format(rows, page.is_partial())].into_iter().chain(hint).collect()
     }
 }
 

@@ -7,13 +7,12 @@ mod markdown_tests;
 mod render;
 
 use serde_json::json;
-use serde_json::value::RawValue;
 
 use self::attachments::Attachments;
 use self::entry::Entry;
+use super::cursor::{Cursor, unreadable};
 use super::find::find;
 use super::member::Member;
-use super::pages::unreadable;
 use super::rooms;
 use crate::command::wire::{Page, Status};
 use crate::options::{Export, Format};
@@ -30,7 +29,7 @@ pub(super) fn run(
         return Err(Failure::Arguments("--until is not after --since, so there is nothing to export".into()));
     }
     let format = format.unwrap_or(if json { Format::Jsonl } else { Format::Markdown });
-    let mut question = json!({ "do": "history", "room": room });
+    let mut question = json!({ "do": "history", "from": 1, "room": room });
     since.into_iter().for_each(|time| question["since_ms"] = json!(time.as_millis()));
     // All times have one form, in which they compare as text. Authors' clocks may differ, so each message is looked at.
     let [since, until] = [since, until].map(|time| time.map(|time| time.to_string()));
@@ -39,22 +38,19 @@ pub(super) fn run(
     let mut member = find(target)?;
     let mut text = render::head(format, &begin(&mut member, room.as_deref())?);
     let mut attachments = files.as_deref().map(Attachments::create).transpose()?;
-    let mut next = Some(1);
-    while let Some(from) = next {
-        question["from"] = json!(from);
-        let answer = member.ask(&question)?;
-        answer.check()?;
-        let page: Page<&RawValue> = serde_json::from_str(&answer.line).map_err(unreadable)?;
+    let mut cursor = Cursor::new(question);
+    let mut has_more = true;
+    while has_more {
+        let page = cursor.read(&mut member)?;
+        has_more = page.more;
         if let Some(first) = page.first {
             stderr::write(&format!(
                 "this member lacks the history before #{first}: only a member with a --data-dir and no --keep that \
                  never caught up from a snapshot is sure to have it"
             ));
         }
-        next = None;
         for raw in page.entries {
             let mut entry: Entry = serde_json::from_str(raw.get()).map_err(unreadable)?;
-            next = entry.index.filter(|_| page.more).map(|index| index + 1);
             // A later correction must not take a message out of the record of its incident.
             if is_wanted(&entry.sent_at) || entry.original.as_ref().is_some_and(|first| is_wanted(&first.sent_at)) {
                 if let Some(id) = entry.acknowledged().filter(|_| format != Format::Jsonl) {
@@ -65,7 +61,7 @@ pub(super) fn run(
                 text += &render::entry(format, &entry, link.as_deref(), raw.get());
             }
         }
-        if next.is_none() {
+        if !has_more {
             text += render::foot(format);
         }
         let lines = std::mem::take(&mut text);
@@ -73,9 +69,6 @@ pub(super) fn run(
             && !stdout::print_on(lines)?
         {
             break;
-        }
-        if page.more && next.is_none() {
-            return Err(unreadable("more messages await confirmation than fit one reply: try again with a quorum"));
         }
     }
     attachments.map_or(Ok(()), Attachments::finish)

@@ -5,6 +5,7 @@ mod ask;
 mod backup;
 pub(crate) mod check;
 mod connection;
+mod cursor;
 mod export;
 mod fetch;
 mod find;

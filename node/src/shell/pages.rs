@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
 
+use super::cursor::{Cursor, RawPage, unreadable};
 use super::member::Member;
 use crate::command::paging::MAX_LINES;
 use crate::command::text::format::Ids;
@@ -16,14 +17,11 @@ use crate::command::text::history::{self, Row};
 use crate::command::text::message::View;
 use crate::command::text::paint::Paint;
 use crate::command::text::shown::Shown;
-use crate::command::wire::Page;
+use crate::command::wire::{Page, Status};
 use crate::display::clock::{self, Clock};
 use crate::options::allows_colours;
 use crate::process::exit::Failure;
 use crate::stdio::stdout;
-
-/// A page whose messages stay as the member wrote them.
-type RawPage = Page<Box<RawValue>>;
 
 /// Completes a member's `reply` with earlier pages, until it has the last `wanted` messages or all of them.
 pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize, room: Option<&str>) -> Result<String, Failure> {
@@ -31,9 +29,13 @@ pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize, room: Op
     if !more || wanted <= entries.len() {
         return Ok(reply.into());
     }
-    let Some(mut end) = entries.first().and_then(|entry| index(entry)) else {
-        let what = "more messages await confirmation than fit one reply: try again once the group has a quorum";
-        return Err(unreadable(what));
+    let mut end = match entries.first().and_then(|entry| index(entry)) {
+        Some(first) => first,
+        None => {
+            let status: Status = member.ask(&json!({ "do": "status" }))?.reply()?;
+            entries = all_from(member, status.confirmed + 1, room)?;
+            status.confirmed + 1
+        }
     };
     // Not every index holds a message, so the window grows until it has covered enough of them.
     let mut window = MAX_LINES as u64;
@@ -51,7 +53,8 @@ pub(super) fn complete(member: &mut Member, reply: &str, wanted: usize, room: Op
 
 /// Formats a reply for a person. A pipe gets every text as it is.
 pub(super) fn shown(reply: &str, format: fn(Vec<Row>, bool) -> Shown, folds_alerts: bool) -> Result<String, Failure> {
-    let Page { mut entries, more, .. } = parse::<Page<Row>>(reply)?;
+    let Page { mut entries, more, truncated, .. } = parse::<Page<Row>>(reply)?;
+    let more = more || truncated;
     if !io::stdout().is_terminal() {
         return Ok(format(entries, more).to_string());
     }
@@ -61,6 +64,19 @@ pub(super) fn shown(reply: &str, format: fn(Vec<Row>, bool) -> Shown, folds_aler
     let text =
         Paint::new(has_colours.then(Clock::local)).lines(&format(entries, more), stdout::columns(), clock::now());
     Ok(if has_folded { format!("{text}\n--full shows alerts in full") } else { text })
+}
+
+/// Returns the messages from an index on, followed by all unconfirmed ones.
+fn all_from(member: &mut Member, from: u64, room: Option<&str>) -> Result<Vec<Box<RawValue>>, Failure> {
+    let mut cursor = Cursor::new(json!({ "do": "history", "from": from, "room": room }));
+    let mut found = Vec::new();
+    loop {
+        let page = cursor.read(member)?;
+        found.extend(page.entries);
+        if !page.more {
+            return Ok(found);
+        }
+    }
 }
 
 fn between(member: &mut Member, mut indexes: Range<u64>, room: Option<&str>) -> Result<Vec<Box<RawValue>>, Failure> {
@@ -82,8 +98,4 @@ fn index(entry: &RawValue) -> Option<u64> {
 
 fn parse<T: DeserializeOwned>(json: &str) -> Result<T, Failure> {
     serde_json::from_str(json).map_err(unreadable)
-}
-
-pub(super) fn unreadable(why: impl ToString) -> Failure {
-    Failure::History(why.to_string())
 }

@@ -41,6 +41,7 @@ use crate::error::BacklogFull;
 use crate::event::Event;
 use crate::fold::Fold;
 use crate::message::Message;
+use crate::timestamp::Timestamp;
 
 /// More than the pool counts for an entry beside its body, in bytes.
 const ENTRY_OVERHEAD: usize = 1024;
@@ -149,6 +150,11 @@ impl Timeline {
     /// Returns true if lines can be confirmed.
     pub(super) fn has_quorum(&self) -> bool {
         self.quorum.is_held()
+    }
+
+    /// Returns the unconfirmed lines, except those that are merely on their way through a working group.
+    pub(super) fn delayed_lines(&self, now: Timestamp) -> Vec<crate::reply::Line> {
+        self.lookup().delayed(self.quorum.delayed_through(), now)
     }
 
     /// Returns the fence of this leader, if there is a quorum. `meets_strangers` is as for the log's fence.
@@ -416,6 +422,7 @@ impl Timeline {
             LogEvent::SnapshotDue { index } => return Some(TimelineEvent::SnapshotDue(index)),
             LogEvent::Quorum { held, mut missing } => {
                 missing.retain(|voter| *voter != self.history.log().me() && !self.excused.contains(voter));
+                self.quorum.note_backlog(self.history.pool());
                 self.quorum.handle_news(held, missing, peers, outbox);
             }
             LogEvent::Alarm(alarm) => {

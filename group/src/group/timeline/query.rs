@@ -1,6 +1,7 @@
 //! Queries about the history.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use history::{Batch, History, Index, Lineage, Log, MessageId, Pool, Say};
 use overlay::PeerId;
@@ -14,6 +15,9 @@ use crate::pattern::Pattern;
 use crate::reply::{Line, Page};
 use crate::text;
 use crate::timestamp::Timestamp;
+
+/// The age from which a search finds an unconfirmed message even if no loss of the quorum has been reported yet.
+const OVERDUE: Duration = Duration::from_secs(2);
 
 /// A query for lines of the history.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -107,8 +111,10 @@ impl<'a> Lookup<'a> {
             .filter(|(_, lines)| holds(lines))
             .flat_map(|(index, lines)| placed(index, lines));
         let missing = self.recent.missing(self.log.decided()).map(|(index, say)| (index, say.clone()));
-        let mut all =
-            known.chain(missing).map(|(index, say)| (Some(index), say)).chain(self.pool.lines().map(|say| (None, say)));
+        let mut all = known
+            .chain(missing)
+            .map(|(index, say)| (Some(index), say))
+            .chain(self.pool.line(id).map(|say| (None, say)));
         let (index, say) = all.find(|(_, say)| say.id == id)?;
         Some((line(index, &say)?, say.author.is_some_and(|author| author.is_user())))
     }
@@ -158,9 +164,23 @@ impl<'a> Lookup<'a> {
 
     /// Returns the lines that are not confirmed, in the order in which the group is to confirm them.
     pub(crate) fn unconfirmed(self) -> Vec<Line> {
+        self.pooled().filter_map(|say| line(None, &say)).collect()
+    }
+
+    /// Returns the unconfirmed lines up to a Lamport time, and any others that the group is slow to confirm.
+    pub(super) fn delayed(self, through: u64, now: Timestamp) -> Vec<Line> {
+        let is_overdue = |line: &Line| {
+            Duration::from_millis(now.as_millis().saturating_sub(line.message.sent_at.as_millis())) > OVERDUE
+        };
+        self.pooled()
+            .filter_map(|say| line(None, &say).filter(|line| say.lamport <= through || is_overdue(line)))
+            .collect()
+    }
+
+    /// Returns the pool without the lines to which the leader's welcome has given an index.
+    fn pooled(self) -> impl Iterator<Item = Say> {
         let welcomed: BTreeSet<_> = self.recent.missing(self.log.decided()).map(|(_, say)| say.id).collect();
-        let waiting = self.pool.lines().filter(|say| !welcomed.contains(&say.id));
-        waiting.filter_map(|say| line(None, &say)).collect()
+        self.pool.lines().filter(move |say| !welcomed.contains(&say.id))
     }
 
     /// Returns a place, or the first one in memory if that comes later.

@@ -1,5 +1,6 @@
 //! The news about the quorum for the application.
 
+use history::Pool;
 use overlay::PeerId;
 
 use crate::event::Event;
@@ -13,17 +14,31 @@ pub(super) struct Quorum {
     is_held: bool,
     /// The missing voters of the last event, if some of them had no known name.
     unnamed: Vec<PeerId>,
+    /// The Lamport time of the last line that was waiting when the quorum returned.
+    backlog_end: u64,
 }
 
 impl Default for Quorum {
     fn default() -> Self {
-        Self { is_held: true, unnamed: Vec::new() }
+        Self { is_held: true, unnamed: Vec::new(), backlog_end: 0 }
     }
 }
 
 impl Quorum {
     pub(super) fn is_held(&self) -> bool {
         self.is_held
+    }
+
+    /// Returns the Lamport time up to which lines have had to wait for a quorum.
+    pub(super) fn delayed_through(&self) -> u64 {
+        if self.is_held { self.backlog_end } else { u64::MAX }
+    }
+
+    /// Notes the lines that have waited so far. Call it before the news that may end their wait.
+    pub(super) fn note_backlog(&mut self, pool: &Pool<PeerId>) {
+        if !self.is_held {
+            self.backlog_end = pool.lines().last().map_or(0, |say| say.lamport);
+        }
     }
 
     /// Reports a change of the quorum, or of the missing voters.

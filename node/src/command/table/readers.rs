@@ -44,7 +44,8 @@ pub(super) fn search(given: &mut dyn Arguments) -> Result<Command, String> {
         Some(query) => (query, Query::Matching),
         None => (given.text("words")?, Query::Search),
     };
-    Ok(Command::Search(query(text, lines(given.number("last")?), given.place("before")?)))
+    let query = query(text, lines(given.number("last")?), given.place("before")?);
+    continued(query, given).map(Command::Search)
 }
 
 pub(super) fn web(given: &mut dyn Arguments) -> Result<Command, String> {
@@ -91,14 +92,32 @@ pub(super) fn history(given: &mut dyn Arguments) -> Result<Command, String> {
         (Ok(None), Ok(Some(from)), None) => {
             let most = lines(given.number("limit")?.or(Some(u64::MAX)));
             match given.number("since_ms")? {
-                Some(time) => return Ok(Command::Since(Timestamp::from_millis(time), from, most)),
+                Some(time) => {
+                    return Ok(Command::Since(
+                        Timestamp::from_millis(time),
+                        continued(Query::From(from, most), given)?,
+                    ));
+                }
                 None => Query::From(from, most),
             }
         }
         (Ok(None), Err(invalid), _) => return Err(invalid),
         _ => return Err("the field \"from\" excludes \"last\" and \"before\"".into()),
     };
-    Ok(Command::History(query))
+    continued(query, given).map(Command::History)
+}
+
+/// Adds the unconfirmed message beyond which a query continues, if one is given.
+fn continued(query: Query, given: &mut dyn Arguments) -> Result<Query, String> {
+    let goes_forward = matches!(query, Query::From(..));
+    match (goes_forward, given.option("after_id")?, given.option("before_id")?) {
+        (_, None, None) => Ok(query),
+        (true, Some(id), None) | (false, None, Some(id)) => {
+            Ok(Query::Beyond(parse(&id, "the id of a message")?, query.into()))
+        }
+        (true, ..) => Err("the field \"from\" excludes \"before_id\"".into()),
+        (false, ..) => Err("the field \"after_id\" needs `history` with \"from\"".into()),
+    }
 }
 
 /// Returns the number of lines to return, at most [`MAX_LINES`].
