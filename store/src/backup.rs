@@ -1,4 +1,4 @@
-//! Backups: the decided entries of a data directory, as of one moment, in a database of their own.
+//! Backups: the decided entries and the unconfirmed chat of a data directory, as of one moment, in a database of their own.
 //!
 //! A backup has no identity and no votes, because a voter must never go back in time. Opened as the `history.db` of
 //! a new directory, it becomes a new member.
@@ -8,6 +8,7 @@ mod contents;
 mod facts;
 mod folder;
 mod label;
+mod pool;
 mod restore;
 mod voters;
 
@@ -90,6 +91,7 @@ pub fn write(directory: &Path, path: &Path, progress: impl FnMut(u64, u64)) -> R
                     None => check_needs_no_state(source)?,
                 }
                 let last = copy(source, target, progress)?;
+                pool::copy(source, target)?;
                 let has_all_facts = facts::copy(directory, source, target)?;
                 verify::beside_entries(target)?;
                 label::write(target, !has_all_facts)?;

@@ -92,6 +92,13 @@ fn find(connection: &Connection, id: MessageId) -> columns::Result<Option<(Line,
     Ok(connection.query_row(&sql, key, stranded::line).optional()?.map(|line| (line, false)))
 }
 
+/// Returns true if the log has a message or an envelope with this id.
+pub(super) fn is_in_log(connection: &Connection, id: MessageId) -> columns::Result<bool> {
+    let key = params![id.session.uuid().into_bytes(), id.number.cast_signed()];
+    let mut message = connection.prepare_cached("SELECT 1 FROM entries WHERE session = ? AND number = ?")?;
+    Ok(message.exists(key)? || envelope(connection, id)?.is_some())
+}
+
 /// Authors' clocks may differ, so times are not in the order of the log.
 fn skip_to(connection: &mut Connection, time: Timestamp, from: Index) -> columns::Result<Index> {
     let connection = connection.transaction()?;

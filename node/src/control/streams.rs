@@ -87,6 +87,7 @@ async fn download(node: &Node, file: FileId, offset: u64, pieces: &Sender<Piece>
 async fn back_up(node: &Node, pieces: Sender<Piece>) -> Result<BackedUp, CommandError> {
     let directory = node.details().await?.disk.ok_or(CommandError::NoDisk)?.path;
     let is_unready = node.unready().await?.is_some_and(|why| why != folkmoot::Unready::MissingFiles);
+    node.archive().flush().await?;
     let wanted = node.status().await?.confirmed;
     let report = |progress| _ = pieces.try_send(Piece::Progress(progress));
     let mut made = backup::make(node, directory, wanted, report).await?;

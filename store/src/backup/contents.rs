@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use chat::Chat;
 use chat::file::Attachment;
+use group::body::Body;
 use group::{Name, Timestamp};
+use history::Say;
 use rusqlite::Connection;
 
 use super::{facts, label, voters};
@@ -20,7 +22,7 @@ pub struct Contents {
     pub omitted: u64,
     /// Its last index.
     pub confirmed: u64,
-    /// The number of chat messages, including retracted ones.
+    /// The number of chat messages, including retracted and unconfirmed ones.
     pub messages: u64,
     /// The names of the voters, or their ids where no name is known.
     pub voters: Vec<String>,
@@ -45,27 +47,28 @@ impl Contents {
             ids.iter().map(|id| names.get(id).map_or_else(|| id.to_string(), Name::to_string)).collect();
         voters.sort();
         let bounds = columns::log(backup)?.bounds;
+        let pool = columns::pool(backup)?;
+        let pooled = pool.iter().filter(|say| Body::is_line(&say.body)).count();
+        let logged = backup.query_row("SELECT count(*) FROM entries WHERE session IS NOT NULL", [], unsigned::first)?;
         Ok(Self {
             taken_at: label::taken_at(backup)?,
             omitted: bounds.base,
             confirmed: bounds.decided,
-            messages: backup.query_row(
-                "SELECT count(*) FROM entries WHERE session IS NOT NULL",
-                [],
-                unsigned::first,
-            )?,
+            messages: logged + pooled as u64,
             voters,
             has_fixed_voters: charter::read(backup)?.is_some(),
             has_state: backup.table_exists(None, "backup_state")?,
             hooks: chat.hooks().into_iter().map(|hook| hook.name).collect(),
-            files: files(backup, bounds.last, &chat)?,
+            files: files(backup, bounds.last, &pool, &chat)?,
             lacks_facts: label::lacks_facts(backup)?,
         })
     }
 }
 
-fn files(backup: &Connection, last: u64, chat: &Chat) -> columns::Result<Vec<Attachment>> {
-    let all = attachments::stranded(backup)?.into_iter().chain(attachments::in_log(backup, 1..=last)?);
+fn files(backup: &Connection, last: u64, pool: &[Say], chat: &Chat) -> columns::Result<Vec<Attachment>> {
+    let unconfirmed = pool.iter().filter_map(|say| attachments::decode(&say.body));
+    let all =
+        attachments::stranded(backup)?.into_iter().chain(attachments::in_log(backup, 1..=last)?).chain(unconfirmed);
     let files: BTreeMap<_, _> = all.filter(|file| !chat.is_withdrawn(file.id)).map(|file| (file.id, file)).collect();
     Ok(files.into_values().collect())
 }
