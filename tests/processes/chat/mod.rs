@@ -18,6 +18,7 @@ mod takedowns;
 mod topic;
 mod unwritable;
 mod visiting;
+mod without_quorum;
 
 use std::path::PathBuf;
 use std::process::Command;
