@@ -118,7 +118,8 @@ pub mod fuzz {
     pub use crate::admission::input::fuzz as input;
     pub use crate::gateway::fuzz::gateway;
 
-    /// Reads any bytes as a snapshot of state, as the keyspace or an entry for it, as a candidacy for work, and as a tag.
+    /// Reads any bytes as a snapshot of state, as the keyspace or an entry for it, as a candidacy for work, as a
+    /// request for a takeover, and as a tag.
     ///
     /// # Panics
     ///
@@ -127,6 +128,7 @@ pub mod fuzz {
         store::state::fuzz(bytes);
         keyspace::fuzz(bytes);
         member::work::fuzz(bytes);
+        member::takeovers::fuzz(bytes);
         let mut tags = crate::Tags::default();
         let _ = String::from_utf8_lossy(bytes).parse().and_then(|tag| tags.insert(tag));
         assert!(!tags.to_string().contains(char::is_control));

@@ -10,6 +10,7 @@ mod health;
 mod inspect;
 mod integrity;
 mod layers;
+mod lost;
 mod members;
 mod membership;
 mod now;

@@ -91,6 +91,7 @@
 //! assert!(groups.iter().all(|group| group.leader().is_some_and(|leader| leader.id == peers[0].id)));
 //! ```
 
+mod awaited;
 pub mod body;
 mod calc;
 #[cfg(test)]
@@ -126,6 +127,8 @@ pub mod text;
 mod timestamp;
 mod words;
 
+#[doc(hidden)]
+pub use crate::awaited::{Awaited, AwaitedVoter};
 pub use crate::body::{own_entry, user_id};
 pub use crate::calc::ExpressionError;
 pub use crate::condition::Condition;

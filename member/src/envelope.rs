@@ -24,6 +24,10 @@ pub const TAG_DEVICES: u16 = group::extension::FIRST_TAG + 10;
 /// The tag of the messages about [calls](crate::Call).
 pub const TAG_PAGING: u16 = group::extension::FIRST_TAG + 11;
 
+/// The tag of the requests for a [takeover](crate::takeovers).
+#[doc(hidden)]
+pub const TAG_TAKEOVER: u16 = group::extension::FIRST_TAG + 12;
+
 /// Returns the class in which a driver sends the envelopes of a tag. Behind a backlog, a renewal would come too late,
 /// and an old candidacy would misreport where the work runs.
 pub fn envelope_class(tag: u16) -> Class {

@@ -13,6 +13,7 @@ use overlay::PeerId;
 
 use crate::call::Call;
 use crate::check::CheckRun;
+use crate::lost::GiveUpError;
 use crate::response::{LockError, LockEvent, Response};
 use crate::task::Task;
 use crate::verdict::{ClaimError, RunList, Verdict};
@@ -129,4 +130,10 @@ pub enum Output {
     Rooms(Arc<RoomList>),
     /// The outcome of an [edit](crate::Member::edit): the correction, and the receipt for what it has replaced.
     Edited(u64, Result<(MessageId, Option<Receipt>), EditError>),
+    /// The verdict on giving up voters, which is `Ok` once messages are confirmed again.
+    #[doc(hidden)]
+    GivenUp(u64, Result<(), GiveUpError>),
+    /// This leader has begun a takeover for such a command. The driver need not do anything.
+    #[doc(hidden)]
+    TakeoverBegun,
 }

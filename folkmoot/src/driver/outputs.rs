@@ -115,6 +115,8 @@ impl Outputs {
             Output::Edited(id, outcome) => self.answer(id, outcome),
             Output::AlertAnswered(id, answer) => self.answer(id, answer),
             Output::VotersChanged(id, verdict) => self.answer(id, verdict),
+            Output::GivenUp(id, verdict) => self.answer(id, verdict),
+            Output::TakeoverBegun => {}
             Output::Runs(id, list) => self.answer(id, list),
             Output::Upgraded(id, verdict) => self.answer(id, verdict),
             Output::HandedOver(id, verdict) => self.answer(id, verdict),

@@ -3,6 +3,7 @@
 mod commands;
 mod people;
 mod rooms;
+mod takeovers;
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -35,6 +36,7 @@ use crate::removals::Removals;
 use crate::retention::Retention;
 use crate::setup::Setup;
 use crate::state::{Image, Outcome, Replica, Requests, Snapshot};
+use crate::takeovers::Takeovers;
 use crate::work::{CheckRun, Failure, Work, WorkStatus};
 
 /// One member: a [`Group`] with the chat, its work, the lease's guards, claims, replicated state and retention above it.
@@ -64,6 +66,7 @@ pub struct Member {
     alerts: Alerts,
     edits: Edits,
     operations: Operations,
+    takeovers: Takeovers,
     files: Files,
     audits: Option<Audits>,
     removals: Removals,
@@ -113,6 +116,7 @@ impl Member {
             alerts: Alerts::new(has_disk, seed),
             edits: Edits::new(has_disk, seed),
             operations: Operations::default(),
+            takeovers: Takeovers::new(seed),
             files: Files::new(me, has_disk, setup.repairs_files, seed),
             audits: (has_disk && setup.audits).then(|| Audits::new(seed, now.instant)),
             removals: Removals::default(),
@@ -135,7 +139,8 @@ impl Member {
     /// 4. **Guards** follow the lease, before anything that may take long.
     /// 5. **The state machine** gets its next task, and then its reads, writes and **locks** go on.
     /// 6. **Claims** go on, callers get their verdicts, and the news of runs is appended. **Incidents** are reported.
-    /// 7. **Alerts**, **edits**, an operator's **operations**, the copies of **files**, and guests' **devices** and **pages** go on.
+    /// 7. **Alerts**, **edits**, an operator's **operations** and **takeovers**, the copies of **files**, and guests'
+    ///    **devices** and **pages** go on.
     /// 8. **Retention**, the group's duties, probes, audits and reads of displaced messages, which only ask for the disk.
     pub fn poll_output(&mut self, now: Now) -> Option<Output> {
         loop {
@@ -161,6 +166,7 @@ impl Member {
             self.alerts.poll_timeout(),
             self.edits.poll_timeout(),
             self.operations.poll_timeout(),
+            self.takeovers.poll_timeout(),
             self.files.poll_timeout(),
             self.retention.as_ref().and_then(Retention::poll_timeout),
         ];
@@ -389,7 +395,9 @@ impl Member {
                 (group::Output::Admitted(_), _, Some(retention)) => retention.schedule(true, now.instant),
                 _ => {}
             }
-            chat.handle_output(output, group, outbox, now);
+            if !self.takeovers.handle_output(&output, now.instant) {
+                chat.handle_output(output, group, outbox, now);
+            }
             return true;
         }
         work.is_loading = locks.as_mut().is_some_and(|locks| locks.is_loading(group, now.instant));
@@ -408,6 +416,7 @@ impl Member {
             || self.alerts.poll(chat.get_mut(), group, outbox, now)
             || self.edits.poll(chat.get_mut(), group, outbox, now.instant)
             || self.operations.poll(work, group, outbox, now)
+            || self.takeovers.poll(group, outbox, now)
             || self.files.poll(outbox, now.instant)
             || self.with_people(now, People::poll);
         if !has_worked {
@@ -436,6 +445,7 @@ impl Member {
             || locks.as_mut().is_some_and(|locks| locks.handle_extension(&extension))
             || alerts.handle_extension(&extension, group, outbox, now.instant)
             || self.edits.handle_extension(&extension)
+            || self.takeovers.handle_extension(&extension, group, outbox, now)
             || files.handle_extension(&extension, now.instant);
         if !is_taken {
             chat.handle_extension(extension, group, outbox, now);

@@ -10,7 +10,7 @@ use group::{Group, Now};
 
 pub(crate) use self::handover::Handover;
 pub(crate) use self::upgrade::Upgrade;
-pub(crate) use self::voters::VoterChange;
+pub(crate) use self::voters::{VoterChange, has_passed};
 use crate::output::{Outbox, Output};
 use crate::work::Work;
 

@@ -97,7 +97,8 @@ impl VoterChange {
     }
 }
 
-fn has_passed(barrier: u64, group: &Group) -> bool {
+/// Returns true once this member's log has all that was confirmed before it requested the barrier.
+pub(crate) fn has_passed(barrier: u64, group: &Group) -> bool {
     group.barrier().is_some_and(|(number, index)| barrier <= number && index <= group.confirmed())
 }
 

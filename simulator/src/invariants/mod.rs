@@ -67,6 +67,7 @@
 //! | no late write | a write that was answered with an error never replaces a newer one | [`locks`] |
 //! | surviving alert | an alert that was answered with `ok` outlives its poster | [`alerts`] |
 //! | true verdict | `voters N` succeeds only with N voters, and a refusal changes nothing | [`voters`] |
+//! | a person's word | a leader gives up voters only while somebody's `remove --lost` waits | [`lost`] |
 //! | regained copies | at rest a file is at three members, or at all that have room | [`copies`] |
 //! | timely answers | every request is answered within 5 s | [`requests`] |
 //! | quiescence | at rest little is sent, and nobody is busy with its timers | [`rest`] |
@@ -100,6 +101,7 @@ pub mod kept;
 pub mod leaders;
 pub mod locks;
 pub mod logs;
+pub mod lost;
 pub mod mailbox;
 pub mod names;
 pub mod once;
@@ -211,6 +213,8 @@ pub struct Invariants {
     pub alerts: alerts::Alerts,
     /// Requests for a number of voters.
     pub voters: voters::Voters,
+    /// Requests to give up lost members.
+    pub lost: lost::Lost,
     /// The copies of files.
     pub copies: copies::Copies,
     /// Fences.

@@ -99,6 +99,11 @@ impl Invariants {
                 self.mailbox.note_expired(kept.id).map_or(Ok(()), |person| self.revocations.note_given_up(run, person))
             }
             member::Output::VotersChanged(request, verdict) => self.voters.note_verdict(*request, verdict),
+            member::Output::GivenUp(request, verdict) => self.lost.note_verdict(*request, verdict),
+            member::Output::TakeoverBegun => {
+                self.logs.histories.note_takeover(log.me());
+                self.lost.check_takeover(now)
+            }
             member::Output::Replicated(upload, copies) => self.copies.note_reported(*upload, *copies),
             member::Output::Claimed(request, verdict) => self.requests.note_answer(*request, verdict.is_ok()),
             member::Output::Answered(request, answer) => self.requests.note_answer(*request, answer.is_ok()),

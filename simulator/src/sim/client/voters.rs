@@ -1,9 +1,21 @@
-//! The command that changes the number of voters.
+//! The commands that change the voters.
 
 use super::Client;
 use crate::sim::mutations::Mutation;
 
 impl Client<'_, '_> {
+    /// Returns the number of the request, unless it is refused at once.
+    pub(crate) fn remove_lost(&mut self, given: &str) -> Option<u64> {
+        self.active_run()?;
+        let lost = self.driver.call_member(|member, _| member.find_lost(given)).ok()?;
+        let request = self.next_request();
+        let asked_at = self.driver.scheduler.now();
+        self.driver.log(format_args!("{} gives up {given} as lost", self.driver.host()));
+        self.driver.invariants().lost.note_request(asked_at);
+        self.driver.step_member(|member, now| member.remove_lost(request, lost, now));
+        Some(request)
+    }
+
     /// Returns the number of the request.
     pub(crate) fn ask_for_voters(&mut self, count: usize) -> Option<u64> {
         self.active_run()?;

@@ -60,6 +60,7 @@ impl Driver<'_> {
             member::TAG_RENEWAL => "Session",
             member::TAG_DEVICES => "Devices",
             member::TAG_PAGING => "Paging",
+            member::TAG_TAKEOVER => "Takeover",
             chat::TAG_ALERT => "Alert",
             chat::TAG_FILE_REQUEST => "FileRequest",
             chat::TAG_ANSWER => "Response",

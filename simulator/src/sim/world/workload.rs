@@ -80,6 +80,7 @@ impl World {
             Act::Propose(whom) => self.propose(self.select(whom)?),
             Act::Vote(whom, number) => self.vote(self.select(whom)?, number),
             Act::Remove(whom, number) => self.command(self.select(whom)?, |client| client.remove(number))?,
+            Act::RemoveLost(whom, lost) => _ = self.remove_lost(self.select(whom)?, &lost.to_string()),
             Act::Allow(whom) => self.command(self.select(whom)?, |client| client.allow())?,
             Act::Rename(whom, number) => self.command(self.select(whom)?, |client| client.rename(number))?,
             Act::Chat(whom, what, number) => self.command(self.select(whom)?, |client| client.chat(what, number))??,
@@ -169,6 +170,16 @@ impl World {
     /// Declares the unreachable voters dead. Returns true if a takeover begins.
     pub fn takeover(&mut self, host: HostId) -> bool {
         self.command(host, |client| client.takeover()) == Some(true)
+    }
+
+    /// Gives up the absent member with a name or an id. Returns the number of the request, unless it is refused at once.
+    pub fn remove_lost(&mut self, host: HostId, lost: &str) -> Option<u64> {
+        self.command(host, |client| client.remove_lost(lost))?
+    }
+
+    /// Returns the verdict on such a request, once it has one.
+    pub fn lost_verdict(&self, request: u64) -> Option<&Result<(), member::takeovers::GiveUpError>> {
+        self.invariants().lost.verdict(request)
     }
 
     /// Connects a gateway user under a numbered name. The first two names collide with those of peers.

@@ -8,6 +8,7 @@ mod bounds;
 mod deaths;
 mod history;
 mod joining;
+mod lost;
 mod meetings;
 mod networks;
 mod partial;

@@ -1,0 +1,58 @@
+//! What the layers need to know of missing voters, so that a person can give them up.
+
+use overlay::PeerId;
+
+use super::{Group, Now};
+use crate::awaited::{Awaited, AwaitedVoter};
+use crate::envelope::TAKEOVER_REQUESTS;
+use crate::name::Name;
+
+impl Group {
+    /// Like [`remove_peer`](Self::remove_peer), but names a voter by its id, because a namesake may join at any moment.
+    #[doc(hidden)]
+    pub fn remove_absent(&mut self, request: u64, peer: PeerId, name: Name, now: Now) -> bool {
+        let has_old_leader = self.leader().is_some_and(|leader| self.predates_identities(leader.id));
+        // For any other id, the leader may know no name to put on record.
+        if has_old_leader || !self.history().log().voters().contains(&peer) {
+            return self.remove_peer(request, peer, name, now);
+        }
+        self.remove(request, Name::for_id(peer), now);
+        true
+    }
+
+    /// Returns the voters that the group lacks for a quorum.
+    #[doc(hidden)]
+    pub fn awaited(&self) -> Awaited {
+        if self.has_quorum() {
+            return Awaited::default();
+        }
+        let missing = self.engine.cx.timeline.missing_voters().into_iter();
+        let mut voters: Vec<_> = missing.map(|id| self.describe_voter(id, self.name_of(id))).collect();
+        voters.sort_by_key(|voter| voter.name.key());
+        let seats = self.history().log().config().map_or(0, |(_, config)| config.voters.len());
+        let dispensable = seats.saturating_sub(1) / 2;
+        Awaited { needed: voters.len().saturating_sub(dispensable).max(1), voters }
+    }
+
+    /// Returns what this member knows about a missing voter.
+    #[doc(hidden)]
+    pub fn describe_voter(&self, id: PeerId, name: Name) -> AwaitedVoter {
+        let members = &self.engine.members;
+        let is_here = |peer: PeerId| peer == self.me().id || members.peers().reaches(peer);
+        let mut others = self.roster().filter(|listed| listed.rank.peer != id && is_here(listed.rank.peer));
+        let has_namesake = others.any(|listed| listed.name.key() == name.key());
+        AwaitedVoter { id, name, is_reachable: is_here(id), is_removed: self.register().is_barred(id), has_namesake }
+    }
+
+    /// Returns true for a reachable peer of version 0.1.3 or before, which takes over only if it is told so directly.
+    #[doc(hidden)]
+    pub fn predates_takeover_requests(&self, peer: PeerId) -> bool {
+        self.engine.members.peers().reaches(peer) && !self.engine.layers.versions.supports(peer, TAKEOVER_REQUESTS)
+    }
+
+    /// Returns true for the member of `folkmoot open` in a group without fixed voters, where people come and go.
+    #[doc(hidden)]
+    pub fn is_among_laptops(&self) -> bool {
+        self.engine.layers.versions.is_observer && self.charter().is_none()
+    }
+}

@@ -1,0 +1,46 @@
+//! Why a member cannot be given up, or why that has not brought the quorum back.
+
+use group::{AwaitedVoter, Name, RemoveError};
+use thiserror::Error;
+
+/// The reasons why `--lost` does not apply. Nothing has changed.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+pub enum NotLost {
+    /// The group has fixed voters.
+    #[error(
+        "--lost is not for groups with --voters: a spare replaces a lost voter, and `takeover` gives up a majority"
+    )]
+    FixedVoters,
+    /// The member is in reach.
+    #[error("{0} is here, and so not lost: leave out --lost to remove a present member")]
+    Present(Name),
+    /// A member has named itself.
+    #[error("a member cannot give itself up as lost: use @exit, or `leave` in JSON")]
+    Oneself,
+    /// The name is that of a guest, or of a gateway's client.
+    #[error("a guest or a gateway's client has no vote to give up: leave out --lost")]
+    Guest,
+    /// Nobody is known by that name or id.
+    #[error("no absent member has that name or id: `status` names the missing voters")]
+    Unknown,
+}
+
+/// The reasons why messages are not confirmed again. Except for the first two, any removal has taken place.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum GiveUpError {
+    /// The leader has refused the removal, or has not answered.
+    NotRemoved(RemoveError),
+    /// The leader is too old to tell the member from another of this name.
+    Ambiguous(Name),
+    /// These voters are missing too, so nothing was taken over.
+    Awaited(Vec<AwaitedVoter>),
+    /// The leader takes over only if it is told so directly.
+    OldLeader {
+        /// Its name.
+        leader: Name,
+        /// The names that its `takeover` needs.
+        missing: Vec<Name>,
+    },
+    /// The time is up, and these voters are missing. A takeover that has begun may still finish, but none will begin.
+    Unfinished(Vec<AwaitedVoter>),
+}

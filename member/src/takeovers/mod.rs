@@ -1,0 +1,121 @@
+//! Giving up lost voters at any member of a group without fixed voters: `remove NAME --lost`, and a terminal's
+//! `@takeover`.
+//!
+//! Only the leader can take over, so the member at which the person sits asks it:
+//!
+//! ```text
+//! member                                leader
+//!   | -- Remove, for `remove --lost` ---> |  bans the lost member
+//!   | -- Request without a ticket ------> |  checks that every missing voter is given up
+//!   | <- Ticket ------------------------- |
+//!   | -- Request with the ticket -------> |  checks again, and takes over
+//!   | -- Barrier -----------------------> |  answers once a majority follows it
+//! ```
+//!
+//! A ticket expires before the command does. So a request that was held up on its way, or has waited for a sleeping
+//! leader, cannot fork the history after the person was told of a failure.
+
+mod attempt;
+mod message;
+mod serving;
+mod target;
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use group::extension::Extension;
+use group::{Group, Now};
+use overlay::PeerId;
+
+use self::attempt::{Attempt, Step};
+pub use self::message::fuzz;
+use self::serving::Server;
+pub use self::target::LostMember;
+pub(crate) use self::target::find_lost;
+use crate::envelope::TAG_TAKEOVER;
+pub use crate::lost::{GiveUpError, NotLost};
+use crate::output::{Outbox, Output};
+use crate::rpc::{Requester, Rpc};
+
+/// This member's own commands, and its service to the others while it leads.
+#[derive(Clone, Debug)]
+pub(crate) struct Takeovers {
+    /// The commands under way, by the numbers of their requests. Each ends by a deadline.
+    attempts: BTreeMap<u64, Attempt>,
+    rpc: Rpc<u64>,
+    server: Server,
+}
+
+impl Takeovers {
+    pub(crate) fn new(seed: u64) -> Self {
+        Self { attempts: BTreeMap::new(), rpc: Rpc::new(TAG_TAKEOVER, seed), server: Server::new(seed) }
+    }
+
+    pub(crate) fn give_up(&mut self, request: u64, voters: Vec<PeerId>, now: Instant) {
+        self.attempts.insert(request, Attempt::new(voters, now));
+    }
+
+    pub(crate) fn remove(&mut self, request: u64, lost: LostMember, group: &mut Group, now: Now) {
+        self.attempts.insert(request, Attempt::with_removal(request, lost, group, now));
+    }
+
+    /// Returns true if the output answers the removal with which one of these commands began.
+    pub(crate) fn handle_output(&mut self, output: &group::Output, now: Instant) -> bool {
+        let group::Output::Removed(request, outcome) = output else { return false };
+        let Some(attempt) = self.attempts.get_mut(request) else { return false };
+        attempt.handle_removal(outcome, now);
+        true
+    }
+
+    /// Returns true if the input concerns nobody else.
+    pub(crate) fn handle_extension(
+        &mut self,
+        extension: &Extension,
+        group: &mut Group,
+        outbox: &mut Outbox,
+        now: Now,
+    ) -> bool {
+        let Extension::Envelope(from, TAG_TAKEOVER, content) = extension else {
+            return self.rpc.handle_extension(extension);
+        };
+        if let Some((requester, request)) = Requester::read(*from, content)
+            && group.partners().contains(from)
+        {
+            let answer = self.server.serve(*from, &request, group, outbox, now);
+            requester.answer(&answer, outbox);
+        }
+        true
+    }
+
+    /// Advances one command. Returns true if there was any work.
+    pub(crate) fn poll(&mut self, group: &mut Group, outbox: &mut Outbox, now: Now) -> bool {
+        while let Some(ended) = self.rpc.poll(now.instant) {
+            if let Some(attempt) = self.attempts.get_mut(&ended.purpose) {
+                attempt.handle_answer(ended.answer(), group, now.instant);
+            }
+        }
+        for (&number, attempt) in &mut self.attempts {
+            let Some(step) = attempt.advance(group, now) else { continue };
+            match step {
+                Step::Ask(leader, request) if leader == group.me().id => {
+                    let answer = self.server.serve(leader, &request, group, outbox, now);
+                    attempt.handle_answer(Some(answer), group, now.instant);
+                }
+                Step::Ask(leader, request) => {
+                    self.rpc.ask(leader, &request, number, now.instant + message::TICKET_LIFETIME, outbox);
+                }
+                Step::Pause => {}
+                Step::Finish(verdict) => {
+                    self.attempts.remove(&number);
+                    outbox.push_back(Output::GivenUp(number, verdict));
+                }
+            }
+            return true;
+        }
+        false
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Instant> {
+        self.attempts.values().filter_map(Attempt::poll_timeout).chain(self.rpc.poll_timeout()).min()
+    }
+}

@@ -1,0 +1,75 @@
+//! The leader's decision on a request for a takeover.
+
+use std::time::{Duration, Instant};
+
+use group::{Group, Now};
+use overlay::PeerId;
+use tracing::info;
+
+use super::message::{Answer, Request, TICKET_LIFETIME};
+use crate::output::{Outbox, Output};
+
+/// How long a takeover runs before a request may begin another. It waits for silent members for 2 s.
+const UNDISTURBED: Duration = Duration::from_secs(5);
+
+#[derive(Clone, Debug)]
+pub(super) struct Server {
+    /// The latest ticket, which all requesters share. The first is random, so that none of an earlier run fits.
+    ticket: u64,
+    state: State,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum State {
+    Idle,
+    Offering { until: Instant },
+    TakingOver { until: Instant },
+}
+
+impl Server {
+    pub(super) fn new(seed: u64) -> Self {
+        Self { ticket: seed, state: State::Idle }
+    }
+
+    pub(super) fn serve(
+        &mut self,
+        from: PeerId,
+        request: &Request,
+        group: &mut Group,
+        outbox: &mut Outbox,
+        now: Now,
+    ) -> Answer {
+        let is_busy = matches!(self.state, State::TakingOver { until } if now.instant < until);
+        if is_busy || group.has_quorum() || !group.believes_to_lead() || group.charter().is_some() {
+            return Answer::Wait;
+        }
+        let mut others = group.awaited().voters;
+        others.retain(|voter| !voter.is_removed && !request.lost.contains(&voter.id));
+        if others.iter().any(|voter| !voter.is_reachable) {
+            return Answer::Awaited(others.into_iter().map(|voter| (voter.id, voter.name)).collect());
+        }
+        // A voter in reach may be about to switch to this history.
+        if !others.is_empty() {
+            return Answer::Wait;
+        }
+        let ticket = self.current_ticket(now.instant);
+        if request.ticket != Some(ticket) {
+            return Answer::Ticket(ticket);
+        }
+        let missing: Vec<_> = group.missing_voters().iter().map(|name| name.as_str().to_owned()).collect();
+        if group.takeover(&missing, now).is_ok() {
+            info!(by = %group.name_of(from), ?missing, "giving up lost voters");
+            self.state = State::TakingOver { until: now.instant + UNDISTURBED };
+            outbox.push_back(Output::TakeoverBegun);
+        }
+        Answer::Wait
+    }
+
+    fn current_ticket(&mut self, now: Instant) -> u64 {
+        if !matches!(self.state, State::Offering { until } if now < until) {
+            self.ticket = self.ticket.wrapping_add(1);
+            self.state = State::Offering { until: now + TICKET_LIFETIME };
+        }
+        self.ticket
+    }
+}

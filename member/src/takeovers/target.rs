@@ -1,0 +1,50 @@
+//! Whom `remove NAME --lost` means.
+
+use chat::Chat;
+use group::{Group, Name, Via};
+use overlay::PeerId;
+
+use crate::identity::{self, Removable};
+use crate::lost::NotLost;
+
+/// An absent member that may be given up.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct LostMember {
+    /// Its identity.
+    pub id: PeerId,
+    /// Its last known name.
+    pub name: Name,
+}
+
+/// Finds the absent member with a name or an id. An awaited voter goes before whoever has its name by now.
+pub(crate) fn find_lost(given: &str, chat: &Chat, group: &Group) -> Result<LostMember, NotLost> {
+    if group.charter().is_some() {
+        return Err(NotLost::FixedVoters);
+    }
+    let is_meant = |id: PeerId, name: &Name| Name::id_in(given) == Some(id) || Name::key_of(given) == name.key();
+    let awaited = group.awaited().voters.into_iter();
+    let awaited = awaited.filter(|voter| !voter.is_reachable && is_meant(voter.id, &voter.name));
+    // If several voters had that name, each repetition gives up one more.
+    if let Some(voter) = awaited.min_by_key(|voter| voter.is_removed) {
+        return Ok(LostMember { id: voter.id, name: voter.name });
+    }
+    if let Some(present) = group.members().into_iter().find(|member| is_meant(member.id, &member.name)) {
+        return Err(match present.via {
+            Via::Gateway => NotLost::Guest,
+            Via::Peer if present.id == group.me().id => NotLost::Oneself,
+            Via::Peer => NotLost::Present(present.name),
+        });
+    }
+    let lost = match identity::whom_to_remove(given, chat, group) {
+        Some(Removable::Member(id, name)) => LostMember { id, name },
+        Some(Removable::Guest(_)) => return Err(NotLost::Guest),
+        Some(Removable::Named(_)) | None => {
+            let removed = group.register().barred().rfind(|barred| is_meant(barred.id, &barred.name));
+            let removed = removed.ok_or(NotLost::Unknown)?;
+            LostMember { id: removed.id, name: removed.name.clone() }
+        }
+    };
+    // It may be on its way back in.
+    if group.reachable().any(|peer| peer == lost.id) { Err(NotLost::Present(lost.name)) } else { Ok(lost) }
+}
