@@ -23,7 +23,7 @@ pub struct AwaitedVoter {
 
 impl AwaitedVoter {
     /// Returns true if nothing suggests that it is gone for good.
-    pub fn may_return(&self) -> bool {
+    fn may_return(&self) -> bool {
         !self.is_reachable && !self.is_removed && !self.has_namesake
     }
 }
@@ -43,4 +43,55 @@ pub struct Awaited {
     pub voters: Vec<AwaitedVoter>,
     /// The return of any so many of them is enough.
     pub needed: usize,
+}
+
+impl Awaited {
+    /// Says whose return ends the wait. Returns `None` if too few of the voters can be expected back.
+    pub fn outlook(&self) -> Option<String> {
+        let expected = self.voters.iter().filter(|voter| voter.may_return());
+        let names: Vec<_> = expected.map(|voter| voter.name.as_str()).collect();
+        let (last, others) = names.split_last().filter(|_| self.needed <= names.len())?;
+        let others = others.join(", ");
+        let who = match self.needed {
+            _ if others.is_empty() => format!("{last} is"),
+            1 => format!("{others} or {last} is"),
+            needed if needed == names.len() => format!("{others} and {last} are"),
+            needed => format!("{needed} of {others} and {last} are"),
+        };
+        Some(format!("chat works; messages get their numbers when {who} back"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use uuid::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn the_outlook_counts_only_on_voters_that_may_return() {
+        for (names, needed, who) in [
+            ("ben", 1, Some("ben is")),
+            ("ben cy", 1, Some("ben or cy is")),
+            ("ben cy", 2, Some("ben and cy are")),
+            ("ben cy dee", 2, Some("2 of ben, cy and dee are")),
+            ("ben removed", 1, Some("ben is")),
+            ("ben removed", 2, None),
+            ("restarted", 1, None),
+        ] {
+            let awaited = Awaited { voters: names.split(' ').map(voter).collect(), needed };
+            let expected = who.map(|who| format!("chat works; messages get their numbers when {who} back"));
+            assert_eq!(awaited.outlook(), expected);
+        }
+    }
+
+    fn voter(name: &str) -> AwaitedVoter {
+        AwaitedVoter {
+            id: PeerId::new(Uuid::nil()),
+            name: name.parse().unwrap(),
+            is_reachable: false,
+            is_removed: name == "removed",
+            has_namesake: name == "restarted",
+        }
+    }
 }

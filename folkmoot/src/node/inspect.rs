@@ -18,7 +18,7 @@ use crate::services::handlers::Fence;
 use crate::status::Status;
 use crate::status::diagnosis::Finding;
 use crate::status::reports::Details;
-use crate::status::{capacity, defects, files};
+use crate::status::{capacity, defects, files, laptops};
 use crate::storage::{Job, Storage};
 
 /// How long a diagnosis waits for the audit of the store.
@@ -172,13 +172,14 @@ impl Node {
     pub async fn diagnose(&self) -> Result<Vec<Finding>, Ended> {
         let (pending, missing, full) = futures::try_join!(self.audit_store(), self.audit_copies(), self.audit_space())?;
         let damage = self.audit_state().await?;
-        let mut findings = self.call(|cx| cx.findings()).await?;
-        findings.extend(damage);
-        findings.extend(pending);
-        findings.extend(missing);
-        findings.extend(full);
-        findings.sort_by_key(|finding| finding.kind.urgency());
-        Ok(findings)
+        self.call(move |cx| {
+            let mut findings = cx.findings();
+            findings.extend([damage, pending, missing, full].into_iter().flatten());
+            laptops::excuse_absence(&mut findings, cx.member.group());
+            findings.sort_by_key(|finding| finding.kind.urgency());
+            findings
+        })
+        .await
     }
 
     /// Returns a finding if no audit has come to a result yet.

@@ -105,6 +105,10 @@ pub enum FindingKind {
     MissingFiles,
     /// A member has messages outside the log, which a host that replaces it would not get.
     StrandedMessages,
+    /// The laptops of a saved group chat on while voters are away, and their messages are confirmed later.
+    AwaitingVoters,
+    /// This laptop lacks files of its saved group that few others hold.
+    FilesElsewhere,
 }
 
 impl Finding {
@@ -122,7 +126,13 @@ impl FindingKind {
     pub fn is_advice(self) -> bool {
         matches!(
             self,
-            Self::OldLevel | Self::OutdatedVoters | Self::Quarantined | Self::AuditPending | Self::StrandedMessages
+            Self::OldLevel
+                | Self::OutdatedVoters
+                | Self::Quarantined
+                | Self::AuditPending
+                | Self::StrandedMessages
+                | Self::AwaitingVoters
+                | Self::FilesElsewhere
         )
     }
 
@@ -185,6 +195,8 @@ impl FindingKind {
             Self::StrandedMessages => {
                 "before you retire that host, move its data directory to the new one, or back it up with --files"
             }
+            Self::AwaitingVoters => "none is needed; if a laptop is gone for good, run `folkmoot remove NAME --lost`",
+            Self::FilesElsewhere => "none is needed; they can be fetched whenever a laptop that holds them is here",
             Self::AuditPending => "run `folkmoot doctor` again in a minute",
             Self::Quarantined => "check its disk, and delete that folder once the group is healthy",
             Self::DamagedFile => {

@@ -7,6 +7,7 @@ pub(crate) mod defects;
 pub(crate) mod diagnosis;
 pub(crate) mod files;
 pub(crate) mod hooks;
+pub(crate) mod laptops;
 pub(crate) mod locks;
 pub(crate) mod reports;
 pub(crate) mod voters;
