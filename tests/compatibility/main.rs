@@ -23,6 +23,7 @@ mod jobs;
 mod json;
 mod levels;
 mod logging;
+mod lost;
 mod observers;
 mod pair;
 mod people;

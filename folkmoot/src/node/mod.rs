@@ -10,6 +10,7 @@ mod inspect;
 mod lead;
 mod lobby;
 mod locks;
+mod lost;
 pub(crate) mod people;
 mod progress;
 mod removal;

@@ -7,6 +7,7 @@ use folkmoot::{
     PostError, ProposeError, RemoveError, RemoveRefusal, RoomError, SayError, StepDownError, TakeoverError, TopicError,
     UpgradeError, UserRefusal, VoteError, VotersError,
 };
+use member::takeovers::NotLost;
 use thiserror::Error;
 
 use super::wire::Cause;
@@ -128,6 +129,18 @@ pub(crate) enum CommandError {
     NotRunning,
     #[error("nobody was removed: {0}")]
     Remove(#[from] RemoveError),
+    #[error("nobody was removed: {0}")]
+    NotLost(#[from] NotLost),
+    #[error(
+        "nobody was removed: {0} has gone, but the group waits for its vote: `remove {0} --lost` gives that up for good"
+    )]
+    OnlyAwaited(Name),
+    /// Voters were given up, but there is no quorum yet. The field is a sentence for people.
+    #[error("{0}")]
+    StillAwaited(String),
+    /// The same, because the leader takes over only if it is told so directly.
+    #[error("{0}")]
+    OldLeader(String),
     #[error(transparent)]
     Allow(#[from] AllowError),
     #[error(transparent)]
@@ -231,6 +244,10 @@ impl CommandError {
             | Self::Remove(RemoveError::Leader(LeaderError::NoLeader))
             | Self::Allow(AllowError::Leader(LeaderError::NoLeader)) => "no_leader",
             Self::Remove(RemoveError::Refused(_)) => "not_removable",
+            Self::NotLost(NotLost::Unknown) | Self::OnlyAwaited(_) => "unknown_member",
+            Self::NotLost(_) => "not_removable",
+            Self::StillAwaited(_) => "no_quorum",
+            Self::OldLeader(_) => "not_leader",
             Self::Allow(AllowError::NotBarred(_)) => "not_barred",
             Self::Invite(InviteOnceError::Full) => "busy",
             Self::Invite(_) | Self::AddressLost(..) => "no_invitation",

@@ -11,6 +11,7 @@ mod fields;
 mod held;
 mod hooks;
 pub(crate) mod json;
+mod lost;
 mod messages;
 pub(crate) mod paging;
 pub(crate) mod people;
@@ -30,6 +31,7 @@ use std::path::PathBuf;
 use folkmoot::{
     AccountError, FileId, Level, MessageId, MessageKey, Node, PeerId, Person, Query, Status, Timestamp, User, VoteError,
 };
+use group::AwaitedVoter;
 
 pub(crate) use self::arguments::level;
 pub(crate) use self::arguments::{Arguments, Motion, RoomCommand, Target};
@@ -135,6 +137,10 @@ pub(crate) enum Command {
     Remove {
         name: String,
     },
+    /// Removes an absent member, and gives up its vote.
+    RemoveLost {
+        name: String,
+    },
     Allow {
         peer: PeerId,
     },
@@ -147,6 +153,8 @@ pub(crate) enum Command {
     Takeover {
         lost: Vec<String>,
     },
+    /// A takeover at any member, which a person at a terminal has confirmed for these voters.
+    GiveUp(Vec<AwaitedVoter>),
     Status,
     Doctor,
     /// The link to this member's page for others.
@@ -238,6 +246,7 @@ impl Command {
             Self::Invite { .. } | Self::Takeover { .. } | Self::Doctor | Self::Held(_) | Self::Discard(_) => {
                 (MembersOnly, false)
             }
+            Self::RemoveLost { .. } | Self::GiveUp(_) => (MembersOnly, true),
             Self::InviteAll | Self::Streamed(_) => (MembersOnly, false),
             Self::Propose { .. } | Self::Remove { .. } | Self::Allow { .. } | Self::Upgrade(_) | Self::Voters(_) => {
                 (MembersOnly, true)
@@ -323,6 +332,7 @@ impl Command {
             | Self::People(_)
             | Self::NewWeb
             | Self::Remove { .. }
+            | Self::RemoveLost { .. }
             | Self::Allow { .. }
             | Self::Retract { .. }
             | Self::Edit { .. }
@@ -399,6 +409,8 @@ impl Command {
             Self::Vote { on, consent } => requests::vote(node, on, consent).await?,
             Self::Proposals => Reply::Proposals { proposals: node.proposals().await? },
             Self::Remove { name } => removal::remove(node, name).await?,
+            Self::RemoveLost { name } => lost::remove(node, &name).await?,
+            Self::GiveUp(voters) => lost::give_up(node, &voters).await?,
             Self::Allow { peer } => {
                 node.allow(peer).await?;
                 Reply::Allowed { peer }

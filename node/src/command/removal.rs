@@ -1,6 +1,7 @@
 //! The command `remove`, which says what a removal has done and what it has left open.
 
 use folkmoot::{Ended, Name, Node, PeerId, Person, RemoveError, RemoveRefusal};
+use group::AwaitedVoter;
 use member::Removable;
 
 use super::error::CommandError;
@@ -14,9 +15,8 @@ const GUEST_CLEARED: &str = "their files and waiting messages are retracted";
 const MAY_RETURN: &str =
     "; whoever has the guest URL can join again: @web new revokes it, and @web close signs nobody out";
 
-/// The notice about a removed member of a group with a secret.
-const SECRET_KEPT: &str = "it still has the group's secret, and can join under another id: change the secret, as \
-                           `folkmoot secret --help` says";
+/// The notice about a removed member of a group with a secret, which the remedy follows.
+const SECRET_KEPT: &str = "it still has the group's secret, and can join under another id";
 
 /// The notice about a removed member of a group without a secret.
 const OPEN_GROUP: &str = "this group has no secret, so anybody can join under another id: `folkmoot secret new` makes \
@@ -44,6 +44,10 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
             (Err(RemoveError::Refused(RemoveRefusal::User(_))), Some(owner)) => {
                 return Err(CommandError::NameInUse(owner));
             }
+            (Err(unknown @ RemoveError::Refused(RemoveRefusal::Unknown)), _) => {
+                let awaited = awaited_voter(node, |voter| voter.name.key() == name.key()).await?;
+                return Err(awaited.map_or(unknown.into(), |voter| CommandError::OnlyAwaited(voter.name)));
+            }
             (removed, _) => removed?,
         },
     };
@@ -52,10 +56,36 @@ pub(super) async fn remove(node: &Node, given: String) -> Outcome {
     if was_leader && !node.status().await?.barred.iter().any(|barred| barred.id == removed) {
         node.remove_member(removed, name).await?;
     }
+    let (hooks, mut notice) = ways_back(node).await?;
+    if let Some(AwaitedVoter { name, .. }) = awaited_voter(node, |voter| voter.id == removed).await? {
+        notice += &format!("; the group still waits for its vote: `remove {name} --lost` gives that up");
+    }
+    Ok(Reply::Removed { id: removed, notice, hooks, name: given })
+}
+
+/// Finds one of the voters that `--lost` could give up.
+pub(super) async fn awaited_voter(
+    node: &Node,
+    is_meant: impl Fn(&AwaitedVoter) -> bool,
+) -> Result<Option<AwaitedVoter>, Ended> {
+    Ok(node.awaited().await?.unwrap_or_default().voters.into_iter().find(is_meant))
+}
+
+/// Returns the remaining hooks, and the notice about all the ways in which a removed member could still get in.
+pub(super) async fn ways_back(node: &Node) -> Result<(Vec<Name>, String), Ended> {
+    let secret = if node.status().await?.secrets.is_empty() {
+        OPEN_GROUP.to_owned()
+    } else if node.is_among_laptops().await? {
+        let open = format!("folkmoot open {}", node.group());
+        format!(
+            "{SECRET_KEPT}: leave and run `{open} --new-secret`, whose invitation the others paste into `{open} --rejoin`"
+        )
+    } else {
+        format!("{SECRET_KEPT}: change the secret, as `folkmoot secret --help` says")
+    };
     let link = if node.lobby().guests().link().is_some() { LINK_KEPT } else { "" };
     let (hooks, hooks_kept) = remaining_hooks(node).await?;
-    let notice = [if status.secrets.is_empty() { OPEN_GROUP } else { SECRET_KEPT }, link, &hooks_kept].concat();
-    Ok(Reply::Removed { id: removed, notice, hooks, name: given })
+    Ok((hooks, format!("{secret}{link}{hooks_kept}")))
 }
 
 async fn remove_guest(node: &Node, id: PeerId, given: String) -> Outcome {

@@ -202,8 +202,10 @@ pub(crate) static COMMANDS: &[Definition] = &[
         Ok(Command::Vote { on: given.proposal("proposal")?, consent: false })
     }),
     define("proposals", "", "open and decided proposals", |_| Ok(Command::Proposals)),
-    define("remove", "NAME", "removes a member for good, or a guest with their files; also by id", |given| {
-        Ok(Command::Remove { name: given.name("name")? })
+    define("remove", "NAME [--lost]", "removes a member or a guest for good; --lost also gives up its vote", |given| {
+        let name = given.name("name")?;
+        let is_lost = given.one_of(&["lost", "--lost"])?.is_some();
+        Ok(if is_lost { Command::RemoveLost { name } } else { Command::Remove { name } })
     })
     .in_shell(&["name"], "Remove a member for good, or a guest with their files, by name or id"),
     define("allow", "ID", "lets a removed member back in; @status lists them", |given| {

@@ -21,6 +21,8 @@ pub(super) struct Conversation {
     callee: Callee,
     ticks: WaitingLines,
     quorum: Quorum,
+    /// False if the terminal has [calmer notices](super::awaited) about the quorum.
+    pub(super) reports_quorum: bool,
     proposals: Read,
     /// The end of the lines from before this member joined, while the console shows them.
     earlier: Option<Instant>,
@@ -29,7 +31,7 @@ pub(super) struct Conversation {
 impl Conversation {
     pub(super) fn new(me: PeerId, callee: Callee) -> Self {
         let (ticks, quorum, proposals) = (WaitingLines::default(), Quorum::default(), Read::default());
-        Self { me, callee, ticks, quorum, proposals, earlier: None }
+        Self { me, callee, ticks, quorum, reports_quorum: true, proposals, earlier: None }
     }
 
     /// Returns the member's own name.
@@ -68,7 +70,9 @@ impl Conversation {
             Event::Message(message) => self.ticks.said(message.id, now),
             Event::Confirmed { id, index } => shown.extend(self.ticks.confirmed(id, *index, now).map(Shown::News)),
             Event::Unconfirmed { id, was } => self.ticks.unconfirmed(*id, *was, now),
-            Event::Quorum { held, missing } => shown.extend(self.quorum.changed(*held, missing, now).map(Shown::News)),
+            Event::Quorum { held, missing } if self.reports_quorum => {
+                shown.extend(self.quorum.changed(*held, missing, now).map(Shown::News))
+            }
             // The lost events may include confirmations.
             Event::Lagged { .. } => self.ticks.forget(),
             _ => {}

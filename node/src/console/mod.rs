@@ -5,11 +5,13 @@
 
 mod answers;
 mod attendant;
+mod awaited;
 mod complete;
 mod confirmations;
 mod conversation;
 mod draft;
 mod holders;
+mod lost;
 mod missed;
 mod numbering;
 mod opening;
@@ -29,16 +31,16 @@ mod transcript;
 mod undelivered;
 
 use std::io::{self, IsTerminal as _};
-use std::pin::pin;
 use std::time::Instant;
 
 use answers::{Answers, Next};
 use attendant::{Attendant, Refusal};
+use awaited::AwaitedNotices;
 use conversation::Conversation;
 use folkmoot::{Event, Node, Update, Via, text};
-use futures::StreamExt as _;
 use futures::channel::mpsc;
-use futures::future::{self, select};
+use futures::future::{self, Either};
+use futures::{FutureExt as _, StreamExt as _};
 use numbering::Numbering;
 use printer::Printer;
 use rooms::Rooms;
@@ -100,6 +102,8 @@ async fn on_terminal(
     let Some(member) = admitted else { return Ok(()) };
     let attendant = Attendant::new(member.node.clone(), terminal).await;
     let mut console = Console::new(&member, printer, Some(attendant));
+    console.awaited = AwaitedNotices::new(member.node.clone()).await;
+    console.conversation.reports_quorum = console.awaited.is_none();
     opening::greet(&member, &console.printer, true);
     console.prompt();
     session::run(member, typed.boxed(), signals, output, &mut console).await
@@ -121,6 +125,10 @@ struct Console {
     numbering: Option<Numbering>,
     /// The takeover that the person began, and must confirm.
     asked: Option<takeover::Asked>,
+    /// The question whether a laptop is gone for good.
+    question: Option<lost::Question>,
+    /// `None` for pipes, and with fixed voters.
+    awaited: Option<AwaitedNotices>,
     /// The unsent draft with which the next prompt begins.
     kept: String,
 }
@@ -157,6 +165,7 @@ impl FrontEnd for Console {
             *announcement = notices::namesake(name);
         }
         shown.extend(hint);
+        shown.extend(self.awaited.as_mut().zip(event.as_ref()).and_then(|(awaited, event)| awaited.handle(event)));
         self.print(event.as_ref(), shown, now);
     }
 
@@ -177,7 +186,12 @@ impl FrontEnd for Console {
 
     async fn work(&mut self) {
         let Some(attendant) = &mut self.attendant else { return future::pending().await };
-        let shown = select(pin!(attendant.next()), pin!(self.transcript.next())).await.factor_first().0;
+        let awaited = self.awaited.as_mut().map_or(Either::Right(future::pending()), |it| Either::Left(it.next()));
+        let shown = futures::select_biased! {
+            shown = attendant.next().fuse() => shown,
+            shown = self.transcript.next().fuse() => shown,
+            shown = awaited.fuse() => shown,
+        };
         self.print(None, shown, Instant::now());
     }
 
@@ -242,6 +256,8 @@ impl Console {
             thread,
             numbering,
             asked: None,
+            question: None,
+            awaited: None,
             kept: String::new(),
         }
     }
@@ -272,6 +288,13 @@ impl Console {
     async fn submit(&mut self, draft: String, tasks: &mut Tasks) -> Option<ExitReason> {
         // An empty line counts too: it declines a takeover that the console asked about.
         let asked = self.asked.take();
+        if let Some(answer) = self.question.take().and_then(|question| question.answer(&draft, Instant::now())) {
+            match answer {
+                Ok(command) => _ = self.carry_out(command, tasks).await,
+                Err(why_not) => self.printer.complain(why_not),
+            }
+            return None;
+        }
         let names = known_names(&draft, &self.node).await;
         if let Some(attendant) = &mut self.attendant
             && let Some(given) = shorthand::arguments(&draft, &["show"], &names)
@@ -319,9 +342,15 @@ impl Console {
             Typed::Command(Command::Takeover { lost }) if lost.is_empty() => self.ask_for_takeover().await,
             Typed::Command(Command::Takeover { lost }) => {
                 match takeover::answer(asked, &lost.join(" "), Instant::now()) {
-                    Ok(lost) => return self.carry_out(Command::Takeover { lost }, tasks).await,
+                    Ok(command) => return self.carry_out(command, tasks).await,
                     Err(why_not) => self.printer.complain(why_not),
                 }
+            }
+            Typed::Command(Command::Remove { name }) if self.awaited.is_some() => {
+                self.question = tasks.run_until(lost::remove_and_ask(name, &self.node, &self.printer)).await;
+            }
+            Typed::Command(Command::RemoveLost { name }) if self.attendant.is_some() => {
+                self.question = lost::ask(&name, &self.node, &self.printer).await;
             }
             Typed::Command(Command::Room(RoomCommand::Show(name))) => return self.choose_room(name).await,
             Typed::Command(command) => return self.carry_out(self.rooms.direct(command), tasks).await,
@@ -362,8 +391,10 @@ impl Console {
     }
 
     async fn ask_for_takeover(&mut self) {
+        // Through pipes, only the leader takes over.
+        let awaited = self.node.awaited().await.ok().flatten().filter(|_| self.attendant.is_some());
         match self.node.status().await {
-            Ok(status) => match takeover::ask(&status, Instant::now()) {
+            Ok(status) => match takeover::ask(&status, awaited.map(|awaited| awaited.voters), Instant::now()) {
                 Ok((asked, question)) => {
                     self.asked = Some(asked);
                     self.printer.answer(question);

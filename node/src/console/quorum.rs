@@ -1,4 +1,4 @@
-//! The quorum, and the notices about it (pure).
+//! The quorum, and the notices about it for pipes and for groups with fixed voters (pure).
 
 use std::time::Instant;
 

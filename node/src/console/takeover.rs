@@ -3,38 +3,48 @@
 use std::time::{Duration, Instant};
 
 use folkmoot::{Name, Status};
+use group::AwaitedVoter;
 
+use crate::command::Command;
 use crate::command::text::phrases::{count, list};
 
 /// The time that the person has for the second command.
-const VALID: Duration = Duration::from_secs(60);
+pub(super) const VALID: Duration = Duration::from_secs(60);
 
 /// The first command: the missing voters, and the deadline for the second command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Asked {
     missing: Vec<Name>,
+    /// What a yes carries out.
+    command: Command,
     until: Instant,
 }
 
-/// Handles the first command. Returns the question for the person.
+/// Handles the first command. Returns the question for the person. With the `awaited` voters, it works at any member.
 ///
 /// # Errors
 ///
-/// The group has a quorum, no voter is missing, or this member does not lead.
-pub(super) fn ask(status: &Status, now: Instant) -> Result<(Asked, String), String> {
+/// The group has a quorum, no voter is missing, or this member would have to lead.
+pub(super) fn ask(
+    status: &Status,
+    awaited: Option<Vec<AwaitedVoter>>,
+    now: Instant,
+) -> Result<(Asked, String), String> {
     if status.quorum {
         return Err("there is nothing to take over: lines can be confirmed".into());
     }
     match &status.leader {
+        _ if awaited.is_some() => {}
         Some(leader) if leader.me => {}
         Some(leader) => return Err(format!("only the leader can take over: ask {}", leader.name)),
         None => return Err("only a leader can take over, and nobody leads at the moment: try again".into()),
     }
-    if status.missing.is_empty() {
+    if status.missing.is_empty() || awaited.as_ref().is_some_and(Vec::is_empty) {
         return Err("nobody is missing: a quorum is being found, wait a little".into());
     }
-    let missing = list(&status.missing);
-    let namesakes = if status.mesh.iter().any(|row| status.missing.contains(&row.name)) {
+    let missing = awaited.as_deref().map_or_else(|| list(&status.missing), list);
+    let may_confuse = awaited.as_ref().is_none_or(|voters| voters.iter().any(|voter| voter.is_reachable));
+    let namesakes = if may_confuse && status.mesh.iter().any(|row| status.missing.contains(&row.name)) {
         " (a member here that has such a name has a new data directory, a failed disk or another history, and cannot vote)"
     } else {
         ""
@@ -51,16 +61,20 @@ pub(super) fn ask(status: &Status, now: Instant) -> Result<(Asked, String), Stri
          Type `@takeover yes` within {} s to go on without them; anything else leaves it.",
         VALID.as_secs()
     );
-    Ok((Asked { missing: status.missing.clone(), until: now + VALID }, question))
+    let command = match awaited {
+        Some(voters) => Command::GiveUp(voters),
+        None => Command::Takeover { lost: names(&status.missing).map(str::to_owned).collect() },
+    };
+    Ok((Asked { missing: status.missing.clone(), command, until: now + VALID }, question))
 }
 
-/// Handles the second command. Returns the names of the voters to go on without.
+/// Handles the second command. Returns the takeover to carry out.
 ///
 /// # Errors
 ///
 /// The answer is neither yes nor the names, comes too late, or follows no question.
-pub(super) fn answer(asked: Option<Asked>, typed: &str, now: Instant) -> Result<Vec<String>, String> {
-    let Some(Asked { missing, until }) = asked else {
+pub(super) fn answer(asked: Option<Asked>, typed: &str, now: Instant) -> Result<Command, String> {
+    let Some(Asked { missing, command, until }) = asked else {
         return Err("nothing was taken over: type @takeover alone first, and read what may be lost".into());
     };
     if now >= until {
@@ -68,7 +82,7 @@ pub(super) fn answer(asked: Option<Asked>, typed: &str, now: Instant) -> Result<
         return Err(format!("nothing was taken over: more than {seconds} s have passed, type @takeover again"));
     }
     if typed.trim().eq_ignore_ascii_case("yes") || folded(typed.split([' ', '\t', ','])) == folded(names(&missing)) {
-        return Ok(names(&missing).map(str::to_owned).collect());
+        return Ok(command);
     }
     Err("nothing was taken over: type `@takeover`, then `@takeover yes`".into())
 }
@@ -122,12 +136,12 @@ mod tests {
     }
 
     fn asked(now: Instant) -> Option<Asked> {
-        Some(ask(&status(false, Some(("Al", true))), now).unwrap().0)
+        Some(ask(&status(false, Some(("Al", true))), None, now).unwrap().0)
     }
 
     #[test]
     fn who_asks_reads_who_is_missing_and_what_may_be_lost() {
-        let (_, question) = ask(&status(false, Some(("Al", true))), Instant::now()).unwrap();
+        let (_, question) = ask(&status(false, Some(("Al", true))), None, Instant::now()).unwrap();
         for part in ["Bob, Carol", "the 2 lines that wait here", "lost", "`@takeover yes`", "60 s"] {
             assert!(question.contains(part), "{part}: {question}");
         }
@@ -136,18 +150,19 @@ mod tests {
     #[test]
     fn there_is_nothing_to_ask_with_a_quorum_or_away_from_the_leader() {
         let now = Instant::now();
-        assert!(ask(&status(true, Some(("Al", true))), now).unwrap_err().contains("nothing to take over"));
-        assert!(ask(&status(false, Some(("Dan", false))), now).unwrap_err().contains("ask Dan"));
-        assert!(ask(&status(false, None), now).unwrap_err().contains("nobody leads"));
+        assert!(ask(&status(true, Some(("Al", true))), None, now).unwrap_err().contains("nothing to take over"));
+        assert!(ask(&status(false, Some(("Dan", false))), None, now).unwrap_err().contains("ask Dan"));
+        assert!(ask(&status(false, None), None, now).unwrap_err().contains("nobody leads"));
         let nobody = Status { missing: Vec::new(), ..status(false, Some(("Al", true))) };
-        assert!(ask(&nobody, now).unwrap_err().contains("nobody is missing"));
+        assert!(ask(&nobody, None, now).unwrap_err().contains("nobody is missing"));
     }
 
     #[test]
     fn yes_or_the_names_are_an_answer_for_a_minute() {
         let now = Instant::now();
+        let takeover = Command::Takeover { lost: vec!["Bob".into(), "Carol".into()] };
         for typed in ["yes", "YES ", "bob carol", "Carol, BOB"] {
-            assert_eq!(answer(asked(now), typed, now + Duration::from_secs(59)).unwrap(), ["Bob", "Carol"], "{typed}");
+            assert_eq!(answer(asked(now), typed, now + Duration::from_secs(59)).unwrap(), takeover, "{typed}");
         }
         for typed in ["no", "bob", "bob carol dan", "bob bob carol", "yes bob"] {
             assert!(answer(asked(now), typed, now).unwrap_err().contains("nothing was taken over"), "{typed}");

@@ -40,6 +40,10 @@ pub(super) fn fields(command: &Definition, given: &ArgMatches<'_>) -> Value {
     if let Some(goal) = given.value_of("level") {
         fields["to"] = json!(level(goal).ok());
     }
+    // The operand of `takeover` is called `lost`.
+    if given.is_present("is-lost") {
+        fields["lost"] = json!(true);
+    }
     let flags = ["keep", "moderator"].into_iter().filter(|flag| given.is_present(flag));
     for switch in flags.chain(given.value_of("switch")) {
         fields[switch] = json!(true);
@@ -88,6 +92,11 @@ fn own_arguments(command: &str) -> Vec<Arg<'static, 'static>> {
             room("Say it in this room [default: main, or that of --reply-to]"),
         ],
         "msg" => vec![stdin, option("--keep 'Let the message wait at this member if its recipient is away'")],
+        "remove" => vec![
+            Arg::with_name("is-lost")
+                .long("lost")
+                .help("Also give up the vote of this absent member; what only it holds is lost"),
+        ],
         "edit" => vec![stdin],
         "upgrade" => vec![
             Arg::with_name("level")

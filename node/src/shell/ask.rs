@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::answer::Answer;
 use super::find::find;
 use super::member::Member;
-use super::{fetch, pages, rooms, send, upgrade};
+use super::{fetch, pages, rooms, send, versions};
 use crate::command::paging::USUAL_LINES;
 use crate::command::text::history;
 use crate::command::wire::{Closed, Diagnosis, Finding, Leadership, Sent, SentState, Text};
@@ -42,7 +42,7 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
             };
             done.map(|()| 0)
         }
-        Question::Command { name, handling, mut fields, check, stdin } => {
+        Question::Command { name, mut handling, mut fields, check, stdin } => {
             rooms::check_arguments(name, &fields)?;
             if stdin {
                 fields["text"] = json!(read_text()?);
@@ -54,7 +54,11 @@ pub(crate) fn ask(Asking { target, json, question }: Asking) -> Result<u8, Failu
                 rooms::require(&mut member, json)?;
             }
             if name == "upgrade" && fields.get("to").is_some() {
-                upgrade::require_goals(&mut member, json)?;
+                versions::require_option("--to", &mut member, json)?;
+            }
+            if name == "remove" && fields.get("lost").is_some() {
+                versions::require_option("--lost", &mut member, json)?;
+                handling.wait = Wait::AtLength;
             }
             let answer = whole_answer(&mut member, &fields, handling)?;
             if handling.report == Report::Events {

@@ -22,7 +22,7 @@ mod rooms;
 pub(crate) mod secret;
 mod send;
 mod streams;
-mod upgrade;
+mod versions;
 mod writeback;
 
 pub(crate) use self::ask::ask;

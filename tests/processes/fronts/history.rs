@@ -103,7 +103,7 @@ fn in_a_terminal_a_notice_does_not_tear_the_line_being_typed() {
         mesh.peer(name).stop();
         mesh.peer(name).process().signal(Signal::KILL);
     }
-    bob.exp_string("**no quorum: lines are shown but not confirmed (").unwrap();
+    bob.exp_string("**chat works; messages get their numbers when Alice or Carol is back**").unwrap();
     bob.exp_string("Bob> half a li").unwrap();
     bob.send_line("ne").unwrap();
     bob.exp_string("**not confirmed yet: 1 line**").unwrap();

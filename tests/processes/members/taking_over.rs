@@ -1,7 +1,8 @@
 //! A quorum that is gone for good, and a person's word that it is.
 
 use mesh_tests::places::{place_of, until_voters};
-use mesh_tests::{Cluster, Event};
+use mesh_tests::{Cluster, Event, PATIENCE};
+use rexpect::session::{PtySession, spawn_command};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
@@ -68,6 +69,63 @@ fn only_the_leader_takes_over_and_the_others_follow() {
     assert!(mesh.peer("dave").ask(lost).is("reply"));
     let place = place_of(mesh.peer("dave"), &waits);
     assert_eq!(place_of(mesh.peer("erin"), &waits), place);
+}
+
+#[test]
+fn any_terminal_gives_up_voters_that_have_restarted_without_their_history() {
+    let mut mesh = Cluster::of(["alice", "bob", "carol", "dave"]);
+    let mut erin = terminal(&mesh, "erin");
+    until_voters(&mesh, 5);
+    let restarted = ["bob", "carol", "dave"];
+    kill_at_once(&mesh, &restarted);
+    erin.exp_string("**chat works; messages get their numbers when bob, carol or dave is back**").unwrap();
+    for name in restarted {
+        mesh.join(name);
+    }
+    let waiting = mesh.peer("bob").say("we are back");
+    erin.exp_string("bob, carol, dave have come back without their history, and @takeover goes on from here").unwrap();
+
+    // The name means the awaited voter, even to its namesake.
+    let partly = mesh.peer("bob").ask(json!({"do": "remove", "name": "bob", "lost": true}));
+    let expected = "the earlier bob is removed, but the group still waits for the earlier carol, the earlier dave";
+    assert!(partly["code"] == "no_quorum" && partly.text("message").starts_with(expected), "{partly:?}");
+
+    erin.send_line("@takeover").unwrap();
+    erin.exp_string("the earlier bob, the earlier carol, the earlier dave cannot be reached").unwrap();
+    erin.send_line("@takeover bob carol dave").unwrap();
+    erin.exp_string("going on without the earlier bob").unwrap();
+    assert_eq!(place_of(mesh.peer("bob"), &waiting), place_of(mesh.peer("alice"), &waiting));
+    assert_eq!(mesh.peer("alice").members().len(), 5);
+}
+
+#[test]
+fn a_terminal_asks_before_it_gives_up_a_lost_member() {
+    let mesh = Cluster::of(["alice", "bob"]);
+    let mut carol = terminal(&mesh, "carol");
+    until_voters(&mesh, 3);
+    kill_at_once(&mesh, &["alice", "bob"]);
+    carol.exp_string("**chat works").unwrap();
+    for (typed, expected) in [
+        ("@remove carol --lost", "cannot give itself up"),
+        ("@remove alice --lost", "Is alice's laptop gone for good?"),
+        ("no", "nothing was given up"),
+        ("@remove bob --lost", "Is bob's laptop gone for good?"),
+        ("yes", "bob is removed, but the group still waits for alice"),
+        ("@remove alice", "Is alice's laptop gone for good?"),
+        ("yes", "messages get their numbers without it"),
+    ] {
+        carol.send_line(typed).unwrap();
+        carol.exp_string(expected).unwrap();
+    }
+}
+
+/// Joins in a terminal that wraps no lines.
+fn terminal(mesh: &Cluster, name: &str) -> PtySession {
+    let mut command = mesh.through_first(name).command();
+    command.env("TERM", "dumb");
+    let mut session = spawn_command(command, Some(PATIENCE.as_millis() as u64)).expect("a terminal can be had");
+    session.exp_string(&format!("{name}> ")).unwrap();
+    session
 }
 
 fn kill_at_once(mesh: &Cluster, names: &[&str]) {

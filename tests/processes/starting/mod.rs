@@ -4,6 +4,7 @@ mod advice;
 mod demo;
 mod dev;
 mod laptops;
+mod lost_laptops;
 mod observing;
 mod opening;
 

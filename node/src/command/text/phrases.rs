@@ -1,6 +1,6 @@
 //! The phrases that several texts share.
 
-use folkmoot::{Address, Name};
+use folkmoot::Address;
 use secure::Invitation;
 
 /// Returns a number of lines, in words.
@@ -9,8 +9,8 @@ pub(crate) fn count(lines: u64) -> String {
 }
 
 /// Joins names with commas.
-pub(crate) fn list(names: &[Name]) -> String {
-    names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
+pub(crate) fn list(names: &[impl ToString]) -> String {
+    names.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
 /// Returns what a person must know about an invitation. A one-time invitation has a lifetime, in seconds.

@@ -7,7 +7,7 @@ impl Client<'_, '_> {
     /// Returns the number of the request, unless it is refused at once.
     pub(crate) fn remove_lost(&mut self, given: &str) -> Option<u64> {
         self.active_run()?;
-        let lost = self.driver.call_member(|member, _| member.find_lost(given)).ok()?;
+        let lost = self.driver.process.member().find_lost(given).ok()?;
         let request = self.next_request();
         let asked_at = self.driver.scheduler.now();
         self.driver.log(format_args!("{} gives up {given} as lost", self.driver.host()));

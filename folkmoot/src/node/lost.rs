@@ -1,0 +1,40 @@
+//! Giving up lost voters, in a group without fixed ones.
+
+use group::{Awaited, Ended};
+use member::takeovers::{GiveUpError, LostMember, NotLost};
+use overlay::PeerId;
+
+use super::Node;
+
+impl Node {
+    /// Returns the voters that the group lacks for a quorum, or `None` if its voters are fixed.
+    #[doc(hidden)]
+    pub async fn awaited(&self) -> Result<Option<Awaited>, Ended> {
+        self.call(|cx| cx.member.group().charter().is_none().then(|| cx.member.group().awaited())).await
+    }
+
+    /// Returns true for the member of `folkmoot open` in a group without fixed voters.
+    #[doc(hidden)]
+    pub async fn is_among_laptops(&self) -> Result<bool, Ended> {
+        self.call(|cx| cx.member.group().is_among_laptops()).await
+    }
+
+    /// Returns whom a name or an id means in `remove --lost`.
+    #[doc(hidden)]
+    pub async fn find_lost(&self, given: &str) -> Result<Result<LostMember, NotLost>, Ended> {
+        let given = given.to_owned();
+        self.call(move |cx| cx.member.find_lost(&given)).await
+    }
+
+    /// Removes an absent member, gives up its vote, and waits until messages are confirmed.
+    #[doc(hidden)]
+    pub async fn remove_lost(&self, lost: LostMember) -> Result<Result<(), GiveUpError>, Ended> {
+        self.ask_member(move |member, request, now| member.remove_lost(request, lost, now)).await
+    }
+
+    /// Gives up votes without removing anybody, and waits until messages are confirmed.
+    #[doc(hidden)]
+    pub async fn give_up_voters(&self, voters: Vec<PeerId>) -> Result<Result<(), GiveUpError>, Ended> {
+        self.ask_member(move |member, request, now| member.give_up_voters(request, voters, now)).await
+    }
+}

@@ -1,0 +1,58 @@
+//! The commands that give up lost voters, and what they say if messages are still not confirmed.
+
+use folkmoot::{Name, Node};
+use group::AwaitedVoter;
+use member::takeovers::GiveUpError;
+
+use super::error::CommandError;
+use super::removal;
+use super::reply::{Outcome, Reply};
+use super::text::phrases::list;
+
+/// Carries out `remove NAME --lost`.
+pub(super) async fn remove(node: &Node, given: &str) -> Outcome {
+    let lost = node.find_lost(given).await??;
+    let awaited = removal::awaited_voter(node, |voter| voter.id == lost.id).await?;
+    let name = awaited.map_or_else(|| lost.name.to_string(), |voter| voter.to_string());
+    let id = lost.id;
+    let verdict = node.remove_lost(lost).await?;
+    let (hooks, ways_back) = removal::ways_back(node).await?;
+    match verdict {
+        Ok(()) => {
+            let notice = format!("messages get their numbers without it; {ways_back}");
+            Ok(Reply::Removed { id, notice, hooks, name })
+        }
+        Err(error) => Err(explain(error, |why| format!("{name} is removed, but {why}. As for {name}, {ways_back}"))),
+    }
+}
+
+/// Carries out a terminal's `@takeover`.
+pub(super) async fn give_up(node: &Node, voters: &[AwaitedVoter]) -> Outcome {
+    let verdict = node.give_up_voters(voters.iter().map(|voter| voter.id).collect()).await?;
+    verdict.map_err(|error| explain(error, |why| why))?;
+    Ok(Reply::TakenOver { lost: voters.iter().map(AwaitedVoter::to_string).collect() })
+}
+
+/// `complete` adds what the command has done all the same.
+fn explain(error: GiveUpError, complete: impl FnOnce(String) -> String) -> CommandError {
+    match error {
+        GiveUpError::NotRemoved(error) => error.into(),
+        GiveUpError::Ambiguous(name) => CommandError::Ambiguous(name),
+        GiveUpError::Awaited(voters) => CommandError::StillAwaited(complete(format!(
+            "the group still waits for {}: if they are gone for good too, use `remove NAME --lost` for each",
+            list(&voters)
+        ))),
+        GiveUpError::OldLeader { leader, missing } => {
+            let names: Vec<_> = missing.iter().map(Name::as_str).collect();
+            CommandError::OldLeader(complete(format!(
+                "the leader is too old to take over on request: at {leader}, type @takeover or run `folkmoot takeover {}`",
+                names.join(" ")
+            )))
+        }
+        GiveUpError::Unfinished(voters) => {
+            let who = if voters.is_empty() { String::new() } else { format!(" (no vote from {})", list(&voters)) };
+            let why = format!("messages are not confirmed yet{who}: repeat the command, or ask `doctor` why");
+            CommandError::StillAwaited(complete(why))
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! The question that a terminal asks before it gives up a lost laptop.
+
+use std::time::Instant;
+
+use folkmoot::{Node, PeerId};
+
+use super::printer::Printer;
+use super::takeover::VALID;
+use crate::command::text::format::Ids;
+use crate::command::{Command, CommandError, Outcome, Reply, reply};
+use crate::display::clock::now;
+
+/// An open question, which only the very next line can answer.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Question {
+    member: PeerId,
+    until: Instant,
+}
+
+impl Question {
+    /// Returns the command that a line confirms, or why it confirms none. Returns `None` if the line is no answer.
+    pub(super) fn answer(self, line: &str, now: Instant) -> Option<Result<Command, &'static str>> {
+        match line.trim().to_lowercase().as_str() {
+            "yes" | "y" if now < self.until => Some(Ok(Command::RemoveLost { name: self.member.to_string() })),
+            "yes" | "y" => Some(Err("nothing was given up: the answer came too late, so repeat the command")),
+            "no" | "n" | "" => Some(Err("nothing was given up")),
+            _ => None,
+        }
+    }
+}
+
+/// Asks before `@remove NAME --lost`, or says why that does not apply.
+pub(super) async fn ask(given: &str, node: &Node, printer: &Printer) -> Option<Question> {
+    let lost = match node.find_lost(given).await.ok()? {
+        Ok(lost) => lost,
+        Err(error) => {
+            show(&Err(error.into()), node, printer);
+            return None;
+        }
+    };
+    let name = awaited_name(lost.id, node).await.unwrap_or_else(|| lost.name.to_string());
+    Some(pose(lost.id, &name, printer))
+}
+
+/// Carries out a plain `@remove`, which must not wait for an answer, and then asks if the group still needs that vote.
+pub(super) async fn remove_and_ask(name: String, node: &Node, printer: &Printer) -> Option<Question> {
+    let outcome = Command::Remove { name }.run(node).await;
+    show(&outcome, node, printer);
+    match outcome {
+        Ok(Reply::Removed { id, .. }) => Some(pose(id, &awaited_name(id, node).await?, printer)),
+        Err(CommandError::OnlyAwaited(name)) => ask(name.as_str(), node, printer).await,
+        _ => None,
+    }
+}
+
+async fn awaited_name(member: PeerId, node: &Node) -> Option<String> {
+    let awaited = node.awaited().await.ok()??;
+    awaited.voters.iter().find(|voter| voter.id == member).map(ToString::to_string)
+}
+
+fn pose(member: PeerId, name: &str, printer: &Printer) -> Question {
+    printer.answer(format!(
+        "Is {name}'s laptop gone for good? What only it holds is lost, and messages that others exchanged with it may \
+         be renumbered.\nType `yes` within {} s to go on without it; anything else leaves it.",
+        VALID.as_secs()
+    ));
+    Question { member, until: Instant::now() + VALID }
+}
+
+fn show(outcome: &Outcome, node: &Node, printer: &Printer) {
+    if let Some(shown) = reply::shown(outcome, node, Ids::Short, now()) {
+        printer.show(&shown);
+    }
+}

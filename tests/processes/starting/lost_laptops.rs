@@ -1,0 +1,58 @@
+//! `remove NAME --lost`, and what `doctor` says to laptops that wait for one.
+
+use mesh_tests::places::{eventually, place_of, until_voters};
+use mesh_tests::{Cluster, Peer};
+use serde_json::json;
+
+use super::User;
+
+#[test]
+fn a_newcomer_gives_up_the_laptop_that_took_the_only_vote_home() {
+    let [ana, ben, cy] = [(); 3].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let invitation = mesh.start(cy.open(mesh.launch("cy")).switch("--new")).ready().text("invitation");
+    mesh.start(ana.open(mesh.launch("ana")).with("--invite-file", ana.receive(&invitation))).ready();
+    until_voters(&mesh, 2);
+    eventually("two laptops are healthy", || ana.run("doctor").code == 0);
+    assert!(mesh.peer("ana").ask(json!({"do": "person", "add": "gus"})).is("reply"));
+    for (name, why) in [("cy", "is here"), ("ana", "itself"), ("gus", "guest"), ("nobody", "no absent member")] {
+        assert_refused(mesh.peer("ana"), name, why);
+    }
+    mesh.peer("ana").leave();
+    mesh.peer("cy").leave();
+
+    mesh.start(ana.open(mesh.launch("ana"))).ready();
+    let invitation = mesh.peer("ana").ask(json!({"do": "invite"})).text("invitation");
+    mesh.start(ben.open(mesh.launch("ben")).with("--invite-file", ben.receive(&invitation))).ready();
+    let waiting = mesh.peer("ben").say("anybody?");
+    eventually("the wait is no fault", || {
+        let doctor = ben.run("doctor");
+        doctor.code == 0 && doctor.stdout.concat().contains("messages get their numbers when cy is back")
+    });
+
+    let plain = ben.run("remove cy").stdout.concat();
+    for hint in ["remove cy --lost", &format!("folkmoot open {} --new-secret", mesh.group()), "--rejoin"] {
+        assert!(plain.contains(hint), "{plain}");
+    }
+    eventually("waiting for a removed voter is a fault", || ben.run("doctor").code == 1);
+    for _ in 0..2 {
+        let removed = ben.run("remove cy --lost");
+        assert_eq!(removed.code, 0, "{removed:?}");
+        assert_eq!(mesh.peer("ben").ask(json!({"do": "status"}))["quorum"], true);
+    }
+    assert_eq!(place_of(mesh.peer("ana"), &waiting), place_of(mesh.peer("ben"), &waiting));
+}
+
+#[test]
+fn a_group_with_fixed_voters_refuses_the_option() {
+    let data = tempfile::tempdir().unwrap();
+    let mut mesh = Cluster::empty();
+    mesh.start(mesh.launch("ana").with("--voters", 1).with("--data-dir", data.path().display())).ready();
+    assert_refused(mesh.peer("ana"), "ben", "--voters");
+}
+
+fn assert_refused(peer: &Peer, name: &str, why: &str) {
+    let refused = peer.ask(json!({"do": "remove", "name": name, "lost": true}));
+    assert!(refused.is("error") && refused.text("message").contains(why), "{refused:?}");
+    assert_eq!(peer.ask(json!({"do": "status"}))["barred"], json!([]));
+}
