@@ -96,7 +96,7 @@ pub enum SayError {
     Ended(#[from] Ended),
 }
 
-/// The backlog of unconfirmed lines is full (1,000 lines or 1 MiB).
+/// The backlog of unconfirmed lines is full: 1,000 lines or 1 MiB, and without a quorum 10,000 or 4 MiB.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
 #[error("a thousand lines, or 1 MiB, wait to be confirmed: nothing was said; try again when there is a quorum")]
 pub struct BacklogFull;

@@ -154,7 +154,22 @@ impl<P: Peer> History<P> {
 
     /// Returns the number of lines that this peer can say before the log confirms one of its lines, and their bytes.
     pub fn room(&self) -> (u64, usize) {
-        let (lines, bytes) = self.pool.room();
+        self.after_open_batch(self.pool.room())
+    }
+
+    /// Returns the same without the [extra room](Self::handle_quorum). This paces a sender while there is a quorum.
+    #[doc(hidden)]
+    pub fn window(&self) -> (u64, usize) {
+        self.after_open_batch(self.pool.window())
+    }
+
+    /// Lets the pool hold far more of each session while there is no quorum. Repeat the call after each decision.
+    #[doc(hidden)]
+    pub fn handle_quorum(&mut self, is_held: bool) {
+        self.pool.handle_quorum(is_held);
+    }
+
+    fn after_open_batch(&self, (lines, bytes): (u64, usize)) -> (u64, usize) {
         let (said, said_bytes) = self.saying.as_ref().map_or((0, 0), |saying| (saying.count(), saying.bytes()));
         (lines.saturating_sub(said), bytes.saturating_sub(said_bytes))
     }

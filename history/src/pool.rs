@@ -5,8 +5,9 @@
 //! `streams` all sessions. `frontier` knows the lines that a new line follows, and `causal` the lines that wait for one
 //! they follow. `fetches` notes the peers asked for missing lines, and `missing` the lines that no peer has. `gaps`
 //! notes the lines missing below the kept ones. `exchange` makes pools equal, `delivery` shows and drops lines, and
-//! `confirm` removes confirmed lines.
+//! `confirm` removes confirmed lines. `capacity` applies the limits.
 
+mod capacity;
 mod causal;
 mod confirm;
 mod delivery;
@@ -75,6 +76,8 @@ pub use output::{Counts, Event, SayError, To, Transmit};
 pub struct Pool<P> {
     session: Session,
     limits: Limits,
+    /// True while sessions may exceed their limits, for want of a quorum.
+    is_extended: bool,
     rng: SmallRng,
     /// The greatest Lamport time heard of.
     lamport: u64,
@@ -110,6 +113,7 @@ impl<P: Copy + Ord + Debug> Pool<P> {
         Self {
             session,
             limits,
+            is_extended: false,
             rng,
             lamport: 0,
             streams,

@@ -213,7 +213,7 @@ impl Node {
     ///
     /// Resolves when the line is on its way; [`Event::Confirmed`](crate::Event::Confirmed) follows when it has its
     /// place. The call waits while some member's queue is full, for `timeout` at most. It also waits while this
-    /// member's backlog of unconfirmed lines is full (1,000 lines or 1 MiB).
+    /// member's backlog of unconfirmed lines is full (1,000 lines or 1 MiB; without a quorum, 10,000 or 4 MiB).
     ///
     /// # Errors
     ///

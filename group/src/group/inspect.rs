@@ -250,7 +250,7 @@ impl Group {
 
     /// Returns true if this peer has a message, or knows that it is confirmed.
     pub fn holds(&self, id: MessageId) -> bool {
-        self.has_confirmed(id) || self.history().pool().lines().any(|say| say.id == id)
+        self.has_confirmed(id) || self.history().pool().line(id).is_some()
     }
 
     /// Returns the number of lines that wait here for confirmation.
@@ -261,8 +261,14 @@ impl Group {
     /// Returns true if the backlog of unconfirmed lines has room for another text. The last places are for entries,
     /// proposals and votes, whose callers don't wait for room.
     pub fn has_room(&self) -> bool {
-        let (lines, bytes) = self.history().room();
+        let (lines, bytes) = if self.has_quorum() { self.history().window() } else { self.history().room() };
         lines > RESERVED_LINES && bytes > text::MAX_TEXT_BYTES
+    }
+
+    /// Returns how much of the room for messages without a quorum is used, in percent of the nearest limit.
+    #[doc(hidden)]
+    pub fn pool_usage(&self) -> u8 {
+        self.history().pool().usage()
     }
 
     /// Returns the number of lines that came again, and that it ignored.

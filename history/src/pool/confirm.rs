@@ -11,11 +11,6 @@ use super::stream::{Kept, Stream};
 use crate::{Batch, Index, Session};
 
 impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
-    /// Returns the number of lines that this peer can say before the log confirms some of its lines, and their bytes.
-    pub(crate) fn room(&self) -> (u64, usize) {
-        self.streams.room(self.session, &self.limits.of_author())
-    }
-
     /// Returns the number of kept lines.
     pub fn len(&self) -> usize {
         self.streams.iter().map(|(_, stream)| stream.len()).sum::<u64>() as usize

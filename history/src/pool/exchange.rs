@@ -27,7 +27,7 @@ impl<P: Copy + Ord> Pool<P> {
         let Some(new) = lines.numbered(next..u64::MAX) else {
             return;
         };
-        let (room, bytes) = self.streams.room(session, &self.limits);
+        let (room, bytes) = self.room_for(session);
         // Later digests offer the other lines again, until the log has confirmed some of the kept ones.
         let fitting = if bytes > 0 { new.slice(0..room) } else { None };
         let left_out = new.count() - fitting.as_ref().map_or(0, Batch::count);
@@ -267,7 +267,7 @@ impl<P: Copy + Ord> Pool<P> {
     }
 
     fn can_take(&self, session: Session) -> bool {
-        let (lines, bytes) = self.streams.room(session, &self.limits);
+        let (lines, bytes) = self.room_for(session);
         lines > 0 && bytes > 0
     }
 

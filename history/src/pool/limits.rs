@@ -40,6 +40,13 @@ pub(super) const MAX_PULL_ANSWER_BYTES: usize = 256 * 1024;
 /// A group that says a thousand lines a second needs 35 years for it, so an honest clock never comes near overflowing.
 pub(super) const LAMPORT_JUMP: u64 = 1 << 40;
 
+/// The messages by which each session may exceed its limit while there is no quorum. An author can then write 10,000,
+/// which lasts through a month of chat. With a quorum the limit is a window of flow control, and has to be small.
+const EXTRA_LINES: u64 = 9_000;
+
+/// The same in bytes, which gives an author 4 MiB.
+const EXTRA_BYTES: usize = 3 << 20;
+
 /// The limits of a pool.
 ///
 /// At a limit the pool refuses new lines until the log confirms some. Weights are in bytes and count memory, so empty
@@ -72,5 +79,14 @@ impl Limits {
     pub(super) fn of_author(self) -> Self {
         let (session_lines, session_bytes) = (self.session_lines.div_ceil(2), self.session_bytes.div_ceil(2));
         Self { session_lines, session_bytes, ..self }
+    }
+
+    /// Returns these limits with the extra room for a time without a quorum. The total stays the same.
+    pub(super) fn extended(self) -> Self {
+        Self {
+            session_lines: self.session_lines.saturating_add(EXTRA_LINES),
+            session_bytes: self.session_bytes.saturating_add(EXTRA_BYTES),
+            ..self
+        }
     }
 }

@@ -370,6 +370,7 @@ impl Timeline {
                 HistoryEvent::Said(event) => self.delivery.handle_said(event, outbox),
                 HistoryEvent::Decided { index, piece, applies, unseen } => {
                     self.activity.note(piece.lines().map_or(0, Batch::bytes), now);
+                    self.history.handle_quorum(self.quorum.is_held());
                     let decided = Decided { index, piece, applies, unseen };
                     self.delivery.review(index.number() - 1, &mut self.history, outbox, now);
                     self.delivery.recent_mut().learn(index, decided.last());
@@ -423,6 +424,7 @@ impl Timeline {
             LogEvent::Quorum { held, mut missing } => {
                 missing.retain(|voter| *voter != self.history.log().me() && !self.excused.contains(voter));
                 self.quorum.note_backlog(self.history.pool());
+                self.history.handle_quorum(held);
                 self.quorum.handle_news(held, missing, peers, outbox);
             }
             LogEvent::Alarm(alarm) => {

@@ -23,6 +23,8 @@ pub(super) fn restore(
         return (history, Recent::new((Lineage::default(), 0), Vec::new()), Fold::default());
     };
     let mut history = History::restore((me, session), limits, config, log, seed, now);
+    // The last run may have had no quorum, and everything that it stored has to fit.
+    history.handle_quorum(false);
     history.resume(pool, now);
     // The application got all of this before, or will get it as earlier lines.
     let mut fold = Fold::default();
