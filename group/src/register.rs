@@ -155,6 +155,27 @@ impl Register {
         self.decisions.iter().filter(|decision| other.lacks(decision)).cloned().collect()
     }
 
+    /// Returns true if there are no decisions, as in most groups.
+    #[doc(hidden)]
+    pub fn is_blank(&self) -> bool {
+        self.decisions.is_empty()
+    }
+
+    /// Returns true if a peer is banned by a decision with a number. One without may have been lifted since.
+    pub(crate) fn is_surely_barred(&self, peer: PeerId) -> bool {
+        self.decisions.iter().any(|decision| decision.peer.id == peer && decision.bars && decision.number > 0)
+    }
+
+    /// Returns true if this register has each of another's bans, or a later decision about the same peer.
+    ///
+    /// Bans that can never come into force here do not count: those without a number, those too far ahead to be learnt,
+    /// and those too old for a full register. Nor does that of the `reader`, which must still be able to hand over its vote.
+    pub(crate) fn covers(&self, other: &Self, reader: PeerId) -> bool {
+        let plausible = 1..=self.last_number().saturating_add(MAX_STEP);
+        let mut bans = other.decisions.iter().filter(|decision| decision.bars && plausible.contains(&decision.number));
+        self.has_decisions_of(other) || !bans.any(|ban| ban.peer.id != reader && self.lacks(ban))
+    }
+
     fn lacks(&self, decision: &Decision) -> bool {
         let known = self.decisions.iter().find(|known| known.peer.id == decision.peer.id);
         let has_room = self.decisions.len() < MAX_DECISIONS;

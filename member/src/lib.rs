@@ -11,6 +11,7 @@ mod chat_layer;
 mod check;
 mod claims;
 mod edits;
+mod embargo;
 mod envelope;
 mod files;
 mod group_commit;

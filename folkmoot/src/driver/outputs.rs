@@ -74,8 +74,8 @@ impl Outputs {
 
     /// Casts go to the group's partners from now on.
     pub(super) fn follow_partners(&mut self, group: &Group) {
-        if !group.has_partners(&self.partners) {
-            self.partners = group.partners();
+        if !group.cast_receivers().eq(self.partners.iter().copied()) {
+            self.partners = group.cast_receivers().collect();
             self.casts.set_partners(self.partners.clone());
         }
     }

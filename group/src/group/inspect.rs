@@ -145,6 +145,19 @@ impl Group {
         self.engine.members.known_register()
     }
 
+    /// Returns true if a peer may be given [content](crate::Outgoing::is_content): it is not removed, and has shown that
+    /// it knows of every removal that this member knows of.
+    #[doc(hidden)]
+    pub fn is_cleared(&self, peer: PeerId) -> bool {
+        self.engine.membership.is_cleared(peer, &self.engine.members)
+    }
+
+    /// Returns the partners that are not known to be removed. Nobody passes a cast on, so they need not be cleared.
+    #[doc(hidden)]
+    pub fn cast_receivers(&self) -> impl Iterator<Item = PeerId> {
+        self.engine.members.partners().iter().copied().filter(|peer| !self.register().is_surely_barred(*peer))
+    }
+
     /// Returns the peers that it can reach, by id.
     pub fn reachable(&self) -> impl Iterator<Item = PeerId> {
         self.engine.members.peers().reachable()

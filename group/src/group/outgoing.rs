@@ -4,6 +4,7 @@ use std::fmt;
 
 use overlay::{Class, DecodeError, PeerId};
 
+use crate::envelope::Envelope;
 use crate::error::NameRefusal;
 use crate::message::Message;
 
@@ -40,6 +41,20 @@ impl Outgoing {
             Message::Refused { user, refusal, .. } => Some((*user, refusal)),
             _ => None,
         }
+    }
+
+    /// Returns true if it may carry what users have written, or must keep its order with messages that do. A welcome
+    /// does not count, because it brings the removals along.
+    #[doc(hidden)]
+    pub fn is_content(&self) -> bool {
+        matches!(
+            &*self.0,
+            Message::Pool(_)
+                | Message::Log(_)
+                | Message::Compact(_)
+                | Message::Private(_)
+                | Message::Envelope(Envelope::Offers(_) | Envelope::Private(..) | Envelope::CompactLearn(_))
+        )
     }
 
     /// Returns the kind of message in a word, for counts and traces.

@@ -22,6 +22,7 @@ use crate::audits::Audits;
 use crate::chat_layer::{ChatLayer, Reading};
 use crate::claims::Claims;
 use crate::edits::Edits;
+use crate::embargo::Embargo;
 use crate::files::Files;
 use crate::guards::Guards;
 use crate::holdback;
@@ -71,6 +72,7 @@ pub struct Member {
     audits: Option<Audits>,
     removals: Removals,
     retention: Option<Retention>,
+    embargo: Embargo,
     outbox: Outbox,
 }
 
@@ -121,6 +123,7 @@ impl Member {
             audits: (has_disk && setup.audits).then(|| Audits::new(seed, now.instant)),
             removals: Removals::default(),
             retention: setup.keep.map(Retention::new),
+            embargo: Embargo::default(),
             outbox: Outbox::new(),
         }
     }
@@ -142,11 +145,18 @@ impl Member {
     /// 7. **Alerts**, **edits**, an operator's **operations** and **takeovers**, the copies of **files**, and guests'
     ///    **devices** and **pages** go on.
     /// 8. **Retention**, the group's duties, probes, audits and reads of displaced messages, which only ask for the disk.
+    ///
+    /// Content for a peer that may not know of a removal waits, and comes first once that peer is cleared.
     pub fn poll_output(&mut self, now: Now) -> Option<Output> {
         loop {
             while self.outbox.is_empty() && self.step(now) {}
+            if let Some(released) = self.embargo.poll(&self.group) {
+                return Some(released);
+            }
             let output = self.outbox.pop_front()?;
-            if !self.with_people(now, |people, cx| people.intercept(&output, cx)) {
+            if !self.with_people(now, |people, cx| people.intercept(&output, cx))
+                && let Some(output) = self.embargo.filter(output, &self.group)
+            {
                 return Some(output);
             }
         }
@@ -434,6 +444,7 @@ impl Member {
 
     /// Gives an envelope to the part that it is for. No part keeps a change of the reachable peers to itself.
     fn route(&mut self, extension: Extension, now: Now) {
+        self.embargo.handle_extension(&extension);
         if self.with_people(now, |people, cx| people.handle_extension(&extension, cx)) {
             return;
         }

@@ -12,6 +12,7 @@ use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use tracing::{debug, info};
 
+use super::clearance::{Clearance, OwnRoster};
 use crate::group::admission::{self, Verdict};
 use crate::group::context::Context;
 use crate::group::members::{Members, MembersEvent};
@@ -44,6 +45,9 @@ pub(super) struct Exchange {
     /// The earliest time to ask a follower in a large group for its roster.
     next_pull_at: Instant,
     compare_at: Instant,
+    pub(super) clearance: Clearance,
+    /// The time to ask for the rosters of the members that are not cleared, while there are any.
+    inquire_at: Option<Instant>,
     random: SmallRng,
 }
 
@@ -59,6 +63,8 @@ impl Exchange {
             pulled: BTreeMap::new(),
             next_pull_at: now,
             compare_at: now + COMPARE_INTERVAL,
+            clearance: Clearance::new(settings.me.id),
+            inquire_at: None,
             random: SmallRng::seed_from_u64(settings.seed),
         }
     }
@@ -174,6 +180,7 @@ impl Exchange {
     pub(super) fn handle_unreachable(&mut self, peer: PeerId) {
         self.end_pull(peer);
         self.welcomed.remove(&peer);
+        self.clearance.handle_unreachable(peer);
     }
 
     /// Sends a peer the whole roster, with the next outputs.
@@ -183,7 +190,10 @@ impl Exchange {
 
     /// Sends the leader's edits to everybody, and the whole roster to the newcomers and other receivers.
     pub(super) fn publish(&mut self, members: &mut Members, cx: &mut Context) {
-        let welcomes = std::mem::take(&mut self.welcomes);
+        let mut welcomes = std::mem::take(&mut self.welcomes);
+        // A welcome carries messages, so its roster must carry the bans. A newcomer that gets none asks again.
+        let known = members.known_register();
+        welcomes.retain(|peer| members.register().covers(known, members.me().id) && !known.is_surely_barred(*peer));
         if let Some(change) = members.commit() {
             let others = members.peers().reachable().filter(|peer| !welcomes.contains(peer));
             cx.outbox.multicast(others.collect(), Message::Change(change));
@@ -275,6 +285,38 @@ impl Exchange {
         }
     }
 
+    /// Does what it takes to get every member cleared. Call it after [`publish`](Self::publish).
+    pub(super) fn spread_bans(&mut self, members: &mut Members, cx: &mut Context) {
+        if members.known_register().is_blank() {
+            return;
+        }
+        match self.clearance.review(members.roster(), members.known_register()) {
+            Some(OwnRoster::GainedBans) => self.send_versions(members, cx),
+            Some(OwnRoster::LacksBans) if !members.leads() => admission::recall_decisions(members, cx),
+            _ => {}
+        }
+        if self.uncleared(members).next().is_none() {
+            self.inquire_at = None;
+        } else {
+            self.inquire_at.get_or_insert(cx.now.instant + stretch(self.heartbeat, members.partners().len()));
+        }
+    }
+
+    /// Asks the members that are still not cleared for their rosters, if it is time. Those before version 0.1.4 do not
+    /// announce that they have learnt of a ban, and another's announcement may be lost.
+    pub(super) fn inquire(&mut self, members: &Members, cx: &mut Context) {
+        if self.inquire_at.is_some_and(|due| due <= cx.now.instant) {
+            self.inquire_at = Some(cx.now.instant + stretch(COMPARE_INTERVAL, members.partners().len()));
+            for peer in self.uncleared(members).collect::<Vec<_>>() {
+                self.pull(peer, cx);
+            }
+        }
+    }
+
+    fn uncleared(&self, members: &Members) -> impl Iterator<Item = PeerId> {
+        members.partners().iter().copied().filter(|peer| !self.clearance.is_cleared(*peer, members.known_register()))
+    }
+
     /// Puts off the next comparison.
     pub(super) fn compare_later(&mut self, now: Instant) {
         self.compare_at = now + COMPARE_INTERVAL;
@@ -285,7 +327,7 @@ impl Exchange {
     }
 
     pub(super) fn poll_timeout(&self) -> Instant {
-        self.compare_at
+        self.inquire_at.map_or(self.compare_at, |due| due.min(self.compare_at))
     }
 
     fn choose(&mut self, mut from: impl ExactSizeIterator<Item = PeerId>) -> Option<PeerId> {

@@ -1,6 +1,7 @@
 //! This peer's way through a group: it joins or founds one, takes part, maybe leads, and leaves.
 
 mod applicants;
+mod clearance;
 mod exchange;
 mod joining;
 
@@ -107,6 +108,9 @@ impl Membership {
         members: &mut Members,
         cx: &mut Context,
     ) {
+        if let Some(version) = theirs {
+            self.exchange.clearance.handle_version(from, version);
+        }
         let Stage::Joining(joining) = &mut self.stage else {
             return self.exchange.handle_version(from, theirs, members, cx);
         };
@@ -129,6 +133,7 @@ impl Membership {
             return;
         }
         let lacks_any = admission::compare_decisions(from, &roster, members);
+        self.exchange.clearance.handle_roster(from, &roster, members.known_register());
         if members.leads() {
             admission::recall_decisions(members, cx);
             if lacks_any && roster.leader() != from {
@@ -151,6 +156,7 @@ impl Membership {
         if change.to.epoch.leader != from {
             return;
         }
+        self.exchange.clearance.handle_version(from, change.to);
         let Stage::Joining(joining) = &mut self.stage else {
             return self.exchange.handle_change(from, change, members, cx);
         };
@@ -176,14 +182,24 @@ impl Membership {
         self.exchange.send_roster(to);
     }
 
-    /// Sends the leader's edits to everybody.
+    /// Sends the leader's edits to everybody, and whatever a new ban calls for.
     pub(super) fn publish(&mut self, members: &mut Members, cx: &mut Context) {
         self.exchange.publish(members, cx);
+        if self.is_member() {
+            self.exchange.spread_bans(members, cx);
+        }
+    }
+
+    /// Returns true if a peer is not removed, and has shown that it knows who is.
+    pub(super) fn is_cleared(&self, peer: PeerId, members: &Members) -> bool {
+        let known = members.known_register();
+        !known.is_surely_barred(peer) && self.exchange.clearance.is_cleared(peer, known)
     }
 
     /// Compares rosters and histories with random peers, if it is time.
     pub(super) fn compare(&mut self, members: &mut Members, cx: &mut Context) {
         self.exchange.compare(members, cx);
+        self.exchange.inquire(members, cx);
     }
 
     pub(super) fn reschedule_comparison(&mut self, to: impl FnOnce(Instant) -> Instant) {
@@ -319,6 +335,7 @@ impl Membership {
         let Some(home) = roster.home(me).filter(|_| roster.is_sound()) else { return false };
         let rank = Rank { priority: home.priority, seniority: home.own.seniority, peer: me };
         let epoch = roster.version.epoch;
+        self.exchange.clearance.handle_version(from, roster.version);
         cx.timeline.handle_welcome(baseline, decided, recent, &mut cx.outbox, cx.now.instant);
         self.become_member(members, cx);
         members.replace_roster(roster);
@@ -391,6 +408,7 @@ impl Membership {
                 begin(members, cx);
             }
         }
+        admission::recall_decisions(members, cx);
         // From now on it is this leader's task to drop members that were away for too long.
         admission::drop_overdue(members, cx);
     }
