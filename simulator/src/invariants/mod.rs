@@ -43,6 +43,7 @@
 //! | no repeats | a process shows one of the messages with the same key | [`retractions`] |
 //! | final revocation | a process that has refused a token never admits it again | [`revocations`] |
 //! | revocation wins | at rest no token is admitted that was issued without knowing of a replacement of the URL | [`revocations`] |
+//! | removals first | a member that knows of a removal passes no chat to one that does not | [`removals`] |
 //! | owned names | no user keeps a member with a disk from returning, and no guest gets its name meanwhile | [`names`] |
 //! | freed space | guests cannot fill the mailbox, and a removed guest's files and waiting messages go | [`space`] |
 //! | shared guests | at rest all members admit the same tokens, including all that nobody revoked | [`revocations`] |
@@ -110,6 +111,7 @@ pub mod owners;
 pub mod people;
 pub mod privates;
 pub mod proposals;
+pub mod removals;
 pub mod requests;
 pub mod rest;
 pub mod retractions;
@@ -161,6 +163,8 @@ pub struct Invariants {
     pub locks: locks::Locks,
     /// Accounts, devices and pages.
     pub people: people::People,
+    /// Removed members.
+    pub removals: removals::Removals,
     /// Rooms and edits.
     pub rooms: rooms::Rooms,
     /// Epochs never go back.

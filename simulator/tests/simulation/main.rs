@@ -7,6 +7,7 @@ mod costs;
 mod disks;
 mod files;
 mod hostile;
+mod laptops;
 mod large;
 mod locks;
 mod mutations;

@@ -163,11 +163,18 @@ impl<'a, 'b> Client<'a, 'b> {
         self.driver.step(|group, now| group.remove(id, member.name.clone(), now));
     }
 
+    /// Removes a peer that may be absent.
+    pub(super) fn remove_peer(&mut self, peer: PeerId, name: &str) {
+        self.driver.log(format_args!("{} removes {name}", self.driver.host()));
+        self.submit(|group, id, now| _ = group.remove_peer(id, peer, name.parse().expect("a valid name"), now));
+    }
+
     /// Lets the last removed peer back in.
     pub(super) fn allow(&mut self) {
         let Some(barred) = self.driver.group().register().barred().next_back().cloned() else { return };
         let Some(id) = self.begin_request() else { return };
         self.driver.log(format_args!("{} lets {} back in", self.driver.host(), barred.name));
+        self.driver.invariants().removals.note_readmission(barred.id);
         self.driver.step(|group, now| group.allow(id, barred.id, now));
     }
 

@@ -9,6 +9,7 @@ mod job;
 mod locks;
 mod outputs;
 mod people;
+mod removals;
 mod rooms;
 mod transport;
 

@@ -41,6 +41,7 @@ impl Driver<'_> {
             Output::ReadDisplaced(read) => return self.submit(Job::ReadDisplaced(read)),
             Output::Store(records) if has_disk => return self.submit(Job::Records(records)),
             Output::Extension(Extension::Envelope(from, chat::TAG_FILE_REQUEST, content)) => {
+                self.check_passing("a file", from);
                 return self.serve_files(from, content);
             }
             Output::Store(_) | Output::Extension(_) => return,

@@ -11,6 +11,8 @@ pub enum Mutation {
     Double(&'static str),
     /// The overlay of a host believes in links of which it has heard once, and compares no tables.
     OneSidedEdges(HostId),
+    /// A member that knows of a removal assumes that its peers have the same roster as itself.
+    AssumedRosters,
     /// A process that starts again as the same peer is taken for the same run.
     SameIncarnation,
     /// A process that was stopped does not notice it: its timers are looked at as if they were not late.

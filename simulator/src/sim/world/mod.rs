@@ -4,6 +4,7 @@ pub(super) mod damage;
 mod faults;
 mod files;
 mod hooks;
+mod laptops;
 mod load;
 mod locks;
 mod people;

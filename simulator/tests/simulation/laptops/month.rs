@@ -1,0 +1,230 @@
+//! A random month of three to six laptops, with closed lids, meetings in pairs, a loss, a newcomer and a removal.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use history::MessageId;
+use rand::rngs::SmallRng;
+use rand::seq::SliceRandom as _;
+use rand::{RngExt as _, SeedableRng as _};
+use simulator::sim::{HostId, World};
+
+use super::{arrive, crew, has_confirmed_all, is_member, must};
+use crate::alerts::pick;
+use crate::schedules::ms;
+use crate::services::play_all;
+
+/// The working days of a month. Each has one meeting, and the nights take no time.
+const DAYS: u32 = 20;
+
+#[test]
+fn whoever_meets_has_the_same_messages_all_month() {
+    let months = play_all(&testkit::seeds("SIM", 100, 50), play);
+    let without_quorum: u32 = months.iter().sum();
+    println!("{} months: {without_quorum} meetings had no quorum", months.len());
+    assert!(months.len() < 4 || without_quorum > 0, "every meeting had a quorum, which shows nothing");
+}
+
+/// Returns the number of meetings without a quorum.
+fn play(seed: u64) -> u32 {
+    let mut month = Month::new(seed);
+    let [newcomer_day, removal_day, loss_day] = [(); 3].map(|()| month.dice.random_range(0..DAYS));
+    let patience = month.dice.random_range(1..6);
+    let mut without_quorum = 0;
+    for day in 0..DAYS {
+        month.gather();
+        if day == newcomer_day {
+            month.welcome();
+        }
+        if day == removal_day {
+            month.remove();
+        }
+        if day == loss_day + patience {
+            month.give_up();
+        }
+        month.talk();
+        without_quorum += u32::from(!month.world.group(month.present[0]).unwrap().has_quorum());
+        month.part();
+        if day == loss_day {
+            month.lose();
+        }
+    }
+    month.reunite();
+    without_quorum
+}
+
+struct Month {
+    world: World,
+    dice: SmallRng,
+    /// The laptops that are neither lost nor removed.
+    crew: Vec<HostId>,
+    /// Those of them that are open.
+    present: Vec<HostId>,
+    /// The removed laptop, whose owner keeps coming to meetings.
+    removed: Option<HostId>,
+    lost: Option<HostId>,
+    /// True once somebody has given up the lost laptop, which may renumber messages.
+    has_given_up: bool,
+    /// The messages that each laptop had at the end of its last meeting.
+    seen: BTreeMap<HostId, BTreeSet<MessageId>>,
+    /// The messages whose authors knew of the removal.
+    secrets: BTreeSet<MessageId>,
+}
+
+impl Month {
+    fn new(seed: u64) -> Self {
+        let mut dice = SmallRng::seed_from_u64(seed);
+        let (mut world, crew) = crew(seed, dice.random_range(3..=6));
+        world.fail_quietly();
+        let mut month = Self {
+            world,
+            dice,
+            present: crew.clone(),
+            crew,
+            removed: None,
+            lost: None,
+            has_given_up: false,
+            seen: BTreeMap::new(),
+            secrets: BTreeSet::new(),
+        };
+        month.part();
+        month
+    }
+
+    fn gather(&mut self) {
+        let size = if self.dice.random_bool(0.5) { 2 } else { self.dice.random_range(1..=self.crew.len()) };
+        self.crew.shuffle(&mut self.dice);
+        self.present = self.crew.iter().copied().take(size).collect();
+        self.open_present();
+    }
+
+    /// Opens the laptops in any order. Their owners write as soon as they can.
+    fn open_present(&mut self) {
+        let mut arrivals = self.present.clone();
+        arrivals.extend(self.removed.filter(|_| self.dice.random_bool(0.6)));
+        arrivals.shuffle(&mut self.dice);
+        for host in arrivals {
+            self.world.resume(host);
+            self.world.open(host);
+            self.wait(2_500);
+            self.write(host);
+        }
+        must(&mut self.world, "meet", |world| have_met(world, &self.present));
+    }
+
+    fn welcome(&mut self) {
+        let newcomer = self.world.add_host();
+        arrive(&mut self.world, newcomer);
+        self.crew.push(newcomer);
+        self.present.push(newcomer);
+    }
+
+    fn remove(&mut self) {
+        let by = self.present[0];
+        let others: Vec<_> = self.crew.iter().copied().filter(|host| *host != by).collect();
+        let removed = pick(&others, &mut self.dice);
+        self.world.remove_host(by, removed);
+        must(&mut self.world, "remove somebody", |world| world.knows_removal(by, removed));
+        self.crew.retain(|host| *host != removed);
+        self.present.retain(|host| *host != removed);
+        self.removed = Some(removed);
+    }
+
+    fn lose(&mut self) {
+        let lost = pick(&self.crew, &mut self.dice);
+        self.world.power_off(lost);
+        self.crew.retain(|host| *host != lost);
+        self.lost = Some(lost);
+    }
+
+    /// Somebody types `remove --lost` for the laptops that will not return. It may find that others are still awaited.
+    fn give_up(&mut self) {
+        self.has_given_up = true;
+        let by = pick(&self.present, &mut self.dice);
+        for gone in self.lost.into_iter().chain(self.removed) {
+            if let Some(request) = self.world.remove_lost(by, &gone.to_string()) {
+                must(&mut self.world, "get a verdict", |world| world.lost_verdict(request).is_some());
+            }
+        }
+    }
+
+    /// Lets everybody write, and checks that they all end up with everything that any of them has ever had.
+    fn talk(&mut self) {
+        let mut expected = BTreeSet::new();
+        for host in self.present.clone() {
+            expected.insert(self.write(host).unwrap_or_else(|| self.world.fail(&format!("{host} cannot write"))));
+            expected.extend(self.seen.get(&host).into_iter().flatten());
+        }
+        must(&mut self.world, "share their messages", |world| {
+            let first = world.messages(self.present[0]);
+            let agrees = |host: &HostId| world.has_idle_disk(*host) && world.messages(*host) == first;
+            first.is_superset(&expected) && self.present.iter().all(agrees)
+        });
+        for &host in &self.present {
+            self.seen.insert(host, self.world.messages(host));
+            if !self.has_given_up && self.world.unconfirmed(host) > 0 {
+                self.world.fail(&format!("a confirmed message has moved at {host}, although nobody took over"));
+            }
+        }
+        self.wait(4_000);
+    }
+
+    /// Ends a meeting. People quit, close their lids, or run out of battery.
+    fn part(&mut self) {
+        let mut departures = std::mem::take(&mut self.present);
+        departures.extend(self.removed);
+        departures.shuffle(&mut self.dice);
+        for host in departures {
+            match self.dice.random_range(0..10) {
+                0 => self.world.power_off(host),
+                5.. if self.world.is_active(host) => {
+                    self.world.leave(host);
+                    must(&mut self.world, "leave", |world| world.group(host).is_none());
+                }
+                _ => self.world.pause(host),
+            }
+            // After some seconds the others take a silent laptop's vote away.
+            let longest = pick(&[500, 500, 500, 12_000], &mut self.dice);
+            self.wait(longest);
+        }
+        self.world.run(ms(1_500));
+    }
+
+    /// Brings everybody who is left together, after which every message must get its number.
+    fn reunite(&mut self) {
+        self.present = self.crew.clone();
+        self.open_present();
+        if let Some(removed) = self.removed {
+            self.world.power_off(removed);
+        }
+        self.talk();
+        self.world.must_settle();
+        self.give_up();
+        must(&mut self.world, "confirm everything", |world| has_confirmed_all(world, &self.present));
+        self.talk();
+    }
+
+    fn write(&mut self, host: HostId) -> Option<MessageId> {
+        let is_informed =
+            self.removed.is_some_and(|removed| removed != host && self.world.knows_removal(host, removed));
+        let message = self.world.say(host, 10)?;
+        if is_informed {
+            self.secrets.insert(message);
+        }
+        Some(message)
+    }
+
+    /// Lets a random time pass, and then looks at the removed laptop.
+    fn wait(&mut self, longest_ms: u64) {
+        self.world.run(ms(self.dice.random_range(0..longest_ms)));
+        if self.removed.is_some_and(|removed| !self.world.messages(removed).is_disjoint(&self.secrets)) {
+            self.world.fail("the removed laptop has a message whose author knew of the removal");
+        }
+    }
+}
+
+/// Returns true if these members reach each other, and follow the same open laptop.
+fn have_met(world: &World, hosts: &[HostId]) -> bool {
+    let leader = world.leader_of(hosts[0]).filter(|leader| world.is_active(*leader));
+    let takes_part = |host: &HostId| is_member(world, *host) && world.leader_of(*host) == leader;
+    leader.is_some() && hosts.iter().all(takes_part)
+}
