@@ -16,8 +16,8 @@ LONG_PATIENCE = 600
 class Chatter(Member):
     """A member with a data directory. It counts how often it shows each message, and times the live ones."""
 
-    def __init__(self, site: Site, name: str, *via: Member) -> None:
-        self.name, self.program = name, [NODE, f"--control={site.home / name}.socket"]
+    def __init__(self, site: Site, name: str, *via: Member, program: str = NODE) -> None:
+        self.name, self.program = name, [program, f"--control={site.home / name}.socket"]
         self.shown, self.delay = Counter[str](), 0.0
         super().__init__(site, [*self.program, f"--name={name}", "--port=0", f"--data-dir={name}"], *via)
 
