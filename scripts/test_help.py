@@ -12,7 +12,18 @@ SCRIPTS = Path(__file__).resolve().parent
 # Only cargo and other scripts run these.
 INTERNAL = {"package_base", "package_build", "rustc_with_json", "rustdoc_json", "structure"}
 
-MODULES = ["--access", "--chat", "--consul", "--hall", "--merge", "--networks", "--rooms", "--services", "--slow", "--unconfirmed"]
+MODULES = [
+    "--access",
+    "--chat",
+    "--consul",
+    "--hall",
+    "--merge",
+    "--networks",
+    "--rooms",
+    "--services",
+    "--slow",
+    "--unconfirmed",
+]
 
 BUILDING = "cargo would build now"
 
