@@ -120,7 +120,9 @@ impl Shared {
     pub(crate) async fn run_link(self: &Arc<Self>, link: Arc<Link>, opener: Opener, renews: bool) {
         let (peer, mut outlet) = (link.peer.id, self.outlet());
         info!(%peer, name = link.peer.name, "linked");
-        link.other().accepted();
+        if lock(&self.members).as_ref().is_none_or(|members| members.contains(&peer)) {
+            link.record_acceptance();
+        }
         if renews && self.overlay(|overlay| overlay.is_reachable(peer)) {
             // Messages on the link before may be lost.
             [false, true].into_iter().for_each(|direct| self.emit(Event::Path { peer, direct }));

@@ -54,6 +54,7 @@ pub(crate) struct Link {
     pub(crate) suspicion: Signal,
     ended: OnceLock<Unreachable>,
     is_renewed: AtomicBool,
+    is_recorded: AtomicBool,
 }
 
 /// The sending side of a link.
@@ -110,6 +111,14 @@ impl Link {
             suspicion: Signal::default(),
             ended: OnceLock::new(),
             is_renewed: AtomicBool::new(false),
+            is_recorded: AtomicBool::new(false),
+        }
+    }
+
+    /// Records that the connection is accepted, unless that is on record already.
+    pub(crate) fn record_acceptance(&self) {
+        if !self.is_recorded.swap(true, Ordering::Relaxed) {
+            self.other().accepted();
         }
     }
 

@@ -341,6 +341,16 @@ impl Mesh {
         self.shared.meter.read(self.shared.links().iter().map(queued).collect())
     }
 
+    /// Names the peers that the layers above have admitted. From the first call on, only their links are recorded as
+    /// accepted in [`CONNECTIONS`](crate::CONNECTIONS), because any other peer may still be rejected.
+    #[doc(hidden)]
+    pub fn record_members(&self, members: &[PeerId]) {
+        *lock(&self.shared.members) = Some(members.iter().copied().collect());
+        for link in members.iter().filter_map(|peer| self.shared.link(*peer)) {
+            link.record_acceptance();
+        }
+    }
+
     /// Records, in [`CONNECTIONS`](crate::CONNECTIONS), that the layers above rejected a linked peer. A peer that is
     /// reached only through others has no connection to this one, and leaves no record.
     pub fn record_rejection(&self, peer: PeerId, reason: impl Display) {

@@ -4,7 +4,7 @@
 //! of the overlay, but not the other way round. A task that holds the lock of the door, the certificates or the keys
 //! takes no other.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Shutdown, SocketAddr};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -62,6 +62,8 @@ pub(crate) struct Shared {
     pub(crate) tickets_changed: Signal,
     /// The bearers that wait until the use of their tickets is saved, or `None` if nobody saves tickets.
     pub(crate) bearers: Mutex<Option<Vec<oneshot::Sender<()>>>>,
+    /// The peers whose links are recorded as accepted, or `None` if all are.
+    pub(crate) members: Mutex<Option<BTreeSet<PeerId>>>,
     /// True once a warning said that others cannot dial this peer.
     is_warned: AtomicBool,
     events: EventSender,
@@ -134,6 +136,7 @@ impl Shared {
             dialling: Signal::default(),
             tickets_changed: Signal::default(),
             bearers: Mutex::new(None),
+            members: Mutex::new(None),
             is_warned: AtomicBool::new(false),
             local,
             addresses,

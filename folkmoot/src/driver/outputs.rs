@@ -72,10 +72,11 @@ impl Outputs {
         Abort { mesh: self.mesh.clone(), casts: self.casts.clone() }
     }
 
-    /// Casts go to the group's partners from now on.
+    /// Casts go to the group's partners from now on, and the connection log calls their links accepted.
     pub(super) fn follow_partners(&mut self, group: &Group) {
         if !group.cast_receivers().eq(self.partners.iter().copied()) {
             self.partners = group.cast_receivers().collect();
+            self.mesh.record_members(&self.partners);
             self.casts.set_partners(self.partners.clone());
         }
     }

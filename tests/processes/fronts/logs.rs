@@ -79,7 +79,7 @@ fn the_connections_log_says_who_came_from_where_and_what_became_of_it() {
     let of = |name: &str| -> Vec<&str> { told.iter().filter(|line| line[3] == name).map(|line| line[4]).collect() };
     let bobs = of("Bob");
     let count = |outcome: &str| bobs.iter().filter(|told| told.split(':').next() == Some(outcome)).count();
-    assert_eq!((count("accepted"), count("closed")), (2, 2), "{lines:#?}");
+    assert_eq!((count("accepted"), count("closed")), (1, 2), "the namesake is never accepted: {lines:#?}");
     assert!(bobs.contains(&"rejected: a member has it already"), "{lines:#?}");
     // Eve has no chance to say her name.
     assert!(!of("-").is_empty() && of("-").iter().all(|line| line.starts_with("rejected: not let in")), "{lines:#?}");

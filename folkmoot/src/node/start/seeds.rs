@@ -27,6 +27,7 @@ pub(crate) async fn listen(config: &Config, saved: Option<&Saved>, joins: bool) 
     };
     let last = saved.and_then(|saved| saved.address.as_ref());
     let (mesh, events) = ports::listen(settings, ports::to_try(config, last, joins)).await?;
+    mesh.record_members(&[]);
     mesh.set_allowed(config.allowed.clone());
     Ok((mesh, events))
 }
