@@ -148,6 +148,10 @@ fn with_remedy(error: &ListenError, port: &str, address: &str) -> String {
 
 /// Returns the remedy for a failed join. Where a member has answered, the address is not to blame.
 fn joining_remedy(attempts: &[(Address, Option<DialError>)]) -> &'static str {
+    if !attempts.is_empty() && attempts.iter().all(|(_, error)| *error == Some(DialError::Refused(Refusal::Oneself))) {
+        return "to found the group, run the same command without --leader (or FOLKMOOT_LEADER); to join one, name \
+                another member there";
+    }
     let remedy = |(_, error): &(Address, Option<DialError>)| match error {
         Some(DialError::NotLetIn) => Some(
             "ask a member for an invitation (`folkmoot invite`) and use `folkmoot join`, or give the group's \

@@ -36,6 +36,13 @@ fn a_mistyped_word_gets_a_suggestion() {
 }
 
 #[test]
+fn a_founder_that_names_only_itself_is_told_what_to_type() {
+    let port = ports::free();
+    let founder = Cluster::empty().launch("ana").port(port).leader(format!("localhost:{port}"));
+    assert_says(&founder.run(), 4, "run the same command without --leader");
+}
+
+#[test]
 fn the_short_help_fits_a_screen_and_begins_with_the_first_tasks() {
     let user = User::new();
     for arguments in ["-h", "open -h", "dev -h", "join -h"] {
