@@ -8,6 +8,7 @@ pub use crate::clients::budget::Budget;
 pub use crate::clients::descriptors;
 pub use crate::node::devices::Connected;
 pub use crate::node::upload::{Offer, Stored};
+pub use crate::node::visitor::Visitor;
 pub use crate::platform::{free_space, other_owner, set_mode};
 pub use crate::services::checks::{Check, Checks};
 pub use crate::services::term::Term;

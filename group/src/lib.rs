@@ -109,6 +109,8 @@ mod fold;
 pub mod fuzz;
 mod group;
 mod key;
+#[doc(hidden)]
+pub mod kinship;
 mod leaders;
 mod lease;
 mod limits;

@@ -195,6 +195,11 @@ impl Register {
         }
     }
 
+    /// Returns the last holder of each name.
+    pub(crate) fn holders(&self) -> impl Iterator<Item = PeerId> {
+        self.holders.values().map(|holder| holder.peer)
+    }
+
     /// Returns true if a peer is the [last holder](Self::last_holder) of any name.
     pub(crate) fn is_last_holder(&self, peer: PeerId) -> bool {
         self.holders.values().any(|holder| holder.peer == peer)

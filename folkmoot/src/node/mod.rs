@@ -19,6 +19,7 @@ mod speaker;
 mod start;
 mod unseen;
 pub(crate) mod upload;
+pub(crate) mod visitor;
 
 use std::net::SocketAddr;
 use std::sync::Arc;

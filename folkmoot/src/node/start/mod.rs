@@ -3,7 +3,7 @@
 mod expiry;
 mod founding;
 mod ports;
-mod seeds;
+pub(super) mod seeds;
 
 use std::net::SocketAddr;
 use std::pin::pin;

@@ -1,0 +1,65 @@
+//! Whether a peer belongs to the group that a data directory remembers, decided without joining it (pure).
+//!
+//! A name proves nothing, and a secret may have changed. But an identity is made for one data directory, and so for one
+//! group. Every roster carries the register, which names the members of the past, so two parts of a group have an
+//! identity in common even if they have never met. The register needs no quorum, and outlasts takeovers and compaction.
+//! Fixed voters show no roster to a stranger, and are recognised by their founders instead.
+//!
+//! Both questions are part of the released protocol, and neither says anything about the asker's history. This guards
+//! against a mistake. It is no proof against a former member, who knows all that is compared.
+
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use overlay::PeerId;
+
+use crate::envelope::Envelope;
+use crate::message::{self, Incoming, Message};
+use crate::register::Register;
+use crate::service::Charter;
+use crate::service::bootstrap::Stance;
+
+/// How a peer's group relates to the remembered one.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Kinship {
+    /// It is that group.
+    Same,
+    /// It was founded separately.
+    Other,
+}
+
+/// What a member recognises its group by.
+#[derive(Clone, Debug)]
+pub struct Kin {
+    identities: BTreeSet<PeerId>,
+    charter: Option<Charter>,
+}
+
+impl Kin {
+    /// Collects what a data directory has stored. `members` are its own identity and those that it has met.
+    pub fn new(members: impl Iterator<Item = PeerId>, register: &Register, charter: Option<Charter>) -> Self {
+        Self { identities: members.chain(register.holders()).collect(), charter }
+    }
+
+    /// Returns the frames to send to a peer, again and again until one of its own is [judged](Self::judge).
+    pub fn questions() -> Vec<Vec<u8>> {
+        let questions = [Message::Envelope(Envelope::Stance(Stance::Open, true)), Message::Pull];
+        questions.iter().filter_map(|question| question.to_frame().ok()).collect()
+    }
+
+    /// Returns what a peer's frame shows about its group, if anything.
+    pub fn judge(&self, frame: Bytes) -> Option<Kinship> {
+        let Incoming::Message(message) = message::read_frame(frame).ok()? else { return None };
+        let is_same = match *message {
+            Message::Envelope(Envelope::Stance(stance, _)) => {
+                Some(stance.sealed()?.founders()) == self.charter.as_ref().map(Charter::founders)
+            }
+            Message::Roster(roster) => {
+                let present = roster.members().map(|(member, _)| member);
+                present.chain(roster.register().holders()).any(|member| self.identities.contains(&member))
+            }
+            _ => return None,
+        };
+        Some(if is_same { Kinship::Same } else { Kinship::Other })
+    }
+}
