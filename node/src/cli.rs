@@ -79,7 +79,7 @@ fn run_member(mut options: Options, job: Option<Supervised>) -> Result<u8, Failu
             if start::open::prepare(opening, &mut options, &mut signals).await?.is_break() {
                 return Ok(0);
             }
-            is_guest = matches!(&options.wanted.origin, Origin::Saved(_, profile) if profile.invitation.is_some());
+            is_guest = matches!(&options.wanted.origin, Origin::Saved(_, profile) if profile.invitation.is_some() || profile.rejoined.is_some());
         }
         let start: session::Start = |wanted| Box::pin(start::start(wanted));
         match (job, options.mode) {

@@ -31,7 +31,7 @@ pub(crate) async fn run(
     let input =
         if events_only { stream::pending().boxed() } else { stdin::lines().map_err(Failure::no_thread)?.boxed() };
     let control = member.socket.as_ref().map(|path| path.to_string_lossy());
-    let invitation = member.node.access().invitation().filter(|_| member.has_created_group).map(|it| it.to_text());
+    let invitation = member.node.access().invitation().filter(|_| member.has_new_secret()).map(|it| it.to_text());
     let ways = Ways {
         invitation: invitation.as_deref().map(String::as_str),
         control: control.as_deref(),

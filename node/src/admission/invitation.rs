@@ -38,7 +38,19 @@ impl InvitationAt {
 }
 
 pub(crate) fn from_file(path: &Path) -> Result<Invitation, Failure> {
-    Ok(input::unquote(&PrivateFile::open(path)?.read(MAX_FILE_BYTES)?).parse::<Invitation>()?)
+    Ok(find_in(&input::unquote(&PrivateFile::open(path)?.read(MAX_FILE_BYTES)?))?)
+}
+
+/// Reads the one invitation in a text. People copy the notice above it and the prompt below it along with it.
+fn find_in(text: &str) -> Result<Invitation, InviteError> {
+    const PREFIX: &str = "folkinvite";
+    let text = &text[text.find(PREFIX).unwrap_or(0)..];
+    text.parse().or_else(|error| {
+        let is_only_one = text.matches(PREFIX).count() == 1;
+        // The checksum shows where it ends.
+        let shorter = text.match_indices(char::is_whitespace).find_map(|(end, _)| text[..end].parse().ok());
+        shorter.filter(|_| is_only_one).ok_or(error)
+    })
 }
 
 async fn from_stdin(signals: &mut Signals) -> Result<Option<Invitation>, Failure> {
@@ -69,8 +81,7 @@ pub(crate) async fn ask(question: &str, signals: &mut Signals) -> Result<Answer,
         "" => Ok(Answer::Cancelled),
         // A paste may begin with an empty line, and must not create a group then.
         "\n" if !has_more_input() => Ok(Answer::Nothing),
-        // People copy the notice above an invitation along with it.
-        text => text[text.find("folkinvite").unwrap_or(0)..].parse().map(Answer::Invitation),
+        text => find_in(text).map(Answer::Invitation),
     };
     let read = pasted::unless_signalled(signals, move || pasted::read(parse, |_| has_more_input())).await?;
     Ok(read.unwrap_or(Ok(Answer::Cancelled))?)

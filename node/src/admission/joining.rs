@@ -1,6 +1,5 @@
 //! The first start of a member that was invited.
 
-use std::ffi::OsString;
 use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -11,6 +10,7 @@ use secure::{Identity, Invitation};
 use transport::runtime::sleep;
 use transport::{DialError, ListenError, Refusal};
 
+use super::former_secrets;
 use super::knock::{first_answer, who_is_at};
 use crate::logs::diagnostics;
 use crate::process::exit::Failure;
@@ -34,6 +34,11 @@ pub(crate) struct Guest {
 impl Guest {
     pub(crate) fn new(invitation: Invitation, secret_file: Option<PathBuf>) -> Self {
         Self { invitation, secret_file, identity: Identity::random() }
+    }
+
+    /// Creates a guest with a lasting identity, which can show a one-time invitation again after a crash.
+    pub(crate) fn returning(invitation: Invitation, identity: Identity) -> Self {
+        Self { invitation, secret_file: None, identity }
     }
 
     /// Gets the secret of the group if the invitation lacks it, and makes sure that the member that invited answers. If
@@ -68,7 +73,7 @@ impl Guest {
     }
 
     /// Exchanges a one-time invitation for the secret of the group.
-    async fn redeem(&self, config: &Config) -> Result<Secret, Failure> {
+    pub(crate) async fn redeem(&self, config: &Config) -> Result<Secret, Failure> {
         let shown =
             ask(&self.invitation, config, async |address, limit| match self.show_ticket(address, limit).await {
                 Ok((by, secret)) if Some(by) == self.invitation.inviter() => Ok(Ok(secret)),
@@ -105,7 +110,7 @@ fn is_not_let_in(failure: &Failure) -> bool {
 }
 
 /// Checks what would keep a member from starting, as far as that is cheap: its directory and its ports.
-fn check_place(config: &Config) -> Result<(), StartError> {
+pub(crate) fn check_place(config: &Config) -> Result<(), StartError> {
     let can_listen = |address| {
         let listening = TcpListener::bind(address);
         listening.map(drop).map_err(|source| ListenError::Bind { address, source })
@@ -204,19 +209,18 @@ pub(crate) fn write(path: &Path, config: &Config) -> Result<SecretFile, SecretFi
         Ok(file) if file.secrets().iter().any(|secret| secret.id() == new) => return Ok(file),
         _ => {}
     }
-    if let Some(old) = (1..).map(|number| old_name(path, number)).find(|old| !old.exists())
-        && fs::rename(path, &old).is_ok()
-    {
+    let old = former_secrets::free_name(path);
+    if fs::rename(path, &old).is_ok() {
         diagnostics::tell(&format!("{} has the secrets of before", old.display()));
     }
     SecretFile::create(path, config.secrets.clone())
 }
 
-/// Returns the name for a former file: `secret.old`, `secret.old-2`, and so on.
-fn old_name(path: &Path, number: usize) -> PathBuf {
-    let mut old = OsString::from(path);
-    old.push(if number == 1 { ".old".into() } else { format!(".old-{number}") });
-    old.into()
+/// Does the same for a member with a history, which a crash must not leave without a secret file.
+pub(crate) fn replace(path: &Path, config: &Config) -> Result<SecretFile, SecretFileError> {
+    let Ok(mut file) = SecretFile::open(path) else { return write(path, config) };
+    former_secrets::replace(&mut file, config.secrets.clone())?;
+    Ok(file)
 }
 
 #[cfg(test)]

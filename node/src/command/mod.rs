@@ -5,6 +5,7 @@
 mod arguments;
 mod author;
 pub(crate) mod backup;
+pub(crate) mod chosen_name;
 mod durability;
 mod error;
 mod fields;

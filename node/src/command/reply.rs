@@ -352,7 +352,7 @@ fn link_warning(link: &str) -> &'static str {
 }
 
 /// Returns true if a link leads each machine to itself.
-fn is_local(link: &str) -> bool {
+pub(crate) fn is_local(link: &str) -> bool {
     link.split('/').nth(2).and_then(|host| host.parse().ok()).is_some_and(|host: Address| host.is_local())
 }
 

@@ -7,7 +7,7 @@ use folkmoot::{NameRefusal, Node, Proposal, ProposalState, User};
 use super::arguments::Motion;
 use super::error::CommandError;
 use super::reply::{Outcome, Reply};
-use super::reports;
+use super::{chosen_name, reports};
 
 /// Makes an invitation that works once within so many seconds, or else returns the lasting one.
 pub(super) async fn invite(node: &Node, seconds: Option<u64>) -> Outcome {
@@ -50,6 +50,9 @@ pub(super) async fn rename(node: &Node, user: Option<&User>, name: String) -> Ou
         (Ok(name), None) => node.rename(name).await,
         (Err(invalid), _) => Err(NameRefusal::Invalid(invalid).into()),
     };
+    if renamed.is_ok() && user.is_none() {
+        chosen_name::save(name.clone()).await;
+    }
     match renamed {
         Ok(()) => Ok(Reply::Renamed { name }),
         Err(refusal) => Err(CommandError::of_name(name, refusal)),

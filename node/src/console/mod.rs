@@ -23,6 +23,7 @@ mod quorum;
 mod recent;
 mod rooms;
 mod screen;
+mod secrets;
 mod shorthand;
 mod takeover;
 pub(crate) mod terminal;
@@ -44,6 +45,7 @@ use futures::{FutureExt as _, StreamExt as _};
 use numbering::Numbering;
 use printer::Printer;
 use rooms::Rooms;
+use secrets::SecretGuard;
 use terminal::Terminal;
 use thread::Thread;
 use transcript::Transcript;
@@ -53,7 +55,7 @@ use crate::command::text::format::{self, Ids};
 use crate::command::text::notices;
 use crate::command::text::paint::Paint;
 use crate::command::text::shown::Shown;
-use crate::command::typed::{Typed, parse_among, parse_piped};
+use crate::command::typed::{Typed, parse_among, parse_piped, private_start};
 use crate::command::{Command, Outcome, RoomCommand, reply};
 use crate::display::clock::{Clock, now};
 use crate::logs::diagnostics;
@@ -117,6 +119,7 @@ struct Console {
     attendant: Option<Attendant>,
     /// True if a person types the input, even where the output is redirected.
     is_typed: bool,
+    secrets: SecretGuard,
     conversation: Conversation,
     thread: Thread,
     transcript: Transcript,
@@ -252,6 +255,7 @@ impl Console {
             printer,
             attendant,
             is_typed,
+            secrets: SecretGuard::new(member.opened.map(|_| member.node.group().to_owned())),
             conversation,
             thread,
             numbering,
@@ -310,6 +314,14 @@ impl Console {
             None if self.is_typed => parse_among(&draft, false, &names).map_err(refuse),
             None => parse_piped(&draft, &names).map_err(refuse),
         };
+        let is_private = matches!(read, Ok(Typed::Command(Command::Keep { .. } | Command::Msg { .. })));
+        // A private draft that is held back keeps its own warning.
+        let is_held = read.is_err() && private_start(&draft).is_some();
+        if self.is_typed
+            && let Some(objection) = self.secrets.objection(&draft).filter(|_| !is_private && !is_held)
+        {
+            return self.complain(&objection);
+        }
         match read {
             Ok(typed) => match self.obey(typed, asked, tasks).await {
                 Next::Leave(reason) => Some(reason),

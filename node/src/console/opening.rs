@@ -9,13 +9,14 @@ use futures::future::{Either, select};
 use super::printer::Printer;
 use super::terminal::Terminal;
 use crate::command::plain::invitation;
+use crate::command::reply::is_local;
 use crate::command::text::format;
 use crate::command::text::shown::Shown;
 use crate::display::links::links;
 use crate::options::Options;
 use crate::process::exit::Failure;
 use crate::process::signals::Signals;
-use crate::session::{self, Member, Start};
+use crate::session::{self, Member, Opened, Start};
 use crate::stdio::stdin::Input;
 use crate::stdio::stdout::Output;
 
@@ -62,18 +63,24 @@ pub(super) fn greet(member: &Member, printer: &Printer, is_on_terminal: bool) {
     if let Some(address) = node.gateway() {
         printer.show(&Shown::News(format!("**clients may connect to {address}**")));
     }
-    if member.has_created_group {
-        let command = format!("folkmoot open {}", text::escape(node.group()));
+    if member.has_new_secret() {
+        let option = if member.opened == Some(Opened::WithNewSecret) { " --rejoin" } else { "" };
+        let command = format!("folkmoot open {}{option}", text::escape(node.group()));
         printer.show(&Shown::News(format!("**others run `{command}`, and paste the invitation below**")));
         invitation(node).iter().for_each(|shown| printer.show(shown));
     }
     if !is_on_terminal {
         return;
     }
-    if let Some(links) = links() {
-        printer.show(&Shown::Command(format!("**your page: {}** (@web lets others in)", links.owner)));
+    if member.opened == Some(Opened::Created) {
+        let command = format!("folkmoot open {} --rejoin", text::escape(node.group()));
+        printer.show(&Shown::News(format!("**if you meant to join a group instead, type @exit and run `{command}`**")));
     }
-    if node.admitted_with().len() == 1 && !member.has_created_group {
+    if let Some(links) = links() {
+        let reach = if is_local(&links.bookmark) { "only on this machine" } else { "@web lets others in" };
+        printer.show(&Shown::Command(format!("**your page: {}** ({reach})", links.owner)));
+    }
+    if node.admitted_with().len() == 1 && !member.has_new_secret() {
         let has_secret = node.access().invitation().is_some();
         let by_invitation = || Shown::News("**@invite prints a line with which others join**".into());
         let way_in = || format::way_in(node.address(), node.group());

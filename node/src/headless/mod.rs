@@ -29,7 +29,7 @@ pub(crate) async fn run(start: Start, options: Options, mut signals: Signals) ->
     let wanted = options.wanted()?;
     let Some(member) = session::admit(start, wanted, &mut signals, &output).await? else { return Ok(()) };
     // The output of a service goes to a journal, which must not get the secret.
-    if member.has_created_group && !is_managed() {
+    if member.has_new_secret() && !is_managed() {
         plain::invite(&member.node).lines().for_each(diagnostics::tell);
     }
     let mut face = Silent::watching(&member.node);

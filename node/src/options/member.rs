@@ -12,6 +12,7 @@ use crate::admission::joining::{Guest, tell_that_it_has_the_secret};
 use crate::platform::process::is_managed;
 use crate::process::exit::Failure;
 use crate::process::program;
+use crate::settings::saved::SecretChange;
 use crate::settings::{Admission, Wanted};
 
 /// The interface of the member.
@@ -60,6 +61,7 @@ pub(crate) struct Options {
 pub(crate) struct Opening {
     pub(crate) directory: PathBuf,
     pub(crate) is_new: bool,
+    pub(crate) change: Option<SecretChange>,
     pub(crate) invite_file: Option<PathBuf>,
     pub(crate) secret_file: Option<PathBuf>,
 }

@@ -118,8 +118,9 @@ pub(crate) fn parse(
         "run" => parse_run(arguments, command, environment.into_iter().collect(), &help),
         "lock" => parse_lock(arguments, command, environment, &help),
         "open" => {
-            // The operand names the group, and only the user can ask for a new one.
-            let applies = |(name, _): &(OsString, _)| name != "FOLKMOOT_GROUP" && name != "FOLKMOOT_NEW";
+            // The operand names the group, and only the user can ask for a new group or another secret.
+            let typed_only = ["FOLKMOOT_GROUP", "FOLKMOOT_NEW", "FOLKMOOT_NEW_SECRET", "FOLKMOOT_REJOIN"];
+            let applies = |(name, _): &(OsString, _)| typed_only.iter().all(|ignored| name != *ignored);
             let environment = environment.into_iter().filter(applies).collect();
             parse_preset(arguments, environment, &help, open::HELP, OpenArguments::into_options)
         }

@@ -12,6 +12,7 @@ use super::member::{Opening, Options};
 use super::values::address;
 use crate::discovery;
 use crate::process::exit::Failure;
+use crate::settings::saved::SecretChange;
 use crate::settings::{directories, saved};
 
 pub(super) const HELP: &str = "\
@@ -20,10 +21,15 @@ and for an invitation. Without one, it creates the group and prints one.
 
 USAGE:
     folkmoot open GROUP [--new | --invite-file PATH] [options of a member]
+    folkmoot open GROUP --new-secret
+    folkmoot open GROUP --rejoin [--invite-file PATH]
 
 OPTIONS:
     --new                 Create the group without asking
     --invite-file <PATH>  Join by the invitation in this file without asking
+    --new-secret          Replace the group's secret, and print an invitation.
+                          This signs out all guests and accounts
+    --rejoin              Follow the group to its new secret, by that invitation
     --name <NAME>         Your name, which is saved
     --json                Speak JSON instead of the console
     --leader <HOST:PORT>  Another member, if the network blocks discovery
@@ -50,13 +56,22 @@ pub(super) struct OpenArguments {
     #[structopt(long, conflicts_with_all = &["invite-file", "leader"])]
     new: bool,
 
+    /// Replace the group's secret, and print an invitation
+    #[structopt(long, conflicts_with_all = &["new", "rejoin", "invite-file"])]
+    new_secret: bool,
+
+    /// Follow the group to its new secret
+    #[structopt(long, conflicts_with = "new")]
+    rejoin: bool,
+
     #[structopt(flatten)]
     member: Arguments,
 }
 
 impl OpenArguments {
     pub(super) fn into_options(self) -> Result<Options, Failure> {
-        let Self { saved, new, mut member } = self;
+        let Self { saved, new, new_secret, rejoin, mut member } = self;
+        let change = new_secret.then_some(SecretChange::New).or(rejoin.then_some(SecretChange::Rejoin));
         let group = group_name(saved, member.network.group.take()).map_err(Failure::Arguments)?;
         if member.admission.insecure {
             return Err(Failure::Arguments("a saved group always has a secret: leave out --insecure".into()));
@@ -81,7 +96,7 @@ impl OpenArguments {
         member.page.web.get_or_insert(port + 1);
 
         let mut options = member.into_options(None)?;
-        options.opening = Some(Opening { directory, is_new: new, invite_file, secret_file });
+        options.opening = Some(Opening { directory, is_new: new, change, invite_file, secret_file });
         let wanted = &mut options.wanted;
         wanted.builder.extras.is_roaming = true;
         // This stands in until the group's own secret is known.

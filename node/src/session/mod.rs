@@ -57,10 +57,27 @@ pub(crate) struct Member {
     pub(crate) callee: Callee,
     /// The path of its control socket.
     pub(crate) socket: Option<PathBuf>,
-    /// True if `folkmoot open` has just created the group, so that its user needs an invitation to pass on.
-    pub(crate) has_created_group: bool,
+    /// What `folkmoot open` has done, if that started the member.
+    pub(crate) opened: Option<Opened>,
     /// What runs beside the session until this is dropped.
     pub(crate) services: Box<dyn Any>,
+}
+
+impl Member {
+    /// Returns true if nobody else has the group's secret yet, so that the user needs an invitation to pass on.
+    pub(crate) fn has_new_secret(&self) -> bool {
+        matches!(self.opened, Some(Opened::Created | Opened::WithNewSecret))
+    }
+}
+
+/// The outcomes of `folkmoot open`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Opened {
+    Created,
+    Joined,
+    Resumed,
+    WithNewSecret,
+    Rejoined,
 }
 
 /// An interface that shows a member to somebody.

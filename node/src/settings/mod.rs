@@ -75,6 +75,8 @@ pub(crate) enum Admission {
     SecretFile(SecretFile),
     /// An invitation.
     Invitation(Guest),
+    /// The new secret of a saved group, which goes into this file once the member is admitted.
+    Rejoining(PathBuf),
 }
 
 /// The settings of the page.

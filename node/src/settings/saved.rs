@@ -35,6 +35,34 @@ pub(crate) struct Profile {
     pub(crate) seeds: Vec<Address>,
     /// The fingerprint of its invitation, which a script may give again at every start.
     pub(crate) invitation: Option<String>,
+    /// The last `--rejoin`, which a script may repeat too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) rejoined: Option<Rejoined>,
+}
+
+/// The fingerprints of an invitation and of the secret that it brought. They differ for a one-time invitation.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Rejoined {
+    pub(crate) invitation: String,
+    pub(crate) secret: String,
+}
+
+/// How a saved group comes by another secret.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum SecretChange {
+    /// This member makes one.
+    New,
+    /// An invitation brings it.
+    Rejoin,
+}
+
+impl SecretChange {
+    pub(crate) fn option(self) -> &'static str {
+        match self {
+            Self::New => "--new-secret",
+            Self::Rejoin => "--rejoin",
+        }
+    }
 }
 
 impl Profile {
@@ -71,6 +99,8 @@ pub(crate) fn names() -> Option<String> {
 #[derive(Clone, Debug)]
 pub(crate) struct SavedGroup {
     pub(crate) directory: PathBuf,
+    /// The change of the secret with which this run begins.
+    pub(crate) change: Option<SecretChange>,
     _lock: Arc<DirectoryLock>,
 }
 
@@ -80,7 +110,7 @@ impl SavedGroup {
         let unusable = |error: io::Error| StartError::from(OpenError { path: directory.into(), why: error.into() });
         fs::create_dir_all(directory).map_err(unusable)?;
         match DirectoryLock::take(&directory.join(LOCK)) {
-            Ok(lock) => Ok(Self { directory: directory.into(), _lock: lock.into() }),
+            Ok(lock) => Ok(Self { directory: directory.into(), change: None, _lock: lock.into() }),
             Err(LockError::Io(error)) => Err(unusable(error).into()),
             Err(held @ LockError::Held(_)) => Err(Failure::Directory(format!(
                 "the group {group} is already open: {held}: chat there or with `folkmoot say`, or end that process first"

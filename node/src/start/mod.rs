@@ -59,7 +59,7 @@ pub(crate) async fn start(mut wanted: Wanted) -> Result<Member, Failure> {
 async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     let Wanted {
         mut builder,
-        admission,
+        mut admission,
         allow_file,
         control: place,
         page,
@@ -101,6 +101,10 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
         join(on_page, control::explain_wait(socket.as_ref(), &place, &config, why)).await;
     });
     let (node, events) = report_start(started.await, &config).await?;
+    if let (Admission::Rejoining(path), Origin::Saved(saved, profile)) = (&admission, &origin) {
+        let file = open::rejoin::keep_secret(saved, profile, path, &node, &config).await?;
+        admission = Admission::SecretFile(file);
+    }
     if let Some(consul) = consul {
         consul.serve(&node);
     }
@@ -122,10 +126,10 @@ async fn start_as_wanted(wanted: Wanted) -> Result<Member, Failure> {
     let socket = control.as_ref().map(|control| control.path().to_owned());
     // The origin holds the lock of a saved group.
     let services = Box::new((discovery, control, origin.clone()));
-    let mut member = Member { node: node.clone(), events, callee, socket, has_created_group: false, services };
+    let mut member = Member { node: node.clone(), events, callee, socket, opened: None, services };
     match &origin {
         Origin::Saved(saved, profile) => {
-            member.has_created_group = open::complete(saved, profile, &member, &config.name, web_port)?;
+            member.opened = Some(open::complete(saved, profile, &member, &config.name, web_port)?);
         }
         Origin::Dev => dev::greet(&member, consul_address).await?,
         Origin::Configured | Origin::Default => {}
@@ -160,7 +164,7 @@ fn listen_for_consul(mut settings: ConsulSettings) -> Result<Consul, Failure> {
 /// Returns the secret file of a member that has been admitted. An invited one writes it first.
 fn secret_file(admission: Admission, origin: &Origin, config: &Config) -> Result<Option<SecretFile>, Failure> {
     Ok(match admission {
-        Admission::Open => None,
+        Admission::Open | Admission::Rejoining(_) => None,
         Admission::SecretFile(file) => Some(file),
         // A saved group is of no use without its secret.
         Admission::Invitation(guest) if matches!(origin, Origin::Saved(..)) => {

@@ -5,6 +5,7 @@ mod demo;
 mod dev;
 mod laptops;
 mod lost_laptops;
+mod new_secret;
 mod observing;
 mod opening;
 

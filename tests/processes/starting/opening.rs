@@ -6,6 +6,7 @@ use std::net::TcpListener;
 use mesh_tests::places::place_of;
 use mesh_tests::{Cluster, Outcome, PATIENCE, Peer};
 use rexpect::session::spawn_command;
+use serde_json::json;
 
 use super::{OFFLINE, User, assert_says};
 
@@ -70,6 +71,17 @@ fn it_keeps_its_identity_and_ports_and_moves_only_from_taken_ones() {
     assert_says(&launch.clone().with("--web", web_port).run(), 5, "choose another --web");
     let (same_id, moved) = visit(mesh.start(launch));
     assert!(same_id == id && moved.iter().all(|port| !ports.contains(port)));
+}
+
+#[test]
+fn a_chosen_name_survives_a_kill() {
+    let user = User::new();
+    let mut mesh = Cluster::empty();
+    let ben = mesh.start(user.open(mesh.launch("bne")).switch("--new"));
+    assert!(ben.ask(json!({"do": "nick", "name": "ben"})).is("reply"));
+    assert!(ben.ask(json!({"do": "nick", "name": "b n"})).is("error"));
+    ben.kill();
+    assert_says(&user.run(&format!("open {} --json {OFFLINE}", mesh.group())), 0, r#""name":"ben""#);
 }
 
 #[test]

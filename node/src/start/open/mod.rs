@@ -1,11 +1,15 @@
 //! `folkmoot open`: completes a member's options from its saved group, and saves them once it has started.
 
+mod changing;
+mod new_secret;
 mod plan;
 mod questions;
+pub(super) mod rejoin;
 
 use std::io::{self, IsTerminal as _};
 use std::ops::ControlFlow;
 use std::path::{self, Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use folkmoot::text::escape;
 use folkmoot::{Name, Secret, SecretFile, Secrets, backup};
@@ -13,14 +17,16 @@ use secure::Invitation;
 use tracing::warn;
 
 use self::plan::{Found, Plan, Request};
+use crate::admission::former_secrets;
 use crate::admission::invitation::{self, Answer, InvitationAt};
+use crate::command::chosen_name;
 use crate::logs::diagnostics;
 use crate::options::{Mode, Opening, Options};
 use crate::process::exit::Failure;
 use crate::process::signals::Signals;
-use crate::session::Member;
+use crate::session::{Member, Opened};
 use crate::settings::place::{self, Place};
-use crate::settings::saved::{Profile, SavedGroup};
+use crate::settings::saved::{Profile, SavedGroup, SecretChange};
 use crate::settings::{Admission, Origin, USUAL_SECRET_FILE, Wanted, directories};
 
 const LOG_TARGET: &str = "node::cli::start::open";
@@ -38,13 +44,19 @@ pub(crate) async fn prepare(
     let group = options.wanted.builder.config.group.clone();
     let mut invitation = opening.invite_file.as_deref().map(invitation::from_file).transpose()?;
     let contents = Contents::read(&opening)?;
+    if let Some(change) = opening.change {
+        changing::check(change, &contents, &opening, &group)?;
+    }
     if !contents.profile.is_pending {
         options.name = options.name.take().or(contents.profile.name.clone());
     }
-    let can_ask = options.mode == Mode::Console && io::stdin().is_terminal() && io::stdout().is_terminal();
+    let can_ask = can_ask(options);
     if can_ask && options.name.is_none() {
         let Some(name) = questions::name(signals).await? else { return Ok(ControlFlow::Break(())) };
         options.name = Some(name);
+    }
+    if let Some(change) = opening.change {
+        return changing::prepare(change, &opening, invitation, options, signals).await;
     }
     if can_ask && contents.found == Found::Nothing && !opening.is_new && invitation.is_none() {
         match questions::invitation(&group, signals).await? {
@@ -58,9 +70,8 @@ pub(crate) async fn prepare(
         let Some(pasted) = InvitationAt::Stdin.read(signals).await? else { return Ok(ControlFlow::Break(())) };
         invitation = Some(pasted);
     }
-    if let Some(other) = invitation.as_ref().map(Invitation::group).filter(|other| *other != group) {
-        let remedy = format!("run `folkmoot open {other}`");
-        return Err(Failure::Arguments(format!("the invitation is to the group {other}, not {group}: {remedy}")));
+    if let Some(invitation) = &invitation {
+        check_group(invitation, &group)?;
     }
     // Mistakes come to light before the directory is created, so that they leave nothing behind.
     if contents.found == Found::Nothing {
@@ -73,17 +84,27 @@ pub(crate) async fn prepare(
     carry_out(saved, &opening, invitation, options).map(ControlFlow::Continue)
 }
 
-/// Saves the choices of a member that has started, and says what has happened. Returns true if the group is new.
+fn can_ask(options: &Options) -> bool {
+    options.mode == Mode::Console && io::stdin().is_terminal() && io::stdout().is_terminal()
+}
+
+fn check_group(invitation: &Invitation, group: &str) -> Result<(), Failure> {
+    let other = invitation.group();
+    if other == group {
+        return Ok(());
+    }
+    Err(Failure::Arguments(format!("the invitation is to the group {other}, not {group}: run `folkmoot open {other}`")))
+}
+
+/// Saves the choices of a member that has started, and says what has happened.
 pub(super) fn complete(
     saved: &SavedGroup,
     profile: &Profile,
     member: &Member,
     name: &Name,
     web_port: Option<u16>,
-) -> Result<bool, Failure> {
-    let is_alone = member.node.admitted_with().len() == 1;
-    let is_new = profile.is_pending && profile.seeds.is_empty() && is_alone;
-    match saved.write(&Profile { is_pending: false, name: Some(name.to_string()), web_port, ..profile.clone() }) {
+) -> Result<Opened, Failure> {
+    match save(saved, Profile { is_pending: false, name: Some(name.to_string()), web_port, ..profile.clone() }) {
         // The earlier profile still opens the group.
         Err(failure) if !profile.is_pending => warn!(target: LOG_TARGET, "{}", failure.line()),
         written => written?,
@@ -91,22 +112,36 @@ pub(super) fn complete(
     if let Some(Err(error)) = member.socket.as_deref().map(|socket| saved.link_socket(socket)) {
         warn!(target: LOG_TARGET, %error, "commands may need --control to find this member");
     }
-    let verb = match (is_new, profile.is_pending) {
-        (true, _) => "created",
-        (false, true) => "joined",
-        (false, false) => "resumed",
+    let is_alone = member.node.admitted_with().len() == 1;
+    let (opened, verb) = match saved.change {
+        Some(SecretChange::New) => (Opened::WithNewSecret, "resumed"),
+        Some(SecretChange::Rejoin) => (Opened::Rejoined, "rejoined"),
+        None if !profile.is_pending => (Opened::Resumed, "resumed"),
+        None if profile.seeds.is_empty() && is_alone => (Opened::Created, "created"),
+        None => (Opened::Joined, "joined"),
     };
-    diagnostics::tell(&escape(&format!(
-        "{verb} the group {}, saved in {}",
-        member.node.group(),
-        saved.directory.display()
-    )));
-    if is_alone && !is_new {
-        diagnostics::tell(
-            "nobody else is here yet: if others are online but not found, add --leader with the address of one",
-        );
+    let group = member.node.group();
+    diagnostics::tell(&escape(&format!("{verb} the group {group}, saved in {}", saved.directory.display())));
+    if is_alone && matches!(opened, Opened::Joined | Opened::Resumed) {
+        diagnostics::tell(&escape(&format!(
+            "nobody else is here yet: if others are online but not found, add --leader with the address of one; if \
+             one of them has used --new-secret, run `folkmoot open {group} --rejoin` with a new invitation"
+        )));
     }
-    Ok(is_new)
+    Ok(opened)
+}
+
+/// Writes the profile now, and again whenever the owner chooses another name.
+fn save(saved: &SavedGroup, profile: Profile) -> Result<(), Failure> {
+    let profile = Arc::new(Mutex::new(profile));
+    let shared = profile.clone();
+    let group = saved.clone();
+    chosen_name::save_with(Box::new(move |name| {
+        let mut profile = shared.lock().unwrap_or_else(PoisonError::into_inner);
+        profile.name = Some(name);
+        group.write(&profile).map_err(|failure| failure.line())
+    }));
+    saved.write(&profile.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
 /// What the directory of a group holds.
@@ -152,9 +187,9 @@ impl Contents {
     }
 
     fn knows(&self, invitation: &Invitation) -> bool {
-        let id = invitation.secret().id();
-        let has_secret = |file: SecretFile| file.secrets().iter().any(|secret| secret.id() == id);
-        self.profile.invitation == Some(id.to_string()) || SecretFile::open(&self.secret_file).is_ok_and(has_secret)
+        self.profile.invitation == Some(invitation.secret().id().to_string())
+            || former_secrets::holds(&self.secret_file, invitation.secret())
+            || rejoin::is_repeated(invitation, &self.profile, &self.secret_file)
     }
 }
 
@@ -197,7 +232,12 @@ fn carry_out(
     if profile.is_pending {
         saved.write(&profile)?;
     }
-    let wanted = &mut options.wanted;
+    use_profile(saved, profile, &mut options.wanted);
+    Ok(())
+}
+
+/// Gives the member the page's port and the control socket of its saved group.
+fn use_profile(saved: SavedGroup, profile: Profile, wanted: &mut Wanted) {
     if let Some((page, port)) = wanted.page.as_mut().filter(|page| page.any_port).zip(profile.web_port) {
         page.address.set_port(port);
     }
@@ -205,7 +245,6 @@ fn carry_out(
         wanted.control = socket_for(&saved.directory);
     }
     wanted.origin = Origin::Saved(saved, profile);
-    Ok(())
 }
 
 /// Lets a reusable invitation outlast its inviter's address. Discovery accepts anybody who has the secret in any case.

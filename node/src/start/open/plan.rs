@@ -60,16 +60,17 @@ impl Refusal {
                 "there is no saved group {group} in {directory}: add --new to create it, or --invite-file PATH to join it"
             ),
             Self::Exists => format!(
-                "the group {group} already exists in {directory}: leave out --new to resume it, or choose another name"
+                "the group {group} already exists in {directory}: leave out --new to resume it, use \
+                 --new-secret to change its secret, or choose another name"
             ),
             Self::OtherGroup => format!(
                 "a group {group} is already saved in {directory}, and this invitation may be to another: leave it out to \
-                 resume, or move that directory aside to join anew; if it is the same group with a new secret, move \
-                 only the file `secret` aside, which shares your history with the inviter's group"
+                 resume, or use `folkmoot open {group} --rejoin`, which checks that it is the same group with a new \
+                 secret"
             ),
             Self::NoSecret => format!(
-                "the group {group} in {directory} has lost its secret: give --invite-file with a new invitation, or \
-                 --secret-file"
+                "the group {group} in {directory} has lost its secret: run `folkmoot open {group} --rejoin` with a new \
+                 invitation, or give --secret-file"
             ),
         }
     }

@@ -1,11 +1,13 @@
-//! The questions of a first `folkmoot open`.
+//! The questions of `folkmoot open`.
 
 use folkmoot::Name;
 use folkmoot::text::escape;
+use secure::Invitation;
 
-use crate::admission::invitation::{self, Answer};
+use crate::admission::invitation::{self, Answer, InvitationAt};
 use crate::admission::pasted;
 use crate::logs::diagnostics;
+use crate::options::Mode;
 use crate::platform::terminal;
 use crate::process::exit::Failure;
 use crate::process::signals::Signals;
@@ -37,4 +39,39 @@ pub(super) async fn invitation(group: &str, signals: &mut Signals) -> Result<Ans
             answer => return answer,
         }
     }
+}
+
+/// Reads the invitation for `--rejoin` from stdin. Returns `None` if the user gives up.
+pub(super) async fn new_invitation(
+    mode: Mode,
+    can_ask: bool,
+    signals: &mut Signals,
+) -> Result<Option<Invitation>, Failure> {
+    const REMEDY: &str = "--rejoin needs the new invitation: give --invite-file PATH, or paste it in a terminal";
+    if mode != Mode::Console {
+        return Err(Failure::Arguments(REMEDY.into()));
+    }
+    if !can_ask {
+        let piped = InvitationAt::Stdin.read(signals).await;
+        return piped.map_err(|failure| Failure::Arguments(format!("{failure}; {REMEDY}")));
+    }
+    loop {
+        match invitation::ask("Paste an invitation with the new secret (it stays hidden):", signals).await {
+            Ok(Answer::Invitation(invitation)) => return Ok(Some(invitation)),
+            Ok(Answer::Cancelled) => return Ok(None),
+            Ok(Answer::Nothing) => diagnostics::tell("Ctrl-C gives up, and changes nothing"),
+            Err(failure @ Failure::Invitation(_)) => diagnostics::tell(&failure.line()),
+            Err(failure) => return Err(failure),
+        }
+    }
+}
+
+/// Asks whether to leave the saved group for another of the same name. Only a yes counts.
+pub(super) async fn agrees_to_set_aside(group: &str, signals: &mut Signals) -> Result<bool, Failure> {
+    // What was typed during the search is no answer.
+    terminal::discard_rest_of_paste();
+    diagnostics::tell(&escape(&format!("This invitation is to another group that is also named {group}.")));
+    diagnostics::tell("Set your history aside, and join that group? Nothing is deleted or shared. [y/N]");
+    let answer = pasted::unless_signalled(signals, pasted::line).await?.flatten().unwrap_or_default();
+    Ok(matches!(answer.to_lowercase().as_str(), "y" | "yes"))
 }

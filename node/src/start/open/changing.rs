@@ -1,0 +1,113 @@
+//! The course of `folkmoot open` with `--new-secret` or `--rejoin`.
+
+use std::ops::ControlFlow;
+use std::pin::pin;
+
+use folkmoot::Secrets;
+use folkmoot::text::escape;
+use futures::future::{Either, select};
+use group::kinship::Kinship;
+use secure::Invitation;
+
+use super::plan::Found;
+use super::rejoin::{self, Inviter};
+use super::{Contents, can_ask, carry_out, check_group, new_secret, questions, use_profile};
+use crate::admission::joining;
+use crate::logs::diagnostics;
+use crate::options::{Opening, Options};
+use crate::process::exit::Failure;
+use crate::process::signals::Signals;
+use crate::settings::saved::{Rejoined, SavedGroup, SecretChange};
+use crate::settings::{Admission, USUAL_SECRET_FILE};
+
+/// Checks that there is a saved group whose secret could be replaced.
+pub(super) fn check(change: SecretChange, contents: &Contents, opening: &Opening, group: &str) -> Result<(), Failure> {
+    let option = change.option();
+    if matches!(contents.found, Found::Nothing | Found::Secret) {
+        return Err(Failure::Arguments(format!(
+            "there is no saved group {group} in {}: check the name, or leave out {option} to create or join it",
+            opening.directory.display()
+        )));
+    }
+    if change == SecretChange::New && !contents.has_store {
+        let remedy = "open it without --new-secret first, while another member is running";
+        return Err(Failure::Arguments(format!("the group {group} has lost its history here: {remedy}")));
+    }
+    let path = &contents.secret_file;
+    if path.exists() && !path.is_file() {
+        let remedy = "name an ordinary file with --secret-file";
+        return Err(Failure::Arguments(format!("{option} cannot write a secret to {}: {remedy}", path.display())));
+    }
+    Ok(())
+}
+
+/// Sets the member up to start with another secret. Breaks if the user gives up.
+pub(super) async fn prepare(
+    change: SecretChange,
+    opening: &Opening,
+    mut invitation: Option<Invitation>,
+    options: &mut Options,
+    signals: &mut Signals,
+) -> Result<ControlFlow<()>, Failure> {
+    let config = options.wanted()?.builder.config;
+    let mut saved = SavedGroup::lock(&opening.directory, &config.group)?;
+    if change == SecretChange::New {
+        new_secret::replace(&saved, &Contents::read(opening)?.secret_file, &config).await?;
+        saved.change = Some(change);
+        return carry_out(saved, opening, None, options).map(ControlFlow::Continue);
+    }
+    if invitation.is_none() {
+        invitation = questions::new_invitation(options.mode, can_ask(options), signals).await?;
+    }
+    let Some(invitation) = invitation else { return Ok(ControlFlow::Break(())) };
+    check_group(&invitation, &config.group)?;
+    follow(invitation, saved, opening, options, signals).await
+}
+
+/// Follows an invitation to the saved group's new secret, or to another group if the user agrees.
+async fn follow(
+    invitation: Invitation,
+    mut saved: SavedGroup,
+    opening: &Opening,
+    options: &mut Options,
+    signals: &mut Signals,
+) -> Result<ControlFlow<()>, Failure> {
+    let Contents { mut profile, secret_file, .. } = Contents::read(opening)?;
+    let group = invitation.group();
+    if rejoin::is_repeated(&invitation, &profile, &secret_file) {
+        diagnostics::tell(&escape(&format!("you have already rejoined {group} with this invitation")));
+        return carry_out(saved, opening, Some(invitation), options).map(ControlFlow::Continue);
+    }
+    let examining = rejoin::examine(&invitation, &saved, &secret_file, options.wanted()?);
+    let Inviter { kinship, secret } = match select(pin!(examining), signals.next()).await {
+        Either::Left((inviter, _)) => inviter.map_err(Failure::of_guest)?,
+        Either::Right(_) => return Ok(ControlFlow::Break(())),
+    };
+    if kinship == Kinship::Other {
+        if !can_ask(options) || !questions::agrees_to_set_aside(group, signals).await? {
+            return Err(rejoin::other_group(&invitation, &opening.directory));
+        }
+        let reusable = Invitation::new(group, secret, None, invitation.addresses().to_vec())?;
+        return join_anew(reusable, saved, opening, options).map(ControlFlow::Continue);
+    }
+    profile.rejoined =
+        Some(Rejoined { invitation: invitation.secret().id().to_string(), secret: secret.id().to_string() });
+    saved.change = Some(SecretChange::Rejoin);
+    let wanted = &mut options.wanted;
+    wanted.builder.config.secrets = Secrets::new(secret);
+    wanted.builder.config.leaders.extend_from_slice(invitation.addresses());
+    wanted.admission = Admission::Rejoining(secret_file);
+    use_profile(saved, profile, wanted);
+    Ok(ControlFlow::Continue(()))
+}
+
+/// Sets the saved group aside, and the member up to join another as a newcomer.
+fn join_anew(invitation: Invitation, old: SavedGroup, opening: &Opening, options: &mut Options) -> Result<(), Failure> {
+    rejoin::set_aside(old)?;
+    let saved = SavedGroup::lock(&opening.directory, invitation.group())?;
+    // A secret file elsewhere still belongs to the group that was set aside.
+    carry_out(saved, &Opening { secret_file: None, ..opening.clone() }, Some(invitation), options)?;
+    // A one-time invitation is spent by now, so a second attempt needs the secret.
+    joining::write(&opening.directory.join(USUAL_SECRET_FILE), &options.wanted.builder.config)?;
+    Ok(())
+}

@@ -1,0 +1,165 @@
+//! `folkmoot open --new-secret` and `--rejoin`.
+
+use std::fs;
+
+use mesh_tests::places::{eventually, history, place_of};
+use mesh_tests::{Cluster, Launch, PATIENCE};
+use rexpect::session::spawn_command;
+use serde_json::json;
+
+use super::{OFFLINE, User, assert_says};
+
+#[test]
+fn a_laptop_that_missed_two_secrets_rejoins_through_a_newcomer_without_a_quorum() {
+    let [ana, ben, dan, eve] = [(); 4].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let founder = ana.open(mesh.launch("ana"));
+    let first = mesh.start(founder.clone().switch("--new")).ready().text("invitation");
+    let ticket = ana.run("invite --once").stdout.concat();
+    let joined = mesh.start(invited(&ben, mesh.launch("ben"), &first));
+    let id = joined.id();
+    place_of(joined, &joined.say("before"));
+    joined.leave();
+    assert_says(&founder.clone().switch("--new-secret").run(), 6, "is already open");
+    mesh.peer("ana").leave();
+    assert_says(&founder.clone().switch("--new-secret").run(), 0, "signs out all guests and accounts");
+    let third = mesh.start(founder.switch("--new-secret")).ready().text("invitation");
+    for outdated in [&first, &ticket] {
+        assert_eq!(invited(&eve, mesh.launch("eve"), outdated).run().code, 4);
+    }
+    mesh.start(invited(&dan, mesh.launch("dan"), &third)).hears("before");
+    mesh.peer("ana").kill();
+    mesh.peer("dan").wait("no quorum", |event| event.is("quorum") && event["held"] == false);
+    mesh.peer("dan").say("meanwhile");
+
+    let rejoin = invited(&ben, mesh.launch("ben"), &dan.run("invite --once").stdout.concat()).switch("--rejoin");
+    let back = mesh.start(rejoin.clone());
+    assert_eq!(back.id(), id);
+    back.hears("before");
+    back.hears("meanwhile");
+    back.kill();
+    assert_says(&rejoin.run(), 0, "already rejoined");
+    assert_says(&invited(&ben, mesh.launch("ben"), &first).switch("--rejoin").run(), 2, "has an old secret");
+    mesh.start(ben.open(mesh.launch("ben"))).say("after");
+    mesh.peer("dan").hears("after");
+}
+
+#[test]
+fn a_wrong_invitation_changes_nothing_in_either_group() {
+    let [ana, eve] = [User::new(), User::new()];
+    let mut mesh = Cluster::empty();
+    let launch = mesh.launch("ana");
+    for option in ["--rejoin", "--new-secret"] {
+        assert_says(&ana.open(launch.clone()).switch(option).run(), 2, "there is no saved group");
+    }
+    let founder = mesh.start(ana.open(launch.clone()).switch("--new"));
+    let own = founder.ready().text("invitation");
+    place_of(founder, &founder.say("ours"));
+    founder.leave();
+    let foreign = mesh.start(eve.open(mesh.launch("eve")).switch("--new")).ready().text("invitation");
+    let saved = ana.saved(mesh.group());
+    let files = || ["secret", "identity", "open.json"].map(|name| fs::read(saved.join(name)).unwrap());
+    let before = files();
+    let stranger = mesh.peer("eve");
+    place_of(stranger, &stranger.say("theirs"));
+
+    let rejoin = |invitation: &str| invited(&ana, launch.clone(), invitation).switch("--rejoin");
+    assert_says(&ana.open(launch.clone()).switch("--rejoin").run(), 2, "give --invite-file");
+    assert_says(&rejoin(&foreign[..60]).run(), 2, "copy the whole line");
+    assert_says(&rejoin(&own).run(), 2, "the secret that you already have");
+    assert_says(&rejoin(&format!("**paste this:**\n{foreign}\neve> ")).run(), 2, "another group named");
+    assert_eq!(history(stranger).len(), 1);
+    assert_eq!(stranger.count(|event| event["name"] == "ana" || event["text"] == "ours"), 0);
+    stranger.leave();
+    assert_says(&rejoin(&foreign).with("--join-timeout", "500ms").run(), 4, "while a member is running");
+    assert_eq!(files(), before);
+
+    let resumed = mesh.start(ana.open(launch).env("FOLKMOOT_NEW_SECRET", 1));
+    resumed.hears("ours");
+    assert_eq!(history(resumed).len(), 1);
+    assert_eq!(files()[0], before[0]);
+}
+
+#[test]
+fn after_a_stray_enter_the_pasted_invitation_is_not_posted_and_leads_to_the_right_group() {
+    let [ana, ben] = [User::new(), User::new()];
+    let mut mesh = Cluster::empty();
+    let invitation = mesh.start(ana.open(mesh.launch("ana")).switch("--new")).ready().text("invitation");
+    let group = mesh.group();
+    let open = |option: &str| {
+        let mut command = ben.command(&format!("open {group} {OFFLINE} {option}"));
+        command.env("TERM", "xterm").env("NO_COLOR", "1");
+        spawn_command(command, Some(PATIENCE.as_millis() as u64)).unwrap()
+    };
+    let mut stray = open("--name=ben");
+    stray.exp_string("Enter to create").unwrap();
+    stray.send_line("").unwrap();
+    stray.exp_string("(only on this machine)").unwrap();
+    let secret = fs::read_to_string(ben.saved(group).join("secret")).unwrap();
+    let advice = format!("`folkmoot open {group} --rejoin`");
+    for (line, answer) in [
+        (invitation.as_str(), advice.as_str()),
+        (&invitation[..60], "this is an invitation"),
+        (&invitation[60..], "more of that invitation"),
+        (secret.lines().last().unwrap(), "this is a secret"),
+    ] {
+        stray.send_line(line).unwrap();
+        stray.exp_string(answer).unwrap();
+    }
+    stray.send_line("what does folkinvite1 mean?").unwrap();
+    eventually("the question is posted", || ben.run("history").stdout.concat().contains("mean?"));
+    assert!(!ben.run("history").stdout.concat().contains(&invitation[20..40]));
+    stray.send_line("@exit").unwrap();
+    stray.exp_eof().unwrap();
+
+    let rejoin = |answer| {
+        let mut terminal = open("--rejoin");
+        terminal.exp_string("Paste an invitation").unwrap();
+        terminal.send_line(&invitation).unwrap();
+        terminal.exp_string("[y/N]").unwrap();
+        terminal.send_line(answer).unwrap();
+        terminal
+    };
+    assert!(rejoin("").exp_eof().unwrap().contains("stays as it is"));
+    let mut joined = rejoin("y");
+    joined.exp_string("ben> ").unwrap();
+    joined.send_line("hello").unwrap();
+    mesh.peer("ana").hears("hello");
+    assert_eq!(mesh.peer("ana").count(|event| event.is("message")), 1);
+    let aside = Launch::new("aside", &format!("{group}.old"));
+    mesh.start(ben.open(aside)).hears("what does folkinvite1 mean?");
+}
+
+#[test]
+fn an_observer_follows_fixed_voters_to_their_new_secret_but_cannot_make_one() {
+    let [host, ana] = [User::new(), User::new()];
+    let mut mesh = Cluster::empty();
+    let server = mesh.launch("server").with("--voters", 1).with("--data-dir", host.home().display());
+    let server = server.with("--control", host.home().join("control").display());
+    let invitation = || host.run("invite --control control").stdout.concat();
+    host.run("secret new secret");
+    mesh.start(server.clone()).ready();
+    let observer = mesh.start(invited(&ana, mesh.launch("ana"), &invitation()));
+    let id = observer.id();
+    place_of(observer, &observer.say("before"));
+    observer.leave();
+    assert_says(&ana.open(mesh.launch("ana")).switch("--new-secret").run(), 2, "has fixed voters");
+
+    mesh.peer("server").leave();
+    fs::remove_file(host.home().join("secret")).unwrap();
+    host.run("secret new secret");
+    mesh.start(server).ready();
+    let observer = mesh.start(invited(&ana, mesh.launch("ana"), &invitation()).switch("--rejoin"));
+    assert_eq!(observer.id(), id);
+    place_of(observer, &observer.say("after"));
+    observer.leave();
+
+    assert!(mesh.peer("server").ask(json!({"do": "remove", "name": "ana"})).is("reply"));
+    let secret = ana.saved(mesh.group()).join("secret");
+    fs::rename(secret.with_extension("old"), &secret).unwrap();
+    assert_says(&invited(&ana, mesh.launch("ana"), &invitation()).switch("--rejoin").run(), 7, "removed this member");
+}
+
+fn invited(user: &User, launch: Launch, invitation: &str) -> Launch {
+    user.open(launch).with("--invite-file", user.receive(invitation))
+}
