@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use mesh_tests::http::{Hook, Visitor};
-use mesh_tests::places::{eventually, history, place_of};
-use mesh_tests::{Cluster, program};
+use mesh_tests::places::{eventually, history, place_of, until_voters};
+use mesh_tests::{Cluster, Outcome, program};
 use serde_json::json;
 
 use crate::recording::assert_compatible;
@@ -33,6 +33,37 @@ fn either_version_restores_a_backup_of_the_other() {
     for release in V0_1_3.and_later() {
         restore(&release.node(), program::node());
         restore(program::node(), &release.node());
+    }
+}
+
+#[test]
+fn the_release_restores_unconfirmed_chat() {
+    for release in V0_1_3.and_later() {
+        let home = tempfile::tempdir().unwrap();
+        let mut mesh = Cluster::of(["ben"]);
+        mesh.start(mesh.through_first("ana").with("--data-dir", home.path().join("ana").display())).ready();
+        mesh.join("cy");
+        until_voters(&mesh, 3);
+        let ana = mesh.peer("ana");
+        place_of(ana, &ana.say("confirmed"));
+        mesh.peer("ben").kill();
+        mesh.peer("cy").kill();
+        let question = ana.say("anybody?");
+        ana.ask(json!({"do": "reply", "message": question, "text": "no"}));
+        ana.leave();
+        for (version, words) in
+            [(program::node(), "backup copy.db --from ana"), (&*release.node(), "restore copy.db --data-dir eve")]
+        {
+            let outcome = Outcome::of(words, program::clean(version).args(words.split(' ')).current_dir(&home));
+            assert_eq!(outcome.code, 0, "{outcome:?}");
+        }
+        let eve =
+            mesh.start(mesh.launch("eve").using(&release.node()).with("--data-dir", home.path().join("eve").display()));
+        eventually("the takeover begins", || {
+            eve.ask(json!({"do": "takeover", "lost": ["ana", "ben", "cy"]})).is("reply")
+        });
+        eventually("all are confirmed", || history(eve).len() == 3);
+        assert_eq!(history(eve)[2]["reply_to"], question);
     }
 }
 
