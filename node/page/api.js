@@ -16,7 +16,7 @@ import { parseJson } from './storage.js';
  */
 /** @typedef {{ state: 'firing' | 'resolved' | null, headline: string, series: string, instance?: string }} Alert */
 /** @typedef {{ name: string, topic: string, archived: boolean, changed_at: string }} Room */
-/** @typedef {{ entries: Message[], more: boolean }} Page */
+/** @typedef {{ entries: Message[], more: boolean, truncated?: boolean }} Page */
 /** @typedef {{ id: string, name: string, address: string, via: string }} Member */
 /** @typedef {{ id: string | null, name: string | null, since: string | null, reason: string | null, epoch: number }} Leader */
 /** @typedef {{ name: string, rtt_us: number | null, through?: string | null }} Link */
@@ -26,7 +26,7 @@ import { parseJson } from './storage.js';
  * @typedef {{ at: string | null, since: string | null, expected: boolean, stalled: boolean, why: string | null,
  *   members: MemberWork[] }} Work
  */
-/** @typedef {{ name: string, links: Link[], mesh: Row[], work?: Work, headless?: string[] }} Status */
+/** @typedef {{ name: string, links: Link[], mesh: Row[], work?: Work, headless?: string[], fixed_voters?: number }} Status */
 /**
  * @typedef {{ id: string, number: number, from: string, text: string, state: string, consents: string[],
  *   waiting: string[], reason?: string | null }} Proposal

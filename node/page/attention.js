@@ -8,11 +8,12 @@ import { sleep } from './clock.js';
 import { holdsStream } from './connection.js';
 import { isMuted } from './conversations.js';
 import { me } from './group.js';
+import { startOf } from './history.js';
 import { announce, isWatched } from './log.js';
 import { isRetracted, lookUp } from './message.js';
 import { isPresent } from './presence.js';
 import { rank } from './reactions.js';
-import { MAX_CALLS, advance, closeCalls, isRead, positionIn, readCalls, reading, record } from './reading.js';
+import { MAX_CALLS, advance, closeCalls, isRead, positionIn, readCalls, readThrough, reading, record } from './reading.js';
 import { MAIN, roomOf, rooms, within } from './rooms.js';
 import { hasLeft } from './session.js';
 import { MAX_UNREAD, count, placed, recount, setComplete } from './unread.js';
@@ -96,7 +97,7 @@ async function countBacklog(latest, search) {
   const calls = [];
   for (const room of names) {
     if (search !== searches && !isFirstVisit) return;
-    calls.push(...(await countRoom(room, latest)));
+    calls.push(...(await countRoom(room, latest, isFirstVisit)));
   }
   // Only an account can be called before its first visit.
   if (isFirstVisit && !me.account) readCalls(calls.map(({ id }) => id));
@@ -119,10 +120,12 @@ function roomsToCount(latest) {
  * Counts what is unread in a room, and returns its calls.
  * @param {string} room
  * @param {Page} latest
+ * @param {boolean} isFirstVisit
  */
-async function countRoom(room, latest) {
+async function countRoom(room, latest, isFirstVisit) {
   const { index, checked } = positionIn(room);
   const entries = await backTo(room, Math.min(checked || index, index), latest);
+  if (isFirstVisit) readThrough(entries.filter(entry => !entry.index));
   /** @param {Message} message Another device may have passed a call without showing it. */
   const isUnchecked = message => me.hasRecord && !isOwn(message) && (message.index ?? Infinity) > checked;
   const known = new Map(entries.map(entry => [entry.id, entry]));
@@ -168,11 +171,11 @@ async function backTo(room, position, page) {
   const belongs = message => roomOf(message) === room;
   let entries = page.entries.filter(belongs);
   while (page.more && entries.length < MAX_UNREAD) {
-    const before = page.entries.find(({ index }) => index)?.index ?? Number.MAX_SAFE_INTEGER;
+    const { before, before_id } = startOf(page.entries);
     if (before <= position + 1) break;
     // Most rooms are quiet, however far back their position is.
     const step = Math.min(STEP, FIRST_STEP * (entries.length + 1), before - position - 1, MAX_UNREAD - entries.length);
-    page = await act({ do: 'history', ...within(room), before, last: step });
+    page = await act({ do: 'history', ...within(room), before, before_id, last: step });
     if (!page.entries.some(belongs)) break;
     entries = [...page.entries.filter(entry => belongs(entry) && rank(entry) > position), ...entries];
   }

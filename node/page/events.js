@@ -1,28 +1,29 @@
 // What the page does with each event.
 
-/** @import { Leader, Member, Message, Page, Room } from './api.js' */
+/** @import { Leader, Member, Message, Page, Room, Status } from './api.js' */
 /** @import { ChatEvent } from './connection.js' */
 import { act, isTemporary, reason } from './api.js';
 import { expectBacklog, notice, recover, tellPrivate } from './attention.js';
 import { isOwn } from './calls.js';
 import { sleep } from './clock.js';
-import { $, ask, button, make, warn } from './dom.js';
+import { $, make, warn } from './dom.js';
 import {
-  arrive, away, crown, endVisit, hostOf, isMe, leader, look, me, members, personOf, recall, reset, see, showPeople, visits,
+  arrive, away, crown, endVisit, hostOf, isMe, look, me, members, personOf, recall, reset, see, showPeople, visits,
 } from './group.js';
 import { confirm, lineIds, lineOf } from './lines.js';
-import { amend, announce, answer, attempt, catchUp, hear, refresh, retract } from './log.js';
+import { amend, announce, answer, catchUp, hear, refresh, retract } from './log.js';
 import { citedIds, isRetracted, offerTakedown, recheck, requote } from './message.js';
 import { withdraw } from './notifications.js';
 import * as outbox from './outbox.js';
 import { progress, travel } from './picture.js';
 import { resetProposals, updateProposal } from './proposals.js';
+import { noteQuorum, noteVoters } from './quorum.js';
 import { dropReaction, noteReaction, placeReaction } from './reactions.js';
 import { openReading, reading } from './reading.js';
 import { adoptReading, expectReceipt, report } from './receipts.js';
 import { noteArrival } from './recipients.js';
 import { resetRooms, updateRoom } from './rooms.js';
-import { list, span, visible } from './text.js';
+import { span, visible } from './text.js';
 import { showTopic } from './topic.js';
 import { discount, placed, review } from './unread.js';
 import { addWhisper, settle, settleAll } from './whispers.js';
@@ -105,13 +106,6 @@ function depart({ id, name, reason, detail }) {
   else showPeople();
 }
 
-/** @param {string[]} lost */
-async function takeOver(lost) {
-  const text = `Go on without ${list(lost)} only if you know that they are dead. What only they had is lost, even lines ` +
-    'that they saw confirmed. If they live, one of the two histories gives way when they are back.';
-  if (await ask(`Go on without ${list(lost)}?`, [make('p', {}, text)], 'They are dead: go on')) await attempt({ do: 'takeover', lost });
-}
-
 /** @type {Record<string, (reply: any) => unknown>} The replies with which a stream begins. */
 const replies = {
   /** @param {{ rooms: Room[] }} reply */
@@ -122,7 +116,11 @@ const replies = {
   history: begin,
   proposals: resetProposals,
   leaders: recall,
-  status: see,
+  /** @param {Status} status */
+  status(status) {
+    see(status);
+    noteVoters(status);
+  },
   topic: showTopic,
   waiting: settleAll,
 };
@@ -135,7 +133,7 @@ const handlers = {
     $('#drawer h2').textContent = $('#group').textContent = group === 'default' ? 'Folkmoot' : group;
     openings += 1;
     reset(present);
-    warn('quorum');
+    noteQuorum({ held: true, missing: [] });
     outbox.pause();
     expectBacklog();
   },
@@ -241,12 +239,7 @@ const handlers = {
   proposal: updateProposal,
   topic: showTopic,
   missed: () => recover(),
-  /** @param {{ held: boolean, missing: string[] }} event */
-  quorum({ held, missing }) {
-    const who = missing.length ? ` (no vote from ${list(missing)})` : '';
-    const way = missing.length && me.isOwner && leader() === me.name ? button('Go on without them', () => takeOver(missing), '') : '';
-    warn('quorum', ...(held ? [] : [`No quorum: lines are shown but not confirmed${who}`, way]));
-  },
+  quorum: noteQuorum,
   /** @param {{ ref?: string, code: string, message: string }} event */
   error({ ref, code, message }) {
     if (ref === 'history') outbox.resume();

@@ -11,7 +11,36 @@ const STRIDE = 1000;
 /** The most such requests in a row. */
 const MAX_STRIDES = 10;
 
-/** @typedef {{ last: number, before?: number } | { from: number, limit: number }} Query */
+/** An index behind all confirmed messages. */
+const END = Number.MAX_SAFE_INTEGER;
+
+/** @typedef {{ before: number, before_id?: string }} Before */
+/** @typedef {{ from: number, after_id?: string }} After */
+/** @typedef {({ last: number } & Partial<Before>) | ({ limit: number } & After)} Query */
+
+/** @param {Message[]} messages */
+const indexesOf = messages => messages.flatMap(({ index }) => index ?? []);
+
+/**
+ * Returns the position before a stretch of the history. A member before 0.1.4 ignores the id, and skips the unconfirmed messages.
+ * @param {Message[]} messages
+ * @returns {Before}
+ */
+export function startOf(messages) {
+  const before = Math.min(END, ...indexesOf(messages));
+  return before < END ? { before } : { before, before_id: messages[0]?.id };
+}
+
+/**
+ * Returns the position behind such a stretch.
+ * @param {Message[]} messages
+ * @returns {After}
+ */
+export function endOf(messages) {
+  const highest = Math.max(0, ...indexesOf(messages));
+  const unconfirmed = messages.findLast(({ index }) => !index);
+  return { from: unconfirmed && !highest ? END : highest + 1, after_id: unconfirmed?.id };
+}
 
 /**
  * Notes the reactions of a page, and returns its messages.
@@ -41,28 +70,27 @@ export async function load(room, query) {
     /** @type {Page} */
     const page = await act({ do: 'history', ...within(room), ...query });
     const messages = sift(room, page);
-    const indexes = page.entries.flatMap(({ index }) => index ?? []);
     const missing = wanted - entries.length - messages.length;
     entries = goesBack ? [...messages, ...entries] : [...entries, ...messages];
     if (missing <= 0 || !page.more || strides === MAX_STRIDES || !page.entries.some(({ reaction }) => reaction)) {
       return { entries: goesBack ? entries.slice(-wanted) : entries.slice(0, wanted), more: page.more || missing < 0 };
     }
     const count = strides ? STRIDE : Math.min(2 * missing, STRIDE);
-    query = goesBack ? { before: indexes[0] ?? Number.MAX_SAFE_INTEGER, last: count } : { from: Math.max(...indexes) + 1, limit: count };
+    query = goesBack ? { ...startOf(page.entries), last: count } : { ...endOf(page.entries), limit: count };
   }
 }
 
 /**
- * Notes the reactions behind an index and yields the corrections, since both may belong to messages long before them.
+ * Notes the reactions behind a position and yields the corrections, since both may belong to messages long before them.
  * @param {string} room
- * @param {number} index
+ * @param {After} position
  */
-export async function* lookAhead(room, index) {
+export async function* lookAhead(room, position) {
   for (let strides = 0; strides < MAX_STRIDES; strides++) {
     /** @type {Page} */
-    const page = await act({ do: 'history', ...within(room), from: index + 1, limit: STRIDE });
+    const page = await act({ do: 'history', ...within(room), ...position, limit: STRIDE });
     yield sift(room, page).filter(({ replaces }) => replaces);
     if (!page.more) return;
-    index = Math.max(index, ...page.entries.map(entry => entry.index ?? 0));
+    position = endOf(page.entries);
   }
 }

@@ -20,7 +20,7 @@ export const lineOf = id => lines.get(id) ?? beyond.get(id);
 
 export const lineIds = () => [...lines.keys()];
 
-export const indexes = () => [...lines.values()].flatMap(({ message }) => message.index ?? []);
+export const messages = () => [...lines.values()].map(({ message }) => message);
 
 /**
  * @param {string} id
@@ -43,8 +43,9 @@ export function drop(id) {
  * Puts messages into the window. Returns true if others have had to go at the other end.
  * @param {Message[]} entries
  * @param {'start' | 'end'} keep
+ * @param {boolean} comeFirst whether they precede the other unconfirmed messages, which no index can tell
  */
-export function insert(entries, keep) {
+export function insert(entries, keep, comeFirst) {
   for (const entry of entries.filter(({ id }) => !isRetracted(id))) {
     const known = lines.get(entry.id)?.message;
     const isSame = known && known.replaces?.length === entry.replaces?.length && known.original?.index === entry.original?.index;
@@ -53,7 +54,8 @@ export function insert(entries, keep) {
     beyond.delete(entry.id);
   }
   for (const { message } of [...lines.values(), ...beyond.values()]) message.replaces?.forEach(drop);
-  const all = [...lines.values()].sort((one, other) => rank(one.message) - rank(other.message));
+  const leading = comeFirst ? entries.flatMap(({ id }) => lines.get(id) ?? []) : [];
+  const all = [...new Set([...leading, ...lines.values()])].sort((one, other) => rank(one.message) - rank(other.message));
   for (const line of keep === 'start' ? all.slice(MAX_LINES) : []) if (line.message.replaces) beyond.set(line.message.id, line);
   for (const id of [...beyond.keys()].slice(0, -MAX_LINES)) beyond.delete(id);
   lines = new Map((keep === 'start' ? all.slice(0, MAX_LINES) : all.slice(-MAX_LINES)).map(line => [line.message.id, line]));

@@ -7,8 +7,8 @@
 import { act, isTemporary, memberTime, reason } from './api.js';
 import { discardPictures } from './attachment.js';
 import { $, make, setChildren, show } from './dom.js';
-import { load, lookAhead, sift } from './history.js';
-import { MAX_LINES, beyond, drop, indexes, insert, lineIds, lineOf, lines } from './lines.js';
+import { endOf, load, lookAhead, sift, startOf } from './history.js';
+import { MAX_LINES, beyond, drop, insert, lineIds, lineOf, lines, messages } from './lines.js';
 import { erase, isRetracted, lookUp } from './message.js';
 import { MAIN, exists, hasRooms, isSupported, onRooms, openRoom, roomOf } from './rooms.js';
 import { visible } from './text.js';
@@ -90,6 +90,8 @@ export function hear(message) {
   if (lines.size <= MAX_LINES) return;
   const [first] = lines.values();
   lines.delete(first.message.id);
+  // Scrolling back starts from the first line, and unconfirmed ones may have arrived out of the history's order.
+  if (!first.message.index) refresh();
   $('#earlier').hidden = !(hasEarlier = true);
   if (log.querySelector('.edited')) return arrange();
   while (first.element.previousElementSibling) first.element.previousElementSibling.remove();
@@ -157,8 +159,8 @@ export function retract(id, by) {
  * @param {Message[]} entries
  * @param {'start' | 'end'} keep
  */
-function merge(entries, keep) {
-  const overflows = insert(entries, keep);
+function merge(entries, keep, { comeFirst = false } = {}) {
+  const overflows = insert(entries, keep, comeFirst);
   if (overflows && keep === 'start') hasLater = true;
   if (overflows && keep === 'end') hasEarlier = true;
   arrange();
@@ -207,14 +209,14 @@ async function fetchPage(query) {
 }
 
 const earlier = () => inTurn(async () => {
-  const { entries, more } = await fetchPage({ before: Math.min(...indexes()), last: STEP });
+  const { entries, more } = await fetchPage({ ...startOf(messages()), last: STEP });
   hasEarlier = more;
-  merge(entries, 'start');
+  merge(entries, 'start', { comeFirst: true });
 });
 
 const later = () => inTurn(async () => {
   if (!hasLater) return;
-  const { entries, more } = await fetchPage({ from: Math.max(0, ...indexes()) + 1, limit: STEP });
+  const { entries, more } = await fetchPage({ ...endOf(messages()), limit: STEP });
   merge(entries, 'end');
   if (!more) await reload();
 });
@@ -234,7 +236,7 @@ function replace({ entries, more }, known) {
   }
   hasEarlier = more;
   beyond.clear();
-  merge(entries, 'end');
+  merge(entries, 'end', { comeFirst: true });
   setLoaded(exists(openRoom));
 }
 
@@ -254,11 +256,15 @@ async function reload(last = MAX_LINES) {
 }
 
 /**
- * Loads the window around an index.
- * @param {number} index
+ * Loads the window around a message.
+ * @param {Message} message
  */
-async function around(index) {
-  const [before, behind] = [await fetchPage({ before: index, last: STEP }), await fetchPage({ from: index, limit: STEP })];
+async function around(message) {
+  // It may have been confirmed since a search found it, or during a break.
+  const current = message.index ? null : await act({ do: 'history', message: message.id }).catch(() => null);
+  const behind = await fetchPage({ ...endOf(current?.entries ?? [message]), limit: STEP });
+  // This page includes the message itself, unless that has been retracted.
+  const before = await fetchPage({ ...(behind.entries.length > 0 && startOf(behind.entries)), last: STEP });
   hasLater = true;
   replace({ entries: [...before.entries, ...behind.entries], more: before.more }, lineIds());
   if (behind.more) completeFromLater().catch(error => isTemporary(error) && refresh());
@@ -268,7 +274,7 @@ async function around(index) {
 async function completeFromLater() {
   const asked = visit;
   if (!isSupported) return;
-  for await (const corrections of lookAhead(asked.room, Math.max(0, ...indexes()))) {
+  for await (const corrections of lookAhead(asked.room, endOf(messages()))) {
     if (asked !== visit || !hasLater) return;
     amend(corrections);
   }
@@ -276,7 +282,8 @@ async function completeFromLater() {
 
 /** Loads the window again where the reader is. */
 function renew() {
-  if (hasLater) return around(indexes()[Math.floor((scroll.scrollTop / scroll.scrollHeight) * indexes().length)] ?? 1);
+  const inView = messages()[Math.floor((scroll.scrollTop / scroll.scrollHeight) * lines.size) || 0];
+  if (hasLater && inView) return around(inView);
   return reload(isLoaded ? MAX_LINES : STEP);
 }
 
@@ -343,7 +350,7 @@ export const jumpTo = id => inTurn(async () => {
   if (!message || roomOf(message) !== openRoom) return;
   show('chat');
   following = false;
-  if (!lineOf(message.id)?.element.isConnected) await (message.index ? around(message.index) : reload());
+  if (!lineOf(message.id)?.element.isConnected) await around(message);
   const element = lineOf(message.id)?.element;
   element?.scrollIntoView({ block: 'center' });
   element?.focus({ preventScroll: true });

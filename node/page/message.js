@@ -192,6 +192,7 @@ export function place(line, value) {
   const isIndex = typeof value === 'number';
   const title = isIndex ? 'Its place in the history, the same for everybody' : value ? '' : 'It waits for its place';
   Object.assign(line.querySelector('.place') ?? {}, { textContent: isIndex ? `#${value}` : `· ${value ?? ''}`.trim(), title });
+  line.querySelector('.place')?.classList.toggle('blank', !value);
 }
 
 /**

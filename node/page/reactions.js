@@ -35,6 +35,13 @@ const versionsOf = ({ id, replaces = [] }) => [...replaces, id];
 /** @param {Message} message */
 export const rank = ({ index }) => index ?? Number.MAX_SAFE_INTEGER;
 
+/**
+ * Orders reactions. Unconfirmed ones go by their authors' clocks, because scrolling back loads the later ones first.
+ * @param {Message} one
+ * @param {Message} other
+ */
+const inOrder = (one, other) => rank(one) - rank(other) || Date.parse(one.sent_at) - Date.parse(other.sent_at);
+
 /** @param {Message} reaction */
 export function noteReaction(reaction) {
   const { id, index, reply_to } = reaction;
@@ -85,7 +92,7 @@ export function dropReaction(id) {
  * @param {Message} message
  */
 export function reactionsTo(message) {
-  const all = versionsOf(message).flatMap(id => [...(byTarget.get(id) ?? [])]).sort((one, other) => rank(one) - rank(other));
+  const all = versionsOf(message).flatMap(id => [...(byTarget.get(id) ?? [])]).sort(inOrder);
   /** @type {Map<string, Message[]>} */
   const standing = new Map([[ACK, []]]);
   for (const each of all) {

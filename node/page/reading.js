@@ -11,6 +11,7 @@ import { localStorage, parseJson } from './storage.js';
  * @property {number} index The main room is read up to here.
  * @property {number} at When it was, or 0 before the first visit.
  * @property {string[]} seen The last public messages that were read. They may not have had an index yet.
+ * @property {Record<string, number>} runs For each room and run of a member, the last message that was read while unconfirmed.
  * @property {string[]} seenPrivate The same for private ones, which never have one.
  * @property {string[]} told The last calls that have raised their alert.
  * @property {string[]} calls The calls that have not been on the screen yet.
@@ -32,6 +33,9 @@ const BOUNDS = { seen: 500, seenPrivate: 1000, told: 500, calls: MAX_CALLS, done
 /** The most rooms with a position. Those that were read longest ago give way. */
 const MAX_POSITIONS = 200;
 
+/** The most entries in `runs`. Those that were read longest ago give way. */
+const MAX_RUNS = 500;
+
 /** The most people whose records a browser keeps. An owner without a data directory is another one after each restart. */
 const MAX_RECORDS = 8;
 
@@ -43,7 +47,7 @@ const PREFIX = 'reading:';
 /** @returns {Reading} */
 const blank = () => ({
   index: 0, at: 0, seen: [], seenPrivate: [], told: [], calls: [], done: [], checked: 0, unreported: [], muted: [],
-  rooms: {}, callRooms: {}, since: 0,
+  rooms: {}, callRooms: {}, runs: {}, since: 0,
 });
 
 /**
@@ -120,12 +124,35 @@ export function record(more) {
   for (const list of /** @type {(keyof BOUNDS)[]} */ (Object.keys(BOUNDS))) {
     if (more[list]?.length) reading[list] = [...new Set([...reading[list], ...more[list]])].slice(-BOUNDS[list]);
   }
+  for (const [run, number] of Object.entries(more.runs ?? {})) {
+    const known = reading.runs[run] ?? 0;
+    delete reading.runs[run];
+    reading.runs[run] = Math.max(known, number);
+  }
+  for (const run of Object.keys(reading.runs).slice(0, -MAX_RUNS)) delete reading.runs[run];
   reading.callRooms = Object.fromEntries(reading.calls.map(id => [id, more.callRooms?.[id] ?? roomOfCall(id)]));
   try {
     if (key) localStorage.setItem(key, JSON.stringify(reading));
   } catch {
     // With a full storage, the record lasts as long as the tab.
   }
+}
+
+/** @param {Pick<Message, 'id' | 'room'>} message */
+function placeInRun(message) {
+  const [session, number] = message.id.split(':');
+  return { run: `${session}#${roomOf(message)}`, number: Number(number) };
+}
+
+/**
+ * Notes that unconfirmed messages are read. Those of one run arrive in order, so the last stands for any number of them.
+ * @param {Pick<Message, 'id' | 'room'>[]} messages
+ */
+export function readThrough(messages) {
+  /** @type {Reading['runs']} */
+  const runs = {};
+  for (const { run, number } of messages.map(placeInRun)) runs[run] = Math.max(runs[run] ?? 0, number);
+  if (messages.length) record({ runs });
 }
 
 /** @param {string[]} ids calls that are read or retracted */
@@ -160,6 +187,8 @@ export function isRead(message) {
   const { id, index, sent_at } = message;
   const position = positionIn(roomOf(message));
   if (reading.seen.includes(id) || reading.done.includes(id)) return true;
+  const { run, number } = placeInRun(message);
+  if (number <= reading.runs[run]) return true;
   if (!index) return false;
   // A first visit may find a member that has no history yet. Then only the time tells what came before.
   if (position.index === 0) return Date.parse(sent_at) < position.at;

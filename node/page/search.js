@@ -1,8 +1,10 @@
 // Searching the history, a page of results at a time.
 
 /** @import { Page } from './api.js' */
+/** @import { Before } from './history.js' */
 import { $, find, show } from './dom.js';
 import { chosen, open } from './drafts.js';
+import { startOf } from './history.js';
 import { highlight, patternOf } from './hits.js';
 import { attempt, jumpTo } from './log.js';
 import { isRetracted, lookUp, onAction, render } from './message.js';
@@ -16,21 +18,21 @@ const found = $('#found');
 /**
  * @param {string} query
  * @param {string} [room] without one, all are searched
- * @param {number} [before] the index below which to look
+ * @param {Before} [before] the position before which to look
  */
 async function search(query, room, before) {
   // Older members know only `words`.
   /** @type {Page | null} */
-  const page = await attempt({ do: 'search', query, words: query, last: RESULTS, room, before });
+  const page = await attempt({ do: 'search', query, words: query, last: RESULTS, room, ...before });
   if (!page) return close();
   const entries = page.entries.filter(({ id, reaction }) => !isRetracted(id) && !reaction), count = entries.length;
-  const amount = `${count}${before ? ' older' : page.more ? ' or more' : ''} ${count === 1 ? 'line' : 'lines'}`;
-  const oldest = page.entries[0]?.index;
+  const hasOlder = page.truncated || (page.more && page.entries.some(({ index }) => index));
+  const amount = `${count}${before ? ' older' : page.more || hasOlder ? ' or more' : ''} ${count === 1 ? 'line' : 'lines'}`;
   const where = room ? ` in #${room}` : '';
   $('#found h2').textContent = count ? `${amount} with “${query}”${where}` : `Nothing${where} has “${query}”`;
   Object.assign($('#everywhere'), { hidden: !room, onclick: () => search(query) });
   $('#found ol').replaceChildren(...entries.reverse().map(entry => render(entry, { isResult: true })));
-  Object.assign($('#older'), { hidden: !(page.more && oldest), onclick: () => search(query, room, oldest ?? undefined) });
+  Object.assign($('#older'), { hidden: !hasOlder, onclick: () => search(query, room, startOf(page.entries)) });
   show('chat');
   found.hidden = false;
   found.scrollTop = 0;

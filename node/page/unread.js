@@ -12,7 +12,10 @@ import { onPeople } from './group.js';
 import { isLoaded, isOnScreen, isWatched, jumpTo, toEnd } from './log.js';
 import { isPresent, onReturn } from './presence.js';
 import { readPrivate, showPrivate } from './private.js';
-import { advance, closeCalls, isRead, isRoomMuted, onReadElsewhere, positionIn, readCalls, reading, record, roomOfCall } from './reading.js';
+import { hasQuorum } from './quorum.js';
+import {
+  advance, closeCalls, isRead, isRoomMuted, onReadElsewhere, positionIn, readCalls, readThrough, reading, record, roomOfCall,
+} from './reading.js';
 import { acknowledge, report } from './receipts.js';
 import { showRooms } from './roomlist.js';
 import { MAIN, exists, onRooms, openRoom, roomOf } from './rooms.js';
@@ -37,6 +40,9 @@ let latest = 0;
 
 /** False while messages below that index may still be uncounted, so that the position must stay. */
 let isComplete = false;
+
+/** @type {Counted[]} The unconfirmed messages that were read, until all that came before them have been counted. */
+let passed = [];
 
 let isDue = false;
 
@@ -153,6 +159,7 @@ export function recount() {
   queueMicrotask(() => {
     isDue = false;
     if (isPresent()) read();
+    if (isComplete) readThrough(passed.splice(0));
     report();
     display();
   });
@@ -170,6 +177,7 @@ function read() {
   const advances = isComplete && latest > positionIn(openRoom).index;
   if (!isWatched() || !(advances || unread.size)) return;
   record({ seen: [...unread.keys()] });
+  if (!hasQuorum) passed = [...passed, ...unread.values()].filter(({ index }) => !index).slice(-MAX_UNREAD);
   if (isComplete) advance([openRoom], { index: latest, checked: latest, at: memberTime() });
   if (marker) marker.skipped += unread.size;
   unread.clear();

@@ -38,6 +38,7 @@ mod stalling;
 mod statuses;
 mod streaming;
 mod taking_part;
+mod without_quorum;
 mod working;
 mod writing;
 

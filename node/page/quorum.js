@@ -1,0 +1,49 @@
+// What the page says while messages cannot be confirmed. That is routine among laptops, and a fault with fixed voters.
+
+/** @import { Status } from './api.js' */
+import { $, ask, button, make, warn } from './dom.js';
+import { leader, me } from './group.js';
+import { attempt, refresh } from './log.js';
+import { list } from './text.js';
+
+export let hasQuorum = true;
+
+/** @type {string[]} */
+let awaited = [];
+
+/** @type {boolean | undefined} Unknown until the end of the first stream's opening. */
+let hasFixedVoters;
+
+/** @param {{ held: boolean, missing: string[] }} event */
+export function noteQuorum({ held, missing }) {
+  // The group may number the waiting messages in another order than they arrived in.
+  if (held && !hasQuorum) refresh();
+  hasQuorum = held;
+  awaited = missing;
+  display();
+}
+
+/** @param {Status} status */
+export function noteVoters(status) {
+  hasFixedVoters = Boolean(status.fixed_voters);
+  display();
+}
+
+function display() {
+  const isRoutine = !hasQuorum && hasFixedVoters === false;
+  const mayTakeOver = awaited.length > 0 && me.isOwner && leader() === me.name;
+  const way = mayTakeOver ? button(isRoutine ? 'Gone for good?' : 'Go on without them', () => takeOver(awaited), '') : '';
+  const votes = awaited.length ? ` (no vote from ${list(awaited)})` : '';
+  const who = `${list(awaited) || 'the others'} ${awaited.length === 1 ? 'is' : 'are'}`;
+  warn('quorum', ...(!hasQuorum && hasFixedVoters ? [`No quorum: lines are shown but not confirmed${votes}`, way] : []));
+  $('#awaited').hidden = !isRoutine;
+  $('#awaited').replaceChildren(...(isRoutine ? [`chat works; messages get their numbers when ${who} back`, way] : []));
+  document.body.classList.toggle('awaiting', isRoutine);
+}
+
+/** @param {string[]} lost */
+async function takeOver(lost) {
+  const text = `Go on without ${list(lost)} only if you know that they are dead. What only they had is lost, even lines ` +
+    'that they saw confirmed. If they live, one of the two histories gives way when they are back.';
+  if (await ask(`Go on without ${list(lost)}?`, [make('p', {}, text)], 'They are dead: go on')) await attempt({ do: 'takeover', lost });
+}
