@@ -5,6 +5,7 @@ mod commands;
 mod edits;
 mod hooks;
 mod inspect;
+mod unseen;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -21,7 +22,7 @@ use crate::fact::{Fact, Later, Receipt};
 use crate::facts::{Change, Facts};
 use crate::feed::{Feed, Verdict};
 use crate::id::{FileId, Person};
-use crate::inbox::Inbox;
+use crate::inbox::{Awaits, Inbox};
 use crate::mailbox::{Kept, KeptState, Mailbox};
 use crate::message::{Message, TAG_CHAT};
 use crate::people::{Known, People, Role};
@@ -67,7 +68,8 @@ impl Chat {
                 Record::LATER => decode(&key).map(|fact| _ = chat.facts.learn_later(&fact, done, now)),
                 Record::PERSON => decode(&value).map(|known| chat.actions.store(chat.people.restore(key, known))),
                 Record::KEPT => decode(&value).map(|letter| chat.mailbox.add(letter, now)),
-                Record::UNSEEN => decode(&value).map(|unseen| chat.inbox.restore(unseen, now)),
+                Record::UNSEEN => decode(&value).map(|unseen| chat.inbox.restore(unseen, Awaits::AnyReader, now)),
+                Record::UNREAD => decode(&value).map(|unseen| chat.inbox.restore(unseen, Awaits::Person, now)),
                 Record::UPLOAD => decode(&[key, value].concat()).map(|upload| interrupted.push(upload)),
                 _ => Ok(()),
             };

@@ -15,6 +15,9 @@ use crate::record::Record;
 /// How long a message is kept.
 const LIFETIME: Duration = Duration::from_secs(7 * 24 * 3600);
 
+/// The same for one that awaits a person, whose laptop may stay closed for a long holiday.
+const UNREAD_LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
+
 /// The time between two looks for messages that are over. A timer of a week would miss the time of a suspension.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -36,6 +39,53 @@ pub(crate) struct Unseen {
     text: String,
     sent_at: Timestamp,
     arrived_at: Timestamp,
+    /// On disk, the kind of the record says this.
+    #[serde(skip)]
+    awaits: Awaits,
+    #[serde(skip)]
+    is_from_earlier_run: bool,
+}
+
+/// Who must see a message before it is forgotten.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum Awaits {
+    /// A person, or a program that follows the member's events.
+    #[default]
+    AnyReader,
+    Person,
+}
+
+impl Unseen {
+    fn kind(&self) -> &'static str {
+        match self.awaits {
+            Awaits::AnyReader => Record::UNSEEN,
+            Awaits::Person => Record::UNREAD,
+        }
+    }
+
+    fn lifetime(&self) -> Duration {
+        match self.awaits {
+            Awaits::AnyReader => LIFETIME,
+            Awaits::Person => UNREAD_LIFETIME,
+        }
+    }
+
+    fn deletion(&self) -> Record {
+        Record::delete(self.kind(), &self.id)
+    }
+
+    fn private(&self) -> Private {
+        let Self { id, from: (from_id, from), to, text, sent_at, .. } = self.clone();
+        Private { id, from, from_id, to, text, sent_at }
+    }
+
+    /// A sender that has restarted repeats a waiting message under an id of its new session.
+    fn is_repeated_by(&self, private: &Private) -> bool {
+        self.id.session != private.id.session
+            && self.sent_at == private.sent_at
+            && Person::of(self.from.0) == Person::of(private.from_id)
+            && self.text == private.text
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -58,21 +108,31 @@ impl Inbox {
         self.latest.iter().rfind(|(other, to, _)| (*other, *to) == (id, reader)).map(|(.., author)| *author)
     }
 
-    pub(crate) fn restore(&mut self, unseen: Unseen, now: Instant) {
-        self.messages.push(unseen);
+    pub(crate) fn restore(&mut self, unseen: Unseen, awaits: Awaits, now: Instant) {
+        self.messages.push(Unseen { awaits, is_from_earlier_run: true, ..unseen });
         self.due = Some(now);
     }
 
     /// Takes a message. Returns its record, or `None` if there is no room.
-    pub(crate) fn add(&mut self, private: Private, is_from_user: bool, now: Now) -> Option<Record> {
+    pub(crate) fn add(&mut self, private: Private, is_from_user: bool, awaits: Awaits, now: Now) -> Option<Record> {
         let Private { id, from, from_id, to, text, sent_at } = private;
         let own = self.messages.iter().filter(|other| is_from_user && Person::of(other.from.0) == Person::of(from_id));
         let share = MAX_UNSEEN_PER_USER.used_by(own.map(|other| &other.text).chain([&text]));
         if share.max(MAX_UNSEEN.used_by(self.texts(is_from_user).chain([&text]))) > 1.0 {
             return None;
         }
-        let unseen = Unseen { id, from: (from_id, from), is_from_user, to, text, sent_at, arrived_at: now.wall };
-        let record = Record::put(Record::UNSEEN, &id, &unseen);
+        let unseen = Unseen {
+            id,
+            from: (from_id, from),
+            is_from_user,
+            to,
+            text,
+            sent_at,
+            arrived_at: now.wall,
+            awaits,
+            is_from_earlier_run: false,
+        };
+        let record = Record::put(unseen.kind(), &id, &unseen);
         self.messages.push(unseen);
         self.due.get_or_insert(now.instant + EXPIRY_INTERVAL);
         Some(record)
@@ -80,8 +140,8 @@ impl Inbox {
 
     /// Forgets a message that its reader has seen. Returns the deletion of its record.
     pub(crate) fn remove(&mut self, id: MessageId) -> Option<Record> {
-        self.messages.remove(self.messages.iter().position(|unseen| unseen.id == id)?);
-        Some(Record::delete(Record::UNSEEN, &id))
+        let at = self.messages.iter().position(|unseen| unseen.id == id)?;
+        Some(self.messages.remove(at).deletion())
     }
 
     /// Forgets the messages that would be too old at the next look. Returns the deletions of their records.
@@ -91,8 +151,8 @@ impl Inbox {
         }
         let age =
             |unseen: &Unseen| Duration::from_millis(now.wall.as_millis().saturating_sub(unseen.arrived_at.as_millis()));
-        let over = self.messages.extract_if(.., |unseen| age(unseen) + EXPIRY_INTERVAL >= LIFETIME);
-        let deletions = over.map(|unseen| Record::delete(Record::UNSEEN, &unseen.id)).collect();
+        let over = self.messages.extract_if(.., |unseen| age(unseen) + EXPIRY_INTERVAL >= unseen.lifetime());
+        let deletions = over.map(|unseen| unseen.deletion()).collect();
         self.due = (!self.messages.is_empty()).then(|| now.instant + EXPIRY_INTERVAL);
         deletions
     }
@@ -105,16 +165,25 @@ impl Inbox {
         self.messages.iter().any(|unseen| unseen.id == id)
     }
 
+    pub(crate) fn has_copy_of(&self, private: &Private) -> bool {
+        self.messages.iter().any(|unseen| unseen.id == private.id || unseen.is_repeated_by(private))
+    }
+
+    pub(crate) fn awaits_person(&self, id: MessageId) -> bool {
+        self.messages.iter().any(|unseen| unseen.id == id && unseen.awaits == Awaits::Person)
+    }
+
     pub(crate) fn all(&self) -> Vec<Private> {
-        let private = |Unseen { id, from: (from_id, from), to, text, sent_at, .. }| Private {
-            id,
-            from,
-            from_id,
-            to,
-            text,
-            sent_at,
-        };
-        self.messages.iter().cloned().map(private).collect()
+        self.messages.iter().map(Unseen::private).collect()
+    }
+
+    pub(crate) fn of_earlier_runs(&self) -> Vec<Private> {
+        self.messages.iter().filter(|unseen| unseen.is_from_earlier_run).map(Unseen::private).collect()
+    }
+
+    /// Returns the ids of a message and of all that arrived before it.
+    pub(crate) fn through(&self, id: MessageId) -> Vec<MessageId> {
+        self.messages.iter().rev().map(|unseen| unseen.id).skip_while(|later| *later != id).collect()
     }
 
     /// Returns the part of the room that is used.

@@ -27,6 +27,8 @@ impl Record {
     pub(crate) const KEPT: &str = "kept";
     pub(crate) const PERSON: &str = "person";
     pub(crate) const UNSEEN: &str = "unseen";
+    /// Unseen messages that a terminal has received. Versions up to 0.1.3 ignore these, and so replay none to a program.
+    pub(crate) const UNREAD: &str = "unread";
     pub(crate) const UPLOAD: &str = "upload";
 
     /// Returns false for a row that is only a hint, and not worth a wait for the disk.
@@ -41,7 +43,8 @@ impl Record {
 
     /// Returns true for the deletion or replacement of a private message, whose text should not stay behind in free space.
     pub fn erases_private_text(&self) -> bool {
-        self.kind == Self::PRIVATE || self.value.is_none() && [Self::KEPT, Self::UNSEEN].contains(&&*self.kind)
+        self.kind == Self::PRIVATE
+            || self.value.is_none() && [Self::KEPT, Self::UNSEEN, Self::UNREAD].contains(&&*self.kind)
     }
 
     /// Returns a row with a key and a value, each of which must fit a message.

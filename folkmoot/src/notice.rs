@@ -23,6 +23,8 @@ pub(crate) enum Notice {
     Handed { sender: PeerId, id: MessageId, taken: bool },
     /// The member's reader has seen a private message.
     Seen(MessageId),
+    /// The member's owner has read one.
+    Read(MessageId),
     /// A guest's device has reported something. The page limits the rate.
     Report(Person, Report),
     /// Such a device has gone.

@@ -6,7 +6,8 @@ use std::time::Instant;
 
 use chat::{Action, Annotation, Chat, Notice, Person, Role, RoomList, SecretTag, TAG_CHAT, TAG_LATER_FACTS, Verdict};
 use group::extension::Extension;
-use group::{Direct, Event, Group, LeftReason, Name, News, Now, Via};
+use group::{Direct, Event, Group, LeftReason, Name, News, Now, Private, Via};
+use history::MessageId;
 use overlay::{Incarnation, PeerId};
 
 use crate::holdback::{self, Holdback, Released};
@@ -14,6 +15,9 @@ use crate::output::{Outbox, Output};
 
 /// The most notices that wait for this member's admission. A newcomer learns of every retraction there ever was.
 const MAX_EARLY_NOTICES: usize = 512;
+
+/// The most private messages whose senders get a receipt once the owner has read them. The oldest is forgotten first.
+const MAX_UNACKNOWLEDGED: usize = 4096;
 
 /// How private messages to the member itself reach its reader.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -27,6 +31,10 @@ pub enum Reading {
     /// The reader looks from time to time. Each message is on the disk before it counts as delivered, and stays until it is
     /// [seen](chat::Chat::mark_seen).
     Later,
+    /// A terminal shows each message at once, but its owner may be away. A message is on the disk before it counts as
+    /// delivered, and stays until it is [read](crate::Member::handle_read).
+    #[doc(hidden)]
+    AtTerminal,
 }
 
 #[derive(Clone, Debug)]
@@ -34,6 +42,8 @@ pub(crate) struct ChatLayer {
     chat: Chat,
     holdback: Holdback,
     reading: Reading,
+    /// The private messages that were shown but are not on the disk, each with the member that sent it.
+    unacknowledged: VecDeque<(MessageId, PeerId)>,
     secrets: Vec<SecretTag>,
     /// The rooms as the driver knows them.
     rooms: Arc<RoomList>,
@@ -47,6 +57,7 @@ impl ChatLayer {
             chat,
             holdback: Holdback::default(),
             reading,
+            unacknowledged: VecDeque::new(),
             secrets: Vec::new(),
             rooms: Arc::default(),
             early: Some(VecDeque::new()),
@@ -124,6 +135,21 @@ impl ChatLayer {
         outbox.push_back(Output::Group(output));
     }
 
+    pub(crate) fn handle_kept(&mut self, sender: PeerId, id: MessageId, is_stored: bool, group: &mut Group) {
+        if is_stored {
+            self.take_unacknowledged(id);
+        }
+        group.handle_handed(sender, id, is_stored);
+    }
+
+    /// A message that its recipient has read is delivered, even if the inbox was full or the disk has failed.
+    pub(crate) fn handle_read(&mut self, id: MessageId, group: &mut Group) {
+        self.chat.mark_read(id);
+        if let Some(sender) = self.take_unacknowledged(id) {
+            group.handle_handed(sender, id, true);
+        }
+    }
+
     /// Turns everything that the chat wants done into outputs.
     pub(crate) fn drain_actions(&mut self, outbox: &mut Outbox) {
         if !Arc::ptr_eq(&self.rooms, self.chat.rooms()) {
@@ -165,9 +191,8 @@ impl ChatLayer {
             let topic = self.chat.topic().filter(|topic| !topic.text.is_empty()).cloned().map(Notice::Topic);
             let others = early.into_iter().filter(|notice| !matches!(notice, Notice::Topic(_)));
             outbox.extend(others.chain(topic).map(Output::Notice));
-            for private in self.chat.unseen().into_iter().filter(|_| self.reading == Reading::AtOnce) {
-                self.chat.mark_seen(private.id);
-                outbox.push_back(Output::Group(group::Output::News(Event::Private(private).into())));
+            if self.reading == Reading::AtOnce {
+                self.replay_unseen(outbox);
             }
         } else if self.chat.has_mail() && holdback::has_facts(&self.chat, group) {
             // Without the facts, a guest could pass for a gateway's client, and a removed guest's messages would go out.
@@ -184,18 +209,52 @@ impl ChatLayer {
         self.chat.poll_timeout().into_iter().chain(self.holdback.poll_timeout()).min()
     }
 
-    /// Keeps a private message to this member. Its sender repeats it if a restart has lost the receipt.
+    /// Keeps a private message to this member. Its sender repeats it until it has a receipt.
     fn receive(&mut self, Direct { private, sender, .. }: Direct, group: &mut Group, outbox: &mut Outbox, now: Now) {
         let id = private.id;
         self.chat.handle_private(&private, group.me().id);
-        if !self.chat.is_unseen(id) {
-            if !self.chat.receive(private.clone(), sender, now) {
-                return group.handle_handed(sender, id, false);
-            }
-            self.drain_actions(outbox);
-            outbox.push_back(Output::Group(group::Output::News(Event::Private(private).into())));
+        if self.chat.has_received(&private) {
+            return outbox.push_back(Output::Acknowledge(sender, id));
         }
-        outbox.push_back(Output::Acknowledge(sender, id));
+        let has_terminal = self.reading == Reading::AtTerminal;
+        let keep = if has_terminal { Chat::receive_for_person } else { Chat::receive };
+        let is_kept = keep(&mut self.chat, private.clone(), sender, now);
+        self.drain_actions(outbox);
+        // A full inbox hides nothing from somebody who is watching the terminal.
+        if is_kept || has_terminal {
+            self.show_once(private, sender, outbox);
+        }
+        if is_kept {
+            outbox.push_back(Output::Acknowledge(sender, id));
+        } else {
+            group.handle_handed(sender, id, false);
+        }
+    }
+
+    fn show_once(&mut self, private: Private, sender: PeerId, outbox: &mut Outbox) {
+        if self.unacknowledged.contains(&(private.id, sender)) {
+            return;
+        }
+        if self.unacknowledged.len() == MAX_UNACKNOWLEDGED {
+            self.unacknowledged.pop_front();
+        }
+        self.unacknowledged.push_back((private.id, sender));
+        outbox.push_back(Output::Group(group::Output::News(Event::Private(private).into())));
+    }
+
+    fn take_unacknowledged(&mut self, id: MessageId) -> Option<PeerId> {
+        let at = self.unacknowledged.iter().position(|(other, _)| *other == id)?;
+        self.unacknowledged.remove(at).map(|(_, sender)| sender)
+    }
+
+    /// Gives a program what a headless run has kept. It gets nothing that a terminal has shown.
+    fn replay_unseen(&mut self, outbox: &mut Outbox) {
+        for private in self.chat.unseen() {
+            if !self.chat.awaits_person(private.id) {
+                self.chat.mark_seen(private.id);
+                outbox.push_back(Output::Group(group::Output::News(Event::Private(private).into())));
+            }
+        }
     }
 
     fn pass_on(&mut self, events: Released, group: &Group, outbox: &mut Outbox, now: Now) {

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use group::{Name, Now, Private};
+use group::{Name, Now};
 use history::MessageId;
 use overlay::PeerId;
 
@@ -179,18 +179,6 @@ impl Chat {
         self.mailbox.add(letter, now.instant);
         self.has_mail = true;
         Ok(kept)
-    }
-
-    /// Keeps a private message to this member until it is [seen](Self::mark_seen). `sender` is the member from which it
-    /// came. Returns false if there is no room.
-    pub fn receive(&mut self, private: Private, sender: PeerId, now: Now) -> bool {
-        let is_from_user = private.from_id != sender;
-        self.inbox.add(private, is_from_user, now).map(|record| self.actions.store([record])).is_some()
-    }
-
-    /// Forgets a private message that this member's reader has seen.
-    pub fn mark_seen(&mut self, id: MessageId) {
-        self.actions.store(self.inbox.remove(id));
     }
 
     // Guests.

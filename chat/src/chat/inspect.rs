@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use group::{Name, Private, Timestamp};
+use group::{Name, Timestamp};
 use history::MessageId;
 use overlay::PeerId;
 
@@ -111,16 +111,6 @@ impl Chat {
     /// Returns the last name and the role of somebody who is or was in the chat.
     pub fn person(&self, id: PeerId) -> Option<(Name, Role)> {
         self.resolve(&id.to_string()).map(|known| (known.name, known.role))
-    }
-
-    /// Returns the private messages that this member [keeps](Self::receive) for its reader, the oldest first.
-    pub fn unseen(&self) -> Vec<Private> {
-        self.inbox.all()
-    }
-
-    /// Returns true if a private message is among those.
-    pub fn is_unseen(&self, id: MessageId) -> bool {
-        self.inbox.has(id)
     }
 
     /// Returns the author of a recent private message to a reader.

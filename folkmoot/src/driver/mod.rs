@@ -179,6 +179,7 @@ impl Driver {
             }
             Input::Notice(Notice::Handed { sender, id, taken }) => member.group_mut().handle_handed(sender, id, taken),
             Input::Notice(Notice::Seen(id)) => member.chat_mut().mark_seen(id),
+            Input::Notice(Notice::Read(id)) => member.handle_read(id),
             Input::Notice(Notice::Report(person, report)) => member.handle_report(person, report, now),
             Input::Notice(Notice::Disconnected(person, device)) => member.disconnect_device(person, device),
             Input::Notice(Notice::Paged(call, has_succeeded)) => member.handle_paged(call, has_succeeded, now),
@@ -290,7 +291,7 @@ impl Driver {
                 storage.push(Job::Delete(expired));
             }
             Done::Deleted(is_deleted) => member.handle_deleted(is_deleted, now),
-            Done::Kept(sender, id, is_stored) => member.group_mut().handle_handed(sender, id, is_stored),
+            Done::Kept(sender, id, is_stored) => member.handle_kept(sender, id, is_stored),
             Done::RecordsSynced(is_on_disk) => member.handle_records_synced(is_on_disk, now),
             Done::MessagesSynced(ticket) => member.handle_synced(ticket),
             Done::Nothing => {}

@@ -1,4 +1,4 @@
-//! The private messages that a member with a page keeps until its owner has seen them.
+//! The private messages that a member with a page or a terminal keeps until its owner has seen them.
 
 use group::{Ended, Private};
 use history::MessageId;
@@ -14,9 +14,29 @@ impl Node {
         self.call(|cx| (cx.outputs.readers.subscribe(), cx.member.chat().unseen())).await
     }
 
-    /// Lets the member forget a message, if it has kept it.
+    /// Notes that a stream of events has carried a message. The member forgets it, unless it awaits a person.
     #[doc(hidden)]
     pub fn mark_seen(&self, id: MessageId) {
         self.users.notices.send(Notice::Seen(id));
+    }
+
+    /// Returns the messages that earlier runs have kept, the oldest first.
+    #[doc(hidden)]
+    pub async fn unseen_of_earlier_runs(&self) -> Result<Vec<Private>, Ended> {
+        self.call(|cx| cx.member.chat().unseen_of_earlier_runs()).await
+    }
+
+    /// Returns a function with which any thread can report that the owner has read a message. Unlike a clone of the node,
+    /// it does not keep the member running.
+    #[doc(hidden)]
+    pub fn read_marker(&self) -> Box<dyn Fn(MessageId) + Send> {
+        let notices = self.users.notices.clone();
+        Box::new(move |id| notices.send(Notice::Read(id)))
+    }
+
+    /// Notes that the owner has read a message and all before it.
+    #[doc(hidden)]
+    pub async fn mark_read_through(&self, id: MessageId) -> Result<(), Ended> {
+        self.call(move |cx| cx.member.handle_read_through(id)).await
     }
 }

@@ -101,7 +101,7 @@ impl Extras {
         setup.serves_devices = true;
         setup.is_pager = self.pager.is_some();
         setup.announces = self.announces;
-        setup.is_headless = self.is_headless || self.reading != Reading::AtOnce;
+        setup.is_headless = self.is_headless || self.is_unattended();
         match self.voters {
             _ if !CHECK_INTERVALS.contains(&setup.work.check_interval) => Err(BuildError::CheckInterval),
             _ if self.file_expiry.is_some_and(|age| age < MIN_KEEP.1) => Err(BuildError::FileExpiry),
@@ -138,6 +138,11 @@ impl Extras {
             (None, None) => self.needs_voters.map_or(Ok(()), |feature| Err(BuildError::NeedsVoters(feature))),
             _ => Ok(()),
         }
+    }
+
+    /// Returns true if nobody reads the member's first stream of events.
+    pub(crate) fn is_unattended(&self) -> bool {
+        !matches!(self.reading, Reading::AtOnce | Reading::AtTerminal)
     }
 
     pub(crate) fn report(&self, obstacle: &Obstacle, description: &str) {

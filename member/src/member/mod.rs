@@ -94,7 +94,7 @@ impl Member {
         if setup.is_headless {
             group.announce_headless();
         }
-        if setup.reading == Reading::Later {
+        if matches!(setup.reading, Reading::Later | Reading::AtTerminal) {
             group.defer_receipts();
         }
         if let Some(recovered) = setup.recovered {

@@ -99,6 +99,27 @@ impl Member {
         Ok(kept)
     }
 
+    /// Takes the outcome of an [`Output::Acknowledge`](crate::Output::Acknowledge).
+    #[doc(hidden)]
+    pub fn handle_kept(&mut self, sender: PeerId, id: MessageId, is_stored: bool) {
+        self.chat.handle_kept(sender, id, is_stored, &mut self.group);
+    }
+
+    /// Notes that this member's owner has read a private message.
+    #[doc(hidden)]
+    pub fn handle_read(&mut self, id: MessageId) {
+        self.chat.handle_read(id, &mut self.group);
+    }
+
+    /// Notes that the owner has read a private message and all before it.
+    #[doc(hidden)]
+    pub fn handle_read_through(&mut self, last: MessageId) {
+        // The inbox may have had no room for the last.
+        for id in self.chat().unseen_through(last).into_iter().chain([last]) {
+            self.handle_read(id);
+        }
+    }
+
     /// Notes that a guest's device has connected. While a sharing one stays, this member takes the guest from any home
     /// that is unreachable or has no device, and the driver must then admit them as a user.
     pub fn connect_device(&mut self, person: Person, device: Device) {

@@ -13,6 +13,7 @@ use super::privacy::{Doubt, Privacy};
 use super::shorthand::{self, Expanded};
 use super::terminal::Terminal;
 use super::undelivered::Undelivered;
+use super::unread::{self, Unread};
 use crate::command::Command;
 use crate::command::plain::known_names;
 use crate::command::text::shown::Shown;
@@ -22,6 +23,7 @@ pub(super) struct Attendant {
     pub(super) terminal: Terminal,
     pub(super) missed: MissedCalls,
     pub(super) undelivered: Undelivered,
+    pub(super) unread: Unread,
     node: Node,
     privacy: Privacy,
     /// The warning that the last input got.
@@ -51,7 +53,10 @@ impl Attendant {
         terminal.present.begin(node.admitted_with(), node.id());
         terminal.present.set_away(node.away().await.unwrap_or_default());
         let privacy = Privacy::new(node.admitted_with());
-        Self { terminal, missed, undelivered, node, privacy, warned: None, away: None }
+        terminal.keys.on_read(node.read_marker());
+        let earlier = node.unseen_of_earlier_runs().await.unwrap_or_default();
+        let unread = Unread::new(earlier, terminal.keys.clone(), Instant::now());
+        Self { terminal, missed, undelivered, unread, node, privacy, warned: None, away: None }
     }
 
     /// Follows an update, and returns a hint to show below it.
@@ -68,6 +73,18 @@ impl Attendant {
         let event = update.event()?;
         self.terminal.present.follow(&event, self.node.id());
         self.privacy.handle(&event, self.terminal.began_answer(), now)
+    }
+
+    /// Returns the list of unread private messages, if it is due. `/r` then answers the last of them.
+    pub(super) fn list_unread(&mut self, now: Instant) -> Vec<Shown> {
+        let Some(messages) = self.unread.take_due(now) else { return Vec::new() };
+        let mut lines = unread::list(&messages);
+        let mut hint = None;
+        for private in messages {
+            hint = self.privacy.handle(&Event::Private(private), self.terminal.began_answer(), now).or(hint);
+        }
+        lines.extend(hint);
+        lines
     }
 
     /// Waits for a result of the work in the background, and returns its lines. Cancelling this loses nothing.

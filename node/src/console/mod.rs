@@ -11,6 +11,7 @@ mod confirmations;
 mod conversation;
 mod draft;
 mod holders;
+mod keys;
 mod lost;
 mod missed;
 mod numbering;
@@ -30,6 +31,7 @@ pub(crate) mod terminal;
 mod thread;
 mod transcript;
 mod undelivered;
+mod unread;
 
 use std::io::{self, IsTerminal as _};
 use std::time::Instant;
@@ -139,6 +141,9 @@ struct Console {
 impl FrontEnd for Console {
     fn show(&mut self, update: Update) {
         let now = Instant::now();
+        if self.attendant.as_mut().is_some_and(|attendant| attendant.unread.holds_back(&update, now)) {
+            return;
+        }
         let callee = self.conversation.callee();
         let hint = self.attendant.as_mut().and_then(|attendant| attendant.handle(&update, callee, now));
         let mut shown = Vec::from_iter(self.transcript.handle_change(&update));
@@ -175,12 +180,14 @@ impl FrontEnd for Console {
     fn poll_timeout(&self) -> Option<Instant> {
         let held = self.numbering.as_ref().and_then(Numbering::poll_timeout);
         let search = self.attendant.as_ref().and_then(|attendant| attendant.missed.poll_timeout());
-        [self.conversation.poll_timeout(), self.thread.poll_timeout(), held, search].into_iter().flatten().min()
+        let unread = self.attendant.as_ref().and_then(|attendant| attendant.unread.poll_timeout());
+        [self.conversation.poll_timeout(), self.thread.poll_timeout(), held, search, unread].into_iter().flatten().min()
     }
 
     fn handle_timeout(&mut self, now: Instant) {
         let mut shown = self.conversation.handle_timeout(now);
         shown.extend(self.thread.handle_timeout(now).iter().flat_map(|left| self.conversation.handle(left, now)));
+        shown.extend(self.attendant.iter_mut().flat_map(|attendant| attendant.list_unread(now)));
         self.print(None, shown, now);
         if let Some(attendant) = &mut self.attendant {
             attendant.missed.handle_timeout(self.conversation.callee(), now);
@@ -272,6 +279,10 @@ impl Console {
             shown = numbering.handle(event, shown, now);
         }
         shown.iter().for_each(|shown| self.printer.show(shown));
+        let holds_lines = self.numbering.as_ref().and_then(Numbering::poll_timeout).is_some();
+        if let Some(attendant) = self.attendant.as_mut().filter(|_| !holds_lines) {
+            attendant.unread.handle_printed();
+        }
     }
 
     /// Asks for the next line.

@@ -47,7 +47,7 @@ pub(super) async fn admit(
                 continue;
             }
         };
-        match session::admit(start, options.wanted_as(name), signals, output).await {
+        match session::admit(start, options.wanted_as(name).at_terminal(), signals, output).await {
             Err(Failure::Start(refused @ StartError::NameRefused { .. })) => {
                 printer.complain(text::escape(&refused.to_string()));
             }

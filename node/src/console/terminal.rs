@@ -16,11 +16,13 @@ use rustyline::hint::Hinter;
 use rustyline::history::DefaultHistory;
 use rustyline::validate::{ValidationContext, ValidationResult, Validator};
 use rustyline::{
-    Cmd, ColorMode, CompletionType, Config, Context, Editor, Helper, KeyCode, KeyEvent, Modifiers, Movement,
+    Cmd, ColorMode, CompletionType, ConditionalEventHandler, Config, Context, Editor, Event, EventContext,
+    EventHandler, Helper, KeyCode, KeyEvent, Modifiers, Movement, RepeatCount,
 };
 
 use super::complete;
 use super::draft::Draft;
+use super::keys::Keys;
 use super::present::Present;
 use super::screen::Screen;
 use crate::command::typed;
@@ -37,6 +39,7 @@ const ESCAPE_TIMEOUT_MS: u16 = 250;
 pub(super) struct Terminal {
     /// The names that Tab completes.
     pub(super) present: Present,
+    pub(super) keys: Keys,
     /// True if the terminal can move its cursor, and not only print one line below the other.
     pub(super) moves_cursor: bool,
     /// The prompts for the editor, each with the draft to begin with. `None` after the last one.
@@ -63,22 +66,27 @@ impl Terminal {
         // A pending Esc or quoted insert would swallow the mark that begins a paste, whose lines would then count as typed.
         let config = config.keyseq_timeout(Some(ESCAPE_TIMEOUT_MS));
         let Ok(mut editor) = Editor::<Watch, DefaultHistory>::with_config(config.build()) else { return Ok(None) };
+        let printed = screen.clone();
+        let output = Output::start("terminal", move |lines| printed.print(lines))?;
+        let keys = Keys::new(output.clone());
+        let binding = |command| EventHandler::Conditional(Box::new(Binding { keys: keys.clone(), command }));
+        editor.bind_sequence(Event::Any, binding(None));
         for key in ['V', 'Q'] {
-            editor.bind_sequence(KeyEvent::ctrl(key), Cmd::Noop);
+            editor.bind_sequence(KeyEvent::ctrl(key), binding(Some(Cmd::Noop)));
         }
         // A recipient must go before all lines of a draft, and clearing it must leave none behind.
         for key in [KeyEvent::ctrl('A'), KeyEvent(KeyCode::Home, Modifiers::NONE)] {
-            editor.bind_sequence(key, Cmd::Move(Movement::BeginningOfBuffer));
+            editor.bind_sequence(key, binding(Some(Cmd::Move(Movement::BeginningOfBuffer))));
         }
-        editor.bind_sequence(KeyEvent::ctrl('U'), Cmd::Kill(Movement::BeginningOfBuffer));
+        editor.bind_sequence(KeyEvent::ctrl('U'), binding(Some(Cmd::Kill(Movement::BeginningOfBuffer))));
         // The other members take a stopped member for dead, and the editor does not survive a stop well.
-        editor.bind_sequence(KeyEvent::ctrl('Z'), Cmd::Noop);
+        editor.bind_sequence(KeyEvent::ctrl('Z'), binding(Some(Cmd::Noop)));
         // For a terminal that cannot move its cursor there is no printer. The editor then reads plain lines.
         let (present, moves_cursor) = (Present::default(), editor.create_external_printer().is_ok());
         let began = Arc::<Mutex<Began>>::default();
         if moves_cursor {
             editor.set_helper(Some(Watch {
-                screen: screen.clone(),
+                screen,
                 present: present.clone(),
                 prompt: RefCell::default(),
                 began: began.clone(),
@@ -86,10 +94,10 @@ impl Terminal {
         }
         let (prompts, asked) = std_mpsc::channel();
         let (lines, typed) = mpsc::channel(MAX_LINES_WAITING);
-        thread::Builder::new().name("editor".into()).spawn(move || edit(editor, &asked, lines))?;
-        let output = Output::start("terminal", move |lines| screen.print(lines))?;
+        let pressed = keys.clone();
+        thread::Builder::new().name("editor".into()).spawn(move || edit(editor, &asked, &pressed, lines))?;
         let before = Settings::save();
-        Ok(Some((Self { present, moves_cursor, prompts: Some(prompts), began, before }, typed, output)))
+        Ok(Some((Self { present, keys, moves_cursor, prompts: Some(prompts), began, before }, typed, output)))
     }
 
     /// Asks for one line behind a prompt. The answer is one [`Input`].
@@ -166,6 +174,7 @@ pub(crate) fn is_present() -> bool {
 fn edit(
     mut editor: Editor<Watch, DefaultHistory>,
     prompts: &std_mpsc::Receiver<(String, String)>,
+    keys: &Keys,
     mut lines: mpsc::Sender<Input>,
 ) {
     receive_resizes();
@@ -182,6 +191,8 @@ fn edit(
         }
         let input = match typed {
             Ok(line) => {
+                // A terminal that cannot move its cursor passes on only whole lines.
+                keys.handle_presence();
                 // The history is in memory, so nothing can go wrong with it.
                 let _ = editor.add_history_entry(line.as_str());
                 Input::Line(line)
@@ -201,6 +212,26 @@ fn edit(
         if transport::runtime::block_on(lines.send(input)).is_err() {
             return;
         }
+    }
+}
+
+/// Reports a key, and gives it a command in place of the editor's own.
+struct Binding {
+    keys: Keys,
+    command: Option<Cmd>,
+}
+
+impl ConditionalEventHandler for Binding {
+    fn handle(&self, event: &Event, _: RepeatCount, _: bool, _: &EventContext<'_>) -> Option<Cmd> {
+        match event.get(0) {
+            // Some cursor reports look like F3, and the strings with which a terminal answers begin like Alt and a key.
+            Some(
+                KeyEvent(KeyCode::UnknownEscSeq | KeyCode::F(3), _)
+                | KeyEvent(KeyCode::Char(']' | 'P' | '_'), Modifiers::ALT),
+            ) => self.keys.handle_report(Instant::now()),
+            _ => self.keys.handle_key(Instant::now()),
+        }
+        self.command.clone()
     }
 }
 

@@ -124,4 +124,12 @@ impl Wanted {
         let can_keep = self.page.is_some() && self.builder.config.data_dir.is_some();
         self.builder.extras.reading = if can_keep { member::Reading::Later } else { member::Reading::Unattended };
     }
+
+    /// Says that a terminal shows the member's private messages. With a disk, they are kept until its owner presses a key.
+    pub(crate) fn at_terminal(mut self) -> Self {
+        if self.builder.config.data_dir.is_some() {
+            self.builder.extras.reading = member::Reading::AtTerminal;
+        }
+        self
+    }
 }

@@ -21,7 +21,7 @@ use serde_json::json;
 use transport::OtherEnd;
 
 use super::callers::{Caller, Pass};
-use super::journal::Journal;
+use super::journal::{Journal, Reader};
 use super::latest::Latest;
 use super::older;
 use super::own::{Own, Personal};
@@ -170,6 +170,10 @@ impl Commands {
 
     /// Takes the receipt for a private message. Behind a load balancer, it may be one that only the home has.
     async fn acknowledge(&self, caller: &Caller, id: MessageId, from: Option<SocketAddr>, line: &str) {
+        if caller.reader() == Some(Reader::Owner) {
+            // If the member has left, the messages stay for its next run.
+            let _ = self.node.mark_read_through(id).await;
+        }
         if let Some(reader) = caller.reader() {
             self.journal.borrow_mut().acknowledge_message(reader, id);
         }

@@ -12,3 +12,4 @@ mod streams;
 mod terminal;
 mod terminal_messages;
 mod terminal_rooms;
+mod unread;

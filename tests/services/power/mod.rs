@@ -7,3 +7,4 @@ mod disk;
 mod inherited;
 mod rack;
 mod resizing;
+mod unread;

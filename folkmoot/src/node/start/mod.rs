@@ -14,7 +14,7 @@ use async_channel::{Receiver, Sender};
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, Either, OptionFuture, join, select};
 use group::{Memory, Settings};
-use member::{Member, Reading, Setup};
+use member::{Member, Setup};
 use overlay::{Address, Farewell};
 use store::{OpenError, Shortage, Unusable};
 use transport::{ListenError, Mesh, PlainListener, runtime};
@@ -156,7 +156,7 @@ async fn start_holding(
     let (storage, storage_events) = std::mem::take(held).storage.unzip();
     let inputs = Inputs::new(storage_events, machine_inputs, links, (call_inputs, message_inputs), user_inputs);
     let (casts, (started, admitted)) = (Arc::new(Casts::new(mesh.clone())), oneshot::channel());
-    let readers = Readers::new(readers, config.timeout / 5, extras.reading != Reading::AtOnce);
+    let readers = Readers::new(readers, config.timeout / 5, extras.is_unattended());
     let outputs = Outputs::new((mesh.clone(), casts.clone()), storage, layers, readers, Replies::new(started));
     runtime::spawn_on_event_loop(
         Driver::new(member, inputs, outputs, config.clone()).run(join(gateway_end, tickets_end)),

@@ -1,0 +1,76 @@
+//! The private messages that a member keeps for its owner.
+
+use group::{Now, Private};
+use history::MessageId;
+use overlay::PeerId;
+
+use super::Chat;
+use crate::inbox::Awaits;
+
+impl Chat {
+    /// Keeps a private message to this member until it is [seen](Self::mark_seen). `sender` is the member from which it
+    /// came. Returns false if there is no room.
+    pub fn receive(&mut self, private: Private, sender: PeerId, now: Now) -> bool {
+        self.add_unseen(private, sender, Awaits::AnyReader, now)
+    }
+
+    /// Like [`receive`](Self::receive), but keeps the message until a person has [read](Self::mark_read) it.
+    #[doc(hidden)]
+    pub fn receive_for_person(&mut self, private: Private, sender: PeerId, now: Now) -> bool {
+        self.add_unseen(private, sender, Awaits::Person, now)
+    }
+
+    /// Forgets a private message that this member's reader has seen, unless a terminal keeps it for a person.
+    pub fn mark_seen(&mut self, id: MessageId) {
+        if !self.awaits_person(id) {
+            self.mark_read(id);
+        }
+    }
+
+    /// Forgets a private message that this member's owner has read.
+    #[doc(hidden)]
+    pub fn mark_read(&mut self, id: MessageId) {
+        self.actions.store(self.inbox.remove(id));
+    }
+
+    /// Returns the private messages that this member [keeps](Self::receive) for its reader, the oldest first.
+    pub fn unseen(&self) -> Vec<Private> {
+        self.inbox.all()
+    }
+
+    /// Returns true if a private message is among those.
+    pub fn is_unseen(&self, id: MessageId) -> bool {
+        self.inbox.has(id)
+    }
+
+    /// Returns those that arrived before this run.
+    #[doc(hidden)]
+    pub fn unseen_of_earlier_runs(&self) -> Vec<Private> {
+        self.inbox.of_earlier_runs()
+    }
+
+    /// Returns the ids of an unseen message and of all that arrived before it.
+    #[doc(hidden)]
+    pub fn unseen_through(&self, id: MessageId) -> Vec<MessageId> {
+        self.inbox.through(id)
+    }
+
+    /// Returns true if a message is kept already, perhaps under the id of an earlier attempt.
+    #[doc(hidden)]
+    pub fn has_received(&self, private: &Private) -> bool {
+        self.inbox.has_copy_of(private)
+    }
+
+    /// Returns true if a message is [kept for a person](Self::receive_for_person).
+    #[doc(hidden)]
+    pub fn awaits_person(&self, id: MessageId) -> bool {
+        self.inbox.awaits_person(id)
+    }
+
+    fn add_unseen(&mut self, private: Private, sender: PeerId, awaits: Awaits, now: Now) -> bool {
+        let is_from_user = private.from_id != sender;
+        let Some(record) = self.inbox.add(private, is_from_user, awaits, now) else { return false };
+        self.actions.store([record]);
+        true
+    }
+}
