@@ -50,6 +50,9 @@ pub enum Notice {
     Room(Room),
     /// A message, which may not have arrived yet, replaces these earlier versions.
     Edited(MessageId, Vec<MessageId>),
+    /// The history has brought the names of people who are away.
+    #[doc(hidden)]
+    Authors,
 }
 
 /// The actions that the driver has not taken yet.

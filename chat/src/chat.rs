@@ -5,6 +5,7 @@ mod commands;
 mod edits;
 mod hooks;
 mod inspect;
+mod names;
 mod unseen;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,6 +19,7 @@ use tracing::{debug, warn};
 use crate::action::{Action, Actions, Notice};
 use crate::alerts::Alerts;
 use crate::annotation::Annotation;
+use crate::authors::Authors;
 use crate::fact::{Fact, Later, Receipt};
 use crate::facts::{Change, Facts};
 use crate::feed::{Feed, Verdict};
@@ -40,6 +42,7 @@ pub struct Chat {
     facts: Facts,
     feed: Feed,
     people: People,
+    authors: Authors,
     mailbox: Mailbox,
     inbox: Inbox,
     uploads: Uploads,
@@ -55,8 +58,20 @@ impl Chat {
     pub fn new(me: PeerId, mut records: Vec<Record>, now: Instant) -> Self {
         let (feed, people, mailbox, inbox, uploads, alerts, pages, actions) = Default::default();
         let facts = Facts::new();
-        let mut chat =
-            Self { me, facts, feed, people, mailbox, inbox, uploads, alerts, has_mail: false, pages, actions };
+        let mut chat = Self {
+            me,
+            facts,
+            feed,
+            people,
+            authors: Authors::default(),
+            mailbox,
+            inbox,
+            uploads,
+            alerts,
+            has_mail: false,
+            pages,
+            actions,
+        };
         let mut interrupted = Vec::new();
         // Version 0.1.1 may have stored a generation of guests before the revocations that it follows from.
         records.sort_by_key(|record| record.kind == Record::ACCESS);

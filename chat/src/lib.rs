@@ -18,6 +18,7 @@ mod accounts;
 mod action;
 mod alerts;
 mod annotation;
+mod authors;
 mod chat;
 mod edits;
 mod fact;

@@ -69,7 +69,7 @@ pub enum KeptState {
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[non_exhaustive]
 pub enum KeepError {
-    /// This member has never met anybody of that name.
+    /// This member has neither met anybody of that name, nor has a message of theirs.
     #[error("there is no member `{}`, and none is known from before: nothing was sent", group::text::quote(.0))]
     Unknown(String),
     /// Too many messages wait already.
@@ -90,6 +90,9 @@ pub enum KeepError {
     /// The recipient's account has ended with the guest URL, and has not been added again.
     #[error("{0} cannot sign in until a member runs `person add {0}`: nothing was sent")]
     Lapsed(Name),
+    /// The recipient is a member that the group has removed.
+    #[error("{0} was removed from the group: nothing was sent")]
+    Removed(Name),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

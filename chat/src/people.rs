@@ -183,6 +183,14 @@ impl People {
         self.present.values().any(|other| other.id != known.id && other.name.key() == key)
     }
 
+    pub(crate) fn is_removed(&self, id: PeerId) -> bool {
+        self.removed.contains(&id)
+    }
+
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Known> {
+        self.present.values().chain(self.away.values())
+    }
+
     pub(crate) fn present(&self) -> impl Iterator<Item = &Known> {
         self.present.values()
     }

@@ -42,7 +42,8 @@ impl News {
     }
 
     /// Returns the messages in a batch. Returns `None` if its lines do not name their author, as in earlier versions.
-    pub(crate) fn messages(lines: &Batch) -> Option<Self> {
+    #[doc(hidden)]
+    pub fn messages(lines: &Batch) -> Option<Self> {
         let from_id = PeerId::new(lines.author()?.id());
         let (id, left) = (lines.ids().next()?, lines.count());
         Some(Self(Kind::Messages(Messages { id, left, from_id, from: None, bodies: lines.clone().into_bodies() })))
@@ -73,6 +74,17 @@ impl News {
     /// Returns true if these are messages: see [`Event::Message`].
     pub fn are_messages(&self) -> bool {
         matches!(&self.0, Kind::Event(Some(Event::Message(_))) | Kind::Messages(_))
+    }
+
+    /// Returns the author, if these are messages.
+    #[doc(hidden)]
+    pub fn author(&self) -> Option<PeerId> {
+        match &self.0 {
+            Kind::Event(Some(Event::Message(Message { from_id, .. }))) | Kind::Messages(Messages { from_id, .. }) => {
+                Some(*from_id)
+            }
+            _ => None,
+        }
     }
 
     /// Returns the messages that these events concern, if they are those of a batch.

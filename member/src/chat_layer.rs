@@ -10,6 +10,7 @@ use group::{Direct, Event, Group, LeftReason, Name, News, Now, Private, Via};
 use history::MessageId;
 use overlay::{Incarnation, PeerId};
 
+use crate::authors::{self, AuthorSearch};
 use crate::holdback::{self, Holdback, Released};
 use crate::output::{Outbox, Output};
 
@@ -41,6 +42,7 @@ pub enum Reading {
 pub(crate) struct ChatLayer {
     chat: Chat,
     holdback: Holdback,
+    authors: AuthorSearch,
     reading: Reading,
     /// The private messages that were shown but are not on the disk, each with the member that sent it.
     unacknowledged: VecDeque<(MessageId, PeerId)>,
@@ -56,6 +58,7 @@ impl ChatLayer {
         Self {
             chat,
             holdback: Holdback::default(),
+            authors: AuthorSearch::default(),
             reading,
             unacknowledged: VecDeque::new(),
             secrets: Vec::new(),
@@ -108,6 +111,11 @@ impl ChatLayer {
 
     /// Shows the chat an output of the group, and passes it on.
     pub(crate) fn handle_output(&mut self, output: group::Output, group: &mut Group, outbox: &mut Outbox, now: Now) {
+        let is_new_author =
+            matches!(&output, group::Output::News(news) if authors::follow(news, &mut self.chat, group));
+        if self.authors.advance(&mut self.chat, group) || is_new_author {
+            self.announce_authors(outbox);
+        }
         // A batch stays whole unless the chat has something to say about it.
         let concerns = |news: &News| {
             news.event().is_some()
@@ -194,6 +202,8 @@ impl ChatLayer {
             if self.reading == Reading::AtOnce {
                 self.replay_unseen(outbox);
             }
+        } else if self.authors.advance(&mut self.chat, group) {
+            self.announce_authors(outbox);
         } else if self.chat.has_mail() && holdback::has_facts(&self.chat, group) {
             // Without the facts, a guest could pass for a gateway's client, and a removed guest's messages would go out.
             for private in self.chat.poll_deliveries(|| group.next_private_id(), now.wall) {
@@ -311,6 +321,13 @@ impl ChatLayer {
         let guest = self.chat.guests().get(Person::of(id));
         let serial = id.uuid().as_u64_pair().0 as u16;
         guest.is_some_and(|guest| reason == LeftReason::Failed || guest.person.user_id(guest.home, serial) != id)
+    }
+
+    /// Readers ask for the names when they begin, so they need no news from before the admission.
+    fn announce_authors(&self, outbox: &mut Outbox) {
+        if self.early.is_none() {
+            outbox.push_back(Output::Notice(Notice::Authors));
+        }
     }
 
     fn notify(&mut self, notice: Notice, outbox: &mut Outbox) {

@@ -58,8 +58,18 @@ pub(crate) fn whom_to_remove(given: &str, chat: &Chat, group: &Group) -> Option<
     Some(match (absent_owner(&name, chat, group).filter(|_| !is_held), guest) {
         (Some(owner), _) => Removable::Member(owner, name),
         (None, Some(guest)) => Removable::Guest(guest),
-        (None, None) => Removable::Named(name),
+        // After groups have met, the register may lack a member whose messages are in the history.
+        (None, None) => match chat.find(given).filter(|_| !is_held && group.register().last_holder(given).is_none()) {
+            Some((id, Role::Member)) if !group.register().is_barred(id) => Removable::Member(id, name),
+            _ => Removable::Named(name),
+        },
     })
+}
+
+/// Returns the name of the member that a name or an id means, if this member knows of its removal.
+pub(crate) fn removed_member(given: &str, chat: &Chat, group: &Group) -> Option<Name> {
+    let (id, _) = chat.find(given)?;
+    group.register().barred().find(|barred| barred.id == id).map(|barred| barred.name.clone())
 }
 
 fn is_member(role: Role) -> bool {

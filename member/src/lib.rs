@@ -6,6 +6,7 @@
 
 mod alerts;
 mod audits;
+mod authors;
 mod call;
 mod chat_layer;
 mod check;

@@ -1,8 +1,8 @@
 //! The settings and the stored data with which a member starts.
 
 use chat::{FileLimits, Record};
-use group::Recovered;
 use group::service::{Machine, Service};
+use group::{Message, Recovered};
 
 use crate::chat_layer::Reading;
 use crate::retention::Limit;
@@ -19,6 +19,9 @@ pub struct Setup {
     pub recovered: Option<Recovered>,
     /// The chat's stored records, in the order in which they were stored.
     pub records: Vec<Record>,
+    /// The latest stored message of each author, with true if a user wrote it.
+    #[doc(hidden)]
+    pub authors: Vec<(Message, bool)>,
     /// The index after which the disk has all entries.
     pub log_base: u64,
     /// The snapshot that the state machine has loaded, or the default if it had none. `None` without a state machine.

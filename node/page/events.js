@@ -38,7 +38,7 @@ const RETRY = 1000;
 const MAX_DISPLACED = 10_000;
 
 /** The changes of the group that show at once. */
-const ABOUT_PEOPLE = ['you', 'joined', 'left', 'renamed', 'leader'];
+const ABOUT_PEOPLE = ['you', 'away', 'joined', 'left', 'renamed', 'leader'];
 
 /** The number of people beyond which arrivals and departures are drawn together, and do not each cause a request. */
 const CROWD = 50;
@@ -142,6 +142,10 @@ const handlers = {
     Object.assign(me, { person, account: account ?? '', isOwner: !guest, isModerator: moderator, hasRecord: devices });
     openReading(person);
     review();
+    for (const name of absent) away.add(name);
+  },
+  /** @param {{ away: string[] }} event */
+  away({ away: absent }) {
     for (const name of absent) away.add(name);
   },
   reply: reply => replies[reply.ref]?.(reply),

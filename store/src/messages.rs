@@ -1,18 +1,19 @@
 //! Messages and their annotations, looked up by id, time or room.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use bytes::Bytes;
 use chat::Annotation;
 use group::service::RecordedRun;
-use group::{HistoryError, Line, Page, TextFilter, Timestamp, extension};
+use group::{HistoryError, Line, Message, Page, TextFilter, Timestamp, extension};
 use history::{Entry, Index, MessageId};
 use rusqlite::{Connection, OptionalExtension as _, params};
 
 use super::columns::{self, ENTRY};
 use super::reader::Reader;
 use super::rooms::{self, End};
+use super::row::Row;
 use super::stranded;
 use super::unsigned::{self, Unsigned};
 use super::worker::Worker;
@@ -20,7 +21,13 @@ use super::worker::Worker;
 /// The condition that the index `annotations` serves.
 pub(super) const IS_ANNOTATION: &str = "session IS NULL AND kind = 'line' AND substr(entry, 5, 24) = ?";
 
-/// See [`Store::messages`](crate::Store::messages). Each lookup uses an index.
+/// The number of latest entries that are searched for authors. No index serves that search, which delays each start.
+const AUTHOR_SEARCH_ENTRIES: u32 = 1_000_000;
+
+/// The most authors that it returns.
+const MAX_AUTHORS: usize = 8192;
+
+/// See [`Store::messages`](crate::Store::messages). Each lookup of messages uses an index.
 #[derive(Clone, Copy)]
 pub struct Messages<'a>(pub(super) &'a Worker<Reader>);
 
@@ -36,6 +43,14 @@ impl Messages<'_> {
         id: MessageId,
     ) -> impl Future<Output = Result<Option<(Line, bool)>, HistoryError>> + Send + use<> {
         self.0.ask(move |reader| reader.damage.note(find(&reader.connection, id)))
+    }
+
+    /// Returns the latest message of each author without its text, and with true if a user wrote it.
+    #[doc(hidden)]
+    pub fn authors(self) -> impl Future<Output = Result<Vec<(Message, bool)>, HistoryError>> + Send + use<> {
+        // The audit finds any damage. A start must not fail for the sake of a name.
+        let unreadable = |_| HistoryError::Disk("the authors in the history cannot be read".into());
+        self.0.ask(move |reader| authors(&reader.connection).map_err(unreadable))
     }
 
     /// Returns a room's messages at one end of a range of indexes. The [filter](chat::RoomList::filter) sees only labels.
@@ -84,8 +99,7 @@ fn find(connection: &Connection, id: MessageId) -> columns::Result<Option<(Line,
     let sql = format!("SELECT {ENTRY} FROM entries WHERE session = ? AND number = ? ORDER BY idx DESC LIMIT 1");
     if let Some(row) = connection.prepare_cached(&sql)?.query(key)?.next()? {
         let row = columns::entry(row)?;
-        let is_by_user =
-            matches!(row.decode().as_deref(), Ok(Entry::Line(say)) if say.author.is_some_and(|it| it.is_user()));
+        let is_by_user = is_by_user(&row);
         return Ok(row.line.map(|message| (Line { index: Some(row.index), message }, is_by_user)));
     }
     let sql = format!("SELECT {} FROM former WHERE session = ? AND number = ?", stranded::COLUMNS);
@@ -97,6 +111,28 @@ pub(super) fn is_in_log(connection: &Connection, id: MessageId) -> columns::Resu
     let key = params![id.session.uuid().into_bytes(), id.number.cast_signed()];
     let mut message = connection.prepare_cached("SELECT 1 FROM entries WHERE session = ? AND number = ?")?;
     Ok(message.exists(key)? || envelope(connection, id)?.is_some())
+}
+
+fn authors(connection: &Connection) -> columns::Result<Vec<(Message, bool)>> {
+    let mut latest = connection.prepare("SELECT idx, from_id FROM entries ORDER BY idx DESC LIMIT ?")?;
+    let mut whole = connection.prepare(&format!("SELECT {ENTRY} FROM entries WHERE idx = ?"))?;
+    let mut rows = latest.query([AUTHOR_SEARCH_ENTRIES])?;
+    let mut ids = BTreeSet::new();
+    let mut authors = Vec::new();
+    while let Some(row) = rows.next()?.filter(|_| ids.len() < MAX_AUTHORS) {
+        if row.get::<_, Option<[u8; 16]>>(1)?.is_some_and(|id| ids.insert(id))
+            && let Some(entry) = whole.query([row.get::<_, i64>(0)?])?.next()?
+        {
+            let entry = columns::entry(entry)?;
+            let is_by_user = is_by_user(&entry);
+            authors.extend(entry.line.map(|message| (Message { text: String::new(), ..message }, is_by_user)));
+        }
+    }
+    Ok(authors)
+}
+
+fn is_by_user(row: &Row) -> bool {
+    matches!(row.decode().as_deref(), Ok(Entry::Line(say)) if say.author.is_some_and(|it| it.is_user()))
 }
 
 /// Authors' clocks may differ, so times are not in the order of the log.

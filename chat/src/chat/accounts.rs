@@ -121,7 +121,7 @@ impl Chat {
             Some(person) => guests.account(guests.successor(person).unwrap_or(person)),
             None => guests.reserved(name),
         };
-        let Some(account) = account else { return self.people.find(name).cloned() };
+        let Some(account) = account else { return self.find_person(name) };
         let id = account.person().user_id(guests.get(account.person())?.home, 0);
         let absent =
             Known { id, name: account.name.clone(), role: Role::Guest, seen: account.created, said_goodbye: false };

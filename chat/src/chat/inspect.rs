@@ -95,7 +95,9 @@ impl Chat {
         if self.guests().reserved(name).is_some() && !self.is_ambiguous(name) {
             return self.resolve(name).map(|known| known.id);
         }
-        let found = self.people.find(name)?;
+        let Some(found) = self.people.find(name) else {
+            return self.find_person(name).map(|author| author.id).filter(|id| self.is_guest(Person::of(*id)));
+        };
         if Name::id_in(name).is_some() || self.people.get(found.id).is_some() {
             return (found.role == Role::Guest).then_some(found.id);
         }
@@ -162,9 +164,11 @@ impl Chat {
         self.resolve(name).is_some_and(|known| self.people.here(&known).is_some())
     }
 
-    /// Returns the names of the people who are known and away: those of accounts, and then the latest first.
+    /// Returns the names of the people who are away, whether this member has met them or only has their messages:
+    /// those of accounts, and then the latest first.
     pub fn away(&self) -> Vec<Name> {
-        let mut away: Vec<_> = self.people.away().collect();
+        let authors = self.absent_authors();
+        let mut away: Vec<_> = self.people.away().chain(&authors).collect();
         away.sort_by_key(|known| std::cmp::Reverse(known.seen));
         let mut listed: BTreeSet<_> = self.people.present().map(|known| known.name.key()).collect();
         let reserved = self.guests().accounts().map(|account| &account.name);

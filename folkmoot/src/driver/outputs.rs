@@ -102,6 +102,7 @@ impl Outputs {
             Output::Notice(Notice::Edited(id, replaced)) => self.readers.push(Update::Edited(id, replaced)),
             Output::Omitted(count) => self.readers.push(Update::Omitted(count)),
             Output::Notice(Notice::Guests) => self.readers.push(Update::Guests),
+            Output::Notice(Notice::Authors) => self.readers.push(Update::Authors),
             Output::Notice(Notice::Pages) => self.readers.push(Update::Pages),
             Output::Notice(Notice::Kept(kept)) => {
                 if !self.replies.handle_attempt(&kept) && kept.state != KeptState::Waiting {

@@ -57,6 +57,9 @@ pub enum Update {
     /// A message replaces these earlier versions, the original first. It usually follows at once, with the same ids in its
     /// [annotation](Annotation::replaces), and then they are [retracted](Self::Retracted).
     Edited(MessageId, Vec<MessageId>),
+    /// The history has brought the names of people who are away.
+    #[doc(hidden)]
+    Authors,
 }
 
 /// The progress of a file, which comes a few times a second.

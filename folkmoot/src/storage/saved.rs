@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chat::Record;
 use group::service::{Charter, Level};
-use group::{Recovered, Restored, extension};
+use group::{Message, Recovered, Restored, extension};
 use history::{Entry, Index, MAX_MESSAGE_BYTES, MessageId, Say, Session};
 use overlay::{Address, Incarnation, PeerId};
 use secure::Identity;
@@ -29,6 +29,8 @@ pub(crate) struct Saved {
     pub(crate) restored: Restored,
     pub(crate) recovered: Recovered,
     pub(crate) records: Vec<Record>,
+    /// The latest message of each author, with true if a user wrote it.
+    pub(crate) authors: Vec<(Message, bool)>,
     pub(crate) charter: Option<Charter>,
     pub(crate) level: Level,
     /// The index after which the disk has all entries.
@@ -39,6 +41,10 @@ impl Saved {
     pub(super) async fn read(found: Found, store: &Store) -> Result<Self, Unusable> {
         let Found { identity, incarnation, durable, first, pool, roster, addresses } = found;
         let recent = recent_messages(store, first, durable.decided).await;
+        let authors = store.messages().authors().await.unwrap_or_else(|error| {
+            warn!(target: LOG_TARGET, %error, "some people who are away cannot be addressed");
+            Vec::new()
+        });
         // Without its records, a member would show retracted messages and admit revoked guests.
         let records = store.records().await.map_err(|error| Unusable::Disk(error.to_string()))?;
         let (epoch, register) = roster.map(|bytes| roster::decode(&bytes)).unwrap_or_default();
@@ -54,6 +60,7 @@ impl Saved {
             restored,
             recovered,
             records,
+            authors,
             charter,
             level,
             log_base: first,

@@ -88,6 +88,9 @@ impl Member {
         let people = People::new(&setup, has_disk, seed, now);
         let mut chat = Chat::new(me, setup.records, now.instant);
         chat.set_file_limits(setup.files);
+        for (message, is_by_user) in setup.authors {
+            chat.note_author(&message, || Some(is_by_user));
+        }
         let work = Work::new(setup.work, seed, machine, setup.service.stopping, now.instant);
         let mut group = Group::with_service(settings, setup.service, now);
         group.enable_extensions();

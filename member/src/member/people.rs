@@ -9,6 +9,7 @@ use overlay::PeerId;
 
 use super::Member;
 use crate::call::CallId;
+use crate::identity;
 use crate::identity::Removable;
 use crate::people::{Context, People};
 use crate::personal::{Changes, Device, Report};
@@ -93,6 +94,9 @@ impl Member {
     ///
     /// See [`KeepError`].
     pub fn keep(&mut self, author: PeerId, to: &str, text: String, now: Now) -> Result<Kept, KeepError> {
+        if let Some(name) = identity::removed_member(to, self.chat(), &self.group) {
+            return Err(KeepError::Removed(name));
+        }
         let id = self.group.next_private_id();
         let kept = self.chat_mut().keep(id, author, to, text.clone(), now)?;
         self.note_sent(id, author, to, text, true, now);

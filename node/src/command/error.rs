@@ -266,7 +266,11 @@ impl CommandError {
             Self::Post(PostError::Reaction(_)) => "bad_reaction",
             Self::Post(PostError::NotAuthor(_)) => "not_author",
             Self::Keep(
-                KeepError::Unknown(_) | KeepError::Revoked(_) | KeepError::Ambiguous(_) | KeepError::Lapsed(_),
+                KeepError::Unknown(_)
+                | KeepError::Revoked(_)
+                | KeepError::Ambiguous(_)
+                | KeepError::Lapsed(_)
+                | KeepError::Removed(_),
             )
             | Self::Away(_) => "unknown_member",
             Self::Keep(KeepError::Ended(_)) => "left",

@@ -64,7 +64,10 @@ impl Attendant {
         self.missed.handle(update, callee, now);
         match update {
             Update::Kept(kept) => self.undelivered.handle_state(kept.id, kept.state),
-            Update::Guests | Update::Moving(_) | Update::Event(Event::Left { .. } | Event::Renamed { .. }) => {
+            Update::Authors
+            | Update::Guests
+            | Update::Moving(_)
+            | Update::Event(Event::Left { .. } | Event::Renamed { .. } | Event::Lagged { .. }) => {
                 let node = self.node.clone();
                 self.away = Some(async move { node.away().await.unwrap_or_default() }.boxed_local());
             }

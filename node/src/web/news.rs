@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use folkmoot::mention::Audience;
-use folkmoot::{Event, Leader, Node, PeerId, Person, Report, Update};
+use folkmoot::{Event, Leader, Name, Node, PeerId, Person, Report, Update};
 use serde_json::json;
 
 use super::journal::Reader;
@@ -86,6 +86,11 @@ impl News {
     pub(super) fn lines(&self) -> impl Iterator<Item = &str> {
         self.leaders.iter().chain(&self.quorum).chain(&self.pages.1).map(String::as_str)
     }
+}
+
+/// Returns the line that names the people who are away.
+pub(super) fn away(names: &[Name]) -> String {
+    line("away", Object([("away", json!(names))]))
 }
 
 #[cfg(test)]

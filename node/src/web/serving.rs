@@ -104,6 +104,7 @@ async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>)
     let mut known = Vec::new();
     while let Some(first) = updates.next().await {
         let mut has_lagged = false;
+        let mut has_new_names = false;
         let mut count = 0;
         for update in std::iter::once(first).chain(updates.all_ready().take(EVENTS_AT_ONCE)) {
             // A flood may have pushed out the news of a revocation.
@@ -115,6 +116,10 @@ async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>)
                 if std::mem::replace(&mut known, accounts()) != known {
                     refresh_audience(server).await;
                 }
+            }
+            if update == Update::Authors {
+                refresh_audience(server).await;
+                has_new_names = true;
             }
             if let Update::Record(person) = update {
                 server.commands.seats.follow_records(Some(person));
@@ -130,6 +135,9 @@ async fn follow(mut updates: Updates, server: &Rc<Server>, changes: &Sender<()>)
         if has_lagged {
             refresh_audience(server).await;
             server.commands.seats.follow_records(None);
+        }
+        if has_new_names && let Ok(names) = server.node.away().await {
+            server.journal.borrow_mut().push(None, super::news::away(&names));
         }
         wake_streams(&server.journal, count > EVENTS_AT_ONCE).await;
     }

@@ -1,5 +1,6 @@
 //! The program as a person and a shell meet it: arguments, consoles, streams, and the script that starts a mesh.
 
+mod addressing;
 mod arguments;
 mod attending;
 mod console;

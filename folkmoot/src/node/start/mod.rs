@@ -204,11 +204,12 @@ fn start_gateway(
 /// Creates the member from what its disk has kept, and dials everybody whom it knows of.
 fn new_member(config: &Config, mesh: &Mesh, seeds: Vec<Address>, mut setup: Setup, saved: Option<Saved>) -> Member {
     let (mut disk, mut remembered) = (None, Vec::new());
-    if let Some(Saved { peers, restored, recovered, records, charter, level, log_base, .. }) = saved {
+    if let Some(Saved { peers, restored, recovered, records, authors, charter, level, log_base, .. }) = saved {
         (disk, remembered) = (Some(restored), [recovered.absent.clone(), peers].concat());
         (setup.recovered, setup.records, setup.service.charter, setup.log_base) =
             (Some(recovered), records, charter, log_base);
         setup.service.level = level;
+        setup.authors = authors;
     }
     let Config { join_timeout, heartbeat, timeout, .. } = *config;
     let (me, name, seed, memory) = (mesh.me().clone(), config.name.clone(), rand::random(), Memory::default());

@@ -1,0 +1,67 @@
+//! Whom a name means, among the people whom this member has met and the authors in its history.
+
+use std::collections::BTreeMap;
+
+use group::{Message, Name};
+use overlay::PeerId;
+
+use super::Chat;
+use crate::id::Person;
+use crate::people::{Known, Role};
+
+impl Chat {
+    /// Notes the author of a message in the history, confirmed or not. `is_by_user` is asked only about a new author.
+    /// Returns true if [`away`](Self::away) may have changed.
+    #[doc(hidden)]
+    pub fn note_author(&mut self, message: &Message, is_by_user: impl FnOnce() -> Option<bool>) -> bool {
+        self.is_absent_person(message.from_id) && self.authors.note(message, is_by_user)
+    }
+
+    /// Returns false for an author whom [`note_author`](Self::note_author) would ignore.
+    #[doc(hidden)]
+    pub fn is_absent_person(&self, id: PeerId) -> bool {
+        id != self.me && self.people.get(id).is_none() && Person::of(id) != Person::HOOK
+    }
+
+    /// Returns whom a name or an id means, apart from accounts. Among absent namesakes, a member with a data directory
+    /// goes first, unless it is removed, and then whoever was heard of last.
+    pub(super) fn find_person(&self, given: &str) -> Option<Known> {
+        let met = self.people.find(given).cloned();
+        if let Some(id) = Name::id_in(given) {
+            return met.or_else(|| self.authors.iter().find(|author| author.id == id).map(|it| self.with_role(it)));
+        }
+        if met.as_ref().is_some_and(|known| self.people.get(known.id).is_some()) {
+            return met;
+        }
+        let key = Name::key_of(given);
+        let authors = self.absent_authors().into_iter().filter(|author| author.name.key() == key);
+        authors
+            .chain(met)
+            .max_by_key(|known| (!self.people.is_removed(known.id), known.role == Role::Member, known.seen))
+    }
+
+    /// Returns the authors whom this member has not met since their latest message.
+    pub(super) fn absent_authors(&self) -> Vec<Known> {
+        // A guest has another id on each visit.
+        let identity = |known: &Known| (Person::of(known.id), (known.role != Role::Guest).then_some(known.id));
+        let mut authors: Vec<_> = self.authors.iter().map(|author| self.with_role(author)).collect();
+        authors.sort_by_key(|author| author.seen);
+        let mut latest: BTreeMap<_, _> = authors.into_iter().map(|author| (identity(&author), author)).collect();
+        for met in self.people.all() {
+            let is_outdated = |author: &Known| author.seen <= met.seen || self.people.get(met.id).is_some();
+            if latest.get(&identity(met)).is_some_and(is_outdated) {
+                latest.remove(&identity(met));
+            }
+        }
+        latest.into_values().collect()
+    }
+
+    /// A message does not say whether a user is a guest, and a new guest URL wipes out the record of who was. From then on
+    /// every such author counts as a guest, whose mail no namesake gets.
+    fn with_role(&self, author: &Known) -> Known {
+        let mut known = author.clone();
+        let is_client = |id: PeerId| self.people.all().any(|met| met.id == id && met.role == Role::User);
+        known.review_role(|id| self.is_guest(Person::of(id)) || self.guests().generation() > 0 && !is_client(id));
+        known
+    }
+}

@@ -1,0 +1,91 @@
+//! A newcomer can address the authors in the history without having met them.
+
+#![cfg(test)]
+
+use mesh_tests::http::Visitor;
+use mesh_tests::places::{eventually, place_of, until_voters};
+use mesh_tests::{Cluster, Event, Launch, Peer};
+use rexpect::process::signal::SIGTERM;
+use serde_json::json;
+use tempfile::TempDir;
+
+use super::attending::{flood, open};
+
+#[test]
+fn a_message_for_an_author_of_long_ago_waits_for_that_identity() {
+    let mut mesh = Cluster::of(["ana"]);
+    let home = tempfile::tempdir().unwrap();
+    for launch in [saved(&mesh, &home, "cy"), saved(&mesh, &home, "eve"), mesh.through_first("dan")] {
+        let author = mesh.start(launch);
+        place_of(author, &author.say("who has a car?"));
+        author.leave();
+    }
+    assert!(mesh.peer("ana").ask(json!({"do": "remove", "name": "eve"})).is("reply"));
+    // Neither the welcome nor a restart shows messages from that far back.
+    flood(mesh.peer("ana"), "chatter", 450);
+
+    let bob = mesh.start(saved(&mesh, &home, "Bob"));
+    place_of(bob, &bob.say("hello"));
+    for name in ["cy", "dan"] {
+        assert_eq!(keep(bob, name, "I do")["state"], "waiting");
+    }
+    assert_eq!(keep(bob, "eve", "I do")["message"], "eve was removed from the group: nothing was sent");
+    assert_eq!(keep(bob, "nobody", "I do")["code"], "unknown_member");
+    bob.leave();
+
+    let mut bob = open(&saved(&mesh, &home, "Bob"));
+    bob.send_line("@da\t").unwrap();
+    mesh.peer("ana").wait("the mention", |event| event.is("message") && event.text("text").trim() == "@dan");
+    bob.process.kill(SIGTERM).unwrap();
+
+    mesh.start(saved(&mesh, &home, "Bob")).ready();
+    mesh.join("cy");
+    mesh.peer("Bob").meets("cy");
+    keep(mesh.peer("Bob"), "cy", "who are you?");
+    assert_eq!(first_private(mesh.peer("cy")), "who are you?");
+    mesh.peer("cy").leave();
+    assert_eq!(first_private(mesh.start(saved(&mesh, &home, "cy"))), "I do");
+    // A member without a data directory has nothing but its name.
+    assert_eq!(first_private(mesh.join("dan")), "I do");
+}
+
+#[test]
+fn the_author_of_an_unconfirmed_message_is_known_on_the_page_and_after_a_restart() {
+    let mut mesh = Cluster::empty();
+    let home = tempfile::tempdir().unwrap();
+    for name in ["ana", "dan", "eve"] {
+        mesh.start(saved(&mesh, &home, name)).ready();
+    }
+    until_voters(&mesh, 3);
+    mesh.peer("dan").stop();
+    mesh.peer("eve").kill();
+    mesh.peer("dan").kill();
+    mesh.start(saved(&mesh, &home, "cy")).ready();
+    mesh.say_to_all("cy", "who has a car?");
+    mesh.peer("cy").kill();
+    mesh.agree();
+
+    for _ in 0..2 {
+        let bob = mesh.start(saved(&mesh, &home, "Bob").with("--web", 0));
+        bob.hears("who has a car?");
+        assert_eq!(bob.ask(json!({"do": "status"}))["quorum"], false);
+        assert_eq!(keep(bob, "cy", "I do")["state"], "waiting");
+        let mut events = Visitor::owner(bob).follow("");
+        let (_, you) = events.until("the names", |event| event["event"] == "you");
+        assert!(you["away"].as_array().unwrap().contains(&json!("cy")), "{you}");
+        bob.kill();
+        eventually("Bob has ended", || !bob.is_live());
+    }
+}
+
+fn saved(mesh: &Cluster, home: &TempDir, name: &str) -> Launch {
+    mesh.through_first(name).with("--data-dir", home.path().join(name).display())
+}
+
+fn keep(from: &Peer, to: &str, text: &str) -> Event {
+    from.ask(json!({"do": "msg", "to": to, "text": text, "keep": true}))
+}
+
+fn first_private(reader: &Peer) -> String {
+    reader.wait("a private message", |event| event.is("private")).text("text")
+}
