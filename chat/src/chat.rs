@@ -286,7 +286,7 @@ impl Chat {
     }
 
     fn review_file(&mut self, file: FileId) {
-        if self.is_withdrawn(file) && !self.uploads.holds(file) {
+        if self.is_unneeded(file) {
             self.actions.notify(Notice::Withdrawn(file));
         }
     }

@@ -76,6 +76,10 @@ impl Hidden {
         self.attached.keys().copied()
     }
 
+    pub(crate) fn file_count(&self) -> usize {
+        self.attached.len()
+    }
+
     /// Returns true if a file is known, and no message brings it.
     pub(crate) fn is_withdrawn(&self, file: FileId) -> bool {
         self.attached.contains_key(&file) && self.bringers(file).next().is_none()

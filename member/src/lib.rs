@@ -45,6 +45,8 @@ pub use crate::call::{Call, CallId};
 pub use crate::chat_layer::Reading;
 pub use crate::claims::confirm_timeout;
 pub use crate::envelope::{TAG_CLOCK, TAG_DEVICES, TAG_PAGING, TAG_RENEWAL, TAG_TAKEOVER, TAG_WORK, envelope_class};
+#[doc(hidden)]
+pub use crate::files::{ExtraCopy, FileDescription, MAX_EXTRA_AGE};
 pub use crate::holdback::FACTS_TIMEOUT;
 pub use crate::identity::Removable;
 pub use crate::incidents::RunCounts;

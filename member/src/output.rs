@@ -136,4 +136,14 @@ pub enum Output {
     /// This leader has begun a takeover for such a command. The driver need not do anything.
     #[doc(hidden)]
     TakeoverBegun,
+    /// A message with a file to look up: see [`Member::handle_file_description`](crate::Member::handle_file_description).
+    #[doc(hidden)]
+    DescribeFile(MessageId),
+    /// A request to take an extra copy of a file of this size, and then to call
+    /// [`Member::handle_extra_copy`](crate::Member::handle_extra_copy).
+    #[doc(hidden)]
+    CopyFile(FileId, u64),
+    /// The driver's copies of these files count among their three, so none of them may give way as an extra one.
+    #[doc(hidden)]
+    PinFiles(Vec<FileId>),
 }

@@ -36,6 +36,9 @@ pub struct Setup {
     pub files: FileLimits,
     /// True if the driver holds files, and the member should replace their lost copies.
     pub repairs_files: bool,
+    /// True if the member should also copy every recent small file, unless its group has fixed voters.
+    #[doc(hidden)]
+    pub takes_extra_copies: bool,
     /// True if the driver checks its files and saved state for rot when the member asks.
     pub audits: bool,
     /// How private messages reach the member's reader.

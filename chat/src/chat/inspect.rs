@@ -73,6 +73,18 @@ impl Chat {
         self.facts.hidden().files()
     }
 
+    /// Returns their number.
+    #[doc(hidden)]
+    pub fn file_count(&self) -> usize {
+        self.facts.hidden().file_count()
+    }
+
+    /// Returns true if a file is withdrawn, and nobody is sending it again through this member.
+    #[doc(hidden)]
+    pub fn is_unneeded(&self, file: FileId) -> bool {
+        self.is_withdrawn(file) && !self.uploads.holds(file)
+    }
+
     /// Returns the messages that bring a file and are not retracted.
     pub fn bringers(&self, file: FileId) -> Vec<MessageId> {
         self.facts.hidden().bringers(file).map(|(id, _)| id).collect()

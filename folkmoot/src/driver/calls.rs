@@ -14,6 +14,7 @@ use group::{
     TextFilter,
 };
 use history::{Index, MessageId};
+use member::FileDescription;
 use overlay::PeerId;
 use secure::Secret;
 use store::Shortage;
@@ -89,6 +90,21 @@ impl Context<'_> {
             Some(storage) => storage.archive().find(id, self.member.group()),
             None => ready(Ok(self.member.group().find_recent(id, usize::MAX))).boxed(),
         }
+    }
+
+    /// Looks up what a message says about its file.
+    pub(super) fn describe_file(&self, id: MessageId) -> BoxFuture<'static, Option<FileDescription>> {
+        let found = self.find(id);
+        let recent = self.member.chat().annotation(id).cloned();
+        let stored = self.outputs.storage.as_ref().map(|storage| storage.archive().0.annotations(vec![id]));
+        Box::pin(async move {
+            let (line, _) = found.await.ok()??;
+            let annotation = match recent {
+                Some(annotation) => annotation,
+                None => stored?.await.ok()?.remove(&id)?,
+            };
+            Some(FileDescription { size: annotation.file?.size, sent_at: line.message.sent_at })
+        })
     }
 
     pub(crate) fn details(&self) -> Details {

@@ -45,6 +45,8 @@ pub(super) enum Input {
     Checked(member::work::CheckRun, Result<(), String>),
     /// The author of the message that was looked up for this request.
     Author(u64, Option<PeerId>),
+    FileDescription(Option<member::FileDescription>),
+    ExtraCopy(member::ExtraCopy),
     Audited(StateAudit),
     /// No input, but something may be due or possible that was not before.
     Wake,

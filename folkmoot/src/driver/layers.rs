@@ -45,6 +45,7 @@ impl Layers {
                 exchange.handle_peer(peer, matches!(change, Extension::Contact(_)));
             }
             Output::DeleteFile(file) => files.remove(file),
+            Output::PinFiles(needed) => files.pin(needed),
             Output::AuditFile(file) => files.request_audit(file),
             Output::Guests(latest) => *guests.lock().unwrap_or_else(PoisonError::into_inner) = latest,
             Output::Rooms(latest) => *rooms.lock().unwrap_or_else(PoisonError::into_inner) = latest,

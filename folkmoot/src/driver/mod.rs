@@ -203,6 +203,8 @@ impl Driver {
             Input::Notice(Notice::TurnDropped { claim, state }) => member.end_run(claim, state, None),
             Input::Served(from, id, done) => member.group_mut().handle_done(from, id, done, now),
             Input::Author(request, author) => member.handle_author(request, author, now),
+            Input::FileDescription(description) => member.handle_file_description(description),
+            Input::ExtraCopy(outcome) => member.handle_extra_copy(outcome),
             Input::Audited(audit) => _ = audit.finish(member),
             Input::HandleDropped => member.leave(now),
             Input::Wake => {}
@@ -356,6 +358,14 @@ impl Driver {
             }
             Output::ListFiles => self.member.handle_files(self.outputs.layers.shared.files.list()),
             Output::CheckFile(file) => self.member.handle_file_check(self.outputs.layers.shared.files.has(file), now),
+            Output::DescribeFile(message) => {
+                let Self { member, inputs, outputs, handlers, monitor, .. } = self;
+                let lookup = Context { member, outputs, handlers, monitor, now }.describe_file(message);
+                inputs.add(lookup.map(Input::FileDescription));
+            }
+            Output::CopyFile(file, size) => {
+                self.inputs.add(self.outputs.layers.shared.files.clone().copy_extra(file, size).map(Input::ExtraCopy));
+            }
             Output::FindAuthor(request, message) => {
                 let Self { member, inputs, outputs, handlers, monitor, .. } = self;
                 let lookup = Context { member, outputs, handlers, monitor, now }.find(message);

@@ -207,6 +207,7 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
 /// Returns the used part of each lasting limit.
 pub(super) fn usage(member: &Member, outputs: &Outputs, now: Now) -> Vec<(Capacity, f64)> {
     let (used, quota) = outputs.layers.shared.files.usage();
+    let used = used.saturating_sub(outputs.layers.shared.files.extra_bytes());
     // A member with a quota of nothing is meant to hold no files.
     let files = (Capacity::Files, used as f64 / quota.max(1) as f64);
     let of_locks = member.keyspace().into_iter().flat_map(|image| locks::usage(&image.keyspace)).collect();

@@ -99,6 +99,7 @@ impl Extras {
         setup.work.check_interval = self.check_interval.unwrap_or(setup.work.check_interval);
         setup.work.program.clone_from(&self.program);
         setup.serves_devices = true;
+        setup.takes_extra_copies = self.is_roaming;
         setup.is_pager = self.pager.is_some();
         setup.announces = self.announces;
         setup.is_headless = self.is_headless || self.is_unattended();

@@ -2,7 +2,10 @@
 //!
 //! Both begin with a [survey] of who holds what, followed by a [placement] of the missing copies. The member only
 //! decides who should copy what. Drivers hold the files, answer the questions about them and move their bytes.
+//!
+//! The laptops of a saved group also take [extras].
 
+mod extras;
 mod placement;
 mod questions;
 mod repair;
@@ -11,16 +14,20 @@ mod survey;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use chat::{FileId, TAG_FILE_REQUEST};
+use chat::{Annotation, Chat, FileId, TAG_FILE_REQUEST};
 use group::extension::Extension;
+use group::{Group, Now};
 use overlay::PeerId;
 
+use self::extras::Extras;
+pub use self::extras::{ExtraCopy, FileDescription, MAX_EXTRA_AGE};
 use self::placement::Placement;
 use self::questions::{File, Questions, Task};
 use self::repair::Repair;
 use self::survey::Survey;
 use crate::output::{Outbox, Output};
 use crate::rpc::{Ended, Rpc};
+use crate::setup::Setup;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Files {
@@ -30,6 +37,8 @@ pub(crate) struct Files {
     uploads: BTreeMap<u64, Upload>,
     /// `None` if the driver has not asked for repairs.
     repair: Option<Repair>,
+    /// `None` unless this is a laptop of a group without fixed voters.
+    extras: Option<Extras>,
 }
 
 #[derive(Clone, Debug)]
@@ -39,9 +48,10 @@ enum Upload {
 }
 
 impl Files {
-    pub(crate) fn new(me: PeerId, has_disk: bool, repairs: bool, seed: u64) -> Self {
-        let repair = repairs.then(|| Repair::new(me, has_disk));
-        Self { has_disk, rpc: Rpc::new(TAG_FILE_REQUEST, seed), uploads: BTreeMap::new(), repair }
+    pub(crate) fn new(me: PeerId, has_disk: bool, setup: &Setup, seed: u64) -> Self {
+        let extras = (has_disk && setup.takes_extra_copies).then(|| Extras::new(setup.files.expiry));
+        let repair = setup.repairs_files.then(|| Repair::new(me, has_disk, extras.is_some()));
+        Self { has_disk, rpc: Rpc::new(TAG_FILE_REQUEST, seed), uploads: BTreeMap::new(), repair, extras }
     }
 
     pub(crate) fn replicate(&mut self, number: u64, id: FileId, size: u64, outbox: &mut Outbox, now: Instant) {
@@ -60,10 +70,22 @@ impl Files {
         {
             repair.schedule(now);
         }
+        match (extension, &mut self.extras) {
+            (Extension::Contact(_), Some(extras)) => extras.schedule(now),
+            (Extension::Annotation(_, tag, content), Some(extras)) => {
+                if let Some(file) = Annotation::decode(*tag, content).and_then(|annotation| annotation.file) {
+                    extras.handle_message(file.id, now);
+                }
+            }
+            _ => {}
+        }
         self.rpc.handle_extension(extension)
     }
 
-    pub(crate) fn handle_list(&mut self, files: Vec<(FileId, u64)>) {
+    pub(crate) fn handle_list(&mut self, files: Vec<(FileId, u64)>, chat: &Chat) {
+        if let Some(extras) = &mut self.extras {
+            extras.handle_list(&files, chat);
+        }
         if let Some(repair) = &mut self.repair {
             repair.handle_list(files.into_iter().map(|(id, size)| File { id, size }).collect());
         }
@@ -72,6 +94,18 @@ impl Files {
     pub(crate) fn handle_check(&mut self, is_held: bool, outbox: &mut Outbox, now: Instant) {
         if let Some(repair) = &mut self.repair {
             repair.handle_check(is_held, &mut Questions::new(&mut self.rpc, Task::Repair, outbox, now));
+        }
+    }
+
+    pub(crate) fn handle_description(&mut self, description: Option<FileDescription>) {
+        if let Some(extras) = &mut self.extras {
+            extras.handle_description(description);
+        }
+    }
+
+    pub(crate) fn handle_extra_copy(&mut self, outcome: ExtraCopy, chat: &Chat, outbox: &mut Outbox) {
+        if let Some(retracted) = self.extras.as_mut().and_then(|extras| extras.handle_copy(outcome, chat)) {
+            outbox.push_back(Output::DeleteFile(retracted));
         }
     }
 
@@ -84,6 +118,12 @@ impl Files {
             self.handle_upload_answer(number, ended, outbox, now);
             return true;
         }
+        if let Some(ended @ Ended { purpose: Task::Extras, .. }) = &ended {
+            if let Some(extras) = &mut self.extras {
+                extras.handle_answer(ended);
+            }
+            return true;
+        }
         let Some(repair) = &mut self.repair else { return false };
         let mut questions = Questions::new(&mut self.rpc, Task::Repair, outbox, now);
         if let Some(ended) = &ended {
@@ -93,8 +133,18 @@ impl Files {
         repair.poll(&mut questions, now)
     }
 
+    /// Does the same for the extra copies.
+    pub(crate) fn poll_extras(&mut self, chat: &Chat, group: &Group, outbox: &mut Outbox, now: Now) -> bool {
+        // A laptop learns only from its group that the voters are fixed. Those are always there, and hold the files.
+        self.extras.take_if(|_| group.charter().is_some());
+        let Some(extras) = &mut self.extras else { return false };
+        extras.poll(chat, &mut Questions::new(&mut self.rpc, Task::Extras, outbox, now.instant), now)
+    }
+
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        self.repair.as_ref().and_then(Repair::poll_timeout).into_iter().chain(self.rpc.poll_timeout()).min()
+        let repair = self.repair.as_ref().and_then(Repair::poll_timeout);
+        let extras = self.extras.as_ref().and_then(Extras::poll_timeout);
+        [repair, extras, self.rpc.poll_timeout()].into_iter().flatten().min()
     }
 
     fn handle_upload_answer(&mut self, number: u64, ended: &Ended<Task>, outbox: &mut Outbox, now: Instant) {

@@ -23,6 +23,7 @@ pub(super) struct File {
 pub(super) enum Task {
     Upload(u64),
     Repair,
+    Extras,
 }
 
 pub(super) struct Questions<'a> {

@@ -7,7 +7,7 @@ use overlay::PeerId;
 
 use super::placement::Placement;
 use super::questions::{File, Questions, Task};
-use super::survey::Survey;
+use super::survey::{FILES_AT_ONCE, Survey};
 use crate::output::Output;
 use crate::rpc::Ended;
 
@@ -21,13 +21,12 @@ const RETRY_DELAY: Duration = Duration::from_secs(30);
 /// The longest such pause.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(3600);
 
-/// The most files in one survey.
-const FILES_AT_ONCE: usize = 256;
-
 #[derive(Clone, Debug)]
 pub(super) struct Repair {
     me: PeerId,
     has_disk: bool,
+    /// True if some of the files may be [extra copies](super::extras).
+    has_extras: bool,
     /// When the next pass begins, unless one is still running then.
     due: Option<Instant>,
     /// The passes since the last change among the members.
@@ -62,8 +61,8 @@ enum Step {
 }
 
 impl Repair {
-    pub(super) fn new(me: PeerId, has_disk: bool) -> Self {
-        Self { me, has_disk, due: None, passes: 0, pass: None }
+    pub(super) fn new(me: PeerId, has_disk: bool, has_extras: bool) -> Self {
+        Self { me, has_disk, has_extras, due: None, passes: 0, pass: None }
     }
 
     /// Notes that copies may be missing, or have become possible.
@@ -94,6 +93,10 @@ impl Repair {
             placement.handle_answer(ended.peer, ended.answer(), questions);
         } else {
             pass.survey.handle_answer(ended.peer, ended.answer());
+            if self.has_extras && pass.survey.is_complete() {
+                let needed = pass.batch.iter().map(|file| file.id).filter(|file| pass.survey.relies_on_own_copy(*file));
+                questions.ask_driver(Output::PinFiles(needed.collect()));
+            }
         }
     }
 

@@ -1,10 +1,13 @@
 //! Which of the other members hold which files. A peer that does not answer counts neither as a holder nor as a candidate.
 
 use chat::FileId;
-use chat::file::{Copies, Holdings, rank};
+use chat::file::{COPIES, Copies, Holdings, rank};
 use overlay::PeerId;
 
 use super::questions::Questions;
+
+/// The most files in one survey.
+pub(super) const FILES_AT_ONCE: usize = 256;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Survey {
@@ -60,6 +63,16 @@ impl Survey {
         }
         lacking.sort_by_cached_key(|candidate| rank(file, candidate.peer, candidate.has_disk));
         Spread { copies, lacking, is_partial: self.answers.len() < self.asked }
+    }
+
+    pub(super) fn has_holder(&self, file: FileId) -> bool {
+        self.answers.iter().any(|(_, holdings)| holdings.files.contains(&file))
+    }
+
+    /// Returns true if another holder would ask this member for a copy, were it not for the one on its disk.
+    pub(super) fn relies_on_own_copy(&self, file: FileId) -> bool {
+        let on_disk = self.answers.iter().filter(|(_, holdings)| holdings.has_disk && holdings.files.contains(&file));
+        self.has_holder(file) && on_disk.count() < COPIES
     }
 
     /// Returns true if this member is the first in line among the holders of a file.

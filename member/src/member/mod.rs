@@ -23,7 +23,7 @@ use crate::chat_layer::{ChatLayer, Reading};
 use crate::claims::Claims;
 use crate::edits::Edits;
 use crate::embargo::Embargo;
-use crate::files::Files;
+use crate::files::{ExtraCopy, FileDescription, Files};
 use crate::guards::Guards;
 use crate::holdback;
 use crate::identity::{self, Removable};
@@ -86,6 +86,7 @@ impl Member {
         let has_keyspace = setup.keyspace.is_some();
         setup.service.has_keyspace = has_keyspace;
         let people = People::new(&setup, has_disk, seed, now);
+        let files = Files::new(me, has_disk, &setup, seed);
         let mut chat = Chat::new(me, setup.records, now.instant);
         chat.set_file_limits(setup.files);
         for (message, is_by_user) in setup.authors {
@@ -122,7 +123,7 @@ impl Member {
             edits: Edits::new(has_disk, seed),
             operations: Operations::default(),
             takeovers: Takeovers::new(seed),
-            files: Files::new(me, has_disk, setup.repairs_files, seed),
+            files,
             audits: (has_disk && setup.audits).then(|| Audits::new(seed, now.instant)),
             removals: Removals::default(),
             retention: setup.keep.map(Retention::new),
@@ -304,12 +305,24 @@ impl Member {
         if let Some(audits) = &mut self.audits {
             audits.handle_list(&files);
         }
-        self.files.handle_list(files);
+        self.files.handle_list(files, self.chat.get());
     }
 
     /// Takes the answer to [`Output::CheckFile`].
     pub fn handle_file_check(&mut self, is_held: bool, now: Now) {
         self.files.handle_check(is_held, &mut self.outbox, now.instant);
+    }
+
+    /// Takes the answer to [`Output::DescribeFile`], which is `None` if this member cannot read that message.
+    #[doc(hidden)]
+    pub fn handle_file_description(&mut self, description: Option<FileDescription>) {
+        self.files.handle_description(description);
+    }
+
+    /// Takes the outcome of an [`Output::CopyFile`].
+    #[doc(hidden)]
+    pub fn handle_extra_copy(&mut self, outcome: ExtraCopy) {
+        self.files.handle_extra_copy(outcome, self.chat.get(), &mut self.outbox);
     }
 
     /// Returns the group, for its inputs and commands. Only the member may poll it.
@@ -431,6 +444,7 @@ impl Member {
             || self.operations.poll(work, group, outbox, now)
             || self.takeovers.poll(group, outbox, now)
             || self.files.poll(outbox, now.instant)
+            || self.files.poll_extras(chat.get(), group, outbox, now)
             || self.with_people(now, People::poll);
         if !has_worked {
             let Self { group, replica, retention, outbox, .. } = self;

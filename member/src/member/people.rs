@@ -9,8 +9,7 @@ use overlay::PeerId;
 
 use super::Member;
 use crate::call::CallId;
-use crate::identity;
-use crate::identity::Removable;
+use crate::identity::{self, Removable};
 use crate::people::{Context, People};
 use crate::personal::{Changes, Device, Report};
 

@@ -103,6 +103,8 @@ pub(crate) enum Input {
     Paged(member::CallId, bool),
     /// The time for copying a file of this size is over.
     Copied(FileId, u64),
+    /// The same for an extra copy.
+    CopiedExtra(FileId, u64),
     /// The answer to a peer's request to keep a file is due.
     ReportCopy {
         to: PeerId,

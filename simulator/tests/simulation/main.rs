@@ -5,6 +5,7 @@ mod basics;
 mod catching_up;
 mod costs;
 mod disks;
+mod extra_copies;
 mod files;
 mod hostile;
 mod laptops;

@@ -3,6 +3,7 @@
 mod advice;
 mod demo;
 mod dev;
+mod extra_copies;
 mod laptops;
 mod lost_laptops;
 mod new_secret;

@@ -10,8 +10,8 @@ use tracing::warn;
 use transport::runtime;
 
 use super::Files;
+use super::copying::{Purpose, pull_copy};
 use super::holders::survey;
-use super::serve::pull_copy;
 
 const LOG_TARGET: &str = "node::transfer::files::audit";
 
@@ -48,7 +48,8 @@ async fn replace_damaged(files: &Arc<Files>) {
             if !files.blobs.is_damaged(id) {
                 continue;
             }
-            let pull = move |files: &Files| runtime::block_on(pull_copy(files, id, &AtomicU64::default()));
+            let pull =
+                move |files: &Files| runtime::block_on(pull_copy(files, id, Purpose::Needed, &AtomicU64::default()));
             if files.transfer(&files.writes, pull).await.is_ok() {
                 warn!(target: LOG_TARGET, file = %id, "a damaged copy of a file is replaced from another member");
             }

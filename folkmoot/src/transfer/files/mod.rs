@@ -5,6 +5,7 @@
 
 mod audit;
 mod blobs;
+mod copying;
 mod error;
 mod holders;
 mod pull;
@@ -28,9 +29,11 @@ use chat::file::{Attachment, CHUNK_BYTES, FileName, MAX_FILE_BYTES, Manifest};
 use futures::channel::oneshot;
 use futures::future::select;
 use futures::{Stream, StreamExt as _};
+use member::ExtraCopy;
 use transport::runtime;
 
 pub(crate) use self::blobs::BlobStore;
+use self::copying::{Copies, Purpose};
 pub use self::error::FileError;
 use self::pull::Pull;
 use crate::transfer::exchange::Exchange;
@@ -48,6 +51,7 @@ pub(crate) struct Files {
     /// Separate limits, so that slow downloads cannot block replication.
     reads: Turns,
     writes: Turns,
+    copies: Copies,
     /// True once this member has been found to lack no copy that it has room for.
     was_complete: AtomicBool,
     /// The files that this member was asked to copy, but had no room for.
@@ -68,6 +72,7 @@ impl Files {
             exchange,
             reads: Turns::new(),
             writes: Turns::new(),
+            copies: Copies::default(),
             was_complete: AtomicBool::new(false),
             refused: Mutex::default(),
         });
@@ -99,6 +104,35 @@ impl Files {
         // The size only lets a full member refuse early. It learns the true one from the manifest.
         runtime::spawn_on_event_loop(holders::hand_over(self.exchange.clone(), id, size.unwrap_or(0)));
         true
+    }
+
+    /// Takes an extra copy of a file, if there is room to spare.
+    pub(crate) async fn copy_extra(self: Arc<Self>, id: FileId, size: u64) -> ExtraCopy {
+        if self.has(id) {
+            return ExtraCopy::Stored;
+        }
+        // The audit replaces a damaged copy.
+        if self.has_expired(id) || self.blobs.is_damaged(id) {
+            return ExtraCopy::Unwanted;
+        }
+        // Asking for the free space may block.
+        let begun = runtime::spawn_blocking(move || {
+            self.blobs.has_spare_room(size).then(|| copying::begin(&self, id, size, Purpose::Extra(size)))?
+        });
+        let Ok(Some(copy)) = begun.await else { return ExtraCopy::Failed };
+        if copy.is_stored.await { ExtraCopy::Stored } else { ExtraCopy::Failed }
+    }
+
+    /// Makes any extra copies among these files ordinary ones.
+    pub(crate) fn pin(&self, files: Vec<FileId>) {
+        let blobs = self.blobs.clone();
+        let pin_all = move || files.into_iter().for_each(|id| blobs.pin(id));
+        runtime::spawn_on_event_loop(async move { drop(runtime::spawn_blocking(pin_all).await) });
+    }
+
+    /// Returns the bytes of the quota that extra copies would give up.
+    pub(crate) fn extra_bytes(&self) -> u64 {
+        self.blobs.extra_bytes()
     }
 
     pub(crate) fn request_audit(&self, id: FileId) {
@@ -196,6 +230,7 @@ impl Files {
             if manifest.size() != size {
                 return Err(FileError::Source(io::Error::other("its size changed while it was read")));
             }
+            files.blobs.pin(manifest.id());
             incoming.finish(&manifest)?;
             Ok(stored(Attachment::new(&manifest, name, &start.unwrap_or_default())))
         })

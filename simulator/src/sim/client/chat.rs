@@ -66,7 +66,7 @@ impl Client<'_, '_> {
         Some(())
     }
 
-    fn retract(&mut self, run: u32, id: MessageId) {
+    pub(super) fn retract(&mut self, run: u32, id: MessageId) {
         self.driver.invariants().retractions.note_made(run, id);
         let done = self.driver.call_member(|it, now| it.chat_mut().retract(id, &Annotation::default(), now.instant));
         self.driver.check(done.map(drop).map_err(|full| format!("freed space: {full}")));

@@ -6,6 +6,7 @@ use bytes::{Buf as _, Bytes};
 use chat::file::{Copying, Holdings, Request};
 use chat::{FileId, TAG_ANSWER};
 use history::MessageId;
+use member::{ExtraCopy, FileDescription};
 use overlay::PeerId;
 
 use super::Driver;
@@ -38,6 +39,32 @@ impl Driver<'_> {
     pub(super) fn check_file(&mut self, file: FileId) {
         let is_held = self.has_file(file);
         self.call_member(|member, now| member.handle_file_check(is_held, now));
+    }
+
+    pub(super) fn delete_file(&mut self, file: FileId) {
+        self.process.application.files.remove(&file);
+        if let Some(disk) = self.disks.get_mut(self.process.info.id) {
+            disk.contents_mut().files.remove(&file);
+        }
+    }
+
+    pub(super) fn describe_file(&mut self, message: MessageId) {
+        let file = self.process.member().chat().annotation(message).and_then(|annotation| annotation.file.clone());
+        let found = self.group().find(message).zip(file);
+        let description = found.map(|(line, file)| FileDescription { size: file.size, sent_at: line.message.sent_at });
+        self.call_member(|member, _| member.handle_file_description(description));
+    }
+
+    pub(super) fn begin_extra_copy(&mut self, file: FileId, size: u64) {
+        self.input_after(Duration::from_millis(size / BYTES_A_MILLISECOND), Input::CopiedExtra(file, size));
+    }
+
+    pub(super) fn finish_extra_copy(&mut self, file: FileId, size: u64) {
+        if self.others.workload(self.host()).has_room_for_files {
+            self.finish_copy(file, size);
+        }
+        let outcome = if self.has_file(file) { ExtraCopy::Stored } else { ExtraCopy::Failed };
+        self.step_member(|member, _| member.handle_extra_copy(outcome));
     }
 
     /// Looks up who sent a file.

@@ -103,6 +103,7 @@ impl Driver<'_> {
             Input::RecordsSynced => self.step_member(|member, now| member.handle_records_synced(true, now)),
             Input::Paged(call, is_done) => self.step_member(|member, now| member.handle_paged(call, is_done, now)),
             Input::Copied(file, size) => self.finish_copy(file, size),
+            Input::CopiedExtra(file, size) => self.finish_extra_copy(file, size),
             Input::ReportCopy { to, request, file } => self.report_copy(to, request, file),
             Input::Patience(links) => self.step(|group, now| group.handle_patience(&links, now)),
             Input::DiskProgress(synced_in) => {

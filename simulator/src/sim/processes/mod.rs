@@ -39,6 +39,8 @@ pub(crate) struct Processes {
     founders: Option<Vec<HostId>>,
     /// True if new processes replace lost copies of files.
     pub(super) repairs_files: bool,
+    /// True if they also copy every recent small file.
+    pub(super) takes_extra_copies: bool,
     pub(super) serves_devices: bool,
 }
 
@@ -209,6 +211,7 @@ impl Processes {
         setup.serves_devices = self.serves_devices;
         setup.is_pager = workload.pager.is_some();
         setup.repairs_files = self.repairs_files;
+        setup.takes_extra_copies = self.takes_extra_copies;
         if let Some(disk) = disk {
             (setup.recovered, setup.records, setup.log_base) = (Some(disk.recovered()), disk.records(), disk.log.base);
         }

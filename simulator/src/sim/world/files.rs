@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use chat::FileId;
+use history::MessageId;
 
 use super::World;
 use crate::invariants::copies::Store;
@@ -14,6 +15,11 @@ impl World {
         self.processes.repairs_files = true;
     }
 
+    /// Makes them copy every recent small file too, as the laptops of a saved group do.
+    pub fn take_extra_copies(&mut self) {
+        self.processes.takes_extra_copies = true;
+    }
+
     /// Says whether a host's quota has room for further files.
     pub fn set_room_for_files(&mut self, host: HostId, has_room: bool) {
         self.log(format_args!("{host} has room for files: {has_room}"));
@@ -23,6 +29,16 @@ impl World {
     /// Sends a file, if the process is an unpaused member. A copy takes a second for each megabyte.
     pub fn send_file(&mut self, host: HostId, size: u64) -> Option<FileId> {
         self.command(host, |client| client.send_file(size))?
+    }
+
+    /// Sends the message for a file that a host holds.
+    pub fn announce_file(&mut self, host: HostId, file: FileId) -> Option<MessageId> {
+        self.command(host, |client| client.announce_file(file))?
+    }
+
+    /// Retracts the messages that bring a file.
+    pub fn retract_file(&mut self, host: HostId, file: FileId) -> Option<()> {
+        self.command(host, |client| client.retract_file(file))?
     }
 
     /// Returns the running hosts that hold a file.

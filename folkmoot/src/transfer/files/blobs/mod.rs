@@ -1,10 +1,11 @@
 //! The files that this member holds: in `files/` of its data directory, or else in memory. Most calls here block.
 //!
 //! On disk a file is `ID` with its content and `ID.manifest`. A copy under way is `ID.part`, and the empty `ID.expired`
-//! marks a file that this member does not take again. `ID.damaged` is a rotten copy that awaits its replacement. No other
-//! name is ever used, so nothing that a peer sends becomes a path.
+//! marks a file that this member does not take again. `ID.damaged` is a rotten copy that awaits its replacement, and the
+//! empty `ID.extra` marks an [extra] copy. No other name is ever used, so nothing that a peer sends becomes a path.
 
 mod damage;
+mod extra;
 mod incoming;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -54,6 +55,8 @@ struct State {
     /// The copies that may have been left unfinished.
     parts: BTreeSet<FileId>,
     expired: BTreeSet<FileId>,
+    /// The files that are marked as extra copies, each with the bytes that it takes while it is held or on its way in.
+    extra: BTreeMap<FileId, u64>,
     /// The files whose copies are set aside, and not replaced yet.
     damaged: BTreeSet<FileId>,
     /// The files that no longer count, and are still on the disk.
@@ -84,11 +87,15 @@ impl BlobStore {
                 "" => state.held.extend(entry.metadata().ok().map(|metadata| (id, Held::on_disk(&metadata)))),
                 "part" => _ = state.parts.insert(id),
                 "expired" => _ = state.expired.insert(id),
+                "extra" => _ = state.extra.insert(id, 0),
                 "damaged" => _ = state.damaged.insert(id),
                 _ => {}
             }
         }
         state.damaged.retain(|id| !state.held.contains_key(id));
+        for (id, bytes) in &mut state.extra {
+            *bytes = state.held.get(id).map_or(0, |held| charge(held.size()));
+        }
         state.used = state.held.values().map(|held| charge(held.size())).sum();
         let quota = quota.unwrap_or(if directory.is_some() { DISK_QUOTA } else { MEMORY_QUOTA });
         let audits = async_channel::bounded(MAX_AUDITS);
@@ -190,6 +197,7 @@ impl BlobStore {
             // Not recursively: a data directory that was deleted must not come back as an empty one.
             let _ = store::platform::create_private_directory(directory);
             self.remove_abandoned();
+            self.make_room();
         }
         Incoming::open(self, name, copy.is_some(), reserved)
     }
@@ -206,6 +214,7 @@ impl BlobStore {
         state.used -= held.as_ref().map_or(0, |held| charge(held.size()));
         state.incoming.entry(id).and_modify(|is_wanted| *is_wanted = false);
         let is_marked = if has_expired { state.expired.insert(id) } else { state.expired.remove(&id) };
+        let is_marked = state.extra.remove(&id).is_some() || is_marked;
         let is_on_disk =
             self.has_disk() && (state.parts.remove(&id) | state.damaged.remove(&id) | held.is_some() | is_marked);
         is_on_disk && state.doomed.insert(id) && state.doomed.len() == 1
@@ -223,13 +232,17 @@ impl BlobStore {
                 fs::remove_file(path(".expired"))
             };
             let part = (!self.state().incoming.contains_key(&id)).then_some(".part");
-            ["", ".manifest", ".damaged"].into_iter().chain(part).for_each(|suffix| _ = fs::remove_file(path(suffix)));
+            ["", ".manifest", ".damaged", ".extra"]
+                .into_iter()
+                .chain(part)
+                .for_each(|suffix| _ = fs::remove_file(path(suffix)));
         }
     }
 
     fn check_room(&self, wanted: u64) -> Result<MutexGuard<'_, State>, FileError> {
         let state = self.state();
-        let (free, quota) = (self.quota.saturating_sub(state.used), self.quota);
+        let quota = self.quota;
+        let free = quota.saturating_sub(state.used.saturating_sub(state.extra_bytes()));
         match wanted {
             _ if wanted > MAX_FILE_BYTES => Err(FileError::TooLarge(wanted)),
             _ if charge(wanted) > free => Err(FileError::Quota { wanted, free, quota, has_disk: self.has_disk() }),
