@@ -5,7 +5,6 @@ use std::fs;
 use mesh_tests::places::{eventually, history, place_of};
 use mesh_tests::{Cluster, Launch, PATIENCE};
 use rexpect::session::spawn_command;
-use serde_json::json;
 
 use super::{OFFLINE, User, assert_says};
 
@@ -42,6 +41,28 @@ fn a_laptop_that_missed_two_secrets_rejoins_through_a_newcomer_without_a_quorum(
     assert_says(&invited(&ben, mesh.launch("ben"), &first).switch("--rejoin").run(), 2, "has an old secret");
     mesh.start(ben.open(mesh.launch("ben"))).say("after");
     mesh.peer("dan").hears("after");
+}
+
+#[test]
+fn after_a_takeover_the_others_rejoin_but_the_lost_laptop_cannot() {
+    let [ana, ben, cy] = [(); 3].map(|()| User::new());
+    let mut mesh = Cluster::empty();
+    let old = mesh.start(cy.open(mesh.launch("cy")).switch("--new")).ready().text("invitation");
+    let away = mesh.start(invited(&ben, mesh.launch("ben"), &old));
+    place_of(away, &away.say("before"));
+    away.leave();
+    let left = mesh.start(invited(&ana, mesh.launch("ana"), &old));
+    place_of(left, &left.say("meanwhile"));
+    mesh.peer("cy").kill();
+    mesh.peer("ana").wait("no quorum", |event| event.is("quorum") && event["held"] == false);
+    assert_says(&ana.run("remove cy --lost"), 0, "--new-secret");
+    mesh.peer("ana").leave();
+    let new = mesh.start(ana.open(mesh.launch("ana")).switch("--new-secret")).ready().text("invitation");
+
+    let back = mesh.start(invited(&ben, mesh.launch("ben"), &new).switch("--rejoin"));
+    back.hears("meanwhile");
+    place_of(back, &back.say("after"));
+    assert_says(&invited(&cy, mesh.launch("cy"), &new).switch("--rejoin").run(), 7, "removed this member");
 }
 
 #[test]
@@ -152,12 +173,6 @@ fn an_observer_follows_fixed_voters_to_their_new_secret_but_cannot_make_one() {
     let observer = mesh.start(invited(&ana, mesh.launch("ana"), &invitation()).switch("--rejoin"));
     assert_eq!(observer.id(), id);
     place_of(observer, &observer.say("after"));
-    observer.leave();
-
-    assert!(mesh.peer("server").ask(json!({"do": "remove", "name": "ana"})).is("reply"));
-    let secret = ana.saved(mesh.group()).join("secret");
-    fs::rename(secret.with_extension("old"), &secret).unwrap();
-    assert_says(&invited(&ana, mesh.launch("ana"), &invitation()).switch("--rejoin").run(), 7, "removed this member");
 }
 
 fn invited(user: &User, launch: Launch, invitation: &str) -> Launch {
