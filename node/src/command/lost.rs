@@ -39,7 +39,8 @@ fn explain(error: GiveUpError, complete: impl FnOnce(String) -> String) -> Comma
         GiveUpError::NotRemoved(error) => error.into(),
         GiveUpError::Ambiguous(name) => CommandError::Ambiguous(name),
         GiveUpError::Awaited(voters) => CommandError::StillAwaited(complete(format!(
-            "the group still waits for {}: if they are gone for good too, use `remove NAME --lost` for each",
+            "the group still waits for {}: repeat the command when they are back, or use `remove NAME --lost` for \
+             each that is gone for good",
             list(&voters)
         ))),
         GiveUpError::OldLeader { leader, missing } => {
