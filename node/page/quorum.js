@@ -4,6 +4,7 @@
 import { $, ask, button, make, warn } from './dom.js';
 import { leader, me } from './group.js';
 import { attempt, refresh } from './log.js';
+import { giveUp } from './lost.js';
 import { list } from './text.js';
 
 export let hasQuorum = true;
@@ -32,12 +33,13 @@ export function noteVoters(status) {
 function display() {
   const isRoutine = !hasQuorum && hasFixedVoters === false;
   const mayTakeOver = awaited.length > 0 && me.isOwner && leader() === me.name;
-  const way = mayTakeOver ? button(isRoutine ? 'Gone for good?' : 'Go on without them', () => takeOver(awaited), '') : '';
+  const way = mayTakeOver ? button('Go on without them', () => takeOver(awaited), '') : '';
+  const lost = awaited.length > 0 && me.isOwner ? button('Lost a laptop?', () => giveUp(awaited), '') : '';
   const votes = awaited.length ? ` (no vote from ${list(awaited)})` : '';
   const who = `${list(awaited) || 'the others'} ${awaited.length === 1 ? 'is' : 'are'}`;
   warn('quorum', ...(!hasQuorum && hasFixedVoters ? [`No quorum: lines are shown but not confirmed${votes}`, way] : []));
   $('#awaited').hidden = !isRoutine;
-  $('#awaited').replaceChildren(...(isRoutine ? [`chat works; messages get their numbers when ${who} back`, way] : []));
+  $('#awaited').replaceChildren(...(isRoutine ? [`chat works; messages get their numbers when ${who} back`, lost, way] : []));
   document.body.classList.toggle('awaiting', isRoutine);
 }
 
