@@ -58,6 +58,8 @@ pub enum Capacity {
     OnceKeys,
     /// The unread private messages that this member keeps for one guest, or for all.
     Unread,
+    /// The messages that wait for a quorum, by their number or their bytes.
+    Unconfirmed,
 }
 
 /// Returns the part of a limit that is used.

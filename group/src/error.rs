@@ -98,7 +98,10 @@ pub enum SayError {
 
 /// The backlog of unconfirmed lines is full: 1,000 lines or 1 MiB, and without a quorum 10,000 or 4 MiB.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
-#[error("a thousand lines, or 1 MiB, wait to be confirmed: nothing was said; try again when there is a quorum")]
+#[error(
+    "the room for unconfirmed messages is full, so nothing was sent: if `status` names missing voters, bring them \
+     back, or type @takeover if they are gone for good; then try again"
+)]
 pub struct BacklogFull;
 
 /// The reasons why an entry was not appended, or has no known place.

@@ -213,8 +213,11 @@ pub(super) fn usage(member: &Member, outputs: &Outputs, now: Now) -> Vec<(Capaci
     let of_locks = member.keyspace().into_iter().flat_map(|image| locks::usage(&image.keyspace)).collect();
     let once_keys = (Capacity::OnceKeys, member.group().run_key_usage(now));
     let unread = (Capacity::Unread, member.unread_usage());
+    // With a quorum, a flood fills the pool only for a moment.
+    let percent = if member.group().has_quorum() { 0 } else { member.group().pool_usage() };
+    let unconfirmed = (Capacity::Unconfirmed, f64::from(percent) / 100.0);
     [
-        vec![files, once_keys, unread, (Capacity::Removals, member.group().register().usage())],
+        vec![files, once_keys, unread, unconfirmed, (Capacity::Removals, member.group().register().usage())],
         member.chat().usage(),
         of_locks,
     ]

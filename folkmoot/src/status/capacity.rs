@@ -99,6 +99,12 @@ pub fn describe(capacity: Capacity) -> (&'static str, &'static str, &'static str
             "the group's once-keys of one hour",
             "claim fewer keys, or run frequent work as a job; at the limit, `run --once` refuses new keys",
         ),
+        Capacity::Unconfirmed => (
+            "unconfirmed",
+            "unconfirmed messages",
+            "bring back the missing voters that `status` names, or type @takeover if they are gone for good; at the \
+             limit, new messages are refused",
+        ),
         _ => ("other", "something else", "see the limits in the manual"),
     }
 }
