@@ -29,6 +29,7 @@ pub mod file;
 pub mod fuzz;
 mod gossip;
 mod guests;
+mod handle;
 mod hidden;
 mod hooks;
 mod id;
@@ -56,6 +57,8 @@ pub use crate::edits::EditError;
 pub use crate::fact::Receipt;
 pub use crate::feed::Verdict;
 pub use crate::guests::{Bearer, Guest, Guests, SecretTag};
+#[doc(hidden)]
+pub use crate::handle::MessageHandle;
 pub use crate::hooks::{Hook, HookError};
 pub use crate::id::{FileId, HookId, MessageKey, ParseIdError, Person, Token};
 pub use crate::limits::{Capacity, Full};

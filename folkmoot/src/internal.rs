@@ -3,10 +3,13 @@
 //! These items, like the methods marked `#[doc(hidden)]`, may change in any release. That is safe for `node`, which
 //! depends on exactly this version.
 
+pub use chat::MessageHandle;
+
 pub use crate::admission::{input, private_file};
 pub use crate::clients::budget::Budget;
 pub use crate::clients::descriptors;
 pub use crate::node::devices::Connected;
+pub use crate::node::unnumbered::Pooled;
 pub use crate::node::upload::{Offer, Stored};
 pub use crate::node::visitor::Visitor;
 pub use crate::platform::{free_space, other_owner, set_mode};

@@ -1,10 +1,14 @@
-//! Searches by [`Pattern`], on the thread that searches.
+//! Searches by [`Pattern`] or by handle, on the thread that searches.
 
+use chat::MessageHandle;
 use group::{HistoryError, Page, Pattern};
+use history::{MessageId, Session};
+use rusqlite::Connection;
+use uuid::Uuid;
 
 use super::search::Searcher;
-use super::stranded;
 use super::worker::Worker;
+use super::{columns, stranded};
 
 /// See [`Store::patterns`](crate::Store::patterns).
 #[derive(Clone, Copy)]
@@ -42,4 +46,30 @@ impl Patterns<'_> {
     ) -> impl Future<Output = Result<Page, HistoryError>> + Send + use<> {
         self.0.ask(move |searcher| stranded::search(&searcher.history, &pattern, limit))
     }
+
+    /// Returns the stored messages that have a handle, including those that a merge has displaced.
+    #[doc(hidden)]
+    pub fn with_handle(
+        self,
+        handle: MessageHandle,
+    ) -> impl Future<Output = Result<Vec<MessageId>, HistoryError>> + Send + use<> {
+        self.0.ask(move |searcher| searcher.damage.note(with_handle(&searcher.history, handle)))
+    }
+}
+
+/// Scans the index `messages`, which holds the ids without the texts.
+fn with_handle(connection: &Connection, handle: MessageHandle) -> columns::Result<Vec<MessageId>> {
+    let sql =
+        "SELECT session, number FROM entries WHERE session IS NOT NULL UNION ALL SELECT session, number FROM former";
+    let mut statement = connection.prepare_cached(sql)?;
+    let mut rows = statement.query([])?;
+    let mut found = Vec::new();
+    while let Some(row) = rows.next()? {
+        let session = Session::new(Uuid::from_bytes(row.get(0)?));
+        let id = MessageId { session, number: row.get::<_, i64>(1)?.cast_unsigned() };
+        if MessageHandle::of(id) == handle {
+            found.push(id);
+        }
+    }
+    Ok(found)
 }

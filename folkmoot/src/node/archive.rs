@@ -315,7 +315,7 @@ impl Archive<'_> {
     }
 
     /// Adds the annotations to some lines, and says which of them are hidden.
-    async fn reveal(self, lines: Vec<Line>) -> Result<Vec<(Post, Option<Hidden>)>, HistoryError> {
+    pub(super) async fn reveal(self, lines: Vec<Line>) -> Result<Vec<(Post, Option<Hidden>)>, HistoryError> {
         let ids = lines.iter().map(|line| line.message.id).collect();
         let stored = self.0.call(|cx| Some(cx.outputs.storage.as_ref()?.archive().0.annotations(ids))).await?;
         let mut stored = OptionFuture::from(stored).await.transpose()?.unwrap_or_default();
@@ -344,7 +344,7 @@ impl Archive<'_> {
 
 /// Keeps the first message with each key, since repeats are recorded only once they are confirmed. A message that was
 /// confirmed between two steps of a read also comes twice, and keeps the copy with its index.
-fn drop_repeats(posts: &mut Vec<Post>) {
+pub(super) fn drop_repeats(posts: &mut Vec<Post>) {
     let mut seen: BTreeSet<_> =
         posts.iter().filter_map(|post| post.line.index.and(Some(post.line.message.id))).collect();
     let mut keys = BTreeSet::new();

@@ -17,6 +17,7 @@ mod removal;
 mod rooms;
 mod speaker;
 mod start;
+pub(crate) mod unnumbered;
 mod unseen;
 pub(crate) mod upload;
 pub(crate) mod visitor;

@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::path::PathBuf;
 use std::str::FromStr;
 
+use folkmoot::internal::MessageHandle;
 use folkmoot::{Index, Level, MessageId, Name, RoomChange, text};
 
 /// The arguments of a command, in the form of a front end: programs name them, and a person types them in their order.
@@ -69,6 +70,8 @@ pub(crate) enum Target {
     Id(MessageId),
     /// Its index, for people.
     Index(Index),
+    /// Its handle, which terminals show while it has no index.
+    Handle(MessageHandle),
     /// The last one that the person wrote.
     OwnLast,
 }
@@ -78,8 +81,12 @@ impl FromStr for Target {
 
     fn from_str(given: &str) -> Result<Self, String> {
         let index = || given.trim_start_matches('#').parse().ok().and_then(Index::new).map(Self::Index);
-        given.parse().ok().map(Self::Id).or_else(index).ok_or_else(|| {
-            format!("`{}` is no message: give its id, or its number in the history, such as #12", text::quote(given))
+        let handle = || MessageHandle::parse(given).map(Self::Handle);
+        given.parse().ok().map(Self::Id).or_else(index).or_else(handle).ok_or_else(|| {
+            format!(
+                "`{}` is no message: give its id, a number such as #12, or a handle such as %kqxvtr",
+                text::quote(given)
+            )
         })
     }
 }

@@ -7,6 +7,7 @@ use folkmoot::{
 use super::arguments::Target;
 use super::durability::has_disk_failed;
 use super::error::CommandError;
+use super::handles;
 use super::messages::posts;
 use super::paging::MAX_LINES;
 use super::reply::{Outcome, Reply};
@@ -104,6 +105,7 @@ impl<'a> Author<'a> {
                     .map(|post| post.line.message.id)
                     .ok_or_else(|| CommandError::NoMessage(format!("there is no message #{index}")))
             }
+            Target::Handle(handle) => handles::resolve(handle, self.node).await,
             Target::OwnLast => self.own_last().await,
         }
     }
@@ -116,8 +118,7 @@ impl<'a> Author<'a> {
         let private = self.speaker.sent_privately().await?.into_values().max();
         // Somebody who wants a private message back must not lose an earlier public one.
         if private.is_some() && private >= own.as_ref().map(|message| message.sent_at) {
-            let why =
-                "your last message was private and cannot be retracted or edited: name a public one by its number";
+            let why = "your last message was private and cannot be retracted or edited: name a public one by its number or handle";
             return Err(CommandError::NoMessage(why.into()));
         }
         own.map(|message| message.id)

@@ -9,6 +9,7 @@ pub(crate) mod chosen_name;
 mod durability;
 mod error;
 mod fields;
+mod handles;
 mod held;
 mod hooks;
 pub(crate) mod json;
@@ -286,7 +287,7 @@ impl Command {
             Self::Topic(Some(_))
                 | Self::Room(RoomCommand::Change(..))
                 | Self::Remove { .. }
-                | Self::Retract { message: Target::Id(_) | Target::Index(_) }
+                | Self::Retract { message: Target::Id(_) | Target::Index(_) | Target::Handle(_) }
         )
     }
 

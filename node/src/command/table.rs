@@ -107,17 +107,17 @@ pub(crate) static COMMANDS: &[Definition] = &[
     .reports(Report::Delivery),
     define("waiting", "", "your private messages that wait for somebody who is away", |_| Ok(Command::Waiting))
         .in_shell(&[], "List the private messages that wait for their recipients"),
-    define("reply", "MESSAGE TEXT", "replies to everyone; MESSAGE is a number from @history, such as #12", |given| {
+    define("reply", "MESSAGE TEXT", "replies to everyone; MESSAGE is a number or handle: #12, %kqxvtr", |given| {
         Ok(Command::Post { reply_to: Some(given.message("message")?), text: given.text("text")?, key: None })
     }),
     define("retract", "[MESSAGE]", "takes back your message, by default the last, or takes down a guest's", |given| {
         Ok(Command::Retract { message: given.message("message")? })
     })
-    .in_shell(&["message"], "Take back a message of this member or of a guest, by its id or number"),
-    define("edit", "MESSAGE TEXT", "corrects your message; MESSAGE is its number, or `last`", |given| {
+    .in_shell(&["message"], "Take back a message of this member or a guest, by id, number or handle"),
+    define("edit", "MESSAGE TEXT", "corrects your message; MESSAGE is its number, handle or `last`", |given| {
         Ok(Command::Edit { message: given.message("message")?, text: given.text("text")? })
     })
-    .in_shell(&["message", "text"], "Correct a message of this member, by its id or number")
+    .in_shell(&["message", "text"], "Correct a message of this member, by its id, number or handle")
     .waits(Wait::AtLength),
     define("react", "MESSAGE EMOJI", "reacts with one emoji, +1 or -1, and calls nobody", |given| react(given, true))
         .in_shell(&["message", "with"], "React to a message with one emoji"),

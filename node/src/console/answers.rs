@@ -86,7 +86,7 @@ impl Answers {
             Ok(Reply::History { posts, .. }) => self.page(posts, View::BRIEF, history::last).await,
             // The words may stand anywhere in an alert.
             Ok(Reply::Found(posts)) => {
-                self.page(posts, View { folds_alerts: false, ..View::BRIEF }, history::found).await
+                self.page(posts, View { folds_alerts: false, ..View::BRIEF }, history::found_on_terminal).await
             }
             Ok(Reply::Files(space)) => vec![Shown::Answer(files::space(space, Ids::Short))],
             Ok(Reply::Stored { file, copies, .. }) => vec![Shown::Answer(notices::stored(file, *copies, Ids::Short))],

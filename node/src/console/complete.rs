@@ -1,5 +1,6 @@
 //! The completion of words with Tab (pure).
 
+use folkmoot::internal::MessageHandle;
 use folkmoot::{Name, RoomName};
 
 use crate::command::Form;
@@ -49,6 +50,19 @@ pub(super) fn rooms(typed: &str, rooms: &[RoomName]) -> Option<(usize, Vec<Strin
     let names = rooms.iter().map(RoomName::as_str).chain(others.iter().copied());
     let found: Vec<_> = names.filter(|name| Name::key_of(name).starts_with(&key)).map(String::from).collect();
     Some((typed.len() - bare.len(), if found.len() > MAX_LISTED { Vec::new() } else { found }))
+}
+
+/// Does the same if the last word begins a handle, where a command takes a message.
+pub(super) fn handles(typed: &str, handles: &[MessageHandle]) -> Option<(usize, Vec<String>)> {
+    let (command, word) = typed.strip_prefix(['@', '/'])?.rsplit_once(' ')?;
+    let form = forms().chain([&SHOW]).find(|form| form.name.eq_ignore_ascii_case(command.trim_end()))?;
+    if !form.arguments.contains("MESSAGE") || !word.starts_with(MessageHandle::SIGN) {
+        return None;
+    }
+    let begun = word.to_ascii_lowercase();
+    let found: Vec<_> =
+        handles.iter().map(|handle| format!("{handle} ")).filter(|whole| whole.starts_with(&begun)).collect();
+    Some((typed.len() - word.len(), if found.len() > MAX_LISTED { Vec::new() } else { found }))
 }
 
 /// Returns the commands that begin like a word. Each has the typed sign, and a blank at the end if arguments follow.

@@ -33,6 +33,7 @@ pub(super) struct WaitingLines {
     /// The greatest confirmed place.
     last: Option<Index>,
     displaced: Option<Displaced>,
+    expects_delays: bool,
 }
 
 /// Lines that have lost their places.
@@ -45,9 +46,15 @@ struct Displaced {
 }
 
 impl WaitingLines {
+    /// Stops the notices about waiting lines. For people who chat in a group without fixed voters, these are ordinary
+    /// messages. They hear only of numbers on their screen that have become wrong.
+    pub(super) fn expect_delays(&mut self) {
+        self.expects_delays = true;
+    }
+
     /// Adds a line that has no place yet.
     pub(super) fn said(&mut self, id: MessageId, now: Instant) {
-        if self.places.contains_key(&id) {
+        if self.expects_delays || self.places.contains_key(&id) {
             return;
         }
         self.places.insert(id, self.next);
@@ -89,7 +96,7 @@ impl WaitingLines {
 
     /// Forgets all lines. The console lost some events, so it no longer knows which lines wait.
     pub(super) fn forget(&mut self) {
-        *self = Self { last: self.last, ..Self::default() };
+        *self = Self { last: self.last, expects_delays: self.expects_delays, ..Self::default() };
     }
 
     /// Returns the time at which the next notice may be due.
@@ -104,7 +111,11 @@ impl WaitingLines {
         let mut said = Vec::new();
         if let Some(Displaced { lines, from, .. }) = self.displaced.take_if(|displaced| displaced.tell_at <= now) {
             let lines = count(lines);
-            said.push(format!("**no longer confirmed: {lines} from #{from} on, which wait for another place**"));
+            said.push(if self.expects_delays {
+                format!("**two histories have merged, so messages from #{from} on get new numbers: see @history**")
+            } else {
+                format!("**no longer confirmed: {lines} from #{from} on, which wait for another place**")
+            });
         }
         if !self.told && self.overdue(now) {
             self.told = true;

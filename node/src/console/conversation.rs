@@ -22,7 +22,7 @@ pub(super) struct Conversation {
     ticks: WaitingLines,
     quorum: Quorum,
     /// False if the terminal has [calmer notices](super::awaited) about the quorum.
-    pub(super) reports_quorum: bool,
+    reports_quorum: bool,
     proposals: Read,
     /// The end of the lines from before this member joined, while the console shows them.
     earlier: Option<Instant>,
@@ -41,6 +41,12 @@ impl Conversation {
 
     pub(super) fn callee(&self) -> &Callee {
         &self.callee
+    }
+
+    /// Stops the notices about the quorum and about [waiting lines](WaitingLines::expect_delays).
+    pub(super) fn expect_delays(&mut self) {
+        self.reports_quorum = false;
+        self.ticks.expect_delays();
     }
 
     /// Handles an event, and returns the lines to show.

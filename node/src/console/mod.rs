@@ -56,7 +56,7 @@ use crate::command::plain::{invitation, known_names};
 use crate::command::text::format::{self, Ids};
 use crate::command::text::notices;
 use crate::command::text::paint::Paint;
-use crate::command::text::shown::Shown;
+use crate::command::text::shown::{Reference, Said, Shown};
 use crate::command::typed::{Typed, parse_among, parse_piped, private_start};
 use crate::command::{Command, Outcome, RoomCommand, reply};
 use crate::display::clock::{Clock, now};
@@ -107,8 +107,10 @@ async fn on_terminal(
     let attendant = Attendant::new(member.node.clone(), terminal).await;
     let mut console = Console::new(&member, printer, Some(attendant));
     console.awaited = AwaitedNotices::new(member.node.clone()).await;
-    console.conversation.reports_quorum = console.awaited.is_none();
     opening::greet(&member, &console.printer, true);
+    if console.awaited.is_some() {
+        console.conversation.expect_delays();
+    }
     console.prompt();
     session::run(member, typed.boxed(), signals, output, &mut console).await
 }
@@ -253,7 +255,7 @@ impl Console {
             attendant.terminal.present.set_rooms(rooms.names());
         }
         let conversation = Conversation::new(node.id(), member.callee.clone());
-        let numbering = attendant.is_some().then(Numbering::default);
+        let numbering = attendant.is_some().then(|| Numbering::new(node.id()));
         let (thread, is_typed) = (Thread::new(attendant.is_some()), io::stdin().is_terminal());
         Self {
             node,
@@ -278,7 +280,14 @@ impl Console {
         if let Some(numbering) = &mut self.numbering {
             shown = numbering.handle(event, shown, now);
         }
-        shown.iter().for_each(|shown| self.printer.show(shown));
+        for line in &shown {
+            if let Shown::Said(Said { reference: Some(Reference::Handle(handle)), .. }) = line
+                && let Some(attendant) = &self.attendant
+            {
+                attendant.terminal.present.add_handle(*handle);
+            }
+            self.printer.show(line);
+        }
         let holds_lines = self.numbering.as_ref().and_then(Numbering::poll_timeout).is_some();
         if let Some(attendant) = self.attendant.as_mut().filter(|_| !holds_lines) {
             attendant.unread.handle_printed();

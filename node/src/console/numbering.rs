@@ -1,43 +1,56 @@
 //! Holds a terminal's messages back for the moment that their confirmation takes, so that each shows its index (pure).
+//!
+//! A message that gets no index in that time shows its handle. The person's own messages already stand at their prompt,
+//! so they are shown again only without a quorum, for the sake of their handles.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use folkmoot::{Event, MessageId};
+use folkmoot::internal::MessageHandle;
+use folkmoot::{Event, Index, Message, MessageId, PeerId};
 
-use crate::command::text::shown::Shown;
+use crate::command::text::shown::{Reference, Shown};
 
-/// The longest wait. A message that takes longer is shown without an index.
+/// The longest wait. A message that takes longer is shown with its handle.
 const MAX_WAIT: Duration = Duration::from_millis(300);
 
-/// The most lines that wait.
+/// The most lines that wait, and the most of the person's own messages.
 const MAX_HELD: usize = 1024;
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Numbering {
+    me: PeerId,
     /// The lines in their order. One that waits has its message and its deadline, and holds up those behind it.
     held: VecDeque<(Shown, Option<(MessageId, Instant)>)>,
+    /// The person's unconfirmed messages. The quorum may be gone already, although the member has not noticed yet.
+    own: VecDeque<(MessageId, Shown)>,
     lacks_quorum: bool,
 }
 
 impl Numbering {
+    pub(super) fn new(me: PeerId) -> Self {
+        Self { me, held: VecDeque::new(), own: VecDeque::new(), lacks_quorum: false }
+    }
+
     /// Takes the lines about an event, if there is one, and returns those to print now.
     pub(super) fn handle(&mut self, event: Option<&Event>, lines: Vec<Shown>, now: Instant) -> Vec<Shown> {
-        let mut awaited = None;
         match event {
-            Some(Event::Message(message)) if !self.lacks_quorum => awaited = Some((message.id, now + MAX_WAIT)),
             Some(Event::Quorum { held, .. }) => self.lacks_quorum = !held,
-            Some(Event::Confirmed { id, index }) => {
-                let waiting = self.held.iter_mut().find(|(_, wait)| wait.is_some_and(|(awaited, _)| awaited == *id));
-                if let Some((Shown::Said(said), wait)) = waiting {
-                    (said.index, *wait) = (Some(*index), None);
-                }
-            }
+            Some(Event::Confirmed { id, index }) => self.confirm(*id, *index),
+            // The lost events may include confirmations.
+            Some(Event::Lagged { .. }) => self.own.clear(),
             _ => {}
         }
-        for shown in lines {
-            let wait = awaited.filter(|_| matches!(shown, Shown::Said(_)));
-            self.held.push_back((shown, wait));
+        for mut shown in lines {
+            if let (Some(Event::Message(message)), Shown::Said(said)) = (event, &mut shown) {
+                said.reference = Some(Reference::Handle(MessageHandle::of(message.id)));
+                self.hold(message, shown, now);
+            } else {
+                self.held.push_back((shown, None));
+            }
+        }
+        if self.lacks_quorum {
+            self.held.extend(self.own.drain(..).map(|(_, shown)| (shown, None)));
         }
         let ready = self.held.iter().take_while(|(_, wait)| wait.is_none_or(|(_, until)| until <= now)).count();
         self.held.drain(..ready.max(self.held.len().saturating_sub(MAX_HELD))).map(|(shown, _)| shown).collect()
@@ -51,11 +64,33 @@ impl Numbering {
     pub(super) fn finish(self) -> impl Iterator<Item = Shown> {
         self.held.into_iter().map(|(shown, _)| shown)
     }
+
+    fn hold(&mut self, message: &Message, shown: Shown, now: Instant) {
+        if message.from_id == self.me && !message.earlier {
+            self.own.push_back((message.id, shown));
+            self.own.drain(..self.own.len().saturating_sub(MAX_HELD));
+        } else {
+            // An earlier message may have been confirmed before the quorum was lost.
+            let may_get_index = message.earlier || !self.lacks_quorum;
+            self.held.push_back((shown, may_get_index.then_some((message.id, now + MAX_WAIT))));
+        }
+    }
+
+    fn confirm(&mut self, id: MessageId, index: Index) {
+        if let Some(position) = self.own.iter().position(|(own, _)| *own == id) {
+            self.own.remove(position);
+        }
+        let waiting = self.held.iter_mut().find(|(_, wait)| wait.is_some_and(|(awaited, _)| awaited == id));
+        if let Some((Shown::Said(said), wait)) = waiting {
+            said.reference = Some(Reference::Index(index));
+            *wait = None;
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use folkmoot::{Index, Message, PeerId, Timestamp};
+    use folkmoot::Timestamp;
 
     use super::*;
     use crate::command::text::format;
@@ -64,34 +99,53 @@ mod tests {
         format!("{}:{number}", uuid::Uuid::nil()).parse().unwrap()
     }
 
+    fn author() -> PeerId {
+        PeerId::new(uuid::Uuid::nil())
+    }
+
     fn say(numbering: &mut Numbering, number: u64, now: Instant) -> Vec<Shown> {
-        let (from, from_id, sent_at) = ("al".parse().unwrap(), PeerId::random(), Timestamp::default());
+        let (from, from_id, sent_at) = ("al".parse().unwrap(), author(), Timestamp::default());
         let event =
             Event::Message(Message { id: id(number), from, from_id, text: "hi".into(), sent_at, earlier: false });
         numbering.handle(Some(&event), format::event(&event, PeerId::random()).into_iter().collect(), now)
     }
 
-    fn indexes(lines: &[Shown]) -> Vec<Option<u64>> {
-        lines
-            .iter()
-            .map(|shown| if let Shown::Said(said) = shown { said.index.map(Index::number) } else { None })
-            .collect()
+    fn handle(number: u64) -> Option<Reference> {
+        Some(Reference::Handle(MessageHandle::of(id(number))))
+    }
+
+    fn references(lines: &[Shown]) -> Vec<Option<Reference>> {
+        lines.iter().map(|shown| if let Shown::Said(said) = shown { said.reference } else { None }).collect()
     }
 
     #[test]
     fn lines_keep_their_order_and_wait_only_for_a_moment() {
-        let (mut numbering, now) = (Numbering::default(), Instant::now());
+        let (mut numbering, now) = (Numbering::new(PeerId::random()), Instant::now());
         assert!(say(&mut numbering, 0, now).is_empty() && say(&mut numbering, 1, now).is_empty());
         let confirmed = Event::Confirmed { id: id(1), index: Index::new(7).unwrap() };
         assert_eq!(numbering.handle(Some(&confirmed), vec![Shown::News("news".into())], now), []);
         let due = numbering.poll_timeout().unwrap();
-        assert_eq!(indexes(&numbering.handle(None, Vec::new(), due)), [None, Some(7), None]);
+        assert_eq!(
+            references(&numbering.handle(None, Vec::new(), due)),
+            [handle(0), Index::new(7).map(Reference::Index), None]
+        );
     }
 
     #[test]
     fn nothing_waits_without_a_quorum() {
-        let (mut numbering, now) = (Numbering::default(), Instant::now());
+        let (mut numbering, now) = (Numbering::new(PeerId::random()), Instant::now());
         numbering.handle(Some(&Event::Quorum { held: false, missing: Vec::new() }), Vec::new(), now);
-        assert_eq!(indexes(&say(&mut numbering, 0, now)), [None]);
+        assert_eq!(references(&say(&mut numbering, 0, now)), [handle(0)]);
+    }
+
+    #[test]
+    fn an_own_message_is_shown_only_if_the_quorum_goes_before_it_is_confirmed() {
+        let mut numbering = Numbering::new(author());
+        let now = Instant::now();
+        assert!(say(&mut numbering, 0, now).is_empty() && say(&mut numbering, 1, now).is_empty());
+        let confirmed = Event::Confirmed { id: id(0), index: Index::FIRST };
+        assert_eq!(numbering.handle(Some(&confirmed), Vec::new(), now + MAX_WAIT), []);
+        let lost = Event::Quorum { held: false, missing: Vec::new() };
+        assert_eq!(references(&numbering.handle(Some(&lost), Vec::new(), now + MAX_WAIT)), [handle(1)]);
     }
 }

@@ -1,9 +1,13 @@
-//! The names of the other people and of the rooms, for completion with Tab.
+//! The names of the other people and of the rooms, and the latest handles, for completion with Tab.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use folkmoot::internal::MessageHandle;
 use folkmoot::{Event, Member, Name, PeerId, RoomName};
+
+/// The most handles that Tab completes.
+const MAX_HANDLES: usize = 1000;
 
 /// The members and the users of gateways that are present, and those who can be written to while away. Clones share
 /// the same lists.
@@ -12,6 +16,7 @@ pub(super) struct Present {
     here: Arc<Mutex<BTreeMap<PeerId, Name>>>,
     away: Arc<Mutex<Vec<Name>>>,
     rooms: Arc<Mutex<Vec<RoomName>>>,
+    handles: Arc<Mutex<VecDeque<MessageHandle>>>,
 }
 
 impl Present {
@@ -42,6 +47,17 @@ impl Present {
 
     pub(super) fn rooms(&self) -> Vec<RoomName> {
         self.rooms.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Notes a handle that the terminal has shown.
+    pub(super) fn add_handle(&self, handle: MessageHandle) {
+        let mut handles = self.handles.lock().unwrap_or_else(PoisonError::into_inner);
+        handles.push_front(handle);
+        handles.truncate(MAX_HANDLES);
+    }
+
+    pub(super) fn handles(&self) -> Vec<MessageHandle> {
+        self.handles.lock().unwrap_or_else(PoisonError::into_inner).iter().copied().collect()
     }
 
     /// Returns the names of those who are here or away, each once.

@@ -113,6 +113,9 @@ impl Privacy {
                 let is_likely = unanswered.next().is_some() || is_bare && !self.turns.is_empty();
                 is_likely.then(|| format!("everyone would read this reply to #{index}; /r TEXT answers privately"))?
             }
+            Command::Post { reply_to: Some(Target::Handle(handle)), .. } if unanswered.next().is_some() => {
+                format!("everyone would read this reply to {handle}; /r TEXT answers privately")
+            }
             Command::Say { .. } if typed::answer(draft, &[]).is_some() && !self.turns.is_empty() => {
                 "everyone would read this, because somebody is named r; /r TEXT answers privately".into()
             }

@@ -264,6 +264,9 @@ impl Completer for Watch {
         if let Some(found) = complete::rooms(&line[..cursor], &self.present.rooms()) {
             return Ok(found);
         }
+        if let Some(found) = complete::handles(&line[..cursor], &self.present.handles()) {
+            return Ok(found);
+        }
         let among = |names: Vec<_>| complete::candidates(&line[..cursor], &names);
         let (start, found) = among(self.present.all_names());
         // With those who are away, there may be too many to list.

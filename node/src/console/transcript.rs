@@ -68,15 +68,18 @@ impl Transcript {
         let mut lines = Vec::from_iter(annotation.reply_to.map(|target| self.quote(target, message)));
         let is_answer = annotation.reply_to.and_then(|target| self.recent.author(target)) == Some(self.node.id());
         let has_called = self.recent.add(message, annotation, row.quote(), is_answer || callee.is_addressed(message));
-        if let Some(said) = said {
-            lines.push(Shown::Said(Said {
-                room: row.room_mark(),
-                after: row.edit_mark(),
-                body: row.body(View::BRIEF),
-                calls: (said.calls || is_answer) && !message.earlier && !has_called,
-                ..said
-            }));
-        }
+        let calls = said.as_ref().is_some_and(|said| said.calls || is_answer) && !message.earlier && !has_called;
+        // The reader's own message gets a line too, which is printed only if they need its handle.
+        lines.push(Shown::Said(Said {
+            room: row.room_mark(),
+            before: "",
+            name: message.from.to_string(),
+            after: row.edit_mark(),
+            body: row.body(View::BRIEF),
+            at: message.sent_at,
+            calls,
+            reference: None,
+        }));
         let adopted = self.orphans.extract_if(.., |(target, _)| annotation.replaces.contains(target));
         lines.extend(adopted.filter_map(|(_, reaction)| reaction_line(&reaction, Some(row.quote()), true)));
         if row.has_details() && self.last_folded.replace(message.id).is_none() {

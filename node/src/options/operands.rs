@@ -88,7 +88,7 @@ fn own_arguments(command: &str) -> Vec<Arg<'static, 'static>> {
         "leader" => vec![option("--check 'Print nothing, and end with 0 if this member leads'")],
         "say" => vec![
             stdin,
-            option("--reply-to [MESSAGE] 'Reply to the message with this id or number'"),
+            option("--reply-to [MESSAGE] 'Reply to the message with this id, number or handle'"),
             room("Say it in this room [default: main, or that of --reply-to]"),
         ],
         "msg" => vec![stdin, option("--keep 'Let the message wait at this member if its recipient is away'")],
@@ -142,7 +142,7 @@ fn meaning(placeholder: &str) -> &'static str {
         "NAMES" => "The names of all voters that are gone",
         "TEXT" => "The text; several words are joined by spaces",
         "WORDS" => "The words to look for",
-        "MESSAGE" => "The id or number of the message",
+        "MESSAGE" => "The id, number or handle of the message",
         "EMOJI" => "One emoji, +1, -1 or ack",
         "ID" => "The id",
         _ => "What to do",

@@ -1,6 +1,6 @@
 //! The commands that ask a running member, such as `folkmoot status`.
 
-use std::io::{self, Read as _};
+use std::io::{self, IsTerminal as _, Read as _};
 
 use folkmoot::internal::input;
 use folkmoot::text::MAX_TEXT_BYTES;
@@ -103,6 +103,9 @@ fn report(answer: &Answer, command: &Value, report: Report) -> Result<u8, Failur
     if let Some(shown) = shown {
         let text = match report {
             Report::History { folds_alerts } => pages::shown(&answer.line, history::last, folds_alerts)?,
+            Report::Matches if io::stdout().is_terminal() => {
+                pages::shown(&answer.line, history::found_on_terminal, false)?
+            }
             Report::Matches => pages::shown(&answer.line, history::found, false)?,
             _ => shown,
         };

@@ -177,7 +177,7 @@ fn names_have_colours_lines_have_times_and_ones_own_name_rings() {
     bob.exp_string("\x1b[2m**Alice is now the leader**\x1b[0m").unwrap();
     let row = concat!(
         r"\[\x1b\[38;5;\d+mAlice\x1b\[0m\]\x1b\[1m are you there, bob\?\x1b\[0m",
-        r"(\x1b\[73G\x1b\[2m#\d |\x1b\[76G\x1b\[2m)\d\d:\d\d\x1b\[0m\x07",
+        r"(\x1b\[73G\x1b\[2m#\d |\x1b\[68G\x1b\[2m%[a-z]{6} )\d\d:\d\d\x1b\[0m\x07",
     );
     numbered(mesh.peer("Alice"), "are you there, bob?", &mut bob, row);
 }
@@ -189,7 +189,7 @@ fn a_terminal_shows_the_index_for_a_reply_and_a_pipe_shows_none() {
     let pipe = Process::start("Carol", &mut mesh.through_first("Carol").command(), Arc::default(), |_| ());
     pipe.line("who leads", |line| line == "**Alice is now the leader**");
     bob.exp_string("Bob> ").unwrap();
-    let row = numbered(alice, "who is on call?", &mut bob, r"\[Alice\] who is on call\?( +#\d+)?\r?\n");
+    let row = numbered(alice, "who is on call?", &mut bob, r"\[Alice\] who is on call\? +(#\d+|%[a-z]{6})\r?\n");
     let index = row.split_whitespace().last().unwrap();
     bob.send_line(&format!("@reply {index} I am")).unwrap();
     let question = alice.hears("I am").text("reply_to");
@@ -209,7 +209,7 @@ fn tab_completes_commands_and_names() {
 }
 
 /// Says a text, and returns the rows that match a pattern and have an index. A message whose confirmation is slow is
-/// shown without one, so the pattern allows that too, and the text is said again.
+/// shown with a handle, so the pattern allows that too, and the text is said again.
 fn numbered(speaker: &Peer, text: &str, reader: &mut PtySession, pattern: &str) -> String {
     let show = |_| {
         speaker.say(text);

@@ -1,6 +1,7 @@
 //! The answer to `@files` (pure).
 
 use chat::file::size;
+use folkmoot::internal::MessageHandle;
 use folkmoot::text::escape;
 use folkmoot::{FileSpace, HeldFile, Line, Post};
 
@@ -20,7 +21,11 @@ pub(crate) fn space(FileSpace { used, quota, files, more, .. }: &FileSpace, ids:
 
 fn rows(file: &HeldFile, ids: Ids) -> Vec<[String; 5]> {
     let row = |Post { line: Line { index, message }, annotation, .. }: &Post| {
-        let number = index.map_or_else(|| message.id.to_string(), |index| format!("#{index}"));
+        let number = match (index, ids) {
+            (Some(index), _) => format!("#{index}"),
+            (None, Ids::Short) => MessageHandle::of(message.id).to_string(),
+            (None, Ids::Whole) => message.id.to_string(),
+        };
         let name = annotation.file.as_ref().map(|file| escape(file.name.as_str()).into_owned()).unwrap_or_default();
         [size(file.size), number, message.from.to_string(), name, ids.of_file(file.id)]
     };

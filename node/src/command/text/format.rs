@@ -50,14 +50,23 @@ pub(crate) fn event(event: &Event, me: PeerId) -> Option<Shown> {
 fn said(from: &Name, after: &'static str, text: &str, at: Timestamp) -> Shown {
     let name = from.to_string();
     let body = Body::new(text);
-    Shown::Said(Said { room: String::new(), before: "", name, after, body, at, calls: false, index: None })
+    Shown::Said(Said { room: String::new(), before: "", name, after, body, at, calls: false, reference: None })
 }
 
 /// Formats a private message that this member sent, after its delivery.
 pub(crate) fn delivered(to: &str, text: &str, at: Timestamp) -> Shown {
     let name = escape(to).into_owned();
     let body = Body::new(text);
-    Shown::Said(Said { room: String::new(), before: "you -> ", name, after: "", body, at, calls: false, index: None })
+    Shown::Said(Said {
+        room: String::new(),
+        before: "you -> ",
+        name,
+        after: "",
+        body,
+        at,
+        calls: false,
+        reference: None,
+    })
 }
 
 /// Returns the command with which others join a member that is alone.

@@ -8,7 +8,7 @@ pub(crate) use super::message::Row;
 use super::message::{Cells, View};
 use super::shown::{Body, Shown};
 
-/// The mark before a line that has no place yet.
+/// A pipe's mark before a line that has no place yet.
 const NO_PLACE: &str = "·";
 
 /// The console's line below a table with folded alerts.
@@ -23,17 +23,15 @@ pub(crate) fn rows(page: &Posts) -> Vec<Row> {
 pub(crate) fn condense(rows: &mut [Row], targets: &[Row], view: View) -> bool {
     let mut by_id = BTreeMap::new();
     by_id.extend(rows.iter().chain(targets).flat_map(|row| row.ids().map(move |id| (id, row))));
-    // Without an index, nobody could ask for the rest.
-    let folds = |row: &Row| view.folds_alerts && row.index.is_some();
     let cells = |row: &Row| match row.as_reaction(|| Some(by_id.get(row.reply_to.as_ref()?)?.quote())) {
         Some(line) => Cells { author: String::new(), body: Body::verbatim(line) },
-        None => row.for_terminal(View { folds_alerts: folds(row), ..view }),
+        None => row.for_terminal(view),
     };
     let condensed: Vec<_> = rows.iter().map(cells).collect();
     for (row, cells) in rows.iter_mut().zip(condensed) {
         row.condensed = Some(cells);
     }
-    rows.iter().any(|row| folds(row) && row.has_details())
+    view.folds_alerts && rows.iter().any(Row::has_details)
 }
 
 /// Formats the answer to `/show`: all of an alert, or a person's message with the marks that they typed.
@@ -57,6 +55,11 @@ pub(crate) fn found(rows: Vec<Row>, more: bool) -> Shown {
     Shown::Messages(rows.is_empty().then_some("no confirmed line has all these words").or(note), table(rows))
 }
 
+/// Does the same for a terminal. Scripts may depend on the words with which a pipe reports no match.
+pub(crate) fn found_on_terminal(rows: Vec<Row>, more: bool) -> Shown {
+    if rows.is_empty() { Shown::Answer("no message has all these words".into()) } else { found(rows, more) }
+}
+
 /// Formats the calls that a terminal's user has missed, and says if there are or may be more.
 pub(crate) fn missed(calls: Vec<Post>, unlisted: usize, unsearched_before: Option<Index>) -> Vec<Shown> {
     let mut lines = Vec::new();
@@ -77,14 +80,18 @@ pub(crate) fn missed(calls: Vec<Post>, unlisted: usize, unsearched_before: Optio
     lines
 }
 
-/// Formats each line as a row: its place, its time by the author's clock, the author and the text.
+/// Formats each line as a row: its index or handle, its time by the author's clock, the author and the text.
 fn table(rows: Vec<Row>) -> Vec<(String, Body)> {
-    let place = |index: Option<u64>| index.map_or_else(|| NO_PLACE.to_owned(), |index| format!("#{index}"));
-    let width = rows.iter().map(|row| place(row.index).chars().count()).max().unwrap_or_default();
+    let place = |row: &Row| match row.index {
+        Some(index) => format!("#{index}"),
+        None => row.handle().map_or_else(|| NO_PLACE.to_owned(), |handle| handle.to_string()),
+    };
+    let width = rows.iter().map(|row| place(row).chars().count()).max().unwrap_or_default();
     let row = |mut row: Row| {
+        let place = place(&row);
         let Cells { author, body } = row.condensed.take().unwrap_or_else(|| row.for_pipe());
         // The time ends with the seconds: nobody reads the rest.
-        (format!("{:>width$}  {:.19}Z {author}", place(row.index), row.sent_at.replace('T', " ")), body)
+        (format!("{place:>width$}  {:.19}Z {author}", row.sent_at.replace('T', " ")), body)
     };
     rows.into_iter().map(row).collect()
 }

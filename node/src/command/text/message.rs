@@ -2,6 +2,7 @@
 
 use std::iter::once;
 
+use folkmoot::internal::MessageHandle;
 use folkmoot::text::escape;
 use folkmoot::{AlertState, Annotation, Index, Message, Parts, Post, mention};
 use serde::{Deserialize, Deserializer};
@@ -153,6 +154,12 @@ impl Row {
         };
         let target = target().map(|Quote { author, text }| format!("{author}: {}", cut(&text, MAX_REACTED_TO)));
         Some(format!("**{} {action} {}**", self.from, target.as_deref().unwrap_or("an earlier message")))
+    }
+
+    /// Returns its handle, if it is shown on a terminal.
+    pub(super) fn handle(&self) -> Option<MessageHandle> {
+        self.condensed.as_ref()?;
+        self.id.parse().ok().map(MessageHandle::of)
     }
 
     /// Returns the ids of all its versions.

@@ -8,10 +8,10 @@
 use std::hash::Hasher as _;
 
 use fnv::FnvHasher;
-use folkmoot::{Index, Name, Timestamp};
+use folkmoot::{Name, Timestamp};
 
 use super::layout::Layout;
-use super::shown::{Body, Said, Shown};
+use super::shown::{Body, Reference, Said, Shown};
 use super::styled::{self, BOLD, PLAIN};
 use super::wrap;
 use crate::display::clock::Clock;
@@ -46,7 +46,7 @@ impl Paint {
         let text = shown.to_string();
         match (shown, &self.clock) {
             (Shown::Command(_), _) => text,
-            (Shown::Said(said), Some(clock)) => Timed::new(columns, said.index, clock.at(said.at)).said(said),
+            (Shown::Said(said), Some(clock)) => Timed::new(columns, said.reference, clock.at(said.at)).said(said),
             (Shown::Said(said), None) => numbered(said, columns),
             (Shown::Messages(note, messages), _) => {
                 let rows = messages.iter().map(|(head, body)| self.message(head, body, columns));
@@ -68,10 +68,13 @@ impl Paint {
     }
 }
 
-/// Returns a plain line of the conversation, with its index at the right edge.
+/// Returns a plain line of the conversation, with its index or handle at the right edge.
 fn numbered(said: &Said, columns: usize) -> String {
-    let label =
-        said.index.map(|index| format!(" #{index}")).filter(|label| 2 * label.len() < columns).unwrap_or_default();
+    let label = said
+        .reference
+        .map(|reference| format!(" {reference}"))
+        .filter(|label| 2 * label.len() < columns)
+        .unwrap_or_default();
     let mut rows = Layout { columns, margin: label.len(), indent: INDENT }.rows(&said.head(), &said.body.plain());
     if let Some(first) = rows.first_mut().filter(|_| !label.is_empty()) {
         let room = columns.saturating_sub(wrap::width(first));
@@ -93,18 +96,18 @@ fn untimed(line: &str, columns: usize) -> String {
     wrap::rows(line, columns, columns.saturating_sub(indent), wrap::at_gap).join(&format!("\n{:indent$}", ""))
 }
 
-/// The layout of lines with their index and time at the right edge.
+/// The layout of lines with their reference and time at the right edge.
 struct Timed {
     columns: usize,
-    /// The index and the time, as far as the terminal has room for them.
+    /// The index or handle and the time, as far as the terminal has room for them.
     label: Option<String>,
 }
 
 impl Timed {
-    fn new(columns: usize, index: Option<Index>, time: String) -> Self {
-        let index = index.map(|index| format!("#{index}")).filter(|label| 2 * label.len() < columns);
-        let parts = index.into_iter().chain((columns >= MIN_FOR_TIMES).then_some(time));
-        Self { columns, label: parts.reduce(|index, time| format!("{index} {time}")) }
+    fn new(columns: usize, reference: Option<Reference>, time: String) -> Self {
+        let reference = reference.map(|reference| reference.to_string()).filter(|label| 2 * label.len() < columns);
+        let parts = reference.into_iter().chain((columns >= MIN_FOR_TIMES).then_some(time));
+        Self { columns, label: parts.reduce(|reference, time| format!("{reference} {time}")) }
     }
 
     /// Paints an announcement, or several.

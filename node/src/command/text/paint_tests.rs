@@ -13,7 +13,7 @@ fn said(name: &str, text: &str, calls: bool) -> Shown {
         body: Body::new(text),
         at: NOON,
         calls,
-        index: None,
+        reference: None,
     })
 }
 

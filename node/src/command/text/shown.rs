@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::fmt;
 
+use folkmoot::internal::MessageHandle;
 use folkmoot::text::escape;
 use folkmoot::{AlertState, Index, Timestamp};
 
@@ -42,8 +43,15 @@ pub(crate) struct Said {
     pub(crate) at: Timestamp,
     /// True if the text calls the reader by name.
     pub(crate) calls: bool,
-    /// Its place in the history, which only a terminal shows.
-    pub(crate) index: Option<Index>,
+    /// Only a terminal shows this.
+    pub(crate) reference: Option<Reference>,
+}
+
+/// What a person types to name a message.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Reference {
+    Index(Index),
+    Handle(MessageHandle),
 }
 
 /// The text of a message.
@@ -61,7 +69,7 @@ impl fmt::Display for Shown {
         match self {
             Self::Said(said) => {
                 write!(f, "{} {}", said.head(), escape(&said.body.plain()))?;
-                said.index.map_or(Ok(()), |index| write!(f, "  #{index}"))
+                said.reference.map_or(Ok(()), |reference| write!(f, "  {reference}"))
             }
             Self::Messages(note, messages) => {
                 let rows = messages.iter().map(|(head, body)| format!("{head} {}", escape(&body.plain())));
@@ -69,6 +77,15 @@ impl fmt::Display for Shown {
             }
             Self::Heading(text) => f.write_str(text),
             Self::News(text) | Self::Answer(text) | Self::Command(text) | Self::Complaint(text) => f.write_str(text),
+        }
+    }
+}
+
+impl fmt::Display for Reference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Index(index) => write!(f, "#{index}"),
+            Self::Handle(handle) => write!(f, "{handle}"),
         }
     }
 }
