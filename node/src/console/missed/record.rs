@@ -11,6 +11,8 @@ use futures::StreamExt as _;
 use futures::channel::{mpsc, oneshot};
 use serde::{Deserialize, Serialize};
 
+use super::examined::Examined;
+
 const LOG_TARGET: &str = "node::cli::console";
 
 const FILE: &str = "shown";
@@ -23,6 +25,9 @@ pub(super) struct Record {
     /// The end of the last search.
     pub(super) searched: Option<Position>,
     pub(super) shown: VecDeque<MessageId>,
+    /// Version 0.1.3 neither writes nor reads this.
+    #[serde(default)]
+    pub(super) examined: Examined,
 }
 
 /// A position in the history.

@@ -36,6 +36,11 @@ impl Schedule {
         self.unconfirmed = self.unconfirmed.filter(|last| *last != id);
     }
 
+    /// Lets silence end the burst although its last message is unconfirmed.
+    pub(super) fn expect_no_confirmation(&mut self) {
+        self.unconfirmed = None;
+    }
+
     /// Moves the search to the end of a burst that is still going on.
     pub(super) fn postpone(&mut self, now: Instant) {
         let deadline = *self.deadline.get_or_insert(now + MAX_DELAY);

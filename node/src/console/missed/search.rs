@@ -1,11 +1,13 @@
-//! One search for calls, backwards through the history.
+//! One search for calls, backwards through the pool and the history.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use folkmoot::internal::Pooled;
 use folkmoot::mention::Callee;
 use folkmoot::{HistoryError, Index, Message, MessageId, Node, Person, Post, Query, Reaction, Timestamp, runtime};
 
+use super::examined::ExaminedIds;
 use super::record::Position;
 
 /// The most messages that one search reads.
@@ -28,11 +30,16 @@ pub(super) struct Search {
     pub(super) callee: Callee,
     /// When this terminal started.
     pub(super) started_at: Timestamp,
-    /// Where the last search ended. Without one, the user's last message before this start shows when they were here.
+    /// True in the first seconds, when the member may not know yet that it lacks a quorum.
+    pub(super) is_starting: bool,
+    /// True if no earlier run has left a record. The user's last message before this start then shows when they were here.
+    pub(super) is_first_run: bool,
+    /// Where the last search ended.
     pub(super) after: Option<Position>,
     /// The last index to read, or `None` for the whole history.
     pub(super) through: Option<Index>,
     pub(super) shown: BTreeSet<MessageId>,
+    pub(super) examined: ExaminedIds,
 }
 
 pub(super) struct Findings {
@@ -43,6 +50,15 @@ pub(super) struct Findings {
     /// The index before which there may be calls that the search could not find.
     pub(super) unsearched_before: Option<Index>,
     pub(super) reached: Position,
+    /// The unconfirmed entries that the search has covered.
+    pub(super) pool: BTreeSet<MessageId>,
+}
+
+/// Where a message stands. The unconfirmed ones come last, in the order of the pool.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Place {
+    Confirmed(Index),
+    Pooled(usize, MessageId),
 }
 
 /// Each kind of call has its own room in the list, so that a storm of alerts does not displace a colleague's request.
@@ -55,10 +71,12 @@ enum Kind {
 
 #[derive(Default)]
 struct Candidates {
-    calls: BTreeMap<Index, Kind>,
+    calls: BTreeMap<Place, Kind>,
     /// The replies to each message whose author is not known yet.
-    replies: BTreeMap<MessageId, Vec<Index>>,
+    replies: BTreeMap<MessageId, Vec<Place>>,
     newest: Option<Position>,
+    /// True if the pool has the message at which a first search ends.
+    has_reached_last_visit: bool,
     unsearched_before: Option<Index>,
 }
 
@@ -69,25 +87,27 @@ impl Search {
             None => self.catch_up().await?,
         };
         let start = self.start(end).await?;
-        let mut found = self.read(start.index, end).await?;
-        self.look_up_replies(&mut found).await?;
+        let pool = self.pool().await?;
+        let mut found = Candidates::default();
+        self.read_pool(&pool.posts, &mut found);
+        let mut found = self.read(start.index, end, found).await?;
+        self.look_up_replies(end, &mut found).await?;
         let mut findings = Findings {
             calls: Vec::new(),
             unlisted: 0,
             unsearched_before: found.unsearched_before,
             reached: found.newest.unwrap_or(start),
+            pool: pool.ids,
         };
         let mut counts = BTreeMap::<Kind, usize>::new();
-        for (index, kind) in found.calls.into_iter().rev() {
+        for (place, kind) in found.calls.into_iter().rev() {
             let count = counts.entry(kind).or_default();
             *count += 1;
             if *count > MAX_LISTED {
                 findings.unlisted += 1;
                 continue;
             }
-            // Reading it again leaves out a call that was retracted during the search.
-            let page = self.node.archive().posts(Query::From(index, 1)).await?;
-            findings.calls.extend(page.posts.into_iter().filter(|post| post.line.index == Some(index)));
+            findings.calls.extend(self.read_again(place).await?);
         }
         findings.calls.reverse();
         Ok(findings)
@@ -117,9 +137,43 @@ impl Search {
         Ok(if has_moved { beginning } else { after })
     }
 
+    /// Returns the pool with the messages that no search has seen. With a quorum, they are about to reach the history.
+    async fn pool(&self) -> Result<Pooled, HistoryError> {
+        if !self.is_starting && self.node.status().await?.quorum {
+            return Ok(Pooled::default());
+        }
+        let pool = self.node.archive().pooled(|id| !self.examined.contains(id)).await?;
+        if !pool.posts.is_empty() {
+            // Some of them may still be on their way to the console.
+            runtime::sleep(PAUSE).await;
+        }
+        Ok(pool)
+    }
+
+    fn read_pool(&self, posts: &[Post], found: &mut Candidates) {
+        for (position, post) in posts.iter().enumerate().rev() {
+            let message = &post.line.message;
+            if self.is_first_run && self.is_from_last_visit(message) {
+                found.has_reached_last_visit = true;
+                return;
+            }
+            self.examine(post, Place::Pooled(position, message.id), found);
+        }
+    }
+
+    /// Returns a call, unless it was retracted or edited during the search.
+    async fn read_again(&self, place: Place) -> Result<Option<Post>, HistoryError> {
+        let archive = self.node.archive();
+        Ok(match place {
+            Place::Confirmed(index) => {
+                archive.posts(Query::From(index, 1)).await?.posts.pop().filter(|post| post.line.index == Some(index))
+            }
+            Place::Pooled(_, id) => archive.find(id).await?.filter(|post| post.line.message.id == id),
+        })
+    }
+
     /// Reads the messages after `start` and up to `end`, the last first.
-    async fn read(&self, start: u64, end: u64) -> Result<Candidates, HistoryError> {
-        let mut found = Candidates::default();
+    async fn read(&self, start: u64, end: u64, mut found: Candidates) -> Result<Candidates, HistoryError> {
         let Some(mut before) = Index::new(end + 1).filter(|_| start < end) else { return Ok(found) };
         let mut searched = 0;
         while searched < MAX_SEARCHED {
@@ -132,10 +186,10 @@ impl Search {
                 }
                 let message = &post.line.message;
                 found.newest.get_or_insert(Position { index: index.number(), message: Some(message.id) });
-                if self.after.is_none() && message.sent_at < self.started_at && self.is_own(message) {
+                if self.after.is_none() && (found.has_reached_last_visit || self.is_from_last_visit(message)) {
                     return Ok(found);
                 }
-                self.examine(post, index, &mut found);
+                self.examine(post, Place::Confirmed(index), &mut found);
                 before = index;
             }
             if !page.more || page.posts.is_empty() {
@@ -151,26 +205,26 @@ impl Search {
         Ok(found)
     }
 
-    fn examine(&self, post: &Post, index: Index, found: &mut Candidates) {
+    fn examine(&self, post: &Post, place: Place, found: &mut Candidates) {
         let message = &post.line.message;
         let annotation = &post.annotation;
         let versions = annotation.replaces.iter().chain([&message.id]);
         let replies: Vec<_> = versions.filter_map(|id| found.replies.remove(id)).flatten().collect();
         if self.is_own(message) {
             found.calls.extend(replies.into_iter().map(|reply| (reply, Kind::Personal)));
-        } else if !self.shown.contains(&message.id) && Reaction::of(&message.text, annotation).is_none() {
+        } else if self.is_new(message.id) && Reaction::of(&message.text, annotation).is_none() {
             let was_shown = annotation.replaces.iter().any(|id| self.shown.contains(id));
             // Every reply counts as shown, whomever it called, so a mention in its correction may be the first.
             if self.callee.is_mentioned(message) && (!was_shown || annotation.reply_to.is_some()) {
-                found.calls.insert(index, self.kind_of(message));
+                found.calls.insert(place, self.kind_of(message));
             }
             if let Some(original) = annotation.reply_to.filter(|_| !was_shown) {
-                found.replies.entry(original).or_default().push(index);
+                found.replies.entry(original).or_default().push(place);
             }
         }
     }
 
-    async fn look_up_replies(&self, found: &mut Candidates) -> Result<(), HistoryError> {
+    async fn look_up_replies(&self, end: u64, found: &mut Candidates) -> Result<(), HistoryError> {
         // The first of a message's replies is its latest.
         let mut open = BTreeMap::new();
         open.extend(found.replies.iter().map(|(original, replies)| (replies[0], *original)));
@@ -179,9 +233,20 @@ impl Search {
                 found.calls.extend(found.replies[original].iter().map(|reply| (*reply, Kind::Personal)));
             }
         }
-        let unchecked = open.keys().rev().nth(MAX_LOOKUPS).and_then(|reply| Index::new(reply.number() + 1));
+        let unchecked = open.keys().rev().nth(MAX_LOOKUPS).and_then(|reply| match reply {
+            Place::Confirmed(index) => Index::new(index.number() + 1),
+            Place::Pooled(..) => Index::new(end + 1),
+        });
         found.unsearched_before = found.unsearched_before.max(unchecked);
         Ok(())
+    }
+
+    fn is_new(&self, id: MessageId) -> bool {
+        !self.shown.contains(&id) && !self.examined.contains(id)
+    }
+
+    fn is_from_last_visit(&self, message: &Message) -> bool {
+        message.sent_at < self.started_at && self.is_own(message)
     }
 
     fn kind_of(&self, call: &Message) -> Kind {
