@@ -13,4 +13,5 @@ mod streams;
 mod terminal;
 mod terminal_messages;
 mod terminal_rooms;
+mod terminal_without_quorum;
 mod unread;
