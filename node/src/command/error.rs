@@ -46,6 +46,9 @@ pub(crate) enum CommandError {
     NoProposal(u64),
     #[error("{0}: @history shows the messages with their numbers")]
     NoMessage(String),
+    /// A handle names no message, or several. The text says what to type instead.
+    #[error("{0}")]
+    Handle(String),
     #[error("this member has no page: start it with --web PORT")]
     NoPage,
     #[error("no member in reach could take a hook's alerts: start one of this version with --web PORT")]
@@ -262,7 +265,7 @@ impl CommandError {
             Self::Vote(VoteError::NoQuorum) => "no_quorum",
             Self::NoCopy(_) => "unknown_file",
             Self::NoPage | Self::NoReceiver => "no_page",
-            Self::NoMessage(_) | Self::Post(PostError::Unknown(_)) => "unknown_message",
+            Self::NoMessage(_) | Self::Handle(_) | Self::Post(PostError::Unknown(_)) => "unknown_message",
             Self::Post(PostError::Reaction(_)) => "bad_reaction",
             Self::Post(PostError::NotAuthor(_)) => "not_author",
             Self::Keep(

@@ -27,7 +27,7 @@ pub(super) async fn resolve(handle: MessageHandle, node: &Node) -> Result<Messag
             format!("{handle} is ambiguous, so nothing was done: type {}", choices.join(", or "))
         }
     };
-    Err(CommandError::NoMessage(problem))
+    Err(CommandError::Handle(problem))
 }
 
 /// Says what to type for a message, and which one it is.
