@@ -25,32 +25,23 @@ const NAMES: [&str; 5] = ["Alice", "Bob", "Carol", "Dave", "Erin"];
 const REFERENCE: &str = r"(#\d+|%[a-z]{6})";
 
 #[test]
-fn the_survivors_of_five_search_reply_react_and_edit() {
-    for killed in 1..NAMES.len() {
-        let (victims, names) = NAMES.split_at(killed);
-        let mesh = Cluster::of(victims.iter().copied());
-        let mut survivors: Vec<_> = names.iter().map(|name| terminal(&mesh.through_first(name))).collect();
-        survivors.iter_mut().for_each(|survivor| expect(survivor, &["Alice is now the leader"]));
-        until_voters(&mesh, 5);
-        mesh.peers().iter().for_each(Peer::stop);
-        mesh.peers().iter().for_each(Peer::kill);
-        for (number, name) in names.iter().enumerate() {
-            let question = format!("tea at {number}");
-            survivors[number].send_line(&question).unwrap();
-            let own = search(&mut survivors[number], &question);
-            assert!(killed < 3 || own.starts_with('%'), "a minority has confirmed {own}");
+fn the_whole_chat_works_after_one_of_five_members_dies() {
+    survivors_search_reply_react_and_edit(1);
+}
 
-            let next = (number + 1) % names.len();
-            let seen = search(&mut survivors[next], &question);
-            assert!(killed < 3 || seen == own, "{seen} is {own} elsewhere");
-            survivors[next].send_line(&format!("/reply {seen} gladly\n/react {seen} 👍")).unwrap();
-            for action in ["replies", "reacted 👍"] {
-                expect(&mut survivors[number], &[&format!("**{} {action} to {name}: {question}**", names[next])]);
-            }
-            survivors[number].send_line(&format!("/edit {own} coffee at {number}")).unwrap();
-            expect(&mut survivors[next], &[&format!("[{name}, edited] coffee at {number}")]);
-        }
-    }
+#[test]
+fn the_whole_chat_works_after_two_of_five_members_die() {
+    survivors_search_reply_react_and_edit(2);
+}
+
+#[test]
+fn the_whole_chat_works_after_three_of_five_members_die() {
+    survivors_search_reply_react_and_edit(3);
+}
+
+#[test]
+fn the_whole_chat_works_after_four_of_five_members_die() {
+    survivors_search_reply_react_and_edit(4);
 }
 
 #[test]
@@ -145,6 +136,7 @@ fn an_unconfirmed_call_is_listed_and_paged_once() {
 }
 
 #[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
 fn a_filling_pool_warns_once_and_a_full_one_says_what_to_do() {
     let home = tempfile::tempdir().unwrap();
     let mesh = without_carol(home.path());
@@ -153,7 +145,7 @@ fn a_filling_pool_warns_once_and_a_full_one_says_what_to_do() {
     let mut control = Control::connect(&socket).unwrap();
     let warning = "80 % of the room for unconfirmed";
     assert!(!control.ask(&json!({"do": "doctor"})).unwrap().to_string().contains(warning));
-    // The terminal drops the spaces at the end of a row, so there is little to read.
+    // Long messages reach the limit on bytes after about seventy.
     let say = json!({"do": "say", "text": format!("long{}", " ".repeat(60_000))});
     let refusal = (0..100).map(|_| control.ask(&say).unwrap()).find(|answer| answer["event"] == "error").unwrap();
     assert_eq!(refusal["code"], "backlog_full");
@@ -163,6 +155,32 @@ fn a_filling_pool_warns_once_and_a_full_one_says_what_to_do() {
     }
     let screen = bob.exp_string(warning).unwrap() + &leave(bob);
     assert!(!screen.contains(warning) && !screen.contains("not confirmed yet"), "{screen}");
+}
+
+fn survivors_search_reply_react_and_edit(killed: usize) {
+    let (victims, names) = NAMES.split_at(killed);
+    let mesh = Cluster::of(victims.iter().copied());
+    let mut survivors: Vec<_> = names.iter().map(|name| terminal(&mesh.through_first(name))).collect();
+    survivors.iter_mut().for_each(|survivor| expect(survivor, &["Alice is now the leader"]));
+    until_voters(&mesh, 5);
+    mesh.peers().iter().for_each(Peer::stop);
+    mesh.peers().iter().for_each(Peer::kill);
+    for (number, name) in names.iter().enumerate() {
+        let question = format!("tea at {number}");
+        survivors[number].send_line(&question).unwrap();
+        let own = search(&mut survivors[number], &question);
+        assert!(killed < 3 || own.starts_with('%'), "a minority has confirmed {own}");
+
+        let next = (number + 1) % names.len();
+        let seen = search(&mut survivors[next], &question);
+        assert!(killed < 3 || seen == own, "{seen} is {own} elsewhere");
+        survivors[next].send_line(&format!("/reply {seen} gladly\n/react {seen} 👍")).unwrap();
+        for action in ["replies", "reacted 👍"] {
+            expect(&mut survivors[number], &[&format!("**{} {action} to {name}: {question}**", names[next])]);
+        }
+        survivors[number].send_line(&format!("/edit {own} coffee at {number}")).unwrap();
+        expect(&mut survivors[next], &[&format!("[{name}, edited] coffee at {number}")]);
+    }
 }
 
 /// Waits until a message has its index.
