@@ -2,7 +2,7 @@
 
 /** @import { Status } from './api.js' */
 import { $, ask, button, make, warn } from './dom.js';
-import { leader, me } from './group.js';
+import { leader, me, memberCalled, onPeople } from './group.js';
 import { attempt, refresh } from './log.js';
 import { giveUp } from './lost.js';
 import { list } from './text.js';
@@ -36,12 +36,21 @@ function display() {
   const way = mayTakeOver ? button('Go on without them', () => takeOver(awaited), '') : '';
   const lost = awaited.length > 0 && me.isOwner ? button('Lost a laptop?', () => giveUp(awaited), '') : '';
   const votes = awaited.length ? ` (no vote from ${list(awaited)})` : '';
-  const who = `${list(awaited) || 'the others'} ${awaited.length === 1 ? 'is' : 'are'}`;
   warn('quorum', ...(!hasQuorum && hasFixedVoters ? [`No quorum: lines are shown but not confirmed${votes}`, way] : []));
   $('#awaited').hidden = !isRoutine;
-  $('#awaited').replaceChildren(...(isRoutine ? [`chat works; messages get their numbers when ${who} back`, lost, way] : []));
+  $('#awaited').replaceChildren(...(isRoutine ? [outlook(), lost, way] : []));
   document.body.classList.toggle('awaiting', isRoutine);
 }
+
+/** Says whom the messages wait for. Nobody should wait for the return of somebody who seems to be here. */
+function outlook() {
+  const present = awaited.filter(name => memberCalled(name)?.via === 'peer');
+  if (present.length) return `chat works; messages get no numbers yet, because ${subject(present)} here without their earlier vote`;
+  return `chat works; messages get their numbers when ${subject(awaited)} back`;
+}
+
+/** @param {string[]} names */
+const subject = names => `${list(names) || 'the others'} ${names.length === 1 ? 'is' : 'are'}`;
 
 /** @param {string[]} lost */
 async function takeOver(lost) {
@@ -49,3 +58,7 @@ async function takeOver(lost) {
     'that they saw confirmed. If they live, one of the two histories gives way when they are back.';
   if (await ask(`Go on without ${list(lost)}?`, [make('p', {}, text)], 'They are dead: go on')) await attempt({ do: 'takeover', lost });
 }
+
+onPeople(() => {
+  if (!hasQuorum && hasFixedVoters === false) display();
+});
