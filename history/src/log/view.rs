@@ -7,7 +7,7 @@ use super::entry::{Config, Entry, Peer, RunningHash};
 use super::limits::TAKEOVER_TIMEOUT;
 use super::paxos::leader::Leading;
 use super::quorum::QuorumRule;
-use super::reconfiguration::fixed;
+use super::reconfiguration::{fixed, pending};
 use super::{DiskState, Entries, Lineage, Log, Standing, within_message};
 use crate::{Applied, Ballot, Batch, Index, Regime, Session, Verdict};
 
@@ -51,9 +51,10 @@ impl<P: Peer> Log<P> {
     /// Returns the missing voters, in order: unreachable, moved to another history, with a failed disk, or with a
     /// promise that does not count.
     pub fn missing_voters(&self) -> Vec<P> {
-        let mut missing = self.voters();
+        let mut missing = self.replica.live_voters();
         missing.retain(|voter| !self.peers.can_vote(*voter, &self.replica));
-        missing
+        missing.extend(pending::awaited(&self.replica, &self.peers));
+        missing.into_iter().collect()
     }
 
     /// Returns the missing voters that have reported a failed disk, in order.

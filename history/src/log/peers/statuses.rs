@@ -98,6 +98,13 @@ impl<P: Peer> Statuses<P> {
         of_this.filter_map(|status| status.accepted).max()
     }
 
+    /// Returns the status with the greatest accepted log in this peer's history, which may be its own.
+    pub(crate) fn greatest<'a>(&'a self, mine: &'a Standing<P>) -> &'a Standing<P> {
+        let is_greater =
+            |status: &&Standing<P>| status.regime() == mine.regime() && mine.greatness() < status.greatness();
+        self.of.values().filter(is_greater).max_by_key(|status| status.greatness()).unwrap_or(mine)
+    }
+
     /// Returns the reachable peers that have accepted entries of this history under a greater ballot than `ballot`.
     pub(crate) fn accepted_beyond(
         &self,

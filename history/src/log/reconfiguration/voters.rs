@@ -12,7 +12,7 @@ use crate::log::output::LogEvent;
 use crate::log::paxos::leader::Leading;
 use crate::log::peers::Peers;
 use crate::log::quorum::QuorumRule;
-use crate::log::reconfiguration::fixed;
+use crate::log::reconfiguration::{fixed, pending};
 use crate::log::replica::Replica;
 
 /// The voters, as this peer reviews them.
@@ -212,8 +212,11 @@ impl<P: Peer> Voters<P> {
         };
         let is_missing = |voter: &P| !peers.can_vote(*voter, replica);
         let is_trusted = |voter| peers.doubts.of(voter).is_none() || !config.voters.iter().any(is_missing);
-        let held = config.is_quorum(QuorumRule::Strict, |voter| !is_missing(&voter) && is_trusted(voter));
-        let missing: Vec<P> = config.voters.iter().copied().filter(|voter| !held && is_missing(voter)).collect();
+        let mut awaited = pending::awaited(replica, peers);
+        let held = awaited.is_empty()
+            && config.is_quorum(QuorumRule::Strict, |voter| !is_missing(&voter) && is_trusted(voter));
+        awaited.extend(config.voters.iter().filter(|voter| !held && is_missing(voter)));
+        let missing: Vec<P> = awaited.into_iter().collect();
         if self.quorum.as_ref() != Some(&(held, missing.clone())) {
             self.quorum = Some((held, missing.clone()));
             effects.emit(LogEvent::Quorum { held, missing });

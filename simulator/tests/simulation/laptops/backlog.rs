@@ -33,5 +33,5 @@ fn a_long_backlog_survives_a_restart_reaches_a_latecomer_and_is_confirmed() {
 }
 
 fn unconfirmed(world: &World, host: HostId) -> usize {
-    world.group(host).unwrap().unconfirmed()
+    world.group(host).expect("it runs").unconfirmed()
 }

@@ -1,6 +1,7 @@
 //! Groups of laptops, which are seldom all open at once.
 
 mod backlog;
+mod interrupted;
 mod month;
 mod removals;
 

@@ -42,7 +42,7 @@ fn play(seed: u64) -> u32 {
             month.give_up();
         }
         month.talk();
-        without_quorum += u32::from(!month.world.group(month.present[0]).unwrap().has_quorum());
+        without_quorum += u32::from(!month.world.group(month.present[0]).expect("it runs").has_quorum());
         month.part();
         if day == loss_day {
             month.lose();
@@ -105,7 +105,8 @@ impl Month {
         for host in arrivals {
             self.world.resume(host);
             self.world.open(host);
-            self.wait(2_500);
+            let longest = pick(&[300, 300, 4_000], &mut self.dice);
+            self.wait(longest);
             self.write(host);
         }
         must(&mut self.world, "meet", |world| have_met(world, &self.present));
@@ -159,13 +160,19 @@ impl Month {
             let agrees = |host: &HostId| world.has_idle_disk(*host) && world.messages(*host) == first;
             first.is_superset(&expected) && self.present.iter().all(agrees)
         });
+        must(&mut self.world, "confirm anything, although they report a quorum", |world| {
+            let mut groups = self.present.iter().filter_map(|host| world.group(*host));
+            groups.all(|group| !group.has_quorum() || group.unconfirmed() == 0)
+        });
         for &host in &self.present {
             self.seen.insert(host, self.world.messages(host));
             if !self.has_given_up && self.world.unconfirmed(host) > 0 {
                 self.world.fail(&format!("a confirmed message has moved at {host}, although nobody took over"));
             }
         }
-        self.wait(4_000);
+        // A latecomer gets a vote after some seconds.
+        let longest = pick(&[500, 500, 6_000], &mut self.dice);
+        self.wait(longest);
     }
 
     /// Ends a meeting. People quit, close their lids, or run out of battery.
@@ -183,7 +190,7 @@ impl Month {
                 _ => self.world.pause(host),
             }
             // After some seconds the others take a silent laptop's vote away.
-            let longest = pick(&[500, 500, 500, 12_000], &mut self.dice);
+            let longest = pick(&[300, 300, 300, 300, 300, 300, 2_000, 14_000], &mut self.dice);
             self.wait(longest);
         }
         self.world.run(ms(1_500));

@@ -97,7 +97,7 @@ fn missed_removal(max_leads: bool) -> (World, [HostId; 3], BTreeSet<MessageId>) 
     let [ana, cy, max] = hosts[..] else { panic!("there are three") };
     go_home(&mut world, &[max, cy]);
     world.remove_host(ana, max);
-    let later = (0..5).map(|_| world.say(ana, 10).unwrap()).collect();
+    let later = (0..5).map(|_| world.say(ana, 10).expect("there is room")).collect();
     world.perform(&Act::Chat(Whom::At(ana), Chat::RetractOld, 1));
     world.run(secs(1));
     go_home(&mut world, &[ana]);
