@@ -84,6 +84,9 @@ impl Answers {
                 vec![Shown::Complaint(notices::SENDER_GONE.into())]
             }
             Ok(Reply::History { posts, .. }) => self.page(posts, View::BRIEF, history::last).await,
+            Ok(Reply::Found(posts)) if posts.posts.is_empty() => {
+                vec![Shown::Answer("no message has all these words".into())]
+            }
             // The words may stand anywhere in an alert.
             Ok(Reply::Found(posts)) => {
                 self.page(posts, View { folds_alerts: false, ..View::BRIEF }, history::found_on_terminal).await
