@@ -119,6 +119,16 @@ fn the_owner_of_a_member_that_does_not_lead_gives_up_a_lost_laptop() {
     assert_eq!(place_of(cy, &waiting), place_of(crew.peer("ana"), &waiting));
 }
 
+#[test]
+fn the_page_does_not_promise_the_return_of_a_voter_whose_namesake_is_here() {
+    let mut crew = minority();
+    let Some(browser) = open(crew.peer("ana"), DESK) else { return };
+    browser.shows("when ben is back");
+    crew.start("cy");
+    must(crew.peer("cy"), json!({"do": "nick", "name": "ben"}));
+    browser.shows("ben is here without their earlier vote");
+}
+
 fn reload(browser: &Browser) {
     browser.run("window.isStale = true; location.reload()");
     browser.until_anywhere("!window.isStale && document.querySelector('#ring .member')");

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use folkmoot::{
-    AcceptedSecret, BarredPeer, Leader, Line, Link, Member, Members, Message, Name, PeerId, Post, Posts, ProposalState,
-    Row, SecretId, Timestamp, Traffic, Via,
+    AcceptedSecret, BarredPeer, Index, Leader, Line, Link, Member, Members, Message, Name, PeerId, Post, Posts,
+    ProposalState, Row, SecretId, Timestamp, Traffic, Via,
 };
 use serde_json::{Value, json};
 

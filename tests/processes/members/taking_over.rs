@@ -124,7 +124,7 @@ fn terminal(mesh: &Cluster, name: &str) -> PtySession {
     let mut command = mesh.through_first(name).command();
     command.env("TERM", "dumb");
     let mut session = spawn_command(command, Some(PATIENCE.as_millis() as u64)).expect("a terminal can be had");
-    session.exp_string(&format!("{name}> ")).unwrap();
+    session.exp_string(&format!("{name}> ")).expect("a prompt");
     session
 }
 

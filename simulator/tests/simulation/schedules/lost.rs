@@ -74,5 +74,5 @@ fn give_up(world: &mut World, at: HostId, lost: HostId) -> Result<(), GiveUpErro
 
 fn await_verdict(world: &mut World, request: u64) -> Result<(), GiveUpError> {
     world.run_until(secs(16), ms(10), |world| world.lost_verdict(request).is_some()).expect("a verdict");
-    world.lost_verdict(request).unwrap().clone()
+    world.lost_verdict(request).expect("a verdict").clone()
 }
