@@ -214,7 +214,7 @@ impl Chat {
                 && self.people.find(known.name.as_str()).is_none_or(|last| last.id == known.id || !last.is_member())
         };
         let all = self.people.present().chain(self.people.away().filter(|known| known.is_member()).filter(is_recent));
-        let members = all.filter(|known| known.is_member());
+        let members = all.filter(|known| known.is_member() && !self.people.is_removed(known.id));
         members.filter(|known| !self.has_reached(known.id, receipt)).map(|known| known.name.clone()).collect()
     }
 }

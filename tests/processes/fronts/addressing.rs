@@ -23,6 +23,9 @@ fn a_message_for_an_author_of_long_ago_waits_for_that_identity() {
     assert!(mesh.peer("ana").ask(json!({"do": "remove", "name": "eve"})).is("reply"));
     // Neither the welcome nor a restart shows messages from that far back.
     flood(mesh.peer("ana"), "chatter", 450);
+    let topic = mesh.peer("ana").ask(json!({"do": "topic", "text": "the trip"}));
+    let unreached = topic["unreached"].as_array().unwrap();
+    assert!(unreached.contains(&json!("cy")) && !unreached.contains(&json!("eve")), "{topic:?}");
 
     let bob = mesh.start(saved(&mesh, &home, "Bob"));
     place_of(bob, &bob.say("hello"));
