@@ -3,7 +3,7 @@
 pub(super) mod files;
 
 use std::fs::{self, File};
-use std::io::{self, BufRead as _, BufReader, Write as _};
+use std::io::{self, BufRead as _, BufReader, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::{env, process, thread};
 
@@ -121,7 +121,8 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
     let disk = status.disk.ok_or_else(none)?;
     let directory = &disk.path;
     let wanted = status.confirmed;
-    let mut may_be_behind = status.quorum == Some(false);
+    let lacks_quorum = status.quorum == Some(false);
+    let mut may_be_behind = lacks_quorum;
     let mut has_begun = false;
     let mut stream = |write: &mut dyn FnMut(&[u8]) -> Result<(), Failure>| {
         let answer = streams::receive(member, json!({ "do": "backup" }), ("copied", 0), |bytes| {
@@ -154,7 +155,9 @@ fn of_member(member: &mut Member, file: Option<&Path>, scratch: &Path) -> Result
     if written.confirmed < wanted || !disk.fit {
         return Ok(Written { is_stale: true, ..written });
     }
-    if may_be_behind {
+    if lacks_quorum && io::stderr().is_terminal() {
+        stderr::write("members who are away may have changes that this backup lacks: `folkmoot doctor` names them");
+    } else if may_be_behind {
         stderr::write("the member is not ready, so the backup may lack the latest changes: see `folkmoot doctor`");
     }
     Ok(written)

@@ -3,7 +3,8 @@
 use std::fs;
 
 use mesh_tests::places::{eventually, history};
-use mesh_tests::{Outcome, program};
+use mesh_tests::{Outcome, PATIENCE, program};
+use rexpect::session::spawn_command;
 use serde_json::{Value, json};
 
 use super::{minority, must, texts};
@@ -20,6 +21,9 @@ fn a_backup_restores_the_unconfirmed_chat_and_its_files_but_no_proposal() {
     eventually("the proposal waits", || unconfirmed() > before);
     must(ana, json!({"do": "reply", "message": sent["message"], "text": "after the proposal"}));
     crew.output("ana", &["backup", "copy.db", "--files", "saved"]);
+    let command = crew.command("ana", &["backup", "second.db"]);
+    let screen = spawn_command(command, PATIENCE.as_millis().try_into().ok()).unwrap().exp_eof().unwrap();
+    assert!(screen.contains("members who are away") && !screen.contains("not ready"), "{screen}");
     let said = texts(&must(ana, json!({"do": "history"})));
     ana.kill();
     assert!(!String::from_utf8_lossy(&fs::read(crew.path("copy.db")).unwrap()).contains("a stale proposal"));
