@@ -44,6 +44,9 @@ pub struct Kept {
     pub author: Person,
     /// The recipient's name when it was written.
     pub to: Name,
+    /// The recipient's id at that time.
+    #[doc(hidden)]
+    pub to_id: PeerId,
     /// When it was written.
     pub sent_at: Timestamp,
     /// What has become of it.
@@ -130,7 +133,14 @@ impl Letter {
     }
 
     pub(crate) fn kept(&self, state: KeptState) -> Kept {
-        Kept { id: self.id, author: self.author(), to: self.to.name.clone(), sent_at: self.sent_at, state }
+        Kept {
+            id: self.id,
+            author: self.author(),
+            to: self.to.name.clone(),
+            to_id: self.to.id,
+            sent_at: self.sent_at,
+            state,
+        }
     }
 
     fn author(&self) -> Person {

@@ -28,6 +28,12 @@ impl Undelivered {
     pub(super) async fn refresh(&self, node: &Node) {
         if let Ok(mut all) = node.speaker().kept().await {
             all.retain(|kept| kept.state == KeptState::Waiting);
+            // Staying would not help a message to a removed member, which waits only in case they are let back in.
+            if !all.is_empty()
+                && let Ok(status) = node.status().await
+            {
+                all.retain(|kept| status.barred.iter().all(|removed| removed.id != kept.to_id));
+            }
             *self.lock() = all;
         }
     }

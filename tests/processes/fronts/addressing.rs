@@ -81,6 +81,25 @@ fn the_author_of_an_unconfirmed_message_is_known_on_the_page_and_after_a_restart
     }
 }
 
+#[test]
+fn a_message_for_a_removed_member_keeps_nobody_from_leaving() {
+    let mut mesh = Cluster::of(["ana"]);
+    let home = tempfile::tempdir().unwrap();
+    for name in ["Bob", "eve"] {
+        mesh.start(saved(&mesh, &home, name)).ready();
+    }
+    mesh.peer("Bob").meets("eve");
+    mesh.peer("eve").leave();
+    let bob = mesh.peer("Bob");
+    assert_eq!(keep(bob, "eve", "are you there?")["state"], "waiting");
+    assert!(bob.ask(json!({"do": "remove", "name": "eve"})).is("reply"));
+    bob.leave();
+
+    let mut bob = open(&saved(&mesh, &home, "Bob"));
+    bob.send_line("@exit").unwrap();
+    assert!(!bob.exp_eof().unwrap().contains("undelivered"));
+}
+
 fn saved(mesh: &Cluster, home: &TempDir, name: &str) -> Launch {
     mesh.through_first(name).with("--data-dir", home.path().join(name).display())
 }
