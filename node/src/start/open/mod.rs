@@ -67,6 +67,7 @@ pub(crate) async fn prepare(
     }
     if can_ask && contents.found == Found::GroupWithoutSecret && !opening.is_new && invitation.is_none() {
         diagnostics::tell(&escape(&format!("the group {group} needs a new invitation, because its secret is gone")));
+        diagnostics::tell("if nobody has the secret any longer, as after a restore, open it with --new-secret instead");
         let Some(pasted) = InvitationAt::Stdin.read(signals).await? else { return Ok(ControlFlow::Break(())) };
         invitation = Some(pasted);
     }
