@@ -1,0 +1,147 @@
+//! What the console does with a line that was entered: it answers a question, is refused, or runs as a command.
+
+use std::time::Instant;
+
+use folkmoot::text;
+
+use super::answers::{self, Answers, Next};
+use super::attendant::Refusal;
+use super::{Console, lost, shorthand, takeover};
+use crate::command::plain::{invitation, known_names};
+use crate::command::text::format::{self, Ids};
+use crate::command::text::shown::Shown;
+use crate::command::typed::{Typed, parse_among, parse_piped, private_start};
+use crate::command::{Command, Outcome, RoomCommand, reply};
+use crate::display::clock::now;
+use crate::process::exit::ExitReason;
+use crate::session::tasks::Tasks;
+
+impl Console {
+    pub(super) async fn submit(&mut self, draft: String, tasks: &mut Tasks) -> Option<ExitReason> {
+        // An empty line counts too: it declines a takeover that the console asked about.
+        let asked = self.asked.take();
+        if let Some(answer) = self.question.take().and_then(|question| question.answer(&draft, Instant::now())) {
+            match answer {
+                Ok(command) => _ = self.carry_out(command, tasks).await,
+                Err(why_not) => self.printer.complain(why_not),
+            }
+            return None;
+        }
+        let names = known_names(&draft, &self.node).await;
+        if let Some(attendant) = &mut self.attendant
+            && let Some(given) = shorthand::arguments(&draft, &["show"], &names)
+        {
+            attendant.forget_warning();
+            let answer = answers::show(given, self.transcript.last_folded(), &self.node).await;
+            self.printer.show(&answer.unwrap_or_else(Shown::Complaint));
+            return None;
+        }
+        let refuse = |reason| Refusal { reason, keeps_draft: false };
+        let read = match &mut self.attendant {
+            Some(attendant) => attendant.read(&draft, &names).await,
+            None if self.is_typed => parse_among(&draft, false, &names).map_err(refuse),
+            None => parse_piped(&draft, &names).map_err(refuse),
+        };
+        let is_private = matches!(read, Ok(Typed::Command(Command::Keep { .. } | Command::Msg { .. })));
+        // A private draft that is held back keeps its own warning.
+        let is_held = read.is_err() && private_start(&draft).is_some();
+        if self.is_typed
+            && let Some(objection) = self.secrets.objection(&draft).filter(|_| !is_private && !is_held)
+        {
+            return self.complain(&objection);
+        }
+        match read {
+            Ok(typed) => match self.obey(typed, asked, tasks).await {
+                Next::Leave(reason) => Some(reason),
+                Next::KeepDraft if self.can_keep_draft() => {
+                    self.kept = draft;
+                    None
+                }
+                Next::KeepDraft | Next::Prompt => None,
+            },
+            Err(Refusal { reason, keeps_draft }) => {
+                if keeps_draft {
+                    self.kept = draft;
+                }
+                self.complain(&reason)
+            }
+        }
+    }
+
+    /// Carries out a typed line. Replies from other members appear when they arrive.
+    async fn obey(&mut self, typed: Typed, asked: Option<takeover::Asked>, tasks: &mut Tasks) -> Next {
+        match typed {
+            Typed::Nothing => {}
+            Typed::Help => {
+                self.printer.answer(format::help());
+                if self.attendant.is_some() {
+                    self.printer.answer(shorthand::HELP);
+                }
+            }
+            Typed::Invite => invitation(&self.node).iter().for_each(|shown| self.printer.show(shown)),
+            Typed::Command(Command::Takeover { lost }) if lost.is_empty() => self.ask_for_takeover().await,
+            Typed::Command(Command::Takeover { lost }) => {
+                match takeover::answer(asked, &lost.join(" "), Instant::now()) {
+                    Ok(command) => return self.carry_out(command, tasks).await,
+                    Err(why_not) => self.printer.complain(why_not),
+                }
+            }
+            Typed::Command(Command::Remove { name }) if self.awaited.is_some() => {
+                self.question = tasks.run_until(lost::remove_and_ask(name, &self.node, &self.printer)).await;
+            }
+            Typed::Command(Command::RemoveLost { name }) if self.attendant.is_some() => {
+                self.question = lost::ask(&name, &self.node, &self.printer).await;
+            }
+            Typed::Command(Command::Room(RoomCommand::Show(name))) => return self.choose_room(name).await,
+            Typed::Command(command) => return self.carry_out(self.rooms.direct(command), tasks).await,
+        }
+        Next::Prompt
+    }
+
+    async fn carry_out(&self, command: Command, tasks: &mut Tasks) -> Next {
+        let node = self.node.clone();
+        let printer = self.printer.clone();
+        if let Some(attendant) = &self.attendant {
+            let answers = Answers { node, printer, undelivered: attendant.undelivered.clone() };
+            return answers.carry_out(command, tasks).await;
+        }
+        let answer = move |outcome: &Outcome| {
+            reply::shown(outcome, &node, Ids::Whole, now()).iter().for_each(|shown| printer.show(shown));
+        };
+        tasks.carry_out(command, &self.node, self.printer.waiting(), answer).await.map_or(Next::Prompt, Next::Leave)
+    }
+
+    /// The next line is read only after this, so it goes to the chosen room however soon it was typed.
+    async fn choose_room(&mut self, name: String) -> Next {
+        match self.rooms.choose(&name, &self.node).await {
+            Ok(answer) => self.printer.answer(answer),
+            Err(error) => {
+                self.printer.complain(text::escape(&error.to_string()));
+                if self.can_keep_draft() {
+                    return Next::KeepDraft;
+                }
+                self.rooms.insist(name);
+            }
+        }
+        Next::Prompt
+    }
+
+    fn can_keep_draft(&self) -> bool {
+        self.attendant.as_ref().is_some_and(|attendant| attendant.terminal.moves_cursor)
+    }
+
+    async fn ask_for_takeover(&mut self) {
+        // Through pipes, only the leader takes over.
+        let awaited = self.node.awaited().await.ok().flatten().filter(|_| self.attendant.is_some());
+        match self.node.status().await {
+            Ok(status) => match takeover::ask(&status, awaited.map(|awaited| awaited.voters), Instant::now()) {
+                Ok((asked, question)) => {
+                    self.asked = Some(asked);
+                    self.printer.answer(question);
+                }
+                Err(why_not) => self.printer.complain(why_not),
+            },
+            Err(ended) => self.printer.complain(ended),
+        }
+    }
+}
