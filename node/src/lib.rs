@@ -66,6 +66,7 @@ pub mod fuzz {
     pub use folkmoot::fuzz::*;
 
     pub use crate::command::text::styled::fuzz as terminal;
+    pub use crate::console::secrets::fuzz as pasted;
     pub use crate::settings::env_file::fuzz as settings;
     pub use crate::web::consul::fuzz as consul;
     pub use crate::web::fuzz_pem as pem;

@@ -42,7 +42,7 @@ pub(crate) fn from_file(path: &Path) -> Result<Invitation, Failure> {
 }
 
 /// Reads the one invitation in a text. People copy the notice above it and the prompt below it along with it.
-fn find_in(text: &str) -> Result<Invitation, InviteError> {
+pub(crate) fn find_in(text: &str) -> Result<Invitation, InviteError> {
     const PREFIX: &str = "folkinvite";
     let text = &text[text.find(PREFIX).unwrap_or(0)..];
     text.parse().or_else(|error| {

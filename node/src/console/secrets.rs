@@ -80,3 +80,25 @@ fn find<'a>(prefix: &str, text: &'a str) -> Option<&'a str> {
 fn begins_with_code(text: &str) -> bool {
     text.trim_start().bytes().take_while(u8::is_ascii_alphanumeric).count() >= MIN_CODE_CHARS
 }
+
+/// Reads any bytes as text that a person has pasted: into the chat, as an invitation, or as a handle.
+#[cfg(any(test, fuzzing))]
+pub fn fuzz(bytes: &[u8]) {
+    let text = String::from_utf8_lossy(bytes);
+    let _ = crate::admission::invitation::find_in(&text);
+    let mut guard = SecretGuard::new(None);
+    for line in text.lines() {
+        guard.objection(line);
+        if let Some(handle) = folkmoot::internal::MessageHandle::parse(line) {
+            assert_eq!(handle.to_string(), line.to_lowercase());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_corpus_finds_nothing() {
+        testkit::replay("pasted", super::fuzz);
+    }
+}
