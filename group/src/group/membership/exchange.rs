@@ -335,6 +335,15 @@ impl Exchange {
     }
 }
 
+/// Gets a newcomer cleared before its welcome, with the roster that it has heard of. Otherwise the leader's facts would
+/// arrive after the earlier messages, which cannot be shown without them.
+pub(super) fn show_bans(heard: &Roster, leader: PeerId, members: &mut Members, cx: &mut Context) {
+    if !heard.register().is_blank() {
+        members.learn_decisions(&heard.register().news_for(members.known_register()));
+        cx.outbox.send(leader, Message::Roster(heard.clone()));
+    }
+}
+
 /// Returns true if a roster's epoch is newer than that of the leader that this member follows. That roster would block
 /// those of the leader, which are lesser.
 fn is_ahead(version: RosterVersion, members: &Members) -> bool {

@@ -244,6 +244,11 @@ impl Membership {
             Some(Step::GiveUp) => self.give_up(cx),
             Some(Step::Ask(leader, as_member)) => {
                 if let Some(leader) = leader.filter(|leader| members.peers().reaches(*leader)) {
+                    if let Stage::Joining(joining) = &self.stage
+                        && let Some(heard) = joining.roster()
+                    {
+                        exchange::show_bans(heard, leader, members, cx);
+                    }
                     cx.outbox.send(leader, Message::Join(request(members, as_member)));
                 }
                 self.exchange.solicit_versions(members, cx);

@@ -77,6 +77,20 @@ fn members_that_do_not_announce_their_rosters_are_asked_for_them() {
 }
 
 #[test]
+fn a_newcomer_that_writes_at_once_still_sees_the_earlier_messages() {
+    let (mut world, hosts) = crew(5, 2);
+    world.remove_host(hosts[0], hosts[1]);
+    world.say(hosts[0], 10).unwrap();
+    world.run(secs(3));
+    let newcomer = world.add_host();
+    world.open(newcomer);
+    world.run_until(secs(3), ms(1) / 20, |world| world.is_active(newcomer)).unwrap();
+    world.say(newcomer, 10).unwrap();
+    world.run(secs(3));
+    assert_eq!((world.coverage().omitted, world.messages(newcomer).len()), (0, 2));
+}
+
+#[test]
 fn a_member_that_missed_a_readmission_talks_to_everybody_again() {
     let (mut world, hosts) = crew(4, 3);
     let [ana, cy, max] = hosts[..] else { panic!("there are three") };
