@@ -38,14 +38,17 @@ function display() {
   const votes = awaited.length ? ` (no vote from ${list(awaited)})` : '';
   warn('quorum', ...(!hasQuorum && hasFixedVoters ? [`No quorum: lines are shown but not confirmed${votes}`, way] : []));
   $('#awaited').hidden = !isRoutine;
-  $('#awaited').replaceChildren(...(isRoutine ? [outlook(), lost, way] : []));
+  $('#awaited').replaceChildren(...(isRoutine ? [outlook(), lost, present().length ? way : ''] : []));
   document.body.classList.toggle('awaiting', isRoutine);
 }
 
+/** Returns the awaited voters whose names are here, as after a restart without a data directory. */
+const present = () => awaited.filter(name => memberCalled(name)?.via === 'peer');
+
 /** Says whom the messages wait for. Nobody should wait for the return of somebody who seems to be here. */
 function outlook() {
-  const present = awaited.filter(name => memberCalled(name)?.via === 'peer');
-  if (present.length) return `chat works; messages get no numbers yet, because ${subject(present)} here without their earlier vote`;
+  const here = present();
+  if (here.length) return `chat works; messages get no numbers yet, because ${subject(here)} here without their earlier vote`;
   return `chat works; messages get their numbers when ${subject(awaited)} back`;
 }
 
