@@ -14,6 +14,7 @@ mod claims;
 mod edits;
 mod embargo;
 mod envelope;
+mod file_description;
 mod files;
 mod group_commit;
 mod guards;
@@ -46,7 +47,7 @@ pub use crate::chat_layer::Reading;
 pub use crate::claims::confirm_timeout;
 pub use crate::envelope::{TAG_CLOCK, TAG_DEVICES, TAG_PAGING, TAG_RENEWAL, TAG_TAKEOVER, TAG_WORK, envelope_class};
 #[doc(hidden)]
-pub use crate::files::{ExtraCopy, FileDescription, MAX_EXTRA_AGE};
+pub use crate::files::{ExtraCopy, FileDescription};
 pub use crate::holdback::FACTS_TIMEOUT;
 pub use crate::identity::Removable;
 pub use crate::incidents::RunCounts;

@@ -13,6 +13,7 @@ use overlay::PeerId;
 
 use crate::call::Call;
 use crate::check::CheckRun;
+use crate::file_description::FileDescription;
 use crate::lost::GiveUpError;
 use crate::response::{LockError, LockEvent, Response};
 use crate::task::Task;
@@ -139,10 +140,10 @@ pub enum Output {
     /// A message with a file to look up: see [`Member::handle_file_description`](crate::Member::handle_file_description).
     #[doc(hidden)]
     DescribeFile(MessageId),
-    /// A request to take an extra copy of a file of this size, and then to call
+    /// A request to take an extra copy of a file, and then to call
     /// [`Member::handle_extra_copy`](crate::Member::handle_extra_copy).
     #[doc(hidden)]
-    CopyFile(FileId, u64),
+    CopyFile(FileId, FileDescription),
     /// The driver's copies of these files count among their three, so none of them may give way as an extra one.
     #[doc(hidden)]
     PinFiles(Vec<FileId>),

@@ -363,8 +363,9 @@ impl Driver {
                 let lookup = Context { member, outputs, handlers, monitor, now }.describe_file(message);
                 inputs.add(lookup.map(Input::FileDescription));
             }
-            Output::CopyFile(file, size) => {
-                self.inputs.add(self.outputs.layers.shared.files.clone().copy_extra(file, size).map(Input::ExtraCopy));
+            Output::CopyFile(file, description) => {
+                let copy = self.outputs.layers.shared.files.clone().copy_extra(file, description);
+                self.inputs.add(copy.map(Input::ExtraCopy));
             }
             Output::FindAuthor(request, message) => {
                 let Self { member, inputs, outputs, handlers, monitor, .. } = self;

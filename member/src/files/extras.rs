@@ -10,8 +10,9 @@ use chat::{Chat, FileId};
 use group::{Now, Timestamp};
 use history::MessageId;
 
-use super::questions::{File, Questions, Task};
+use super::questions::{Questions, Task};
 use super::survey::{FILES_AT_ONCE, Survey};
+use crate::file_description::FileDescription;
 use crate::output::Output;
 use crate::rpc::Ended;
 
@@ -19,22 +20,13 @@ use crate::rpc::Ended;
 const MAX_EXTRA_BYTES: u64 = 8 << 20;
 
 /// The age of its message up to which every laptop copies a file.
-pub const MAX_EXTRA_AGE: Duration = Duration::from_secs(30 * 24 * 3600);
+const MAX_EXTRA_AGE: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// The time from a new file or peer to the pass. It is short, because a lid may close at any moment.
 const DELAY: Duration = Duration::from_millis(500);
 
 /// The longest pause between passes while a file is missing. The pause doubles up to this.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(3600);
-
-/// What a message says about its file.
-#[derive(Clone, Copy, Debug)]
-pub struct FileDescription {
-    /// The size in bytes.
-    pub size: u64,
-    /// The time of the message, by its author's clock.
-    pub sent_at: Timestamp,
-}
 
 /// The outcome of an [`Output::CopyFile`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -61,14 +53,21 @@ pub(super) struct Extras {
     step: Step,
 }
 
+/// A recent small file that this member lacks.
+#[derive(Clone, Copy, Debug)]
+struct Wanted {
+    id: FileId,
+    description: FileDescription,
+}
+
 #[derive(Clone, Debug, Default)]
 struct Pass {
     /// The messages that bring files which this member lacks, until they are judged.
     unjudged: Vec<(FileId, MessageId)>,
     /// The recent small ones among those files, the latest last.
-    unsurveyed: BTreeMap<(Timestamp, FileId), File>,
+    unsurveyed: BTreeMap<(Timestamp, FileId), Wanted>,
     /// The remaining files of the current survey, in the same order.
-    batch: Vec<File>,
+    batch: Vec<Wanted>,
     survey: Survey,
     is_incomplete: bool,
 }
@@ -174,7 +173,7 @@ impl Extras {
             questions.ask_driver(Output::DescribeFile(message));
         } else if let Some(file) = self.pass.next_to_copy(chat) {
             self.step = Step::Copying(file.id);
-            questions.ask_driver(Output::CopyFile(file.id, file.size));
+            questions.ask_driver(Output::CopyFile(file.id, file.description));
         } else if self.pass.unsurveyed.is_empty() {
             self.finish_pass(now.instant);
         } else {
@@ -185,11 +184,12 @@ impl Extras {
     /// Picks the recent small files, until it comes to a message that must be looked up. Returns that message.
     fn judge_described(&mut self, now: Timestamp) -> Option<MessageId> {
         while let Some(&(id, message)) = self.pass.unjudged.last() {
-            let Some(&FileDescription { size, sent_at }) = self.described.get(&message) else { return Some(message) };
+            let Some(&description) = self.described.get(&message) else { return Some(message) };
+            let FileDescription { size, sent_at } = description;
             self.pass.unjudged.pop();
             let age = Duration::from_millis(now.as_millis().saturating_sub(sent_at.as_millis()));
             if size <= MAX_EXTRA_BYTES && age < self.max_age {
-                self.pass.unsurveyed.insert((sent_at, id), File { id, size });
+                self.pass.unsurveyed.insert((sent_at, id), Wanted { id, description });
             }
         }
         None
@@ -216,7 +216,7 @@ impl Pass {
         self.survey = Survey::begin(self.batch.iter().map(|file| file.id).collect(), questions);
     }
 
-    fn next_to_copy(&mut self, chat: &Chat) -> Option<File> {
+    fn next_to_copy(&mut self, chat: &Chat) -> Option<Wanted> {
         while let Some(file) = self.batch.pop() {
             if self.survey.has_holder(file.id) && !chat.is_withdrawn(file.id) {
                 return Some(file);

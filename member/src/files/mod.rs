@@ -19,12 +19,13 @@ use group::extension::Extension;
 use group::{Group, Now};
 use overlay::PeerId;
 
+pub use self::extras::ExtraCopy;
 use self::extras::Extras;
-pub use self::extras::{ExtraCopy, FileDescription, MAX_EXTRA_AGE};
 use self::placement::Placement;
 use self::questions::{File, Questions, Task};
 use self::repair::Repair;
 use self::survey::Survey;
+pub use crate::file_description::FileDescription;
 use crate::output::{Outbox, Output};
 use crate::rpc::{Ended, Rpc};
 use crate::setup::Setup;
@@ -39,6 +40,8 @@ pub(crate) struct Files {
     repair: Option<Repair>,
     /// `None` unless this is a laptop of a group without fixed voters.
     extras: Option<Extras>,
+    /// The number of removed members at the last poll.
+    removed: Option<usize>,
 }
 
 #[derive(Clone, Debug)]
@@ -51,7 +54,14 @@ impl Files {
     pub(crate) fn new(me: PeerId, has_disk: bool, setup: &Setup, seed: u64) -> Self {
         let extras = (has_disk && setup.takes_extra_copies).then(|| Extras::new(setup.files.expiry));
         let repair = setup.repairs_files.then(|| Repair::new(me, has_disk, extras.is_some()));
-        Self { has_disk, rpc: Rpc::new(TAG_FILE_REQUEST, seed), uploads: BTreeMap::new(), repair, extras }
+        Self {
+            has_disk,
+            rpc: Rpc::new(TAG_FILE_REQUEST, seed),
+            uploads: BTreeMap::new(),
+            repair,
+            extras,
+            removed: None,
+        }
     }
 
     pub(crate) fn replicate(&mut self, number: u64, id: FileId, size: u64, outbox: &mut Outbox, now: Instant) {
@@ -138,6 +148,12 @@ impl Files {
         // A laptop learns only from its group that the voters are fixed. Those are always there, and hold the files.
         self.extras.take_if(|_| group.charter().is_some());
         let Some(extras) = &mut self.extras else { return false };
+        let removed = group.register().barred().count();
+        if self.removed.replace(removed).is_some_and(|before| before < removed)
+            && let Some(repair) = &mut self.repair
+        {
+            repair.handle_removal(now.instant);
+        }
         extras.poll(chat, &mut Questions::new(&mut self.rpc, Task::Extras, outbox, now.instant), now)
     }
 

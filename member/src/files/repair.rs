@@ -32,6 +32,8 @@ pub(super) struct Repair {
     /// The passes since the last change among the members.
     passes: u32,
     pass: Option<Pass>,
+    /// True if a member was removed since the last pass began.
+    has_removal: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -46,6 +48,8 @@ struct Pass {
     is_retry: bool,
     /// True if it has left a file short of copies that a reachable member might take.
     is_incomplete: bool,
+    /// True if a member was removed since the pass before. Copies that are out of reach may then be gone for good.
+    follows_removal: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -62,13 +66,18 @@ enum Step {
 
 impl Repair {
     pub(super) fn new(me: PeerId, has_disk: bool, has_extras: bool) -> Self {
-        Self { me, has_disk, has_extras, due: None, passes: 0, pass: None }
+        Self { me, has_disk, has_extras, due: None, passes: 0, pass: None, has_removal: false }
     }
 
     /// Notes that copies may be missing, or have become possible.
     pub(super) fn schedule(&mut self, now: Instant) {
         self.passes = 0;
         self.begin_by(now + REPAIR_DELAY);
+    }
+
+    pub(super) fn handle_removal(&mut self, now: Instant) {
+        self.has_removal = true;
+        self.schedule(now);
     }
 
     pub(super) fn handle_list(&mut self, files: VecDeque<File>) {
@@ -93,9 +102,8 @@ impl Repair {
             placement.handle_answer(ended.peer, ended.answer(), questions);
         } else {
             pass.survey.handle_answer(ended.peer, ended.answer());
-            if self.has_extras && pass.survey.is_complete() {
-                let needed = pass.batch.iter().map(|file| file.id).filter(|file| pass.survey.relies_on_own_copy(*file));
-                questions.ask_driver(Output::PinFiles(needed.collect()));
+            if self.has_extras {
+                pass.pin_needed(questions);
             }
         }
     }
@@ -104,7 +112,8 @@ impl Repair {
     pub(super) fn poll(&mut self, questions: &mut Questions<'_>, now: Instant) -> bool {
         let Some(pass) = &mut self.pass else {
             if self.due.take_if(|due| *due <= now).is_some() {
-                self.pass = Some(Pass { is_retry: self.passes > 0, ..Pass::default() });
+                let follows_removal = std::mem::take(&mut self.has_removal);
+                self.pass = Some(Pass { is_retry: self.passes > 0, follows_removal, ..Pass::default() });
                 self.passes = self.passes.saturating_add(1);
                 questions.ask_driver(Output::ListFiles);
             }
@@ -123,6 +132,10 @@ impl Repair {
                     self.finish_pass(now);
                 } else {
                     pass.survey_next_batch(questions);
+                    // Without peers, no answer will complete the survey.
+                    if self.has_extras {
+                        pass.pin_needed(questions);
+                    }
                 }
             }
             _ => return false,
@@ -151,6 +164,15 @@ impl Pass {
     fn survey_next_batch(&mut self, questions: &mut Questions<'_>) {
         self.batch = self.unsurveyed.drain(..FILES_AT_ONCE.min(self.unsurveyed.len())).collect();
         self.survey = Survey::begin(self.batch.iter().map(|file| file.id).collect(), questions);
+    }
+
+    /// Once the survey is complete, makes ordinary copies of the extra ones that the group cannot spare.
+    fn pin_needed(&self, questions: &mut Questions<'_>) {
+        if self.survey.is_complete() {
+            let is_needed = if self.follows_removal { Survey::has_few_copies } else { Survey::relies_on_own_copy };
+            let needed = self.batch.iter().map(|file| file.id).filter(|file| is_needed(&self.survey, *file));
+            questions.ask_driver(Output::PinFiles(needed.collect()));
+        }
     }
 
     fn next_to_repair(&mut self, me: PeerId, has_disk: bool) -> Option<File> {

@@ -71,8 +71,13 @@ impl Survey {
 
     /// Returns true if another holder would ask this member for a copy, were it not for the one on its disk.
     pub(super) fn relies_on_own_copy(&self, file: FileId) -> bool {
+        self.has_holder(file) && self.has_few_copies(file)
+    }
+
+    /// Returns true if the disks of the peers have fewer copies of a file than it should have.
+    pub(super) fn has_few_copies(&self, file: FileId) -> bool {
         let on_disk = self.answers.iter().filter(|(_, holdings)| holdings.has_disk && holdings.files.contains(&file));
-        self.has_holder(file) && on_disk.count() < COPIES
+        on_disk.count() < COPIES
     }
 
     /// Returns true if this member is the first in line among the holders of a file.

@@ -4,8 +4,8 @@
 
 use std::fs;
 
-use mesh_tests::places::eventually;
-use mesh_tests::{Cluster, Peer};
+use mesh_tests::places::{eventually, eventually_within};
+use mesh_tests::{Cluster, PATIENCE, Peer};
 use serde_json::json;
 
 use super::User;
@@ -14,11 +14,7 @@ use super::User;
 fn a_new_laptop_has_the_small_files_when_alone_and_can_still_send_up_to_its_quota() {
     let mut mesh = Cluster::empty();
     let users = [(); 4].map(|()| User::new());
-    let invitation = mesh.start(users[0].open(mesh.launch("ana")).switch("--new")).ready().text("invitation");
-    for (user, name) in users[1..].iter().zip(["ben", "cy"]) {
-        mesh.start(user.open(mesh.launch(name)).with("--invite-file", user.receive(&invitation))).ready();
-    }
-    mesh.all_linked();
+    let invitation = start_three(&mut mesh, &users);
     let [discarded, kept, too_large] = [100, 200, 800].map(|kib| send(mesh.peer("ana"), &users[0], kib));
 
     let laptop = &users[3];
@@ -41,6 +37,48 @@ fn a_new_laptop_has_the_small_files_when_alone_and_can_still_send_up_to_its_quot
 
     let own = send(dee, laptop, 950);
     assert_eq!([&own, &later, &kept].map(|file| holds(dee, file)), [true, true, false]);
+}
+
+#[test]
+#[ignore = "it is slow; `scripts/check endurance` runs it"]
+fn a_full_laptop_prefers_the_latest_files_and_keeps_those_whose_holders_are_removed() {
+    let mut mesh = Cluster::empty();
+    let users = [(); 4].map(|()| User::new());
+    let invitation = start_three(&mut mesh, &users);
+    let [oldest, middle] = [300, 301].map(|kib| send(mesh.peer("ana"), &users[0], kib));
+    let laptop = &users[3];
+    let directory = laptop.home().join("crew");
+    let launch = laptop.open(mesh.launch("dee")).with("--file-quota", "1MiB").with("--data-dir", directory.display());
+    let dee = mesh.start(launch.clone().with("--invite-file", laptop.receive(&invitation)));
+    eventually("dee has both files", || holds(dee, &oldest) && holds(dee, &middle));
+    dee.leave();
+
+    let latest = send(mesh.peer("ana"), &users[0], 302);
+    mesh.start(launch).ready();
+    let dee = mesh.peer("dee");
+    eventually("dee has the latest file", || holds(dee, &latest));
+    assert_eq!([&oldest, &middle].map(|file| holds(dee, file)), [false, true]);
+
+    for name in ["cy", "ben", "ana"] {
+        mesh.peer(name).leave();
+    }
+    assert!(dee.ask(json!({"do": "remove", "name": "ana"})).is("reply"));
+    let is_extra = |file: &str| directory.join(format!("files/{file}.extra")).exists();
+    eventually_within(PATIENCE * 3, "the copies are ordinary ones", || !is_extra(&middle) && !is_extra(&latest));
+    let path = laptop.home().join("film");
+    fs::write(&path, vec![7; 900 << 10]).unwrap();
+    assert!(dee.ask(json!({"do": "send", "path": path})).is("error"));
+    assert!(holds(dee, &middle) && holds(dee, &latest));
+}
+
+/// Starts the laptops that take the three ordinary copies of each file, and returns their invitation.
+fn start_three(mesh: &mut Cluster, users: &[User]) -> String {
+    let invitation = mesh.start(users[0].open(mesh.launch("ana")).switch("--new")).ready().text("invitation");
+    for (user, name) in users[1..].iter().zip(["ben", "cy"]) {
+        mesh.start(user.open(mesh.launch(name)).with("--invite-file", user.receive(&invitation))).ready();
+    }
+    mesh.all_linked();
+    invitation
 }
 
 /// Sends a file of so many KiB, and returns its id.

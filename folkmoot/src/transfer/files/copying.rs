@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use chat::FileId;
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, Shared};
+use member::FileDescription;
 use tracing::{info, warn};
 use transport::runtime;
 
@@ -34,12 +35,12 @@ pub(super) struct Copy {
     pub(super) is_stored: Shared<BoxFuture<'static, bool>>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(super) enum Purpose {
     /// One of a file's three copies, or the replacement for a damaged one.
     Needed,
-    /// An extra copy of a file whose message gives this size.
-    Extra(u64),
+    /// An extra copy of a file that its message describes so.
+    Extra(FileDescription),
 }
 
 /// Returns the copy of a file that is under way, or starts one if there is room.
@@ -82,8 +83,8 @@ pub(super) async fn pull_copy(files: &Files, id: FileId, purpose: Purpose, done:
     let size = pull.manifest.size();
     let mut incoming = match purpose {
         Purpose::Needed => files.blobs.begin(size, Some(id))?,
-        Purpose::Extra(announced) if size > announced => return Err(FileError::TooLarge(size)),
-        Purpose::Extra(_) => files.blobs.begin_extra(id, size)?,
+        Purpose::Extra(announced) if size > announced.size => return Err(FileError::TooLarge(size)),
+        Purpose::Extra(announced) => files.blobs.begin_extra(id, FileDescription { size, ..announced })?,
     };
     pull.skip(incoming.resume(&pull.manifest)?);
     while let Some(chunk) = pull.next().await? {

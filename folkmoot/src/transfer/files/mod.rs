@@ -29,7 +29,7 @@ use chat::file::{Attachment, CHUNK_BYTES, FileName, MAX_FILE_BYTES, Manifest};
 use futures::channel::oneshot;
 use futures::future::select;
 use futures::{Stream, StreamExt as _};
-use member::ExtraCopy;
+use member::{ExtraCopy, FileDescription};
 use transport::runtime;
 
 pub(crate) use self::blobs::BlobStore;
@@ -107,7 +107,7 @@ impl Files {
     }
 
     /// Takes an extra copy of a file, if there is room to spare.
-    pub(crate) async fn copy_extra(self: Arc<Self>, id: FileId, size: u64) -> ExtraCopy {
+    pub(crate) async fn copy_extra(self: Arc<Self>, id: FileId, file: FileDescription) -> ExtraCopy {
         if self.has(id) {
             return ExtraCopy::Stored;
         }
@@ -117,7 +117,7 @@ impl Files {
         }
         // Asking for the free space may block.
         let begun = runtime::spawn_blocking(move || {
-            self.blobs.has_spare_room(size).then(|| copying::begin(&self, id, size, Purpose::Extra(size)))?
+            self.blobs.has_spare_room(file).then(|| copying::begin(&self, id, file.size, Purpose::Extra(file)))?
         });
         let Ok(Some(copy)) = begun.await else { return ExtraCopy::Failed };
         if copy.is_stored.await { ExtraCopy::Stored } else { ExtraCopy::Failed }

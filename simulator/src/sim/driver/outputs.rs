@@ -49,7 +49,7 @@ impl Driver<'_> {
             Output::ListFiles => return self.list_files(),
             Output::CheckFile(file) => return self.check_file(file),
             Output::DescribeFile(message) => return self.describe_file(message),
-            Output::CopyFile(file, size) => return self.begin_extra_copy(file, size),
+            Output::CopyFile(file, description) => return self.begin_extra_copy(file, description.size),
             Output::DeleteFile(file) => self.delete_file(file),
             Output::FindAuthor(request, message) => return self.find_author(request, message),
             Output::SyncMessages(ticket) => return self.sync_messages(ticket),

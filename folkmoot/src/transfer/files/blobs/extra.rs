@@ -1,38 +1,65 @@
 //! Extra copies, which use only spare room and give it back when any other file needs it.
 
 use std::fs;
+use std::time::{Duration, SystemTime};
 
 use chat::FileId;
 use chat::file::{MAX_FILE_BYTES, charge};
-use member::MAX_EXTRA_AGE;
+use member::FileDescription;
 
 use super::incoming::Incoming;
-use super::{BlobStore, FileError, Held, State, fits_on_disk, open_private};
+use super::{BlobStore, FileError, State, fits_on_disk, open_private};
 
 /// The part of the quota beyond which a member takes no extra copy. The rest lets most files in without a deletion.
 const EXTRA_SHARE: f64 = 0.75;
 
+/// The record of an extra copy.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Mark {
+    /// The part of the quota that the copy takes while it is held or on its way in.
+    pub(super) bytes: u64,
+    /// The time of the file's message. On disk it is the modification time of `ID.extra`.
+    sent_at: SystemTime,
+}
+
+impl Mark {
+    fn new(file: FileDescription) -> Self {
+        let sent_at = SystemTime::UNIX_EPOCH.checked_add(Duration::from_millis(file.sent_at.as_millis()));
+        Self { bytes: charge(file.size), sent_at: sent_at.unwrap_or(SystemTime::UNIX_EPOCH) }
+    }
+
+    pub(super) fn read(entry: &fs::DirEntry) -> Self {
+        let sent_at = entry.metadata().and_then(|metadata| metadata.modified());
+        Self { bytes: 0, sent_at: sent_at.unwrap_or(SystemTime::UNIX_EPOCH) }
+    }
+}
+
 impl BlobStore {
-    /// Returns true if an extra copy fits, once those that are no longer recent have gone. It never displaces a recent one,
-    /// which would then be fetched again.
-    pub(crate) fn has_spare_room(&self, size: u64) -> bool {
+    /// Returns true if an extra copy fits, once those of older files have gone. They cannot displace it in turn, so no file
+    /// is fetched again and again.
+    pub(crate) fn has_spare_room(&self, file: FileDescription) -> bool {
+        let new = Mark::new(file);
         let state = self.state();
-        let old: u64 = state.extra_copies().filter(|(_, held)| is_old(held)).map(|(_, it)| charge(it.size())).sum();
-        let leaves_room = |path: &std::path::PathBuf| fits_on_disk(&path.with_file_name("."), size + MAX_FILE_BYTES);
-        state.used - old + charge(size) <= self.extra_limit() && self.directory.as_ref().is_some_and(leaves_room)
+        let old: u64 =
+            state.extra_copies().filter(|(_, mark)| mark.sent_at < new.sent_at).map(|(_, mark)| mark.bytes).sum();
+        let leaves_room =
+            |path: &std::path::PathBuf| fits_on_disk(&path.with_file_name("."), file.size + MAX_FILE_BYTES);
+        state.used - old + new.bytes <= self.extra_limit() && self.directory.as_ref().is_some_and(leaves_room)
     }
 
     /// Like [`begin`](Self::begin), for an extra copy.
-    pub(crate) fn begin_extra(&self, id: FileId, size: u64) -> Result<Incoming<'_>, FileError> {
-        if self.has_expired(id) || self.has(id) || !self.has_spare_room(size) {
+    pub(crate) fn begin_extra(&self, id: FileId, file: FileDescription) -> Result<Incoming<'_>, FileError> {
+        if self.has_expired(id) || self.has(id) || !self.has_spare_room(file) {
             return Err(FileError::Unavailable(id));
         }
-        self.evict(self.extra_limit().saturating_sub(charge(size)), is_old);
-        let incoming = self.begin(size, Some(id))?;
+        let new = Mark::new(file);
+        self.evict(self.extra_limit().saturating_sub(new.bytes), |mark| mark.sent_at < new.sent_at);
+        let incoming = self.begin(file.size, Some(id))?;
         if let Some(mark) = self.path(id, ".extra") {
-            open_private(&mark).map_err(|error| FileError::Path(mark, error))?;
+            let marked = open_private(&mark).and_then(|file| file.set_modified(new.sent_at));
+            marked.map_err(|error| FileError::Path(mark, error))?;
         }
-        self.state().extra.insert(id, charge(size));
+        self.state().extra.insert(id, new);
         Ok(incoming)
     }
 
@@ -60,20 +87,19 @@ impl BlobStore {
         }
     }
 
-    /// Deletes extra copies, the longest held first, until at most `limit` bytes are used.
-    fn evict(&self, limit: u64, may_go: impl Fn(&Held) -> bool) {
+    /// Deletes extra copies, those of the oldest files first, until at most `limit` bytes are used.
+    fn evict(&self, limit: u64, may_go: impl Fn(Mark) -> bool) {
         let mut state = self.state();
         if state.used <= limit {
             return;
         }
-        let candidates = state.extra_copies().filter(|(_, held)| may_go(held));
-        let mut candidates: Vec<_> = candidates.map(|(id, held)| (held.since, id, charge(held.size()))).collect();
-        candidates.sort_unstable();
-        for (_, id, bytes) in candidates {
+        let mut candidates: Vec<_> = state.extra_copies().filter(|(_, mark)| may_go(*mark)).collect();
+        candidates.sort_by_key(|(_, mark)| mark.sent_at);
+        for (id, mark) in candidates {
             if state.used <= limit {
                 break;
             }
-            state.used -= bytes;
+            state.used -= mark.bytes;
             state.held.remove(&id);
             state.extra.remove(&id);
             state.doomed.insert(id);
@@ -90,14 +116,12 @@ impl BlobStore {
 impl State {
     pub(super) fn extra_bytes(&self) -> u64 {
         let takes_room = |id: &FileId| self.held.contains_key(id) || self.incoming.contains_key(id);
-        self.extra.iter().filter(|(id, _)| takes_room(id)).map(|(_, bytes)| bytes).sum()
+        self.extra.iter().filter(|(id, _)| takes_room(id)).map(|(_, mark)| mark.bytes).sum()
     }
 
-    fn extra_copies(&self) -> impl Iterator<Item = (FileId, &Held)> {
-        self.extra.keys().filter_map(|id| Some((*id, self.held.get(id)?)))
+    fn extra_copies(&self) -> impl Iterator<Item = (FileId, Mark)> {
+        self.extra
+            .iter()
+            .filter_map(|(id, mark)| Some((*id, Mark { bytes: charge(self.held.get(id)?.size()), ..*mark })))
     }
-}
-
-fn is_old(held: &Held) -> bool {
-    held.since.elapsed().is_ok_and(|age| age >= MAX_EXTRA_AGE)
 }

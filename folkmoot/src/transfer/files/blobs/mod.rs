@@ -55,8 +55,8 @@ struct State {
     /// The copies that may have been left unfinished.
     parts: BTreeSet<FileId>,
     expired: BTreeSet<FileId>,
-    /// The files that are marked as extra copies, each with the bytes that it takes while it is held or on its way in.
-    extra: BTreeMap<FileId, u64>,
+    /// The files that are marked as extra copies.
+    extra: BTreeMap<FileId, extra::Mark>,
     /// The files whose copies are set aside, and not replaced yet.
     damaged: BTreeSet<FileId>,
     /// The files that no longer count, and are still on the disk.
@@ -87,14 +87,14 @@ impl BlobStore {
                 "" => state.held.extend(entry.metadata().ok().map(|metadata| (id, Held::on_disk(&metadata)))),
                 "part" => _ = state.parts.insert(id),
                 "expired" => _ = state.expired.insert(id),
-                "extra" => _ = state.extra.insert(id, 0),
+                "extra" => _ = state.extra.insert(id, extra::Mark::read(&entry)),
                 "damaged" => _ = state.damaged.insert(id),
                 _ => {}
             }
         }
         state.damaged.retain(|id| !state.held.contains_key(id));
-        for (id, bytes) in &mut state.extra {
-            *bytes = state.held.get(id).map_or(0, |held| charge(held.size()));
+        for (id, mark) in &mut state.extra {
+            mark.bytes = state.held.get(id).map_or(0, |held| charge(held.size()));
         }
         state.used = state.held.values().map(|held| charge(held.size())).sum();
         let quota = quota.unwrap_or(if directory.is_some() { DISK_QUOTA } else { MEMORY_QUOTA });
