@@ -41,6 +41,8 @@ pub(super) struct Clearance {
     reviewed: Option<RosterVersion>,
     /// True if that roster had all bans.
     was_covered: bool,
+    /// The epoch whose leader has been reminded of the bans since it admitted this member.
+    reminded: Option<Epoch<PeerId>>,
 }
 
 impl Clearance {
@@ -53,6 +55,7 @@ impl Clearance {
             cleared: BTreeSet::new(),
             reviewed: None,
             was_covered: false,
+            reminded: None,
         }
     }
 
@@ -84,7 +87,13 @@ impl Clearance {
         self.reviewed = Some(own.version);
         let is_covered = self.examine(own);
         let was_covered = std::mem::replace(&mut self.was_covered, is_covered);
-        if is_covered { (!was_covered).then_some(OwnRoster::GainedBans) } else { Some(OwnRoster::LacksBans) }
+        if is_covered {
+            return (!was_covered).then_some(OwnRoster::GainedBans);
+        }
+        // A leader that is banned itself answers each reminder with a new version, which still lacks that ban.
+        let epoch = own.contains(self.me).then_some(own.version.epoch);
+        let is_due = std::mem::replace(&mut self.reminded, epoch) != epoch && epoch.is_some();
+        is_due.then_some(OwnRoster::LacksBans)
     }
 
     /// Returns true if a peer has shown all bans in `known`, or there are none. A ban counts even before its review.
@@ -101,6 +110,7 @@ impl Clearance {
             self.proofs.clear();
             self.cleared.clear();
             self.was_covered = false;
+            self.reminded = None;
         }
         self.required.clone_from(known);
         self.reviewed = None;
