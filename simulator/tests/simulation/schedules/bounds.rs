@@ -24,15 +24,18 @@ fn a_leader_without_a_quorum_proposes_four_mebibytes_and_no_more() {
     world.run(secs(10));
     let leader = hosts[0];
     assert!(world.leader() == Some(leader) && !has_quorum(&world, leader));
-    let mut refused = 0;
-    for _ in 0..20 {
-        // Five sessions of a megabyte each.
-        for host in world.running() {
-            refused += usize::from(world.say(host, 60_000).is_none());
+    let mut accepted = 0;
+    for _ in 0..75 {
+        accepted += usize::from(world.say(leader, 60_000).is_some());
+        world.run(secs(1) / 50);
+    }
+    assert_eq!(accepted, 70, "the message that reaches 4 MiB is the last of its session");
+    for _ in 0..5 {
+        for host in world.running().into_iter().filter(|host| *host != leader) {
+            world.say(host, 60_000).expect("the other sessions have room");
         }
         world.run(secs(1) / 10);
     }
-    assert!(refused > 0, "each session is full");
     let log = world.group(leader).expect("it runs").history().log();
     assert!(log.is_full() && log.undecided_bytes() >= UNDECIDED_BYTES, "{}", log.undecided_bytes());
     assert!(log.undecided_bytes() < UNDECIDED_BYTES + 70_000, "{}", log.undecided_bytes());
