@@ -22,6 +22,8 @@ pub use election::Willingness;
 use overlay::PeerId;
 use thiserror::Error;
 
+#[doc(hidden)]
+pub use self::charter::Relation;
 pub use self::charter::{Charter, VoterCount, VoterCountError};
 pub use self::level::{Level, UpgradeError};
 pub use self::machine::Machine;

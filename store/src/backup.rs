@@ -1,7 +1,7 @@
 //! Backups: the decided entries and the unconfirmed chat of a data directory, as of one moment, in a database of their own.
 //!
 //! A backup has no identity and no votes, because a voter must never go back in time. Opened as the `history.db` of
-//! a new directory, it becomes a new member.
+//! a new directory, it becomes a new member, and with fixed voters the first member of a new group.
 
 mod check;
 mod contents;
@@ -16,7 +16,8 @@ use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use group::service::Machine;
+use group::service::{Charter, Machine};
+use history::RunningHash;
 use rusqlite::types::Value;
 use rusqlite::{Connection, params_from_iter};
 use thiserror::Error;
@@ -148,7 +149,7 @@ pub fn create<T, E: From<BackupError>>(path: &Path, fill: impl FnOnce(&File, &Pa
 }
 
 /// Returns true if a database is a backup, and turns it into an ordinary one that only lacks an identity.
-pub(super) fn claim(connection: &Connection, directory: &Path) -> rusqlite::Result<bool> {
+pub(super) fn claim(connection: &Connection, directory: &Path) -> columns::Result<bool> {
     if connection.table_exists(None, "backup_state")? {
         let (states, mut pieces) = (States::of(directory), connection.prepare("SELECT piece FROM backup_state")?);
         let mut draft = states.draft().map_err(as_sql)?;
@@ -168,9 +169,25 @@ pub(super) fn claim(connection: &Connection, directory: &Path) -> rusqlite::Resu
             warn!("this backup lacks retractions, hooks or the topic, which were damaged at the member that wrote it");
         }
         records::write(connection, &facts::chat(connection)?.records_of_restore())?;
+        found_new_group(connection)?;
     }
     connection.execute_batch("DROP TABLE IF EXISTS backup; DROP TABLE IF EXISTS backup_state")?;
     Ok(is_backup)
+}
+
+/// Replaces the charter, so that the restored group and the original refuse each other.
+fn found_new_group(backup: &Connection) -> columns::Result<()> {
+    let Some(original) = charter::read(backup)?.filter(Charter::is_sealed) else { return Ok(()) };
+    Ok(charter::write(backup, &original.restored(label::taken_at(backup)?, last_hash(backup)?))?)
+}
+
+fn last_hash(backup: &Connection) -> columns::Result<RunningHash> {
+    let snapshot = columns::snapshots(backup, columns::log(backup)?.regime)?.pop();
+    let folded = snapshot.as_ref().map_or(0, |snapshot| snapshot.index);
+    let start = snapshot.map(|snapshot| snapshot.hash).unwrap_or_default();
+    let sql = format!("SELECT {ENTRY} FROM entries WHERE idx > ? ORDER BY idx");
+    let entries = columns::entries(backup, &sql, folded, |_| true)?;
+    Ok(entries.iter().fold(start, |hash, entry| hash.then(&entry)))
 }
 
 /// Reads a data directory in one transaction, which sees none of the writes made meanwhile.

@@ -3,10 +3,17 @@
 use std::fmt;
 use std::str::FromStr;
 
-use history::MAX_VOTERS;
+use history::{MAX_VOTERS, RunningHash};
 use overlay::PeerId;
 use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
 use thiserror::Error;
+use uuid::Uuid;
+
+use crate::timestamp::Timestamp;
+
+/// The byte that marks the founders of a restored group. It is where a UUID has its version, so no member's id has it.
+const RESTORED: u8 = 0xf0;
 
 /// A fixed number of voters: 1, 3, 5 or 7.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -58,6 +65,8 @@ impl fmt::Display for VoterCount {
 }
 
 /// The ids of a group's first voters. They determine the first entry of the log, and so identify the history.
+///
+/// A group that was restored from a backup has made-up founders, which tell it from the original.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Charter {
     pub(crate) founders: Vec<PeerId>,
@@ -75,7 +84,96 @@ impl Charter {
         self.is_sealed
     }
 
+    /// Returns the charter of the group that a restore founds. `hash` is the running hash at the backup's last entry.
+    ///
+    /// Once a log exists, founders matter only by their number and by equality, so their ids are free to say where the
+    /// group comes from. Hosts that restore the same backup must agree on them, whichever release they run.
+    ///
+    /// ```text
+    /// | root (3 bytes) | parent (3) | 0xf0 | digest of the backup (8) | seat (1) |
+    /// ```
+    #[doc(hidden)]
+    #[must_use]
+    pub fn restored(&self, taken_at: Timestamp, hash: RunningHash) -> Self {
+        let digest = self.hasher().chain_update(taken_at.as_millis().to_be_bytes()).chain_update(hash.bytes()).finalize();
+        let mut id = [0; 16];
+        id[..3].copy_from_slice(&self.root());
+        id[3..6].copy_from_slice(&self.fingerprint());
+        id[6] = RESTORED;
+        id[7..15].copy_from_slice(&digest[..8]);
+        let ids = (u128::from_be_bytes(id)..).map(|id| PeerId::new(Uuid::from_u128(id)));
+        Self { founders: ids.take(self.founders.len()).collect(), is_sealed: true }
+    }
+
+    /// Returns true if a restore has founded this group.
+    #[doc(hidden)]
+    pub fn is_restored(&self) -> bool {
+        self.ancestors().is_some()
+    }
+
+    /// Returns what the group of another charter is to this one.
+    #[doc(hidden)]
+    pub fn relation_of(&self, other: &Self) -> Relation {
+        if self.descends_from(other) {
+            Relation::Original
+        } else if other.descends_from(self) {
+            Relation::Restored
+        } else if self.root() == other.root() {
+            Relation::OtherRestore
+        } else {
+            Relation::Unrelated
+        }
+    }
+
     pub(crate) fn is_sound(&self) -> bool {
         VoterCount::try_from(self.founders.len()).is_ok() && self.founders.is_sorted_by(|a, b| a < b)
     }
+
+    fn descends_from(&self, other: &Self) -> bool {
+        self.ancestors().is_some_and(|known| [known.root, known.parent].contains(&other.fingerprint()))
+    }
+
+    fn root(&self) -> Fingerprint {
+        self.ancestors().map_or_else(|| self.fingerprint(), |known| known.root)
+    }
+
+    fn ancestors(&self) -> Option<Ancestors> {
+        let id = self.founders.first()?.uuid().into_bytes();
+        let ancestors = Ancestors { root: [id[0], id[1], id[2]], parent: [id[3], id[4], id[5]] };
+        (id[6] == RESTORED && id[15] == 0).then_some(ancestors)
+    }
+
+    fn fingerprint(&self) -> Fingerprint {
+        let digest = self.hasher().finalize();
+        [digest[0], digest[1], digest[2]]
+    }
+
+    fn hasher(&self) -> Sha256 {
+        self.founders.iter().fold(Sha256::new(), |hasher, founder| hasher.chain_update(founder.uuid().as_bytes()))
+    }
+}
+
+/// What another group is to this one. Every other group is kept out, so this only decides what to tell the operator.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Relation {
+    /// This group was restored from a backup of that one.
+    Original,
+    /// That group was restored from a backup of this one, for good or as a drill.
+    Restored,
+    /// Both were restored, from different backups that go back to one group.
+    OtherRestore,
+    /// It was founded separately.
+    Unrelated,
+}
+
+/// A short digest of a charter.
+type Fingerprint = [u8; 3];
+
+/// The groups that a restored one comes from.
+struct Ancestors {
+    /// The first of its line, which no restore founded.
+    root: Fingerprint,
+    /// The one whose backup it was restored from.
+    parent: Fingerprint,
 }
