@@ -253,9 +253,12 @@ impl Timeline {
     ) {
         recent.retain(|(_, say)| say.is_authentic());
         // A returning peer may have the log of another history. Until it gives that log up, nothing that is confirmed
-        // here counts for it.
+        // here counts for it. The same goes for a laptop that has missed a takeover: its log cannot follow without a
+        // quorum, so it has to pull those messages into its pool, which stores them.
         let log = self.history.log();
-        if !log.lineage().agrees(&decided.0, log.decided().min(decided.1)) {
+        let may_stay_behind = log.decided() > 0 && log.fixed_voters().is_none();
+        let compared = if may_stay_behind { decided.1 } else { log.decided().min(decided.1) };
+        if !log.lineage().agrees(&decided.0, compared) {
             return;
         }
         self.history.adopt(baseline, now);
