@@ -34,6 +34,15 @@ impl Group {
         Awaited { needed: voters.len().saturating_sub(dispensable).max(1), voters }
     }
 
+    /// Returns the voters of a later history that a reachable peer has entered. A takeover here would overrule them.
+    #[doc(hidden)]
+    pub fn voters_ahead(&self, peer: PeerId) -> Vec<AwaitedVoter> {
+        let log = self.history().log();
+        let later = log.standing_of(peer).filter(|theirs| log.regime() < theirs.lineage.regime());
+        let voters = later.and_then(|theirs| theirs.config.as_ref()).into_iter().flat_map(|config| &config.voters);
+        voters.map(|&id| self.describe_voter(id, self.name_of(id))).collect()
+    }
+
     /// Returns what this member knows about a missing voter.
     #[doc(hidden)]
     pub fn describe_voter(&self, id: PeerId, name: Name) -> AwaitedVoter {

@@ -251,6 +251,12 @@ impl<P: Peer> Log<P> {
         self.peers.statuses().is_elsewhere(peer, self.replica.history())
     }
 
+    /// Returns the last status of a reachable peer.
+    #[doc(hidden)]
+    pub fn standing_of(&self, peer: P) -> Option<&Standing<P>> {
+        self.peers.statuses().get(peer)
+    }
+
     /// Returns true if a peer may be of another history: it is, or it has not sent its standing yet.
     pub fn may_be_elsewhere(&self, peer: P) -> bool {
         self.peers.statuses().get(peer).is_none() || self.is_elsewhere(peer)

@@ -12,6 +12,9 @@ use crate::output::{Outbox, Output};
 /// How long a takeover runs before a request may begin another. It waits for silent members for 2 s.
 const UNDISTURBED: Duration = Duration::from_secs(5);
 
+/// How long the voters in reach get to join this history. If no history has a quorum, they never will by themselves.
+const MERGE_TIME: Duration = Duration::from_secs(4);
+
 #[derive(Clone, Debug)]
 pub(super) struct Server {
     /// The latest ticket, which all requesters share. The first is random, so that none of an earlier run fits.
@@ -22,6 +25,7 @@ pub(super) struct Server {
 #[derive(Clone, Copy, Debug)]
 enum State {
     Idle,
+    AwaitingMerge { until: Instant },
     Offering { until: Instant },
     TakingOver { until: Instant },
 }
@@ -44,12 +48,21 @@ impl Server {
             return Answer::Wait;
         }
         let mut others = group.awaited().voters;
+        let ahead: Vec<_> = others.iter().flat_map(|voter| group.voters_ahead(voter.id)).collect();
+        for voter in ahead.into_iter().filter(|voter| !voter.is_reachable) {
+            if others.iter().all(|other| other.id != voter.id) {
+                others.push(voter);
+            }
+        }
         others.retain(|voter| !voter.is_removed && !request.lost.contains(&voter.id));
         if others.iter().any(|voter| !voter.is_reachable) {
             return Answer::Awaited(others.into_iter().map(|voter| (voter.id, voter.name)).collect());
         }
-        // A voter in reach may be about to switch to this history.
-        if !others.is_empty() {
+        let log = group.history().log();
+        let can_follow = |voter| log.standing_of(voter).is_some() && !log.failed_voters().contains(&voter);
+        let is_stalemate = log.stands() && others.iter().all(|voter| can_follow(voter.id));
+        let may_proceed = others.is_empty() || is_stalemate && self.has_awaited_merge(now.instant);
+        if !may_proceed {
             return Answer::Wait;
         }
         let ticket = self.current_ticket(now.instant);
@@ -63,6 +76,18 @@ impl Server {
             outbox.push_back(Output::TakeoverBegun);
         }
         Answer::Wait
+    }
+
+    /// Returns true once the [`MERGE_TIME`] is over. A wait that an earlier command began does not count.
+    fn has_awaited_merge(&mut self, now: Instant) -> bool {
+        match self.state {
+            State::Offering { until } if now < until => true,
+            State::AwaitingMerge { until } if now < until + MERGE_TIME => until <= now,
+            _ => {
+                self.state = State::AwaitingMerge { until: now + MERGE_TIME };
+                false
+            }
+        }
     }
 
     fn current_ticket(&mut self, now: Instant) -> u64 {
