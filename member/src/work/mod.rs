@@ -401,7 +401,9 @@ impl Work {
             other.suspect_since = other.suspect_since.or(group.is_crash_looping(rank.peer, now).then_some(now));
             other
         };
-        let is_candidate = |peer| self.peers.contacts().contains(&peer) && !group.is_observer(peer);
+        // A member of another history would hand the lead straight back, so the merge has to finish first.
+        let is_here = |peer| !group.history().log().is_elsewhere(peer);
+        let is_candidate = |peer| self.peers.contacts().contains(&peer) && !group.is_observer(peer) && is_here(peer);
         group.roster().filter(|member| is_candidate(member.rank.peer)).map(other).collect()
     }
 
