@@ -59,6 +59,9 @@ pub(crate) const COMPACT_LEARN: u64 = 4096;
 /// The bit of a member whose layers take over at another member's request.
 pub(crate) const TAKEOVER_REQUESTS: u64 = 8192;
 
+/// The bit of a member that withholds writes from other histories, and understands their placeholders.
+pub(crate) const PLACEHOLDERS: u64 = 16_384;
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Envelope {
     /// Tag 0, the first message on each new contact, even before admission. A peer answers the first one it gets,

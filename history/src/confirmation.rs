@@ -3,27 +3,52 @@
 use std::collections::VecDeque;
 use std::time::Instant;
 
+use crate::early::Early;
 use crate::event::HistoryEvent;
+use crate::flow::Flow;
 use crate::log::{Alarm, Entry, Log, LogEvent, Peer, Piece};
 use crate::pool::{Event, Message, Pool};
-use crate::{Batch, Index, Session};
+use crate::withholding::{Fate, Move, Withholding};
+use crate::{Batch, Index, Session, is_withheld, pulls};
 
-/// The parts of a history, while it handles an event of its log.
+/// The parts of a history, while it handles the events of its log.
 pub(crate) struct Confirmation<'a, P> {
     pub(crate) pool: &'a mut Pool<P>,
-    pub(crate) log: &'a Log<P>,
-    pub(crate) is_repeatable: fn(&[u8]) -> bool,
+    pub(crate) log: &'a mut Log<P>,
+    pub(crate) early: &'a mut Early,
+    pub(crate) flow: &'a mut Flow<P>,
+    pub(crate) withholding: &'a mut Withholding<P>,
     pub(crate) events: &'a mut VecDeque<HistoryEvent<P>>,
 }
 
 impl<P: Peer> Confirmation<'_, P> {
-    pub(crate) fn handle(&mut self, event: LogEvent<P>, now: Instant) {
+    /// Handles all events that the log has.
+    pub(crate) fn run(&mut self, now: Instant) {
+        let moved = self.withholding.follow(self.log, now);
+        if moved == Some(Move::Left) {
+            *self.early = Early::default();
+            self.pool.replace_lines(|lines| self.withholding.give_up(lines));
+        }
+        while let Some(mut event) = self.log.poll_event() {
+            if let (LogEvent::Dropped(dropped), Some(Move::Left)) = (&mut event, moved) {
+                *dropped = dropped.iter().flat_map(|lines| self.withholding.give_up(lines)).collect();
+            }
+            self.handle(event, now);
+        }
+        if moved.is_some() {
+            for peer in self.log.reachable() {
+                pulls::start_over(peer, self.pool, self.log, self.withholding.filter);
+            }
+        }
+    }
+
+    fn handle(&mut self, event: LogEvent<P>, now: Instant) {
         match &event {
             LogEvent::Decided { index, piece, applies } => return self.confirm(*index, piece.clone(), *applies, now),
             LogEvent::Undecided { index, entry } => {
                 if let Entry::Line(say) = &**entry {
-                    if (self.is_repeatable)(&say.body) {
-                        self.pool.take_back(say.clone().into(), now);
+                    for lines in self.withholding.give_up(&say.clone().into()) {
+                        self.pool.take_back(lines, now);
                     }
                     self.events.push_back(HistoryEvent::Unconfirmed { id: say.id, was: *index });
                 }
@@ -44,6 +69,7 @@ impl<P: Peer> Confirmation<'_, P> {
     }
 
     fn confirm(&mut self, index: Index, piece: Piece<P>, applies: bool, now: Instant) {
+        self.flow.note_decided(piece.weight());
         let (mut unseen, mut later) = (None, Vec::new());
         match &piece {
             _ if !applies => {}
@@ -62,6 +88,7 @@ impl<P: Peer> Confirmation<'_, P> {
     /// after them.
     fn confirm_lines(&mut self, lines: &Batch, index: Index, now: Instant) -> (Option<Batch>, Vec<Event>) {
         let (session, numbers) = (lines.session(), lines.numbers());
+        self.withholding.note_confirmed(lines);
         let alarm = LogEvent::Alarm(Alarm::Altered { index: index.number() });
         self.events.extend((!self.pool.agrees(lines)).then_some(HistoryEvent::Log(alarm)));
         // The lines that the pool has shown so far were said, not confirmed.
@@ -90,6 +117,7 @@ impl<P: Peer> Confirmation<'_, P> {
     /// Skips the lines of a session below `to`, which get no place because no peer has them. If this peer has not shown
     /// them, it never will.
     fn leave_out(&mut self, session: Session, to: u64, now: Instant) {
+        self.note_fates(session, to, Fate::Skipped);
         let from = self.pool.awaited(session);
         self.pool.confirmed_below(session, to, 0, now);
         if from < to {
@@ -99,8 +127,24 @@ impl<P: Peer> Confirmation<'_, P> {
 
     /// Counts all lines of a session below `to` as confirmed.
     fn pass_over(&mut self, session: Session, to: u64, lamport: u64, now: Instant) {
+        self.note_fates(session, to, Fate::Unknown);
         if let Some(from) = self.pool.confirmed_below(session, to, lamport, now) {
             self.events.push_back(HistoryEvent::Said(Event::Skipped { session, from, to }));
+        }
+    }
+
+    /// Records the own writes that the log passes without confirming them, so that their callers get an error.
+    fn note_fates(&mut self, session: Session, to: u64, fate: Fate) {
+        if session != self.pool.session() {
+            return;
+        }
+        for lines in self.pool.kept(session, 0..to) {
+            for (id, body) in lines.ids().zip(lines.bodies()) {
+                // The leader may have had a placeholder from elsewhere, although this pool still has the write.
+                if is_withheld(body) || fate == Fate::Skipped && self.withholding.filter.is_write(body) {
+                    self.withholding.note_fate(id, fate);
+                }
+            }
         }
     }
 }

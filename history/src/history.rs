@@ -11,10 +11,12 @@ use crate::confirmation::Confirmation;
 use crate::early::Early;
 use crate::event::HistoryEvent;
 use crate::flow::{Feed, Flow, FlowMessage};
-use crate::log::{Beat, Durable, Log, LogConfig, LogEvent, LogMessage, Loss, Peer, Write};
+use crate::log::{Beat, Durable, Log, LogConfig, LogMessage, Loss, Peer, Write};
+use crate::placeholder::WriteFilter;
 use crate::pool::{Baseline, Limits, MAX_BODY_BYTES, Message, Pool, SayError, To, Transmit};
 use crate::pulls;
 use crate::queue::Queue;
+use crate::withholding::Withholding;
 use crate::{Author, Batch, CompactAccept, DiskState, Holes, Index, LogTransmit, MessageId, Offer, Say, Session};
 
 /// One member's history. It shows each line as soon as a peer has said it, and then confirms all lines in one order.
@@ -39,8 +41,7 @@ pub struct History<P> {
     inbox: Inbox<P>,
     early: Early,
     flow: Flow<P>,
-    /// Tells by its body if a line that has lost its place is offered again.
-    is_repeatable: fn(&[u8]) -> bool,
+    withholding: Withholding<P>,
     events: VecDeque<HistoryEvent<P>>,
 }
 
@@ -75,6 +76,7 @@ impl<P: Peer> History<P> {
     fn with(log: Log<P>, session: Session, limits: Limits, seed: u64, now: Instant) -> Self {
         let pool = Pool::new(session, limits, seed, now);
         let mut history = Self {
+            withholding: Withholding::new(&log),
             pool,
             log,
             queue: Queue::default(),
@@ -84,7 +86,6 @@ impl<P: Peer> History<P> {
             inbox: Inbox::new(),
             early: Early::default(),
             flow: Flow::new(now),
-            is_repeatable: |_| true,
             events: VecDeque::new(),
         };
         history.pump(now);
@@ -116,12 +117,12 @@ impl<P: Peer> History<P> {
 
     /// Limits the lines that are offered again after losing their places to those with such bodies.
     pub fn repeat_only(&mut self, is_repeatable: fn(&[u8]) -> bool) {
-        self.is_repeatable = is_repeatable;
+        self.withholding.filter = WriteFilter(is_repeatable);
     }
 
     /// Returns true if this line is offered again after losing its place.
     pub fn repeats(&self, line: &Say) -> bool {
-        (self.is_repeatable)(&line.body)
+        (self.withholding.filter.0)(&line.body)
     }
 
     /// Offers lines again that this peer knew as confirmed, but that its log lacks. The last lines come first.
@@ -229,7 +230,10 @@ impl<P: Peer> History<P> {
     /// Proposes what a member's [`Salvage`](crate::Salvage) offers, if this peer leads.
     pub fn handle_offers(&mut self, offers: Vec<Offer>, now: Instant) {
         self.pump(now);
-        offers.into_iter().for_each(|offer| self.queue.take(offer, &mut self.pool, &mut self.log, now));
+        // Releases up to 0.1.3 also offer the writes in their pools.
+        for offer in offers.into_iter().flat_map(|offer| offer.without_writes(self.withholding.filter)) {
+            self.queue.take(offer, &mut self.pool, &mut self.log, now);
+        }
         self.pump(now);
     }
 
@@ -262,7 +266,7 @@ impl<P: Peer> History<P> {
         if matches!(&message, Message::Lines(lines) if !lines.is_authentic()) {
             return self.events.push_back(HistoryEvent::Forged(from));
         }
-        if self.is_diverged_write(from, &message) {
+        if matches!(&message, Message::Lines(lines) if !self.withholding.admits(from, lines, &self.log)) {
             return;
         }
         pulls::recall(&message, &mut self.pool, &self.log, now);
@@ -293,12 +297,6 @@ impl<P: Peer> History<P> {
         self.pump(now);
     }
 
-    /// Returns true for anything but chat from a diverged peer. Its old writes would overwrite later ones here.
-    fn is_diverged_write(&self, from: P, message: &Message) -> bool {
-        let Message::Lines(lines) = message else { return false };
-        self.log.diverged().any(|peer| peer == from) && !lines.bodies().all(self.is_repeatable)
-    }
-
     /// Handles a message from another log.
     pub fn handle_log_message(&mut self, from: P, message: LogMessage<P>, now: Instant) {
         if let Some(message) = self.inbox.pass(from, message, now) {
@@ -320,8 +318,11 @@ impl<P: Peer> History<P> {
             _ => {}
         }
         let was_elsewhere = self.log.is_elsewhere(from);
+        let sharing = self.withholding.sharing(from, &self.log);
         self.log.handle_message(from, message, now);
-        if was_elsewhere != self.log.is_elsewhere(from) {
+        if sharing != self.withholding.sharing(from, &self.log) {
+            pulls::start_over(from, &mut self.pool, &self.log, self.withholding.filter);
+        } else if was_elsewhere != self.log.is_elsewhere(from) {
             self.pool.meet(from);
         }
     }
@@ -363,6 +364,9 @@ impl<P: Peer> History<P> {
     pub fn handle_timeout(&mut self, now: Instant) {
         self.pool.handle_timeout(now);
         self.log.handle_timeout(now);
+        if !self.is_behind() {
+            self.withholding.report(now);
+        }
         self.pump(now);
     }
 
@@ -469,6 +473,12 @@ impl<P: Peer> History<P> {
         &self.log
     }
 
+    /// Returns what keeps a service's writes in their history.
+    #[doc(hidden)]
+    pub fn withholding(&self) -> &Withholding<P> {
+        &self.withholding
+    }
+
     /// Returns the log for [`Log::poll_read`] and [`Log::handle_read`], which concern nothing else here.
     pub fn log_mut(&mut self) -> &mut Log<P> {
         &mut self.log
@@ -527,12 +537,7 @@ impl<P: Peer> History<P> {
     }
 
     fn take_log_events(&mut self, now: Instant) {
-        while let Some(event) = self.log.poll_event() {
-            if let LogEvent::Decided { piece, .. } = &event {
-                self.flow.note_decided(piece.weight());
-            }
-            let Self { pool, log, is_repeatable, events, .. } = self;
-            Confirmation { pool, log, is_repeatable: *is_repeatable, events }.handle(event, now);
-        }
+        let Self { pool, log, early, flow, withholding, events, .. } = self;
+        Confirmation { pool, log, early, flow, withholding, events }.run(now);
     }
 }

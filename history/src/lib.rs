@@ -64,11 +64,13 @@ mod flow;
 mod history;
 mod id;
 mod log;
+mod placeholder;
 mod pool;
 mod pulls;
 mod queue;
 mod salvage;
 mod say;
+mod withholding;
 
 pub use crate::deprecated::*;
 pub use author::Author;
@@ -87,8 +89,12 @@ pub use log::{
     LogMessage, LogTransmit, Loss, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MAX_STATE_BYTES, MAX_VOTERS, Op, Peer,
     Piece, Prepare, Promise, Read, RunningHash, Snapshot, SnapshotPiece, Standing, SyncPiece, Write, hand_over,
 };
+#[doc(hidden)]
+pub use placeholder::{WriteFilter, is_withheld};
 pub use pool::{
     Baseline, Counts, Event, Limits, MAX_BODY_BYTES, MAX_HEADS, Message, Pool, Range, SayError, To, Transmit, Want,
 };
 pub use salvage::{DisplacedRead, Holes, Offer, Salvage};
 pub use say::Say;
+#[doc(hidden)]
+pub use withholding::{Fate, Sharing, Withholding};

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use crate::answer::Answer;
 use crate::flow::{Feed, Flow};
-use crate::{Log, Message, MessageId, Peer, Pool, Range, To, Want};
+use crate::{Log, Message, MessageId, Peer, Pool, Range, To, Want, WriteFilter};
 
 /// The weight above which the wanted messages of a session are a *backlog*, such as a merge or a partition leaves.
 const BACKLOG_BYTES: usize = 64 * 1024;
@@ -31,6 +31,17 @@ pub(crate) fn send_recap<P: Peer>(to: P, before: MessageId, pool: &mut Pool<P>, 
         if weight >= RECAP_BYTES {
             break;
         }
+    }
+}
+
+/// Resumes the exchange with a peer once the history of either is known, or has changed. Until then writes were dropped,
+/// so pulls in both directions may be waiting for their timeouts.
+pub(crate) fn start_over<P: Peer>(peer: P, pool: &mut Pool<P>, log: &Log<P>, filter: WriteFilter) {
+    pool.forget_pulls(peer);
+    pool.meet(peer);
+    let has_writes = pool.kept(pool.session(), 0..u64::MAX).any(|lines| filter.has_writes(&lines));
+    if has_writes && log.leader() == Some(peer) {
+        pool.repeat_own(peer);
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use crate::log::{Log, MAX_MESSAGE_ENTRIES, Peer};
 use crate::pool::{Lost, Pool};
-use crate::{Holes, Offer, Session};
+use crate::{Batch, Holes, Offer, Session, is_withheld};
 
 /// The lines that the leader may propose. Other peers have none.
 #[derive(Clone, Debug, Default)]
@@ -92,7 +92,7 @@ impl Queue {
         while let Some((lamport, session)) = self.ready.first().copied() {
             let next = log.next_proposed(session);
             let lines = pool.delivered_lines(session, next).filter(|lines| lines.lamports().0 == lamport);
-            if lines.is_some_and(|lines| !log.propose(lines)) {
+            if lines.is_some_and(|lines| !propose_first(lines, log)) {
                 // Without room the line waits. An expired line would block the queue for ever, so it leaves.
                 if log.is_full() {
                     return;
@@ -146,4 +146,14 @@ impl Queue {
             self.make_ready(session, pool, log, now);
         }
     }
+}
+
+/// Proposes the lines before the first placeholder, or skips the placeholders with which they begin.
+fn propose_first<P: Peer>(lines: Batch, log: &mut Log<P>) -> bool {
+    let Some(first) = lines.bodies().position(is_withheld) else { return log.propose(lines) };
+    if let Some(before) = lines.slice(0..first as u64) {
+        return log.propose(before);
+    }
+    let withheld = lines.bodies().take_while(|body| is_withheld(body)).count();
+    log.skip(lines.session(), lines.numbers().start + withheld as u64)
 }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use crate::log::longest_transit;
-use crate::{Batch, Limits, Log, Peer, Pool, Regime, Say, Session, Verdict};
+use crate::{Batch, Limits, Log, Peer, Pool, Regime, Say, Session, Verdict, WriteFilter, is_withheld};
 
 /// The pause before an offer or a failed read is repeated.
 const RETRY: Duration = Duration::from_secs(1);
@@ -38,6 +38,32 @@ pub enum Offer {
     Lines(Batch),
     /// Lines that must not be replayed. The log skips their numbers, so that the session can go on.
     Withheld(Session, Range<u64>),
+}
+
+impl Offer {
+    /// Returns offers of the same numbers, in which writes and placeholders are withheld.
+    pub(crate) fn without_writes(self, filter: WriteFilter) -> Vec<Self> {
+        let Self::Lines(lines) = &self else { return vec![self] };
+        let lines: Vec<_> = lines.lines().collect();
+        Self::gather(&lines, |say| !filter.is_write(&say.body) && !is_withheld(&say.body))
+    }
+
+    /// Offers the lines that it `replays`, and only the numbers of the others.
+    #[doc(hidden)]
+    pub fn gather(lines: &[Say], replays: impl Fn(&Say) -> bool) -> Vec<Self> {
+        let continues =
+            |a: &Say, b: &Say| (a.id.session, a.id.number + 1, replays(a)) == (b.id.session, b.id.number, replays(b));
+        let mut offers = Vec::new();
+        for run in lines.chunk_by(continues) {
+            let first = run[0].id;
+            if replays(&run[0]) {
+                offers.extend(Batch::gather(run.iter().cloned()).into_iter().map(Self::Lines));
+            } else {
+                offers.push(Self::Withheld(first.session, first.number..first.number + run.len() as u64));
+            }
+        }
+        offers
+    }
 }
 
 /// The progress of one member through its displaced lines.
@@ -146,18 +172,11 @@ impl<P: Peer> Salvage<P> {
             }
             let bytes: usize = page.iter().map(|say| say.body.len()).sum();
             *due = now + RETRY + longest_transit(bytes);
-            let replays = |say: &Say| may_replay(&say.body) || is_pooled(say);
-            let continues = |a: &Say, b: &Say| {
-                (a.id.session, a.id.number + 1, replays(a)) == (b.id.session, b.id.number, replays(b))
+            let is_pooled_whole = |say: &Say| {
+                let pooled = pool.delivered_lines(say.id.session, say.id.number);
+                pooled.is_some_and(|lines| !lines.bodies().take(1).any(is_withheld))
             };
-            for run in page.make_contiguous().chunk_by(continues) {
-                let first = run[0].id;
-                if replays(&run[0]) {
-                    offers.extend(Batch::gather(run.iter().cloned()).into_iter().map(Offer::Lines));
-                } else {
-                    offers.push(Offer::Withheld(first.session, first.number..first.number + run.len() as u64));
-                }
-            }
+            offers = Offer::gather(page.make_contiguous(), |say| may_replay(&say.body) || is_pooled_whole(say));
         }
         offers
     }

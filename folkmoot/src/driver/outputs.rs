@@ -212,8 +212,7 @@ impl Outputs {
         if let Some(index) = group.missed_through() {
             self.readers.report(Report::Missed(index));
         }
-        // Any confirmed append that still waits was covered by a snapshot, so its index is unknown.
-        self.replies.handle_covered(|id| group.has_confirmed(id));
+        self.replies.handle_covered(|id| group.has_settled(id), |id| group.history().withholding().fate(id));
         self.send_bulk();
         self.readers.flush();
         self.replies.flush(member);

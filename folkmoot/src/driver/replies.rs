@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use chat::{Kept, Receipt};
 use futures::channel::oneshot;
-use group::{AppendError, Delivery, Event, Member, SayError};
-use history::{Index, MessageId};
+use group::{AppendError, BacklogFull, Delivery, Ended, Event, Member, SayError};
+use history::{Fate, Index, MessageId};
 
 use crate::messaging::commands::Submit;
 use crate::settings::error::BuildError;
@@ -173,11 +173,21 @@ impl Replies {
         }
     }
 
-    /// Answers the callers whose entries are confirmed without an event, since a snapshot covers them. The group confirms
-    /// a member's entries in their order, so only the first needs checking.
-    pub(super) fn handle_covered(&mut self, is_confirmed: impl Fn(MessageId) -> bool) {
-        while let Some(first) = self.entries.first_entry().filter(|first| is_confirmed(*first.key())) {
-            let _ = first.remove().send(Err(AppendError::Unplaced));
+    /// Answers the callers whose entries are settled without an event, because a snapshot covers them or they were
+    /// withheld. The group settles a member's entries in their order, so only the first needs checking.
+    pub(super) fn handle_covered(
+        &mut self,
+        is_settled: impl Fn(MessageId) -> bool,
+        fate: impl Fn(MessageId) -> Option<Fate>,
+    ) {
+        while let Some(first) = self.entries.first_entry().filter(|first| is_settled(*first.key())) {
+            // The enum is frozen, so each outcome takes the variant that says whether it is safe to append again.
+            let error = match fate(*first.key()) {
+                None => AppendError::Unplaced,
+                Some(Fate::Skipped) => BacklogFull.into(),
+                Some(Fate::Unknown) => Ended.into(),
+            };
+            let _ = first.remove().send(Err(error));
         }
     }
 
@@ -206,7 +216,7 @@ mod tests {
             replies.await_entry(format!("{}:{number}", uuid::Uuid::nil()).parse().unwrap(), caller);
             answer
         });
-        replies.handle_covered(|id| id.number < 2);
+        replies.handle_covered(|id| id.number < 2, |_| None);
         let covered = Ok(Some(Err(AppendError::Unplaced)));
         assert_eq!(callers.each_mut().map(oneshot::Receiver::try_recv), [covered.clone(), covered, Ok(None)]);
     }

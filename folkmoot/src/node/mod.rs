@@ -258,6 +258,10 @@ impl Node {
     ///
     /// The entry is too long, the backlog is full, or the member has left. After a long absence the member may learn that
     /// the entry is confirmed, but not its place: [`AppendError::Unplaced`].
+    ///
+    /// With fixed voters, an entry that still waits when this member gives up its history after a takeover is dropped.
+    /// The error is then [`AppendError::BacklogFull`], as for any entry that can safely be appended again, or
+    /// [`AppendError::Ended`] if this member cannot tell whether the takeover has kept it.
     pub async fn append(&self, kind: u16, bytes: Bytes) -> Result<Index, AppendError> {
         if bytes.len() > Self::MAX_ENTRY_BYTES {
             return Err(AppendError::TooLong(bytes.len()));

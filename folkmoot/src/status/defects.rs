@@ -40,6 +40,12 @@ pub(crate) fn diagnose(group: &Group, findings: &mut Vec<Finding>) {
         let problem = format!("{name} has messages outside the log ({count}), which no other member can fetch");
         findings.push(Finding::new(FindingKind::StrandedMessages, vec![name], problem));
     }
+    let withheld = group.history().withholding().count();
+    if withheld > 0 {
+        let name = group.name().clone();
+        let problem = format!("{name} has withheld writes that a takeover gave up (at least {withheld})");
+        findings.push(Finding::new(FindingKind::WithheldWrites, vec![name], problem));
+    }
 }
 
 /// Reports what only this member's audit knows.

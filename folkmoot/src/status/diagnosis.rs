@@ -109,6 +109,8 @@ pub enum FindingKind {
     AwaitingVoters,
     /// This laptop lacks files of its saved group that few others hold.
     FilesElsewhere,
+    /// This member had writes that a takeover gave up, and has kept them out of the group's history.
+    WithheldWrites,
 }
 
 impl Finding {
@@ -133,6 +135,7 @@ impl FindingKind {
                 | Self::StrandedMessages
                 | Self::AwaitingVoters
                 | Self::FilesElsewhere
+                | Self::WithheldWrites
         )
     }
 
@@ -191,6 +194,9 @@ impl FindingKind {
             Self::LostFacts => "check its disk, set those up again, repeat any lost retraction, and delete that folder",
             Self::MissingFiles => {
                 "wait for the copies before you retire another host, and check its file space if this lasts"
+            }
+            Self::WithheldWrites => {
+                "check the keys and jobs that its clients used around the takeover; a restart clears this advice"
             }
             Self::StrandedMessages => {
                 "before you retire that host, move its data directory to the new one, or back it up with --files"

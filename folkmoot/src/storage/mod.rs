@@ -101,6 +101,9 @@ impl Storage {
     pub(crate) fn carry_out(&mut self, output: Output) -> Option<Output> {
         match output {
             Output::Group(group::Output::Write(write)) => {
+                if self.pending.must_precede(&write) {
+                    self.flush();
+                }
                 let mark = |op: &Op<PeerId>| if let Op::Decided(index) = op { Some(*index) } else { None };
                 (self.ticket, self.marked) =
                     (write.ticket, write.ops.iter().rev().find_map(mark).unwrap_or(self.marked));

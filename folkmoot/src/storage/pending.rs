@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use history::{MessageId, Say, Session};
+use history::{MessageId, Op, Say, Session, Write};
+use overlay::PeerId;
 use store::Batch;
 
 #[derive(Debug, Default)]
@@ -12,6 +13,8 @@ pub(super) struct Pending {
     written: BTreeSet<MessageId>,
     /// The written messages that are confirmed by now.
     obsolete: Vec<MessageId>,
+    /// True if a placeholder has yet to replace a write.
+    has_placeholders: bool,
 }
 
 impl Pending {
@@ -20,19 +23,28 @@ impl Pending {
     }
 
     pub(super) fn add(&mut self, messages: &history::Batch) {
+        self.has_placeholders |= messages.bodies().any(history::is_withheld);
         self.unwritten.extend(messages.lines().map(|say| (say.id, say)));
     }
 
     pub(super) fn remove(&mut self, session: Session, numbers: Range<u64>) {
         for id in numbers.map(|number| MessageId { session, number }) {
-            if self.unwritten.remove(&id).is_none() && self.written.remove(&id) {
+            self.unwritten.remove(&id);
+            if self.written.remove(&id) {
                 self.obsolete.push(id);
             }
         }
     }
 
+    /// Returns true if the changes must reach the disk before this write, which may enter another history. After a
+    /// crash in between, the writes of the former history would be confirmed there.
+    pub(super) fn must_precede(&self, write: &Write<PeerId>) -> bool {
+        self.has_placeholders || write.ops.iter().any(|op| matches!(op, Op::Left(_)))
+    }
+
     /// Returns a batch with all changes since the last one.
     pub(super) fn take_batch(&mut self) -> Batch {
+        self.has_placeholders = false;
         self.written.extend(self.unwritten.keys());
         let pool_add = std::mem::take(&mut self.unwritten).into_values().collect();
         Batch { pool_add, pool_remove: std::mem::take(&mut self.obsolete), ..Batch::default() }

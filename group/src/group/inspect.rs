@@ -258,6 +258,12 @@ impl Group {
 
     /// Returns true if a line or an entry is confirmed, even if this peer got a snapshot instead of it.
     pub fn has_confirmed(&self, id: MessageId) -> bool {
+        self.has_settled(id) && self.history().withholding().fate(id).is_none()
+    }
+
+    /// Returns true if an entry no longer waits: it is confirmed, or was withheld when histories met.
+    #[doc(hidden)]
+    pub fn has_settled(&self, id: MessageId) -> bool {
         id.number < self.history().log().applied().next(id.session)
     }
 

@@ -8,7 +8,7 @@ use super::gaps::Lost;
 use super::message::{Message, Range, Want};
 use super::output::{To, Transmit};
 use super::stream::{Kept, Stream};
-use crate::{Batch, Index, Session};
+use crate::{Batch, Index, Session, is_withheld};
 
 impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
     /// Returns the number of kept lines.
@@ -28,7 +28,9 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
         let is_said = session != self.session || numbers.end <= self.streams.next(session);
         let shown = numbers.start..numbers.end.min(self.streams.delivered(session));
         let kept = self.kept(session, shown);
-        let is_same = |kept: Batch| lines.numbered(kept.numbers()).is_none_or(|lines| lines == kept);
+        let is_same = |kept: Batch| {
+            lines.numbered(kept.numbers()).is_none_or(|lines| lines == kept) || kept.bodies().any(is_withheld)
+        };
         is_said && kept.chain(self.gaps.lines(session).cloned()).all(is_same)
     }
 
@@ -73,6 +75,23 @@ impl<P: Copy + Ord + std::fmt::Debug> Pool<P> {
     pub(crate) fn take_back(&mut self, lines: Batch, now: Instant) {
         self.touched.push(lines.session());
         self.streams.put_back(Kept { lines, came: now });
+    }
+
+    /// Replaces each kept batch by others with the same numbers. Unsent lines are dropped, and peers pull them instead.
+    pub(crate) fn replace_lines(&mut self, replace: impl FnMut(&Batch) -> Vec<Batch>) {
+        self.streams.replace_lines(replace);
+        self.gaps.close_all();
+        self.transmits.retain(|transmit| !matches!(transmit.message, Message::Lines(_)));
+    }
+
+    /// Stops waiting for a peer's answers, so that its next digest is followed by new pulls.
+    pub(crate) fn forget_pulls(&mut self, peer: P) {
+        self.fetches.forget_peer(peer);
+    }
+
+    /// Sends the own unconfirmed lines to a peer, as if it had pulled them.
+    pub(crate) fn repeat_own(&mut self, peer: P) {
+        self.answer(peer, &[Want { session: self.session, from: self.lowest(self.session) }]);
     }
 
     /// Returns a session of which the pool has shown lines since the log last asked.

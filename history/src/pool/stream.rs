@@ -67,6 +67,14 @@ impl Stream {
         true
     }
 
+    /// Replaces each kept batch by others with the same numbers.
+    pub(super) fn replace_lines(&mut self, mut replace: impl FnMut(&Batch) -> Vec<Batch>) {
+        for Kept { lines, came } in std::mem::take(&mut self.batches) {
+            self.batches.extend(replace(&lines).into_iter().map(|lines| Kept { lines, came }));
+        }
+        self.weight = self.batches.iter().map(|kept| kept.lines.weight()).sum();
+    }
+
     /// Removes the lines below a number. The pool must have shown them.
     pub(super) fn drop_below(&mut self, number: u64) {
         debug_assert!(number <= self.delivered);

@@ -53,6 +53,12 @@ impl Streams {
         self.change(kept.lines.session(), |stream| _ = stream.put_back(kept));
     }
 
+    /// Replaces each kept batch by others with the same numbers.
+    pub(super) fn replace_lines(&mut self, mut replace: impl FnMut(&Batch) -> Vec<Batch>) {
+        self.streams.values_mut().for_each(|stream| stream.replace_lines(&mut replace));
+        self.weight = self.streams.values().map(Stream::weight).sum();
+    }
+
     /// Changes a known session.
     fn change(&mut self, session: Session, change: impl FnOnce(&mut Stream)) {
         if let Some(stream) = self.streams.get_mut(&session) {

@@ -175,8 +175,8 @@ impl Claims {
         });
         self.pending = pending;
         while self.append_news(group, now) {}
-        while let Some((request, ..)) = self.unconfirmed_ends.front().filter(|(_, id, _)| group.has_confirmed(*id)) {
-            outbox.push_back(Output::RunEnded(*request));
+        while let Some((request, id, _)) = self.unconfirmed_ends.front().filter(|(_, id, _)| group.has_settled(*id)) {
+            outbox.extend(group.has_confirmed(*id).then_some(Output::RunEnded(*request)));
             self.unconfirmed_ends.pop_front();
         }
         self.listings.retain(|request, listing| {

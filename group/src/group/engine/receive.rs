@@ -118,7 +118,7 @@ impl Engine {
             | Message::Private(_)
             | Message::Envelope(Envelope::Private(..) | Envelope::CompactLearn(_))
                 if !membership.is_member() => {}
-            Message::Pool(message) => cx.timeline.history_mut().handle_pool_message(from, message, now),
+            Message::Pool(message) => cx.timeline.handle_pool_message(from, message, now),
             Message::Log(message) => {
                 self.layers.observe(from, &message, members, cx);
                 cx.timeline.history_mut().handle_log_message(from, *message, now);

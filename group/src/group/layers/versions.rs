@@ -6,7 +6,7 @@ use overlay::PeerId;
 
 use crate::envelope::{
     COMPACT_LEARN, DOUBTS, EXTENSIONS, Envelope, FITNESS, FLOW, HEADLESS, Hello, IDENTITIES, NETWORKS, OBSERVER,
-    PEOPLE, RECOVERY, TAKEOVER_REQUESTS, UNANSWERED,
+    PEOPLE, PLACEHOLDERS, RECOVERY, TAKEOVER_REQUESTS, UNANSWERED,
 };
 use crate::group::outbox::Outbox;
 use crate::message::Message;
@@ -33,7 +33,8 @@ impl Versions {
         let unanswered = if self.peers.contains_key(&peer) { 0 } else { UNANSWERED };
         let headless = if self.is_headless { HEADLESS } else { 0 };
         let observer = if self.is_observer { OBSERVER } else { 0 };
-        let built_in = RECOVERY | NETWORKS | IDENTITIES | FITNESS | FLOW | DOUBTS | PEOPLE | COMPACT_LEARN;
+        let built_in =
+            RECOVERY | NETWORKS | IDENTITIES | FITNESS | FLOW | DOUBTS | PEOPLE | COMPACT_LEARN | PLACEHOLDERS;
         let features = built_in | extensions | unanswered | headless | observer;
         let hello = Hello { version: VERSION.into(), features };
         outbox.send(peer, Message::Envelope(Envelope::Hello(hello)));

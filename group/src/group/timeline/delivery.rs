@@ -9,6 +9,7 @@ use tracing::{info, warn};
 
 use super::query::{Lookup, message_of};
 use super::recent::Recent;
+use super::stored::StoredWrites;
 use crate::body::{Body, own_entry};
 use crate::event::Event;
 use crate::extension;
@@ -57,11 +58,12 @@ pub(super) struct Delivery {
     /// theirs.
     waiting: BTreeSet<MessageId>,
     has_disk: bool,
+    pub(super) stored: StoredWrites,
 }
 
 impl Delivery {
     pub(super) fn new(recent: Recent, has_disk: bool) -> Self {
-        Self { recent, waiting: BTreeSet::new(), has_disk }
+        Self { recent, waiting: BTreeSet::new(), has_disk, stored: StoredWrites::default() }
     }
 
     pub(super) fn recent(&self) -> &Recent {
@@ -99,7 +101,7 @@ impl Delivery {
     }
 
     /// Handles an event of the pool.
-    pub(super) fn handle_said(&self, event: history::Event, outbox: &mut Outbox) {
+    pub(super) fn handle_said(&mut self, event: history::Event, outbox: &mut Outbox) {
         match event {
             history::Event::Delivered(lines) => {
                 self.deliver_new(&lines, outbox);
@@ -115,8 +117,14 @@ impl Delivery {
     /// Delivers decided entries, or the places of their lines.
     pub(super) fn confirm(&mut self, decided: &Decided, lineage: &Lineage<PeerId>, outbox: &mut Outbox) {
         let Decided { index, piece, applies, unseen } = decided;
+        if let Piece::Other(entry) = piece
+            && let Entry::Skip { session, next } = **entry
+        {
+            self.stored.forget_below(session, next, outbox);
+        }
         let Some(lines) = piece.lines().filter(|_| *applies) else { return };
         if self.has_disk {
+            self.stored.note_confirmed(lines);
             outbox.push(Output::Forget(lines.session(), lines.numbers()));
         }
         self.recent.remember(*index, lines);
@@ -167,15 +175,14 @@ impl Delivery {
             if self.recent.was_shown(index) && has_events {
                 self.unconfirm(say.id, index, outbox);
             }
-            if history.repeats(say) {
-                self.keep(say.clone().into(), outbox);
-            }
+            self.keep(history.withholding().filter().withhold_line(say.clone()).into(), outbox);
         }
     }
 
     /// Keeps lines on the disk, if there is one, until they are confirmed.
-    pub(super) fn keep(&self, lines: Batch, outbox: &mut Outbox) {
+    pub(super) fn keep(&mut self, lines: Batch, outbox: &mut Outbox) {
         if self.has_disk {
+            self.stored.note_kept(&lines);
             outbox.push(Output::Keep(lines));
         }
     }
@@ -236,7 +243,7 @@ impl Delivery {
 
     /// Offers the lines again that had a place in the abandoned history, as far as memory has them. With a disk, older
     /// ones stay in the table `former`.
-    fn take_back(&self, lost: Vec<(Index, Say)>, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
+    fn take_back(&mut self, lost: Vec<(Index, Say)>, history: &mut History<PeerId>, outbox: &mut Outbox, now: Instant) {
         let lines: Vec<Say> = lost.into_iter().map(|(_, say)| say).filter(|say| history.repeats(say)).collect();
         history.take_back(lines.clone(), now);
         Batch::gather(lines).into_iter().for_each(|lines| self.keep(lines, outbox));

@@ -5,11 +5,13 @@
 
 mod activity;
 mod coalescing;
+mod crossing;
 mod delivery;
 mod query;
 mod quorum;
 mod recent;
 mod restore;
+mod stored;
 mod tail;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,7 +38,7 @@ use super::output::Output;
 use super::peers::{Peers, run_of};
 use super::settings::Settings;
 use crate::body::Body;
-use crate::envelope::{COMPACT_LEARN, Envelope, FLOW};
+use crate::envelope::{COMPACT_LEARN, Envelope, FLOW, PLACEHOLDERS};
 use crate::error::BacklogFull;
 use crate::event::Event;
 use crate::fold::Fold;
@@ -100,15 +102,21 @@ impl Timeline {
         let Settings { me, heartbeat, seed, memory, disk, .. } = settings;
         let (run, has_disk) = (run_of(&me), disk.is_some());
         let config = LogConfig { heartbeat, ..memory.log(has_disk) };
-        let kept: Vec<_> = disk.iter().flat_map(|disk| &disk.pool).map(|say| say.id).collect();
+        let kept: Vec<_> = disk.iter().flat_map(|disk| &disk.pool).cloned().collect();
         let (history, recent, fold) =
             restore::restore((me.id, run.session()), config, (disk, has_fixed_voters), seed, now);
-        let delivery = Delivery::new(recent, has_disk);
+        let mut delivery = Delivery::new(recent, has_disk);
         let coalescing = Coalescing::new(run.session(), heartbeat, now);
         // The last run may have ended before it removed confirmed lines from the disk.
         let applied = history.log().applied();
-        let stale = kept.into_iter().filter(|id| id.number < applied.next(id.session));
-        stale.for_each(|id| outbox.push(Output::Forget(id.session, id.number..id.number + 1)));
+        for say in kept {
+            let MessageId { session, number } = say.id;
+            if number < applied.next(session) {
+                outbox.push(Output::Forget(session, number..number + 1));
+            } else {
+                delivery.stored.note_kept(&say.into());
+            }
+        }
         // Lines that the log has accepted wait too. The disk keeps them apart, in case the log is cut.
         history.log().undecided_lines().for_each(|lines| delivery.keep(lines.clone(), outbox));
         (
@@ -309,14 +317,20 @@ impl Timeline {
         self.features.remove(&peer);
     }
 
+    pub(super) fn handle_pool_message(&mut self, from: PeerId, message: history::Message, now: Instant) {
+        match message {
+            history::Message::Lines(lines) if !supports(&self.features, from, PLACEHOLDERS) => {
+                crossing::receive_from_older(lines, from, &mut self.history, now);
+            }
+            message => self.history.handle_pool_message(from, message, now),
+        }
+    }
+
     /// Sends the messages of the pool and of flow control. `partners` are the members in reach.
     pub(super) fn send_lines(&mut self, partners: &BTreeSet<PeerId>, outbox: &mut Outbox) {
         while let Some(transmit) = self.history.poll_pool_transmit() {
-            let to = match transmit.to {
-                To::All => partners.iter().copied().filter(|peer| self.history.is_listening(*peer)).collect(),
-                To::One(peer) => vec![peer],
-            };
-            outbox.multicast(to, Message::Pool(transmit.message));
+            let knows_placeholders = |peer| supports(&self.features, peer, PLACEHOLDERS);
+            crossing::send(transmit, partners, knows_placeholders, &self.history, outbox);
         }
         while let Some((to, message)) = self.history.poll_flow_transmit() {
             let receivers = partners.iter().copied().filter(|peer| supports(&self.features, *peer, FLOW));
@@ -327,6 +341,7 @@ impl Timeline {
 
     /// Emits the writes, reads and messages of the log. Returns true if there was one to write or to send.
     pub(super) fn flush(&mut self, outbox: &mut Outbox, now: Instant) -> bool {
+        self.delivery.stored.review(&self.history, outbox);
         let mut moved = false;
         while let Some(write) = self.history.poll_write() {
             moved = true;
@@ -420,6 +435,7 @@ impl Timeline {
             // `Confirmed` for those that the snapshot covers.
             LogEvent::Skipped { index, state } => {
                 self.missed_through = Some(index);
+                self.delivery.stored.forget_applied(self.history.log().applied(), outbox);
                 self.delivery.review(index.number(), &mut self.history, outbox, now);
                 return Some(TimelineEvent::Skipped { index, state });
             }
