@@ -245,7 +245,7 @@ pub(crate) mod tests {
         let mut tags = Tags::default();
         tags.insert("a=b".parse().unwrap()).unwrap();
         let count = crate::service::witness::CommitCount { run: overlay::Incarnation(1), synced: 2 };
-        let testimony = Testimony { own: count, opened: 1, recovered_in: None, yours: Some(count) };
+        let testimony = Testimony { own: count, kept: 1, recovered_in: None, yours: Some(count) };
         let vitals =
             Vitals { sync_time: second, slow_links: vec![(peer, second)], has_bandwidth: true, ..Vitals::default() };
         [

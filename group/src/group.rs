@@ -218,7 +218,7 @@ impl Group {
             self.engine.gate.bootstrap.forbid_founding();
         }
         if let Some(record) = recovered.witness {
-            self.engine.gate.witness.start(record, recovered.commits, &mut self.engine.cx);
+            self.engine.gate.witness.start(record, recovered.commits, recovered.lineage, &mut self.engine.cx);
         }
         self.step(now, |engine| engine.layers.recovery.start(recovered.former_id, now.instant));
     }

@@ -6,6 +6,7 @@
 pub(crate) mod bootstrap;
 mod charter;
 pub(crate) mod level;
+mod lineage;
 pub(crate) mod machine;
 mod obstacle;
 pub(crate) mod once;
@@ -26,6 +27,8 @@ use thiserror::Error;
 pub use self::charter::Relation;
 pub use self::charter::{Charter, VoterCount, VoterCountError};
 pub use self::level::{Level, UpgradeError};
+#[doc(hidden)]
+pub use self::lineage::Lineage;
 pub use self::machine::Machine;
 pub use self::obstacle::Obstacle;
 pub use self::once::{ClaimTime, RecordedRun, Run, RunKey, RunKeyError, RunName, RunState};

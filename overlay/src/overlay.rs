@@ -125,7 +125,7 @@ impl Overlay {
                 self.restarted(number);
             }
             // That run has ended already, as far as this peer knows.
-            Some(known) if known > peer.incarnation => return,
+            Some(known) if known > peer.incarnation => return self.handle_outdated_link(peer, known),
             _ => {}
         }
         if !self.paths.reaches(number) {
@@ -139,6 +139,15 @@ impl Overlay {
             self.send(&[peer.id], Message::Greeting(LinkState { version: self.announced, ..own }));
         }
         self.settle(now);
+    }
+
+    /// Handles a new link to a run that a `later` one has replaced. The link does not count, and its other end is told why.
+    #[doc(hidden)]
+    pub fn handle_outdated_link(&mut self, peer: &PeerInfo, later: Incarnation) {
+        debug!(peer = %peer.id, ?later, "a later run of it is known");
+        let later = PeerInfo { incarnation: later, ..peer.clone() };
+        let first = LinkState { peer: later, version: 0, neighbours: Vec::new(), farewell: None };
+        self.send(&[peer.id], Message::States(vec![first]));
     }
 
     /// Records that a link has ended, and announces it to everybody at once.

@@ -21,7 +21,7 @@ use super::damage::Damage;
 use super::files::Files;
 use super::footing::Footing;
 use super::high_water::HighWaterFile;
-use super::{identity, platform, quarantine, schema, verify, witness};
+use super::{identity, lineage, platform, quarantine, schema, verify, witness};
 
 /// The time from the start to the first pass, and the least between two passes.
 const MIN_INTERVAL: Duration = Duration::from_secs(60);
@@ -274,6 +274,7 @@ fn check_own_rows(connection: &Connection) -> columns::Result<u64> {
     }
     columns::identity(connection)?;
     witness::read(connection)?;
+    lineage::read(connection)?;
     Ok(columns::log(connection)?.bounds.last)
 }
 

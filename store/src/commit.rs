@@ -12,7 +12,7 @@ use super::columns::{self, Log};
 use super::displaced::Ledger;
 use super::retention::{self, Expired};
 use super::unsigned;
-use super::{charter, names, records, replaced, schema, witness};
+use super::{charter, lineage, names, records, replaced, schema, witness};
 
 /// The most peers in the address book. The one that has been absent longest goes first.
 const MAX_REMEMBERED: u32 = 256;
@@ -24,6 +24,7 @@ pub(super) enum Chore {
     Delete(Expired),
     /// A policy for the rest of this run.
     Replaced(Replaced),
+    RunElsewhere(Incarnation),
     Sync,
     Witness(WitnessRecord),
 }
@@ -94,6 +95,7 @@ impl Database {
                 }
                 Chore::Delete(expired) => retention::delete(&transaction, expired, &mut log, &mut displaced)?,
                 Chore::Replaced(replaced) => policy.replaced = *replaced,
+                Chore::RunElsewhere(run) => lineage::note_elsewhere(&transaction, *run)?,
                 Chore::Sync => {}
                 Chore::Witness(record) => witness::write(&transaction, record)?,
             }

@@ -50,6 +50,7 @@ mod footing;
 mod high_water;
 mod identity;
 mod inherited;
+mod lineage;
 pub mod lock;
 mod log_bounds;
 mod messages;

@@ -3,7 +3,6 @@
 use std::fs;
 use std::io::{self, Read as _};
 use std::path::Path;
-use std::time::SystemTime;
 
 use bytes::Bytes;
 use chat::Record;
@@ -25,7 +24,7 @@ use super::high_water::{HighWater, HighWaterFile};
 use super::log_bounds::LogBounds;
 use super::quarantine;
 use super::schema;
-use super::{backup, charter, identity, inherited, names, records, salvage, witness};
+use super::{backup, charter, identity, inherited, lineage, names, records, salvage, witness};
 use crate::lock::{DirectoryLock, LockError};
 use crate::platform::{create_private_directory, sync_directory};
 
@@ -214,7 +213,7 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
         return Err(Trouble::Unusable(Unusable::Unsuitable));
     }
     // The migration commits only after the checks, so that the earlier version can still read what they reject.
-    let (log, displaced, mut durable, (pool, roster), (id, incarnation), key) = schema::migrate(
+    let (log, displaced, mut durable, (pool, roster), (id, last_run), key) = schema::migrate(
         &mut connection,
         schema::STEPS,
         |connection| {
@@ -247,9 +246,9 @@ fn load(files: &Files) -> Result<(Database, Found), Trouble> {
     let mut database = Database::new(connection, log);
     database.displaced = displaced;
     // The incarnation must be on disk before the first hello: if two runs claim this id, peers believe the later one.
-    let incarnation = Incarnation::next(incarnation, SystemTime::now());
+    let incarnation = lineage::begin_run(&mut database.connection, id, last_run, database.log.commits)?;
     let identity = match key {
-        Some(key) => columns::write_identity(&database.connection, id, incarnation).map(|()| key)?,
+        Some(key) => key,
         None => give_key(files, &mut database, &mut durable, (id, incarnation))?,
     };
     let addresses = addresses(&database.connection, "addresses")?;
@@ -274,6 +273,7 @@ fn recovered(Database { connection, displaced, log, .. }: &Database) -> Result<R
         addresses(connection, "address_book WHERE peer NOT IN (SELECT peer FROM addresses) ORDER BY rowid")?;
     recovered.witness = witness::read(connection)?;
     recovered.commits = log.commits;
+    recovered.lineage = lineage::read(connection)?;
     recovered.names = names::read(connection)?;
     recovered.displaced.clone_from(&displaced.sessions);
     recovered.former_id = former_id.map(|id| PeerId::new(uuid::Uuid::from_bytes(id)));

@@ -4,7 +4,7 @@ use futures::FutureExt as _;
 use group::HistoryError;
 use group::service::{Charter, WitnessRecord};
 use history::{Entries, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, Snapshot};
-use overlay::PeerId;
+use overlay::{Incarnation, PeerId};
 
 use super::columns;
 use super::commit::{Chore, Replaced};
@@ -41,6 +41,12 @@ impl Upkeep<'_> {
     /// Writes the member's record as a witness. Unlike the other writes, it does not wait for the disk by itself.
     pub fn save_witness(self, record: WitnessRecord) {
         self.queue.put_witness(record);
+    }
+
+    /// Records a run on another copy of this directory, so that the next one here gets a higher number.
+    #[doc(hidden)]
+    pub fn save_run_elsewhere(self, run: Incarnation) {
+        drop(self.write(Chore::RunElsewhere(run)));
     }
 
     /// Writes nothing new, but makes all earlier writes survive a loss of power.

@@ -109,6 +109,8 @@ impl Trio {
         self.claim_a_key(&others);
         self.start(at, version);
         self.claim_the_used_keys(NAMES[at]);
+        let log = self.voter(at).stderr().concat();
+        assert!(!log.contains("lost writes"), "a change of version has put {} in doubt: {log}", NAMES[at]);
     }
 
     fn settle(&mut self) {

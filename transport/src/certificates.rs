@@ -25,12 +25,14 @@ pub(crate) struct Certificates {
     me: PeerId,
     /// The certificate of each peer's latest run.
     latest: BTreeMap<PeerId, Certificate>,
+    /// The latest run of this peer that others have proved, if it is later than the present one.
+    later_run: Option<Incarnation>,
 }
 
 impl Certificates {
     /// Creates a table that has only this peer's own certificate.
     pub(crate) fn new(group: String, own: Certificate) -> Self {
-        Self { group, me: own.id(), latest: BTreeMap::from([(own.id(), own)]) }
+        Self { group, me: own.id(), latest: BTreeMap::from([(own.id(), own)]), later_run: None }
     }
 
     /// Returns the certificate of a peer's latest run.
@@ -41,7 +43,13 @@ impl Certificates {
     /// Adds a checked certificate, unless a later run of its peer is known.
     pub(crate) fn insert(&mut self, certificate: Certificate) {
         let id = certificate.id();
-        if id != self.me && self.run_of(id).is_none_or(|known| known < certificate.incarnation()) {
+        let run = Some(certificate.incarnation());
+        if run <= self.run_of(id) {
+            return;
+        }
+        if id == self.me {
+            self.later_run = self.later_run.max(run);
+        } else {
             self.latest.insert(id, certificate);
         }
     }
@@ -91,7 +99,11 @@ impl Certificates {
         }
     }
 
-    fn run_of(&self, peer: PeerId) -> Option<Incarnation> {
+    pub(crate) fn later_run(&self) -> Option<Incarnation> {
+        self.later_run
+    }
+
+    pub(crate) fn run_of(&self, peer: PeerId) -> Option<Incarnation> {
         self.get(peer).map(Certificate::incarnation)
     }
 
@@ -180,6 +192,7 @@ mod tests {
         assert!(admitted(&mut certificates, me.id(), &[(9, Some(certify(&other, 9, "ops")))]).is_empty());
         assert_eq!(admitted(&mut certificates, me.id(), &[(9, Some(certify(&me, 9, "ops")))]), [9]);
         assert_eq!(certificates.get(me.id()).map(Certificate::incarnation), Some(Incarnation(5)));
+        assert_eq!(certificates.later_run(), Some(Incarnation(9)));
         let change = |run| Change { peer: me.id(), incarnation: Incarnation(run), from: 0, to: 1, links: Vec::new() };
         let changes = Links { message: Message::Changes(vec![change(6), change(5)]), certificates: Vec::new() };
         assert_eq!(certificates.admit(changes), Some(Message::Changes(vec![change(5)])));

@@ -204,7 +204,12 @@ impl Shared {
     }
 
     fn announce_up(self: &Arc<Self>, link: &Link) {
-        self.reach(|overlay| overlay.handle_link_up(&link.peer, Instant::now()));
+        // The overlay soon forgets a run that has ended, but its certificate stays and keeps earlier runs out.
+        let latest = lock(&self.certificates).run_of(link.peer.id);
+        self.reach(|overlay| match latest.filter(|latest| *latest > link.peer.incarnation) {
+            Some(later) => overlay.handle_outdated_link(&link.peer, later),
+            None => overlay.handle_link_up(&link.peer, Instant::now()),
+        });
         self.announce_when_due();
     }
 

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{Either, Shared as SharedFuture, select};
-use overlay::{Address, Class, Farewell, LinkHealth, Overlay, PeerId, PeerInfo, Route, Unreachable};
+use overlay::{Address, Class, Farewell, Incarnation, LinkHealth, Overlay, PeerId, PeerInfo, Route, Unreachable};
 use secure::{SecretId, Secrets};
 
 use crate::addresses::Addresses;
@@ -339,6 +339,12 @@ impl Mesh {
     pub fn traffic(&self) -> Traffic {
         let queued = |link: &Arc<Link>| (link.peer.id, link.queued_bytes());
         self.shared.meter.read(self.shared.links().iter().map(queued).collect())
+    }
+
+    /// Returns the latest run of this peer that a neighbour has proved, if it is later than the present one.
+    #[doc(hidden)]
+    pub fn later_run(&self) -> Option<Incarnation> {
+        lock(&self.shared.certificates).later_run()
     }
 
     /// Names the peers that the layers above have admitted. From the first call on, only their links are recorded as

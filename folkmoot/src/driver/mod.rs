@@ -244,14 +244,22 @@ impl Driver {
             transport::Event::Path { peer, direct } => group.handle_path(peer, direct, now),
             transport::Event::Unreachable { peer, reason } => group.handle_unreachable(peer, reason, now),
             transport::Event::Frames { from, frames } => group.handle_frames(from, frames, now),
-            // Another process runs as the same peer. Of the two, this one leaves.
-            transport::Event::IdInUse => self.exit(ByeReason::IdInUse, Some(StartError::IdInUse.into())),
+            transport::Event::IdInUse => self.give_way_to_later_run(),
             transport::Event::Barred { by } => group.handle_barred(by, now),
             transport::Event::SeedFailed { address, error } => {
                 self.monitor.handle_seed_failed(&address, &error, group.is_member());
                 group.handle_seed_failed(address, error, now);
             }
         }
+    }
+
+    /// Leaves, because the peers know a later run of this member. If that one has ended, a restart takes its place.
+    fn give_way_to_later_run(&mut self) {
+        let later = self.outputs.mesh().later_run();
+        if let Some((storage, later)) = self.outputs.storage.as_mut().zip(later) {
+            storage.save_run_elsewhere(later);
+        }
+        self.exit(ByeReason::IdInUse, Some(StartError::IdInUse.into()));
     }
 
     fn handle_storage(&mut self, event: store::Event, now: Now) {

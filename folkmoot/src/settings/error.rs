@@ -54,10 +54,10 @@ pub enum StartError {
     /// A data directory that is not usable.
     #[error(transparent)]
     DataDir(#[from] OpenError),
-    /// Another process that runs with the identity of this one.
+    /// Another process that runs with the identity of this one, or has done so since its data directory was copied.
     #[error(
-        "another process runs with the identity of this member, from a copy of its data directory: delete one of the two \
-         copies, and start a new member in its place"
+        "another process runs with the identity of this member, or this data directory is an old copy: if two copies \
+         exist, delete one and start a new member in its place; otherwise start this one again"
     )]
     IdInUse,
     /// A runtime that ended during the start.

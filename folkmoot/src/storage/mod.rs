@@ -22,7 +22,7 @@ use group::service::Duty;
 use history::Op;
 use member::Output;
 use member::state::Task;
-use overlay::PeerId;
+use overlay::{Incarnation, PeerId};
 use store::{AuditReport, Batch, Displaced, Event, Keep, OpenError, Opened, Shortage, Store, Syncs, Unusable};
 use transport::runtime;
 
@@ -155,6 +155,12 @@ impl Storage {
         let batch = self.pending.take_batch();
         self.submit(batch);
         Instant::now()
+    }
+
+    /// Makes the next run's number higher than that of a run on another copy of this directory.
+    pub(crate) fn save_run_elsewhere(&mut self, run: Incarnation) {
+        self.store.upkeep().save_run_elsewhere(run);
+        self.submit(Batch::default());
     }
 
     /// Queues a job. It starts at the end of the driver's turn at the earliest, after all outputs so far.

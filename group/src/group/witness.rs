@@ -13,7 +13,7 @@ use super::settings::Settings;
 use crate::envelope::Envelope;
 use crate::message::Message;
 use crate::service::witness::{CommitCount, Testimony};
-use crate::service::{Duty, WitnessRecord};
+use crate::service::{Duty, Lineage, WitnessRecord};
 
 /// The least time between two reports of a voter's count.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -26,7 +26,9 @@ pub(super) struct Witness {
     /// `None` unless the driver counts its commits.
     record: Option<WitnessRecord>,
     own: CommitCount,
+    /// The count with which this run began. Without a `lineage`, it stands for the final count of every earlier run.
     opened: u64,
+    lineage: Option<Lineage>,
     /// The number of this run's doubt. A run has at most one.
     nonce: u64,
     /// The count that the others were last told, and the time from which they may be told again.
@@ -42,6 +44,7 @@ impl Witness {
             record: None,
             own: CommitCount { run: settings.me.incarnation, synced: 0 },
             opened: 0,
+            lineage: None,
             nonce: settings.seed,
             reported: 0,
             next_report: None,
@@ -50,13 +53,14 @@ impl Witness {
         }
     }
 
-    pub(super) fn start(&mut self, record: WitnessRecord, commits: u64, cx: &mut Context) {
+    pub(super) fn start(&mut self, record: WitnessRecord, commits: u64, lineage: Option<Lineage>, cx: &mut Context) {
         if record.is_in_doubt {
             warn!("this data directory may have lost writes: it votes again once the other voters have vouched for it");
             self.tell_log(cx);
         }
         self.record = Some(record);
         self.opened = commits;
+        self.lineage = lineage;
         self.own.synced = commits;
     }
 
@@ -65,7 +69,6 @@ impl Witness {
     }
 
     pub(super) fn handle_testimony(&mut self, from: PeerId, theirs: Testimony, cx: &mut Context) {
-        let is_reverted = self.testimony(from).zip(theirs.yours).is_some_and(|(own, earlier)| own.is_behind(earlier));
         let Some(record) = &mut self.record else { return };
         let voters = cx.timeline.history().log().voters();
         // The evidence stays until its subject has recovered.
@@ -75,9 +78,20 @@ impl Witness {
             }
             self.has_changed |= record.seen.insert(from, theirs.own) != Some(theirs.own);
         }
-        if is_reverted && !record.is_in_doubt {
+        if let Some(earlier) = theirs.yours.filter(|earlier| earlier.run != self.own.run) {
+            self.account_for(earlier, from, cx);
+        }
+    }
+
+    /// Shows a witness that this disk has all that an earlier run reported to it, or else begins to doubt.
+    fn account_for(&mut self, earlier: CommitCount, witness: PeerId, cx: &mut Context) {
+        let Some(mut answer) = self.testimony(witness) else { return };
+        answer.kept = self.lineage.as_ref().map_or(self.opened, |lineage| lineage.final_count(earlier.run));
+        if !answer.is_behind(earlier) {
+            cx.outbox.send(witness, Message::Envelope(Envelope::Testimony(answer)));
+        } else if let Some(record) = self.record.as_mut().filter(|record| !record.is_in_doubt) {
             warn!(
-                witness = %from,
+                %witness,
                 "this data directory is an old copy, and has lost writes: it votes again once the other voters have vouched for it"
             );
             record.doubt();
@@ -120,12 +134,7 @@ impl Witness {
 
     fn testimony(&self, to: PeerId) -> Option<Testimony> {
         let WitnessRecord { recovered_in, seen, .. } = self.record.as_ref()?;
-        Some(Testimony {
-            own: self.own,
-            opened: self.opened,
-            recovered_in: *recovered_in,
-            yours: seen.get(&to).copied(),
-        })
+        Some(Testimony { own: self.own, kept: 0, recovered_in: *recovered_in, yours: seen.get(&to).copied() })
     }
 
     fn tell_log(&self, cx: &mut Context) {

@@ -1,7 +1,10 @@
 //! Members witness each other's commit counts, so that one whose disk was reverted to an old copy can be told.
 //!
-//! A disk's count of synced commits never falls. So a run that opens below the count that an earlier run has reported has
-//! lost commits, and is [in doubt](history::Log::handle_doubt).
+//! A disk's count of synced commits never falls. So a disk on which an earlier run ended below the count that it has
+//! reported has lost commits, and is [in doubt](history::Log::handle_doubt).
+//!
+//! A witness keeps the count of an earlier run until its subject has accounted for it, or has recovered. The evidence thus
+//! outlasts a lost message, and a crash before the doubt is stored.
 
 use std::collections::BTreeMap;
 
@@ -40,18 +43,19 @@ pub(crate) struct CommitCount {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Testimony {
     pub(crate) own: CommitCount,
-    /// The count with which the sender's run began.
-    pub(crate) opened: u64,
+    /// In an answer, the count with which the run that the receiver has witnessed ended on the sender's disk. Otherwise 0.
+    /// Version 0.1.3 always sends the count with which its run began.
+    pub(crate) kept: u64,
     pub(crate) recovered_in: Option<Incarnation>,
     pub(crate) yours: Option<CommitCount>,
 }
 
 impl Testimony {
-    /// Returns true if the sender has lost commits since it reported `earlier`, and has not recovered from that.
+    /// Returns true if the sender neither accounts for the count that it reported `earlier`, nor has recovered since.
     pub(crate) fn is_behind(&self, earlier: CommitCount) -> bool {
         // A reverted machine's clock may be behind, so a recovery in this run covers every other run.
         let has_recovered = self.recovered_in.is_some_and(|run| run == self.own.run || earlier.run < run);
-        earlier.run != self.own.run && self.opened < earlier.synced && !has_recovered
+        earlier.run != self.own.run && self.kept < earlier.synced && !has_recovered
     }
 }
 

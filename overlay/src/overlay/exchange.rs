@@ -296,7 +296,7 @@ impl Overlay {
             return;
         }
         if incarnation > self.incarnation {
-            warn!(?incarnation, "another process has this member's identity");
+            warn!(?incarnation, "another process has this member's identity, or had it in a later run");
             self.events.push_back(Event::IdInUse);
         } else if incarnation == self.incarnation && version > self.own_version() {
             warn!(version, "somebody invents links of this member");

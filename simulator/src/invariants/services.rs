@@ -85,7 +85,9 @@ impl Services {
 
     /// Notes that a disk with a log of this length has lost its latest commits.
     pub fn note_reverted(&mut self, id: PeerId, len: u64) {
-        self.reverted.insert(id, len);
+        // A disk may be reverted again before it has caught up.
+        let stored = self.reverted.entry(id).or_default();
+        *stored = len.max(*stored);
     }
 
     /// Returns the index of the last entry that any member has confirmed, and that entry.

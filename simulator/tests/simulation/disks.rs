@@ -35,6 +35,50 @@ fn a_voter_that_has_forgotten_waits_for_the_one_that_remembers() {
 }
 
 #[test]
+fn restarts_do_not_hide_an_old_copy() {
+    for has_lost_a_run in [false, true] {
+        let (mut world, hosts) = settled(3);
+        let image = world.copy_disk(hosts[1]);
+        if has_lost_a_run {
+            world.crash(hosts[1]);
+            must_become_sound(&mut world, &hosts);
+        }
+        confirm_without_the_third(&mut world, &hosts, SECOND * 3);
+        let lost = world.copy_disk(hosts[1]).commits();
+        world.revert_disk(&image, Evidence::WitnessesOnly);
+        restart_alone(&mut world, hosts[1], 40);
+        assert!(world.copy_disk(hosts[1]).commits() >= lost, "the count alone still gives the copy away");
+
+        // The first meeting leaves no trace on the copy, so the witness has to keep its evidence.
+        let image = world.copy_disk(hosts[1]);
+        for _ in 0..2 {
+            world.revert_disk(&image, Evidence::WitnessesOnly);
+            hosts[1..].iter().for_each(|host| world.serve(*host, Identity::Kept, 0));
+            world.run(SECOND * 20);
+            let witness = world.group(hosts[2]).unwrap();
+            assert_eq!(witness.defects().in_doubt, [world.group(hosts[1]).unwrap().me().id]);
+            assert!(!witness.has_quorum());
+        }
+        must_become_sound(&mut world, &hosts);
+    }
+}
+
+#[test]
+fn an_old_copy_with_a_slow_clock_exits_and_recovers_in_a_later_run() {
+    let (mut world, hosts) = settled(3);
+    let image = world.copy_disk(hosts[1]);
+    world.crash(hosts[1]);
+    world.serve_in_run(hosts[1], 100);
+    must_become_sound(&mut world, &hosts);
+    world.revert_disk(&image, Evidence::WitnessesOnly);
+    world.run(SECOND * 10);
+    world.serve_in_run(hosts[1], 50);
+    assert!(world.run_until(SECOND * 5, STEP, |world| world.group(hosts[1]).is_none()).is_some());
+    world.serve_in_run(hosts[1], 101);
+    must_become_sound(&mut world, &hosts);
+}
+
+#[test]
 fn without_any_evidence_the_same_story_breaks_the_history() {
     let failure = story(|| forget_a_vote(Evidence::WitnessesOnly, Duration::ZERO)).map(drop).unwrap_err();
     assert!(last_line(&failure).contains("decided"), "{failure}");
@@ -105,9 +149,10 @@ fn play(seed: u64) {
     write(&mut world, hosts[0], 5);
     world.run(SECOND * 3);
     for _ in 0..dice.random_range(1..3) {
-        for image in &images {
+        for (host, image) in hosts.iter().zip(&images) {
             (0..dice.random_range(0..6)).for_each(|_| disturb(&mut world, &hosts, &mut dice));
             world.revert_disk(image, if dice.random_bool(0.5) { Evidence::BadMark } else { Evidence::WitnessesOnly });
+            restart_alone(&mut world, *host, [0, 0, 1, 10][dice.random_range(0..4)]);
         }
         (0..dice.random_range(0..8)).for_each(|_| disturb(&mut world, &hosts, &mut dice));
         must_become_sound(&mut world, &hosts);
@@ -145,15 +190,30 @@ fn disturb(world: &mut World, hosts: &[HostId], dice: &mut SmallRng) {
 fn forget_a_vote(evidence: Evidence, witnessed: Duration) -> (World, Vec<HostId>) {
     let (mut world, hosts) = settled(3);
     let image = world.copy_disk(hosts[1]);
+    confirm_without_the_third(&mut world, &hosts, witnessed);
+    world.revert_disk(&image, evidence);
+    hosts[1..].iter().for_each(|host| world.serve(*host, Identity::Kept, 0));
+    world.run(SECOND * 20);
+    (world, hosts)
+}
+
+/// Stops host 2 once it has `witnessed` a write for some time, and host 0 after the next write.
+fn confirm_without_the_third(world: &mut World, hosts: &[HostId], witnessed: Duration) {
     world.append(hosts[0]);
     world.run(witnessed);
     world.crash(hosts[2]);
     world.must_confirm_within(hosts[0], SECOND * 5);
     world.crash(hosts[0]);
-    world.revert_disk(&image, evidence);
-    hosts[1..].iter().for_each(|host| world.serve(*host, Identity::Kept, 0));
-    world.run(SECOND * 20);
-    (world, hosts)
+}
+
+/// Starts and kills a member several times, while it reaches nobody.
+fn restart_alone(world: &mut World, host: HostId, times: u32) {
+    for _ in 0..times {
+        world.rules(Rule::around(host, Duration::ZERO..SECOND * 2, &Verdict::Drop));
+        world.serve(host, Identity::Kept, 0);
+        world.run(SECOND * 2);
+        world.crash(host);
+    }
 }
 
 fn settled(voters: usize) -> (World, Vec<HostId>) {

@@ -89,3 +89,10 @@ CREATE TABLE IF NOT EXISTS witness (
   bytes BLOB NOT NULL,
   checksum INTEGER NOT NULL
 ) STRICT;
+
+-- The runs that this directory has been through, each with its final count of commits.
+CREATE TABLE IF NOT EXISTS lineage (
+  one INTEGER PRIMARY KEY CHECK (one = 1),
+  bytes BLOB NOT NULL,
+  checksum INTEGER NOT NULL
+) STRICT;

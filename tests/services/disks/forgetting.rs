@@ -3,6 +3,8 @@
 use serde_json::json;
 
 use super::site::{ALL, Site, flip, spoil};
+use crate::preload;
+use crate::trio::spawn;
 
 #[test]
 fn a_voter_with_a_damaged_log_and_mark_waits_for_the_one_that_has_the_write() {
@@ -14,7 +16,7 @@ fn a_voter_with_a_damaged_log_and_mark_waits_for_the_one_that_has_the_write() {
 }
 
 #[test]
-fn an_old_copy_waits_too_if_a_witness_has_seen_it_move_on() {
+fn an_old_copy_that_a_witness_has_seen_move_on_waits_too_however_often_it_restarts() {
     let site = Site::found();
     site.kill(&[1]);
     site.copy(1);
@@ -27,8 +29,42 @@ fn an_old_copy_waits_too_if_a_witness_has_seen_it_move_on() {
     }
     site.stop(2);
     acknowledge_without_carol(&site);
+    let lost = commits_of_bob(&site);
     site.revert(1);
+    // The copy goes on counting, until its count alone no longer gives it away.
+    while commits_of_bob(&site) < lost {
+        let before = commits_of_bob(&site);
+        site.start(&[1]);
+        site.until("bob commits", || {
+            site.trio.ask(1, &["topic", &format!("after {before} commits")]);
+            commits_of_bob(&site) > before
+        });
+        site.kill(&[1]);
+    }
     must_wait_for_alice(&site);
+}
+
+#[test]
+fn an_old_copy_whose_clock_stays_behind_exits_once_and_then_votes_again() {
+    let slow_clock = preload::compile("disks/clock.c");
+    let site = Site::found();
+    site.kill(&[1]);
+    site.copy(1);
+    site.start(&[1]);
+    site.put(1, "x", "new");
+    site.revert(1);
+    site.until("bob is missed", || [0, 2].iter().all(|at| site.trio.status(*at)["missing"] == json!(["bob"])));
+
+    let start = || spawn("bob", site.command(1).env("LD_PRELOAD", &slow_clock));
+    let outdated = start();
+    assert_eq!(outdated.exit_code(), 1);
+    assert!(outdated.stderr().concat().contains("this data directory is an old copy"), "{:?}", outdated.stderr());
+
+    let _bob = start();
+    site.until_all_read("x", "new");
+    site.until_ready(&ALL);
+    site.kill(&[0]);
+    site.put(1, "x", "without alice");
 }
 
 #[test]
@@ -84,6 +120,11 @@ fn diverge(of_alice: usize, of_others: usize) -> Site {
         assert_eq!(site.metric(at, "history_diverged"), 1.0);
     }
     site
+}
+
+fn commits_of_bob(site: &Site) -> u64 {
+    let mark = std::fs::read_to_string(site.file(1, "mark")).unwrap();
+    mark.split(' ').nth(1).unwrap().parse().unwrap()
 }
 
 fn acknowledge_without_carol(site: &Site) {

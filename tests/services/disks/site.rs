@@ -40,10 +40,14 @@ impl Site {
 
     pub(super) fn start(&self, hosts: &[usize]) {
         for &at in hosts {
-            let mut command = self.trio.command(at, &["--headless", "--voters", "3"]);
-            command.args(["--consul", &self.apis[at].0.to_string(), "--web", &self.pages[at].to_string()]);
-            self.members.borrow_mut()[at] = Some(spawn(NAMES[at], &mut command));
+            self.members.borrow_mut()[at] = Some(spawn(NAMES[at], &mut self.command(at)));
         }
+    }
+
+    pub(super) fn command(&self, at: usize) -> Command {
+        let mut command = self.trio.command(at, &["--headless", "--voters", "3"]);
+        command.args(["--consul", &self.apis[at].0.to_string(), "--web", &self.pages[at].to_string()]);
+        command
     }
 
     pub(super) fn kill(&self, hosts: &[usize]) {

@@ -17,7 +17,7 @@ use crate::group::context::Context;
 use crate::group::members::Members;
 use crate::message::Message;
 use crate::name::Name;
-use crate::service::WitnessRecord;
+use crate::service::{Lineage, WitnessRecord};
 
 /// The pause between attempts to pass the votes of former ids on. It is longer than a takeover waits for answers.
 const SUCCESSION_RETRY: Duration = Duration::from_secs(5);
@@ -45,6 +45,9 @@ pub struct Recovered {
     pub witness: Option<WitnessRecord>,
     /// The number of commits that the disk has synced in all its life.
     pub commits: u64,
+    /// The earlier runs on this disk. `None` if the driver does not record them.
+    #[doc(hidden)]
+    pub lineage: Option<Lineage>,
     /// True if the disk has set a damaged store aside. The member may then join fixed voters, but founds none.
     pub has_damaged_store: bool,
 }

@@ -6,14 +6,14 @@ use std::ops::Range;
 use chat::{FileId, Record};
 use election::Epoch;
 use group::body::Body;
-use group::service::{Charter, Level, WitnessRecord};
+use group::service::{Charter, Level, Lineage, WitnessRecord};
 use group::{Group, Name, Recovered, Register, Restored};
 use history::{
     Batch, DisplacedRead, Durable, Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op, Read,
     Say, Session, Snapshot, Write,
 };
 use member::state::Outcome;
-use overlay::PeerId;
+use overlay::{Incarnation, PeerId};
 
 use crate::sim::event::Input;
 use crate::sim::state::State;
@@ -83,6 +83,8 @@ pub(crate) struct Contents {
     /// The number of jobs that have synced.
     pub(super) syncs: u64,
     pub(crate) witness: WitnessRecord,
+    last_run: Option<Incarnation>,
+    lineage: Lineage,
     /// The chat's records by kind and key, each with the number of its write.
     records: BTreeMap<(String, Vec<u8>), (u64, Record)>,
     record_writes: u64,
@@ -124,6 +126,12 @@ impl Contents {
         self.pool.contains_key(&id)
             || self.displaced().any(|say| say.id == id)
             || self.log.entries.iter().any(|entry| matches!(&*entry, Entry::Line(say) if say.id == id))
+    }
+
+    /// Records the start of a run.
+    pub(super) fn begin_run(&mut self, run: Incarnation) {
+        let last = self.last_run.replace(run).unwrap_or(Incarnation(0));
+        self.lineage.begin(run, last, self.syncs);
     }
 
     /// Performs a job, and returns its result for the process.
@@ -206,6 +214,7 @@ impl Contents {
         let mut recovered = Recovered::default();
         recovered.witness = Some(self.witness.clone());
         recovered.commits = self.syncs;
+        recovered.lineage = Some(self.lineage.clone());
         recovered.names.clone_from(&self.names);
         for MessageId { session, number } in self.displaced.values().map(|say| say.id) {
             recovered.displaced.entry(session).or_insert(number..number).end = number + 1;

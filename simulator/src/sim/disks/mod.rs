@@ -10,7 +10,7 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use group::fitness::DiskSample;
-use overlay::PeerId;
+use overlay::{Incarnation, PeerId};
 
 pub(super) use self::contents::{Contents, Job};
 use super::event::{Event, Input};
@@ -55,10 +55,11 @@ impl Disks {
     }
 
     /// Returns what a starting peer finds on its disk. A new peer may get an empty one.
-    pub(super) fn mount(&mut self, scheduler: &mut Scheduler, peer: PeerId) -> Option<&Contents> {
+    pub(super) fn mount(&mut self, scheduler: &mut Scheduler, peer: PeerId, run: Incarnation) -> Option<&Contents> {
         if !self.disks.contains_key(&peer) && self.share != 0.0 && scheduler.chance(self.share) {
             self.disks.insert(peer, Disk::default());
         }
+        self.get_mut(peer)?.contents.begin_run(run);
         self.contents(peer)
     }
 

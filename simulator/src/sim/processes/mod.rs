@@ -93,7 +93,7 @@ impl Processes {
         (id, incarnation): (PeerId, Incarnation),
         address: Address,
     ) {
-        let disk = disks.mount(scheduler, id);
+        let disk = disks.mount(scheduler, id, incarnation);
         // A peer without a disk never returns, and its incarnation says so.
         let incarnation = if disk.is_some() { incarnation } else { Incarnation::only(id) };
         let name: Name = start.name.clone().unwrap_or_else(|| start.host.to_string()).parse().expect("a valid name");

@@ -1,10 +1,11 @@
 //! Disks that rot, lose commits, or go back to an earlier state.
 
-use overlay::PeerId;
+use overlay::{Incarnation, PeerId};
 
 use super::World;
 use crate::sim::disks::Contents;
 use crate::sim::ids::HostId;
+use crate::sim::plan::Start;
 
 /// A copy of a member's disk.
 #[derive(Clone, Debug)]
@@ -12,6 +13,13 @@ pub struct DiskImage {
     host: HostId,
     peer: PeerId,
     contents: Contents,
+}
+
+impl DiskImage {
+    /// Returns the number of commits that the disk had synced.
+    pub fn commits(&self) -> u64 {
+        self.contents.recovered().commits
+    }
 }
 
 /// What shows that a disk has lost its latest commits.
@@ -49,6 +57,13 @@ impl World {
         invariants.leaders.note_reverted(image.peer);
         invariants.rosters.note_reverted(image.peer);
         disk.revert(contents);
+    }
+
+    /// Starts a host's last member again, with a clock that gives its run this number.
+    pub fn serve_in_run(&mut self, host: HostId, run: u64) {
+        let Some((peer, _)) = self.processes.last_identity(host) else { return };
+        let hosts: Vec<_> = self.processes.hosts().collect();
+        self.start_as(&Start::joining(host, &hosts), peer, Incarnation(run));
     }
 
     /// Lets the audit of a running member find damage. Once that member has stopped, start it with an empty disk.

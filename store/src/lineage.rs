@@ -1,0 +1,53 @@
+//! The runs that this directory has been through, which show whether it is an old copy.
+
+use std::time::SystemTime;
+
+use group::service::Lineage;
+use overlay::{Incarnation, PeerId};
+use rusqlite::{Connection, OptionalExtension as _, params};
+
+use super::columns::{self, Sum, Unread};
+
+/// Numbers the run after `last` and records it, in one transaction.
+pub(super) fn begin_run(
+    connection: &mut Connection,
+    id: PeerId,
+    last: Incarnation,
+    commits: u64,
+) -> columns::Result<Incarnation> {
+    let mut lineage = read(connection)?.unwrap_or_default();
+    let run = Incarnation::next(lineage.latest_known(last), SystemTime::now());
+    lineage.begin(run, last, commits);
+    let transaction = connection.transaction()?;
+    columns::write_identity(&transaction, id, run)?;
+    write(&transaction, &lineage)?;
+    transaction.commit()?;
+    Ok(run)
+}
+
+/// Records a run on another copy of this directory, so that the next one here gets a higher number.
+pub(super) fn note_elsewhere(connection: &Connection, run: Incarnation) -> rusqlite::Result<()> {
+    let mut lineage = match read(connection) {
+        Ok(lineage) => lineage.unwrap_or_default(),
+        // The next start reports the damage.
+        Err(Unread::Damaged(_)) => return Ok(()),
+        Err(Unread::Sql(error)) => return Err(error),
+    };
+    lineage.note_elsewhere(run);
+    write(connection, &lineage)
+}
+
+/// Returns `None` if no run has been recorded.
+pub(super) fn read(connection: &Connection) -> columns::Result<Option<Lineage>> {
+    let row = connection
+        .query_row("SELECT bytes, checksum FROM lineage", [], |row| Ok((row.get::<_, Vec<u8>>(0)?, row.get(1)?)));
+    let Some((bytes, sum)) = row.optional()? else { return Ok(None) };
+    Sum::new().bytes(&bytes).check(sum, || "the record of earlier runs".into())?;
+    overlay::decode(&bytes).map(Some).map_err(|_| Unread::Damaged("its record of earlier runs is not valid".into()))
+}
+
+fn write(connection: &Connection, lineage: &Lineage) -> rusqlite::Result<()> {
+    let bytes = overlay::encode(lineage).expect("a bounded number of runs fits a message");
+    let sum = Sum::new().bytes(&bytes).finish();
+    connection.execute("INSERT OR REPLACE INTO lineage VALUES (1, ?, ?)", params![bytes, sum]).map(drop)
+}
