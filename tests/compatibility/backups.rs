@@ -6,11 +6,14 @@ use std::path::Path;
 use mesh_tests::http::{Hook, Visitor};
 use mesh_tests::places::{eventually, history, place_of, until_voters};
 use mesh_tests::{Cluster, Outcome, program};
+use rustix::process::Signal;
 use serde_json::json;
 
+use crate::each_level::until_level;
 use crate::recording::assert_compatible;
-use crate::release::V0_1_3;
+use crate::release::{V0_1_1, V0_1_3};
 use crate::solo::Solo;
+use crate::trio::{NAMES, Trio, stop};
 use crate::visiting::{file_of, upload};
 
 #[test]
@@ -64,6 +67,38 @@ fn the_release_restores_unconfirmed_chat() {
         });
         eventually("all are confirmed", || history(eve).len() == 3);
         assert_eq!(history(eve)[2]["reply_to"], question);
+    }
+}
+
+#[test]
+#[ignore = "it needs an earlier release; `scripts/compatibility --all` runs it"]
+fn three_voters_of_every_release_are_restored_by_command_and_by_hand() {
+    for release in V0_1_1.and_later() {
+        for script in ["\"$0\" restore copy.db --data-dir alice", "mkdir -m 700 alice; cp copy.db alice/history.db"] {
+            restore_three_voters(&release.node(), script, release.level);
+        }
+    }
+}
+
+/// [`Trio`] checks that the job's tokens go on growing.
+fn restore_three_voters(writer: &Path, script: &str, level: u8) {
+    let mut trio = Trio::found([writer; 3]);
+    let run = |version: &Path, script: &str| {
+        let outcome =
+            Outcome::of(script, program::clean("sh").args(["-ec", script]).arg(version).current_dir(trio.path(".")));
+        assert_eq!(outcome.code, 0, "{outcome:?}");
+    };
+    run(writer, "\"$0\" say precious --control alice.sock");
+    let first_message = |trio: &Trio, name| trio.ask(name, "history")["entries"][0]["text"].clone();
+    eventually("the message is confirmed", || first_message(&trio, "alice") == "precious");
+    (0..3).for_each(|at| stop(trio.voter(at), Signal::TERM));
+    run(writer, "\"$0\" backup copy.db --from alice; rm -r alice bob carol");
+    run(program::node(), script);
+    trio.start_restored();
+    until_level(&trio, level);
+    for name in NAMES {
+        trio.claim_the_used_keys(name);
+        assert_eq!(first_message(&trio, name), "precious");
     }
 }
 

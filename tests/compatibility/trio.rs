@@ -62,6 +62,16 @@ impl Trio {
         self.settle();
     }
 
+    /// Starts the current program on alice's restored directory and two empty ones, and takes over from the old voters.
+    pub(crate) fn start_restored(&mut self) {
+        self.voters = (0..3).map(|at| self.start_voter(at, program::node())).collect();
+        eventually_within(2 * PATIENCE, "the takeover succeeds", || {
+            self.run("alice", "takeover alice bob carol");
+            self.ask("alice", "status")["quorum"] == true
+        });
+        self.settle();
+    }
+
     /// Starts a voter that was stopped.
     pub(crate) fn start(&mut self, at: usize, version: &Path) {
         self.voters[at] = self.start_voter(at, version);

@@ -18,6 +18,9 @@ use super::released_recording::Recorded;
 use super::released_rooms::{check_further_edit, check_rooms};
 use super::released_stores::assert_has;
 
+/// The two ways to restore a backup: by hand, and with `folkmoot restore`.
+const RESTORES: [fn(&str, Option<u64>) -> Recorded; 2] = [Recorded::restore, Recorded::restore_by_command];
+
 #[test]
 fn a_chat_of_0_1_1_opens_whole() {
     check_group(&mut Recorded::open("73ed25f/chat", None));
@@ -32,10 +35,9 @@ fn fixed_voters_of_0_1_1_open_whole() {
 
 #[test]
 fn a_backup_of_0_1_1_restores_the_history() {
-    let mut recorded = Recorded::copy("73ed25f/chat");
-    let restored = recorded.mesh.start(recorded.launch("backup"));
-    restored.ready();
-    assert_has(&json!(history(restored)), &recorded.expected["history"]);
+    for restore in RESTORES {
+        check_history(&mut restore("73ed25f/chat", None));
+    }
 }
 
 #[test]
@@ -69,7 +71,9 @@ fn fixed_voters_of_0_1_2_at_level_2_and_their_backup_open_whole() {
 #[test]
 fn a_keyspace_snapshot_of_0_1_2_and_its_backup_open_whole() {
     check_keyspace(&Recorded::open("cfab34b/keyspace", Some(2)));
-    check_keyspace(&Recorded::restore("cfab34b/keyspace", Some(2)));
+    for restore in RESTORES {
+        check_keyspace(&restore("cfab34b/keyspace", Some(2)));
+    }
 }
 
 #[test]
@@ -101,7 +105,7 @@ fn fixed_voters_of_0_1_3_at_level_3_and_their_backup_open_whole() {
 
 #[test]
 fn a_keyspace_snapshot_of_0_1_3_and_its_backup_open_whole() {
-    for start in [Recorded::open, Recorded::restore_by_command] {
+    for start in [Recorded::open, Recorded::restore, Recorded::restore_by_command] {
         let recorded = start("b3d5b3bc/keyspace", Some(3));
         check_runs(&recorded);
         check_keyspace(&recorded);
@@ -136,11 +140,13 @@ fn check_recording_of_0_1_3(name: &str, level: Option<u64>) {
     check_further_edit(&recorded);
     drop(recorded);
 
-    let mut restored = Recorded::restore_by_command(name, level);
-    check_lapsed_accounts(&restored);
-    check_files(&restored);
-    check_history(&mut restored);
-    check_common(&restored);
+    for restore in RESTORES {
+        let mut restored = restore(name, level);
+        check_lapsed_accounts(&restored);
+        check_files(&restored);
+        check_history(&mut restored);
+        check_common(&restored);
+    }
 }
 
 /// Checks a group's data directory and its backup, and makes `further` checks on both.
@@ -151,9 +157,11 @@ fn check_directory_and_backup(name: &str, level: Option<u64>, further: fn(&Recor
     drop(recorded);
 
     // A backup has no identity, files, guests or private messages.
-    let mut restored = Recorded::restore(name, level);
-    check_history(&mut restored);
-    further(&restored);
+    for restore in RESTORES {
+        let mut restored = restore(name, level);
+        check_history(&mut restored);
+        further(&restored);
+    }
 }
 
 /// Checks what every release since 0.1.1 keeps in a data directory.
@@ -265,15 +273,19 @@ fn check_state_recording(release: &str, level: u64) {
     let name = format!("{release}/state-{level}");
     check_state(&name, "alice");
     check_state(&name, "backup");
+    check_state(&name, "restored");
     check_once_key(&Recorded::open(&name, Some(level)));
 }
 
-/// `examples/kv` reads one value from the snapshot and one from the log, in the directory `alice` or `backup`.
+/// `examples/kv` reads one value from the snapshot and one from the log, in `alice`, `backup` or `restored`.
 fn check_state(name: &str, directory: &str) {
     let recorded = Recorded::copy(name);
+    if directory == "restored" {
+        recorded.run_restore();
+    }
     let port = ports::free();
     let kv = Kv::start(program::example("kv"), recorded.home.path(), directory, port, &[port], 1);
-    if directory == "backup" {
+    if directory != "alice" {
         eventually("the takeover begins", || kv.ask("takeover alice") == "ok");
     }
     // The recorder went on writing until the log had lost the entry of `first`.

@@ -47,14 +47,19 @@ impl Recorded {
     /// Does the same through `folkmoot restore`, with the shared files if the backup has any.
     pub(super) fn restore_by_command(name: &str, level: Option<u64>) -> Self {
         let recorded = Self::copy(name);
+        recorded.run_restore();
+        recorded.take_over("restored", level)
+    }
+
+    /// Restores the backup into the directory `restored`.
+    pub(super) fn run_restore(&self) {
         let mut command = program::clean(program::node());
-        command.current_dir(&recorded.home).args(["restore", "backup/history.db", "--data-dir", "restored"]);
-        if recorded.path("backup/files").exists() {
+        command.current_dir(&self.home).args(["restore", "backup/history.db", "--data-dir", "restored"]);
+        if self.path("backup/files").exists() {
             command.args(["--files", "backup/files"]);
         }
         let outcome = Outcome::of("restore", &mut command);
         assert_eq!(outcome.code, 0, "{outcome:?}");
-        recorded.take_over("restored", level)
     }
 
     fn take_over(mut self, directory: &str, level: Option<u64>) -> Self {
