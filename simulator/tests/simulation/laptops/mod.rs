@@ -2,6 +2,7 @@
 
 mod backlog;
 mod interrupted;
+mod missed_takeover;
 mod month;
 mod removals;
 
