@@ -1,0 +1,70 @@
+//! Alice's host is repaired after a takeover has given up her latest writes.
+
+use std::pin::pin;
+
+use futures::FutureExt as _;
+use node::runtime::block_on;
+use node::{AppendError, Bytes};
+use serde_json::json;
+
+use super::site::{ALL, Site};
+use crate::library::{builder, soon};
+use crate::load::on_own_event_loop;
+
+const CHAT: [&str; 3] = ["one", "two", "three"];
+
+#[test]
+fn a_returning_voter_brings_its_chat_but_none_of_its_writes() {
+    let site = take_over_without_alice();
+    site.start(&[0]);
+    site.until("all have alice's chat", || ALL.iter().all(|at| site.texts(*at) == CHAT));
+    site.put(0, "y", "next");
+    site.until_all_read("x", "latest");
+    site.until("doctor advises of the writes", || site.finding(0, "withheld_writes") == json!(["alice"]));
+    site.until("that is only advice", || site.trio.ask(0, &["doctor"]).code == 0);
+
+    site.kill(&[0]);
+    site.start(&[0]);
+    site.put(0, "y", "after a restart");
+    site.until_all_read("x", "latest");
+}
+
+#[test]
+fn an_entry_that_waits_in_the_old_history_fails_and_the_next_is_confirmed() {
+    on_own_event_loop(|| {
+        let site = take_over_without_alice();
+        site.kill(&[1, 2]);
+        block_on(async {
+            let alice = soon(builder(&site.trio, 0).locks(true).start()).await.unwrap().0;
+            let mut waiting = pin!(alice.append(1, Bytes::from("old")));
+            assert_eq!(waiting.as_mut().now_or_never(), None);
+            alice.status().await.unwrap();
+            site.start(&[1, 2]);
+            assert!(matches!(soon(waiting).await, Err(AppendError::BacklogFull(_))));
+            soon(alice.append(1, Bytes::from("new"))).await.unwrap();
+        });
+    });
+}
+
+/// Alice and bob confirm writes and chat that carol lacks. Carol then takes over, together with an empty bob.
+fn take_over_without_alice() -> Site {
+    let site = Site::found();
+    site.stop(2);
+    for text in CHAT {
+        // The new history must be shorter, or the keyspace would refuse these writes as late.
+        (0..10).for_each(|_| site.put(0, "x", "stale"));
+        site.trio.connect(0).ask(&json!({"do": "say", "text": text})).unwrap();
+    }
+    site.put(0, "x", "stale");
+    site.kill(&[0]);
+    site.wipe(&[1]);
+    site.start(&[1, 2]);
+    site.until("the takeover succeeds", || {
+        for at in [1, 2] {
+            site.trio.ask(at, &["takeover", "alice", "bob"]);
+        }
+        site.trio.status(2)["quorum"] == true
+    });
+    site.put(2, "x", "latest");
+    site
+}
