@@ -24,6 +24,10 @@ static STARTING: Mutex<()> = Mutex::new(());
 /// The time between looks at a page, which reports nothing by itself.
 const POLL: Duration = Duration::from_millis(20);
 
+/// Chromium would otherwise spend most of its start on rendering its own toolbar and popups, which no test sees.
+const NO_PRELOADING: &str = "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,\
+                             InitialWebUI,WebUIReloadButton,PreloadTopChromeWebUI,SpareRendererForSitePerProcess";
+
 /// A browser with one page. It ends when this is dropped.
 #[derive(Debug)]
 pub struct Browser {
@@ -53,7 +57,8 @@ impl Browser {
         bell.wait(START, look).unwrap_or_else(|| panic!("{DRIVER} does not start within {START:?}"));
         let size = format!("--window-size={width},{height}");
         // Tests often run as root, where the browser has no sandbox.
-        let arguments = ["--headless=new", "--no-sandbox", "--disable-dev-shm-usage", &size];
+        let arguments =
+            ["--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", NO_PRELOADING, &size];
         let options = json!({"args": arguments});
         let wanted =
             json!({"capabilities": {"alwaysMatch": {"acceptInsecureCerts": true, "goog:chromeOptions": options}}});
