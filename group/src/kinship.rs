@@ -16,14 +16,16 @@ use overlay::PeerId;
 use crate::envelope::Envelope;
 use crate::message::{self, Incoming, Message};
 use crate::register::Register;
-use crate::service::Charter;
 use crate::service::bootstrap::Stance;
+use crate::service::{Charter, Relation};
 
 /// How a peer's group relates to the remembered one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kinship {
     /// It is that group.
     Same,
+    /// It was restored from a backup, and may have replaced that group.
+    Restored,
     /// It was founded separately.
     Other,
 }
@@ -50,16 +52,24 @@ impl Kin {
     /// Returns what a peer's frame shows about its group, if anything.
     pub fn judge(&self, frame: Bytes) -> Option<Kinship> {
         let Incoming::Message(message) = message::read_frame(frame).ok()? else { return None };
-        let is_same = match *message {
-            Message::Envelope(Envelope::Stance(stance, _)) => {
-                Some(stance.sealed()?.founders()) == self.charter.as_ref().map(Charter::founders)
-            }
+        match *message {
+            Message::Envelope(Envelope::Stance(stance, _)) => stance.sealed().map(|theirs| self.judge_charter(theirs)),
             Message::Roster(roster) => {
                 let present = roster.members().map(|(member, _)| member);
-                present.chain(roster.register().holders()).any(|member| self.identities.contains(&member))
+                let is_same =
+                    present.chain(roster.register().holders()).any(|member| self.identities.contains(&member));
+                Some(if is_same { Kinship::Same } else { Kinship::Other })
             }
-            _ => return None,
-        };
-        Some(if is_same { Kinship::Same } else { Kinship::Other })
+            _ => None,
+        }
+    }
+
+    fn judge_charter(&self, theirs: &Charter) -> Kinship {
+        let Some(own) = &self.charter else { return Kinship::Other };
+        match own.relation_of(theirs) {
+            _ if own.founders() == theirs.founders() => Kinship::Same,
+            Relation::Restored | Relation::OtherRestore => Kinship::Restored,
+            Relation::Original | Relation::Unrelated => Kinship::Other,
+        }
     }
 }

@@ -52,6 +52,13 @@ impl Visitor {
         self.0.restored.log.is_empty() && self.0.restored.pool.is_empty() && self.0.records.is_empty()
     }
 
+    /// Asks at no remembered address, where members from before a restore may still have the same secret.
+    pub fn forget_addresses(&mut self) {
+        self.0.peers.clear();
+        self.0.recovered.absent.clear();
+        self.0.address = None;
+    }
+
     /// Finds out whose group has the secret of `config`. It asks at the given addresses, and at remembered ones.
     ///
     /// # Errors
@@ -79,7 +86,7 @@ impl Visitor {
 /// Asks all peers in reach until one answers. Returns `None` once all given addresses have refused for good.
 async fn ask(kin: &Kin, mesh: &Mesh, events: &mut Events, attempts: &mut Attempts) -> Option<Kinship> {
     loop {
-        if let Some(answer) = runtime::timeout(ASK_INTERVAL, next_answer(kin, events, attempts)).await {
+        if let Some(answer) = runtime::timeout(ASK_INTERVAL, next_answer(kin, mesh, events, attempts)).await {
             return answer;
         }
         let links = mesh.links();
@@ -96,10 +103,11 @@ async fn ask(kin: &Kin, mesh: &Mesh, events: &mut Events, attempts: &mut Attempt
 }
 
 /// Waits for a frame that shows its sender's group. Returns `None` if the group refuses this identity.
-async fn next_answer(kin: &Kin, events: &mut Events, attempts: &mut Attempts) -> Option<Kinship> {
+async fn next_answer(kin: &Kin, mesh: &Mesh, events: &mut Events, attempts: &mut Attempts) -> Option<Kinship> {
     loop {
         match events.next().await? {
-            Event::Frames { frames, .. } => {
+            // A neighbour also relays the frames of a foreigner that it is about to refuse.
+            Event::Frames { from, frames } if mesh.links().iter().any(|link| link.peer.id == from) => {
                 if let Some(kinship) = frames.into_iter().find_map(|frame| kin.judge(frame)) {
                     return Some(kinship);
                 }

@@ -74,17 +74,27 @@ async fn follow(
 ) -> Result<ControlFlow<()>, Failure> {
     let Contents { mut profile, secret_file, .. } = Contents::read(opening)?;
     let group = invitation.group();
-    if rejoin::is_repeated(&invitation, &profile, &secret_file) {
-        diagnostics::tell(&escape(&format!("you have already rejoined {group} with this invitation")));
-        return carry_out(saved, opening, Some(invitation), options).map(ControlFlow::Continue);
+    let is_repeated = rejoin::is_repeated(&invitation, &profile, &secret_file);
+    if is_repeated && invitation.is_once() {
+        return resume(invitation, saved, opening, options).map(ControlFlow::Continue);
     }
     let examining = rejoin::examine(&invitation, &saved, &secret_file, options.wanted()?);
-    let Inviter { kinship, secret } = match select(pin!(examining), signals.next()).await {
-        Either::Left((inviter, _)) => inviter.map_err(Failure::of_guest)?,
+    let examined = match select(pin!(examining), signals.next()).await {
+        Either::Left((examined, _)) => examined,
         Either::Right(_) => return Ok(ControlFlow::Break(())),
     };
-    if kinship == Kinship::Other {
-        if !can_ask(options) || !questions::agrees_to_set_aside(group, signals).await? {
+    // A lasting invitation that has been followed before may lead to a restored group by now.
+    if is_repeated && examined.is_err() {
+        return resume(invitation, saved, opening, options).map(ControlFlow::Continue);
+    }
+    let Inviter { kinship, secret } = examined.map_err(Failure::of_guest)?;
+    if kinship != Kinship::Same {
+        let agrees = if can_ask(options) {
+            questions::agrees_to_set_aside(group, kinship, signals).await?
+        } else {
+            kinship == Kinship::Restored
+        };
+        if !agrees {
             return Err(rejoin::other_group(&invitation, &opening.directory));
         }
         let reusable = Invitation::new(group, secret, None, invitation.addresses().to_vec())?;
@@ -99,6 +109,11 @@ async fn follow(
     wanted.admission = Admission::Rejoining(secret_file);
     use_profile(saved, profile, wanted);
     Ok(ControlFlow::Continue(()))
+}
+
+fn resume(invitation: Invitation, saved: SavedGroup, opening: &Opening, options: &mut Options) -> Result<(), Failure> {
+    diagnostics::tell(&escape(&format!("you have already rejoined {} with this invitation", invitation.group())));
+    carry_out(saved, opening, Some(invitation), options)
 }
 
 /// Sets the saved group aside, and the member up to join another as a newcomer.

@@ -2,6 +2,7 @@
 
 use folkmoot::Name;
 use folkmoot::text::escape;
+use group::kinship::Kinship;
 use secure::Invitation;
 
 use crate::admission::invitation::{self, Answer, InvitationAt};
@@ -56,7 +57,7 @@ pub(super) async fn new_invitation(
         return piped.map_err(|failure| Failure::Arguments(format!("{failure}; {REMEDY}")));
     }
     loop {
-        match invitation::ask("Paste an invitation with the new secret (it stays hidden):", signals).await {
+        match invitation::ask("Paste an invitation (it stays hidden):", signals).await {
             Ok(Answer::Invitation(invitation)) => return Ok(Some(invitation)),
             Ok(Answer::Cancelled) => return Ok(None),
             Ok(Answer::Nothing) => diagnostics::tell("Ctrl-C gives up, and changes nothing"),
@@ -67,10 +68,11 @@ pub(super) async fn new_invitation(
 }
 
 /// Asks whether to leave the saved group for another of the same name. Only a yes counts.
-pub(super) async fn agrees_to_set_aside(group: &str, signals: &mut Signals) -> Result<bool, Failure> {
+pub(super) async fn agrees_to_set_aside(group: &str, kinship: Kinship, signals: &mut Signals) -> Result<bool, Failure> {
     // What was typed during the search is no answer.
     terminal::discard_rest_of_paste();
-    diagnostics::tell(&escape(&format!("This invitation is to another group that is also named {group}.")));
+    let which = if kinship == Kinship::Restored { "was restored from a backup of" } else { "is also named" };
+    diagnostics::tell(&escape(&format!("This invitation is to another group that {which} {group}.")));
     diagnostics::tell("Set your history aside, and join that group? Nothing is deleted or shared. [y/N]");
     let answer = pasted::unless_signalled(signals, pasted::line).await?.flatten().unwrap_or_default();
     Ok(matches!(answer.to_lowercase().as_str(), "y" | "yes"))

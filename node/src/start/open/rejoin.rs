@@ -1,4 +1,4 @@
-//! `folkmoot open --rejoin`: follows a group to its new secret.
+//! `folkmoot open --rejoin`: follows a group to its new secret, or to its restored successor.
 //!
 //! A [`Visitor`] first finds out whose invitation it is. Only then does the member start, and only after its admission
 //! is the secret replaced. So a failure or a crash leaves the saved group usable, and the command can be repeated.
@@ -37,7 +37,7 @@ pub(super) fn is_repeated(invitation: &Invitation, profile: &Profile, secret_fil
 ///
 /// # Errors
 ///
-/// The invitation brings no new secret, or nobody who has it lets this member in.
+/// The invitation brings neither a new secret nor another group, or nobody who has it lets this member in.
 pub(super) async fn examine(
     invitation: &Invitation,
     saved: &SavedGroup,
@@ -46,21 +46,33 @@ pub(super) async fn examine(
 ) -> Result<Inviter, Failure> {
     let mut config = wanted.builder.config;
     let mut secret = invitation.secret().clone();
-    check_is_new(&secret, secret_file, &config.group)?;
     joining::check_place(&config)?;
-    let visitor = Visitor::read(&saved.directory).await?;
+    let mut visitor = Visitor::read(&saved.directory).await?;
+    // A restored group usually keeps its secret, so only a visit tells it from the saved one.
+    let may_be_restored = |secret: &Secret| visitor.has_fixed_voters() && former_secrets::holds(secret_file, secret);
+    if !may_be_restored(&secret) {
+        check_is_new(&secret, secret_file, &config.group)?;
+    }
     diagnostics::tell("looking for the group of this invitation ...");
     if invitation.is_once() {
         secret = Guest::returning(invitation.clone(), visitor.identity().clone()).redeem(&config).await?;
-        check_is_new(&secret, secret_file, &config.group)?;
     }
     config.secrets = Secrets::new(secret.clone());
     config.leaders.extend_from_slice(invitation.addresses());
-    if let Some(settings) = &wanted.discovery {
-        Search::run(settings, &mut config).await?;
+    if may_be_restored(&secret) {
+        visitor.forget_addresses();
+    } else {
+        check_is_new(&secret, secret_file, &config.group)?;
+        if let Some(settings) = &wanted.discovery {
+            Search::run(settings, &mut config).await?;
+        }
     }
     // Without a history there is nothing to recognise the group by, and nothing to disclose.
-    let kinship = if visitor.is_blank() { Kinship::Same } else { visitor.visit(&config).await? };
+    let is_blank = visitor.is_blank() && !visitor.has_fixed_voters();
+    let kinship = if is_blank { Kinship::Same } else { visitor.visit(&config).await? };
+    if kinship == Kinship::Same {
+        check_is_new(&secret, secret_file, &config.group)?;
+    }
     Ok(Inviter { kinship, secret })
 }
 
