@@ -39,6 +39,7 @@ pub(crate) const UNANSWERED: u64 = 16;
 pub(crate) const HEADLESS: u64 = 32;
 
 /// The bit of a member that is only an [observer](crate::service::Service::is_observer) if the voters are fixed.
+/// Towards a peer with another charter, every member without a vote sets it.
 pub(crate) const OBSERVER: u64 = 64;
 
 /// The bit of a peer that sends and understands tags 15 and 16.

@@ -40,7 +40,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use history::{DisplacedRead, Entries, History, MessageId, Read, Say};
-use overlay::{Address, DialError, PeerId, PeerInfo, Refusal, Unreachable};
+use overlay::{Address, DialError, PeerId, PeerInfo, Unreachable};
 
 use self::engine::Engine;
 pub use self::inspect::{Listed, Sizes};
@@ -142,7 +142,11 @@ impl Group {
 
     /// Notes that another peer refuses this one, because the group has removed it. `by` is the id that it has proved.
     pub fn handle_barred(&mut self, by: Option<PeerId>, now: Now) {
-        let Engine { members, membership, cx, .. } = self.at(now);
+        let Engine { gate, members, membership, cx, .. } = self.at(now);
+        // A drill knows this member's id from the backup, but its removals count only there.
+        if by.is_some_and(|by| gate.foreigners.charter_of(by).is_some()) {
+            return;
+        }
         // An absent member soon drops off the roster, but it remains a voter while this side has no quorum.
         let voters = cx.timeline.history().log().voters();
         let by = by.filter(|by| members.is_listed(*by) || voters.contains(by) || members.is_refused_by(*by));
@@ -155,9 +159,7 @@ impl Group {
 
     /// Notes that an address to join through failed.
     pub fn handle_seed_failed(&mut self, address: Address, error: DialError, now: Now) {
-        // A peer with another history refuses this one, which says nothing about its own group.
-        let is_foreign = error == DialError::Refused(Refusal::NotAllowed) && self.engine.gate.meets_foreigners();
-        let error = if is_foreign { DialError::Connect("it has another history".into()) } else { error };
+        let error = self.engine.gate.handle_seed_failed(&address, error);
         if self.at(now).membership.handle_seed_failed(address, error) {
             self.engine.settle();
         }

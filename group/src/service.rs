@@ -5,6 +5,8 @@
 
 pub(crate) mod bootstrap;
 mod charter;
+mod choice;
+pub(crate) mod foreigners;
 pub(crate) mod level;
 mod lineage;
 pub(crate) mod machine;
@@ -26,6 +28,8 @@ use thiserror::Error;
 #[doc(hidden)]
 pub use self::charter::Relation;
 pub use self::charter::{Charter, VoterCount, VoterCountError};
+#[doc(hidden)]
+pub use self::foreigners::{ForeignGroup, Foreigner};
 pub use self::level::{Level, UpgradeError};
 #[doc(hidden)]
 pub use self::lineage::Lineage;

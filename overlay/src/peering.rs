@@ -199,9 +199,10 @@ impl Peering {
         self.pursue_all(now);
     }
 
-    /// Replaces the peers that get no links because their history cannot be mixed with this one's.
+    /// Replaces the peers that get no links because their history cannot be mixed with this one's. A run that has had
+    /// no link yet may still dial in, until the next call.
     pub fn set_foreign(&mut self, foreign: BTreeSet<PeerId>, now: Instant) {
-        self.access.foreign = foreign;
+        self.access.set_foreign(foreign, |peer| self.links.run_of(peer));
         self.pursue_all(now);
     }
 
@@ -269,6 +270,7 @@ impl Peering {
         if self.leaving {
             return Err(Refusal::Leaving);
         }
+        self.access.handle_hello(peer.id, peer.incarnation);
         self.refusal(peer.id).map_or(Ok(()), Err)?;
         let is_sought = expected.is_none_or(|expected| expected == self.me);
         if !is_sought && !self.links.contains(peer.id) && !self.book.is_open_to(peer.id, self.links.is_empty()) {

@@ -69,7 +69,7 @@ pub(crate) struct Driver {
 
 impl Driver {
     pub(crate) fn new(member: Member, inputs: Inputs, outputs: Outputs, config: Config) -> Self {
-        let (handlers, monitor) = (Handlers::default(), Monitor::new(config.timeout, config.leaders.clone()));
+        let (handlers, monitor) = (Handlers::default(), Monitor::new(&config));
         Self { member, inputs, outputs, handlers, monitor, config, exit: None }
     }
 

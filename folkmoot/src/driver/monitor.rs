@@ -12,8 +12,9 @@ use tracing::warn;
 use transport::Mesh;
 
 use super::outputs::Outputs;
+use crate::settings::config::Config;
 use crate::status::diagnosis::{Finding, Host, black_hole_to_group, blame_secrets, diagnose};
-use crate::status::{accounts, bottlenecks, capacity, defects, files, hooks, locks, voters, work};
+use crate::status::{accounts, bottlenecks, capacity, defects, files, foreigners, hooks, locks, voters, work};
 
 const LOG_TARGET: &str = "node::driver::monitor";
 
@@ -28,6 +29,7 @@ const SLACK: Duration = Duration::from_millis(300);
 
 #[derive(Debug, Default)]
 pub(crate) struct Monitor {
+    group_name: String,
     timeout: Duration,
     /// The configured addresses to join through.
     seeds: Vec<Address>,
@@ -45,8 +47,13 @@ pub(crate) struct Monitor {
 }
 
 impl Monitor {
-    pub(super) fn new(timeout: Duration, seeds: Vec<Address>) -> Self {
-        Self { timeout, seeds, ..Self::default() }
+    pub(super) fn new(config: &Config) -> Self {
+        Self {
+            group_name: config.group.clone(),
+            timeout: config.timeout,
+            seeds: config.leaders.clone(),
+            ..Self::default()
+        }
     }
 
     /// Passes what the mesh has measured to the member, and what the member has heard to the mesh, if it is time for that.
@@ -184,6 +191,7 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     let mut findings = diagnose(&group.roster().filter_map(host).collect(), missing);
     blame_secrets(&mut findings, &monitor.other_secrets);
     voters::blame_missing(&mut findings, group);
+    foreigners::diagnose(group, &monitor.group_name, &mut findings, now.instant);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade.then(|| group.level())));
     findings.extend(voters::diagnose(group, now.instant));
     findings.extend(voters::diagnose_lag(group, now.instant));

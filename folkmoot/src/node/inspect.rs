@@ -18,7 +18,7 @@ use crate::services::handlers::Fence;
 use crate::status::Status;
 use crate::status::diagnosis::Finding;
 use crate::status::reports::Details;
-use crate::status::{capacity, defects, files, laptops};
+use crate::status::{capacity, defects, files, foreigners, laptops};
 use crate::storage::{Job, Storage};
 
 /// How long a diagnosis waits for the audit of the store.
@@ -177,6 +177,18 @@ impl Node {
             findings.extend([damage, pending, missing, full].into_iter().flatten());
             laptops::excuse_absence(&mut findings, cx.member.group());
             findings.sort_by_key(|finding| finding.kind.urgency());
+            findings
+        })
+        .await
+    }
+
+    /// Returns only the findings about other groups in reach, which wait for no disk.
+    #[doc(hidden)]
+    pub async fn diagnose_foreigners(&self) -> Result<Vec<Finding>, Ended> {
+        let name = self.group().to_owned();
+        self.call(move |cx| {
+            let mut findings = Vec::new();
+            foreigners::diagnose(cx.member.group(), &name, &mut findings, cx.now.instant);
             findings
         })
         .await

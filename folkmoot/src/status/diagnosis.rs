@@ -111,6 +111,12 @@ pub enum FindingKind {
     FilesElsewhere,
     /// This member had writes that a takeover gave up, and has kept them out of the group's history.
     WithheldWrites,
+    /// A group that was restored from a backup answers, and none of this member's own voters does.
+    LeftBehind,
+    /// A restore has left two groups in reach of each other, and the other may have a quorum.
+    SecondGroup,
+    /// Members of another group are in reach and kept out, such as those from before a restore.
+    ForeignMembers,
 }
 
 impl Finding {
@@ -136,6 +142,7 @@ impl FindingKind {
                 | Self::AwaitingVoters
                 | Self::FilesElsewhere
                 | Self::WithheldWrites
+                | Self::ForeignMembers
         )
     }
 
@@ -143,7 +150,8 @@ impl FindingKind {
     pub(crate) fn urgency(self) -> impl Ord {
         let is_about_work = (Self::WorkStalled..=Self::MixedCommands).contains(&self);
         let is_about_data = self == Self::DamagedSnapshot || (Self::DamagedStore..=Self::LostFacts).contains(&self);
-        (self != Self::HistoryDiverged, self != Self::NoQuorum, !is_about_data, !is_about_work, self)
+        let is_split = matches!(self, Self::HistoryDiverged | Self::LeftBehind | Self::SecondGroup);
+        (!is_split, self != Self::NoQuorum, !is_about_data, !is_about_work, self)
     }
 
     #[doc(hidden)]
@@ -203,6 +211,10 @@ impl FindingKind {
             }
             Self::AwaitingVoters => "none is needed; if a laptop is gone for good, run `folkmoot remove NAME --lost`",
             Self::FilesElsewhere => "none is needed; they can be fetched whenever a laptop that holds them is here",
+            Self::LeftBehind | Self::SecondGroup | Self::ForeignMembers => {
+                "stop the members of the group that should not go on, and start them with empty data directories; if \
+                 both should, give each its own secret"
+            }
             Self::AuditPending => "run `folkmoot doctor` again in a minute",
             Self::Quarantined => "check its disk, and delete that folder once the group is healthy",
             Self::DamagedFile => {
@@ -233,6 +245,9 @@ impl Finding {
             | FindingKind::DamagedStore
             | FindingKind::VoterInDoubt
             | FindingKind::LostFacts
+            | FindingKind::LeftBehind
+            | FindingKind::SecondGroup
+            | FindingKind::ForeignMembers
             | FindingKind::NearLimit => true,
             FindingKind::MtuBlackHole | FindingKind::TimeoutTooShort => self.members.contains(me),
             FindingKind::AddressLost | FindingKind::Undialable | FindingKind::Barred => {

@@ -6,6 +6,7 @@ pub mod capacity;
 pub(crate) mod defects;
 pub(crate) mod diagnosis;
 pub(crate) mod files;
+pub(crate) mod foreigners;
 pub(crate) mod hooks;
 pub(crate) mod laptops;
 pub(crate) mod locks;

@@ -1,10 +1,10 @@
 //! With fixed voters, hides a peer from the other parts until it shows the same initial configuration ([`Charter`]),
 //! and understands the level to which this member is bound.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
-use overlay::{Address, PeerId, PeerInfo};
+use overlay::{Address, DialError, PeerId, PeerInfo, Refusal};
 use tracing::warn;
 
 use super::context::Context;
@@ -14,10 +14,11 @@ use super::resize::Resize;
 use super::settings::Settings;
 use super::upgrade::Upgrade;
 use super::witness::Witness;
-use crate::envelope::Envelope;
+use crate::envelope::{Envelope, Hello, OBSERVER};
 use crate::message::Message;
 use crate::service::bootstrap::{Bootstrap, Stance};
-use crate::service::{Charter, Duty, Level, Obstacle, Service};
+use crate::service::foreigners::Foreigners;
+use crate::service::{Charter, Duty, Foreigner, Level, Obstacle, Relation, Service};
 
 /// The interval at which a blocked peer is asked for its bootstrap state.
 const ASK_INTERVAL: Duration = Duration::from_millis(250);
@@ -45,6 +46,13 @@ pub(super) struct Gate {
     /// The peers with another history, each with the end of its refusal.
     foreign: BTreeMap<PeerId, Instant>,
     has_new_foreigner: bool,
+    pub(super) foreigners: Foreigners,
+    /// The addresses that have refused this restored member without showing their charter.
+    refusing: BTreeSet<Address>,
+    is_observer: bool,
+    /// How long a blank member waits for its listed addresses after the first offer of a charter, and until when.
+    patience: Duration,
+    choose_by: Option<Instant>,
     ask_at: Option<Instant>,
     duties: VecDeque<Duty>,
     /// How long the application's work may go on after its lease, once the voters are fixed.
@@ -68,14 +76,29 @@ impl Gate {
             Some(Service { voters, .. }) if is_blank => voters.map_or(Stance::Open, Stance::Blank),
             _ => Stance::Unfixed,
         };
-        let (blocked, foreign, has_new_foreigner, ask_at, duties) = Default::default();
         let level = service.map(|service| service.level).unwrap_or_default();
         let upgrade = Upgrade::new(level, matches!(stance, Stance::Blank(_)));
         let resize = Resize::new(service.and_then(|service| service.voters), matches!(stance, Stance::Blank(_)));
         let bootstrap = Bootstrap::new(settings.me.id, stance);
         let stopping = service.map(|service| service.stopping).unwrap_or_default();
         let witness = Witness::new(settings);
-        Self { bootstrap, upgrade, resize, witness, blocked, foreign, has_new_foreigner, ask_at, duties, stopping }
+        Self {
+            bootstrap,
+            upgrade,
+            resize,
+            witness,
+            blocked: BTreeMap::new(),
+            foreign: BTreeMap::new(),
+            has_new_foreigner: false,
+            foreigners: Foreigners::default(),
+            refusing: BTreeSet::new(),
+            is_observer: service.is_some_and(|service| service.is_observer),
+            patience: settings.timeout,
+            choose_by: None,
+            ask_at: None,
+            duties: VecDeque::new(),
+            stopping,
+        }
     }
 
     pub(super) fn charter(&self) -> Option<&Charter> {
@@ -109,6 +132,7 @@ impl Gate {
 
     /// Blocks a peer until it has shown the same initial configuration.
     pub(super) fn block(&mut self, info: PeerInfo, is_direct: bool, cx: &mut Context) {
+        self.foreigners.handle_reachable(&info);
         self.send_state(vec![info.id], true, &mut cx.outbox);
         self.ask_at.get_or_insert(cx.now.instant + ASK_INTERVAL);
         self.blocked.insert(info.id, BlockedPeer { info, is_direct, asked: 0 });
@@ -129,8 +153,7 @@ impl Gate {
     pub(super) fn handle_bootstrap_state(&mut self, from: &PeerInfo, stance: Stance, asks: bool, cx: &mut Context) {
         self.send_state(asks.then_some(from.id).into_iter().collect(), false, &mut cx.outbox);
         if self.bootstrap.is_foreign(&stance) {
-            let why = "has another history or version 0.1.0, which a group with --voters refuses";
-            self.refuse(from, why, REFUSAL, cx.now.instant);
+            self.handle_foreigner(from, &stance, cx);
         } else if !self.upgrade.accepts(from.id)
             && self.blocked.get(&from.id).is_some_and(|it| it.asked >= MAX_UNANSWERED)
         {
@@ -139,9 +162,32 @@ impl Gate {
             } else {
                 "runs version 0.1.2 or older, which a group at level 3 refuses: upgrade it"
             };
-            self.refuse(from, why, OLDER_REFUSAL, cx.now.instant);
+            if self.refuse(from.id, OLDER_REFUSAL, cx.now.instant) {
+                warn!("{} {why}", Foreigner::from(from));
+            }
         }
         self.bootstrap.handle_report(from.id, stance);
+    }
+
+    /// Notes that an address to join through has failed, and returns what that means for this member's join.
+    pub(super) fn handle_seed_failed(&mut self, address: &Address, error: DialError) -> DialError {
+        self.bootstrap.handle_failed(address);
+        if error != DialError::Refused(Refusal::NotAllowed) {
+            return error;
+        }
+        // A peer with another history refuses this one, which says nothing about its own group.
+        if !self.foreign.is_empty() {
+            return other_history();
+        }
+        // The original may have met an earlier run of this member, or have a list of allowed ids.
+        if self.charter().is_some_and(Charter::is_restored) {
+            let why = "it is from before the restore, or its list of allowed members lacks this id";
+            if self.refusing.len() < MAX_REFUSED && self.refusing.insert(address.clone()) {
+                warn!("the member at {address} refuses this one: {why}");
+            }
+            return DialError::Connect(why.into());
+        }
+        error
     }
 
     /// Handles any other message from a blocked peer. Only version 0.1.0 talks without ever answering.
@@ -163,7 +209,7 @@ impl Gate {
     /// Does the work that is due, and returns the next unblocked peer, with true if it is a neighbour.
     pub(super) fn poll_unblocked(&mut self, cx: &mut Context) -> Option<(PeerInfo, bool)> {
         let (outbox, now) = (&mut cx.outbox, cx.now.instant);
-        self.duties.extend(self.bootstrap.poll_store().map(Duty::Store));
+        self.advance_bootstrap(now);
         let (is_due, known) = (self.ask_at.is_some_and(|at| at <= now), self.foreign.len());
         self.foreign.retain(|_, until| now < *until);
         if self.bootstrap.is_strict() && (self.foreign.len() < known || is_due && self.has_new_foreigner) {
@@ -184,7 +230,13 @@ impl Gate {
         if !membership.is_joining() {
             return true;
         }
-        let is_hopeless = self.obstacle().is_some_and(|(_, is_hopeless)| is_hopeless);
+        // A returning member need not wait for the addresses at which another group has answered.
+        for (peer, advertised) in self.foreigners.addresses().filter(|(peer, _)| !self.shuts_out(*peer)) {
+            for address in self.bootstrap.addresses_of(peer).chain([advertised]) {
+                membership.handle_seed_failed(address.clone(), other_history());
+            }
+        }
+        let is_hopeless = self.bootstrap.is_deserted() || self.obstacle().is_some_and(|(_, is_hopeless)| is_hopeless);
         let is_held_up = is_hopeless || self.is_closed();
         // A group that this member could join may still answer, but another history will not turn into its own.
         if is_hopeless && (!self.is_closed() || membership.is_overdue(cx.now.instant))
@@ -209,27 +261,91 @@ impl Gate {
         self.blocked.get(&peer).map(|peer| &peer.info)
     }
 
-    pub(super) fn meets_foreigners(&self) -> bool {
-        !self.foreign.is_empty()
-    }
-
     /// Returns what keeps this member out of its group, and true if waiting will not help.
     pub(super) fn obstacle(&self) -> Option<(Obstacle, bool)> {
         if let Some(current) = self.resize.mismatch() {
             return Some((Obstacle::OwnVoters(current), true));
         }
-        let foreign: Option<Vec<Address>> = self.bootstrap.leads_only_to(|peer| self.foreign.contains_key(&peer));
-        foreign.map(|addresses| (Obstacle::Foreign(addresses), true)).or_else(|| self.bootstrap.obstacle())
+        if self.bootstrap.is_torn() {
+            return Some((Obstacle::SeveralGroups(self.describe_offers()), false));
+        }
+        let Some(addresses) = self.bootstrap.leads_only_to(|peer| self.shuts_out(peer)) else {
+            return self.bootstrap.obstacle();
+        };
+        let is_restored = |peer| self.relation_of(peer) == Some(Relation::Restored);
+        Some((self.bootstrap.leads_only_to(is_restored).map_or(Obstacle::Foreign(addresses), Obstacle::Restored), true))
     }
 
-    fn refuse(&mut self, peer: &PeerInfo, why: &str, time: Duration, now: Instant) {
-        if self.foreign.len() < MAX_REFUSED && self.foreign.insert(peer.id, now + time).is_none() {
-            warn!("{} at {} {why}", crate::text::quote(&peer.name), peer.address);
-            self.blocked.entry(peer.id).and_modify(|peer| peer.asked = 0);
+    /// Returns true if this member should give up when its addresses lead only to peers like this one.
+    fn shuts_out(&self, peer: PeerId) -> bool {
+        self.foreign.contains_key(&peer)
+            && match self.relation_of(peer) {
+                // A laptop goes on, so that its owner can read the advice and export the chat.
+                Some(Relation::Restored) => !self.is_observer,
+                // A restored member may have the only copy of the history.
+                _ => !self.charter().is_some_and(Charter::is_restored),
+            }
+    }
+
+    fn relation_of(&self, peer: PeerId) -> Option<Relation> {
+        Some(self.charter()?.relation_of(self.foreigners.charter_of(peer)?))
+    }
+
+    fn advance_bootstrap(&mut self, now: Instant) {
+        if self.bootstrap.is_choosing() && *self.choose_by.get_or_insert(now + self.patience) <= now {
+            self.bootstrap.stop_waiting();
+        }
+        let Some(charter) = self.bootstrap.poll_store() else { return };
+        let groups = self.bootstrap.groups_on_offer();
+        if let Some((_, peers)) = groups.iter().find(|(offered, _)| groups.len() > 1 && **offered == charter) {
+            warn!("several groups answer, and this new member joins {}", self.describe_offer(&charter, peers));
+        }
+        self.duties.push_back(Duty::Store(charter));
+    }
+
+    fn describe_offers(&self) -> Vec<String> {
+        self.bootstrap.groups_on_offer().iter().map(|(charter, peers)| self.describe_offer(charter, peers)).collect()
+    }
+
+    fn describe_offer(&self, charter: &Charter, peers: &[PeerId]) -> String {
+        let known = peers.iter().filter_map(|peer| self.blocked_peer(*peer));
+        let mut members: Vec<_> = known.map(|peer| Foreigner::from(peer).to_string()).collect();
+        members.sort();
+        format!("the {} of {}", if charter.is_restored() { "restored group" } else { "group" }, members.join(", "))
+    }
+
+    fn handle_foreigner(&mut self, peer: &PeerInfo, stance: &Stance, cx: &mut Context) {
+        let is_newly_refused = self.refuse(peer.id, REFUSAL, cx.now.instant);
+        // A peer that has restarted during its refusal has got a link again.
+        self.has_new_foreigner |= self.blocked.get(&peer.id).is_some_and(|blocked| blocked.is_direct);
+        let who = Foreigner::from(peer);
+        let Some((own, theirs)) = self.bootstrap.stance().sealed().zip(stance.sealed()) else {
+            if is_newly_refused {
+                warn!("{who} has another history or version 0.1.0, which a group with --voters refuses");
+            }
+            return;
+        };
+        let voters = self.bootstrap.counts_of(peer.id).map_or(theirs.founders().len(), |counts| counts.current.get());
+        if self.foreigners.meet(peer, theirs, voters, cx.now.instant) && is_newly_refused {
+            warn!("{who} is kept out, because it belongs to {}", own.relation_of(theirs));
+        }
+        // The peer counts this group's voters, to tell whether both groups may be running the job.
+        let log = cx.timeline.history().log();
+        let features = if log.voters().contains(&log.me()) { 0 } else { OBSERVER };
+        let hello = Hello { version: env!("CARGO_PKG_VERSION").into(), features };
+        cx.outbox.send(peer.id, Message::Envelope(Envelope::Hello(hello)));
+    }
+
+    /// Denies a peer its links for a time. Returns true if they were not denied already.
+    fn refuse(&mut self, peer: PeerId, time: Duration, now: Instant) -> bool {
+        let is_new = self.foreign.len() < MAX_REFUSED && self.foreign.insert(peer, now + time).is_none();
+        if is_new {
+            self.blocked.entry(peer).and_modify(|peer| peer.asked = 0);
             // The link ends a moment later, so that the peer hears why.
             self.has_new_foreigner = true;
             self.ask_at = Some(now + ASK_INTERVAL);
         }
+        is_new
     }
 
     pub(super) fn send_levels(&self, to: Vec<PeerId>, outbox: &mut Outbox) {
@@ -249,4 +365,8 @@ impl Gate {
         self.send_levels(to.clone(), outbox);
         outbox.multicast(to, Message::Envelope(Envelope::Stance(self.bootstrap.stance().clone(), asks)));
     }
+}
+
+fn other_history() -> DialError {
+    DialError::Connect("it has another history".into())
 }

@@ -15,7 +15,7 @@ use crate::name::Name;
 use crate::service::machine::{self, Machine};
 use crate::service::resize::Request;
 use crate::service::{
-    Charter, Duty, Level, Obstacle, Service, StepDownError, Tags, UpgradeError, VoterCount, VotersError,
+    Charter, Duty, ForeignGroup, Level, Obstacle, Service, StepDownError, Tags, UpgradeError, VoterCount, VotersError,
 };
 
 impl Group {
@@ -59,6 +59,18 @@ impl Group {
     /// Returns what keeps this peer from becoming a member, if it has to do with fixed voters.
     pub fn obstacle(&self) -> Option<Obstacle> {
         self.engine.gate.obstacle().map(|(obstacle, _)| obstacle).filter(|_| !self.is_member())
+    }
+
+    /// Returns the other groups with fixed voters whose members this one has refused lately.
+    #[doc(hidden)]
+    pub fn foreign_groups(&self, now: Instant) -> Vec<ForeignGroup> {
+        self.charter().map(|own| self.engine.gate.foreigners.groups(own, now)).unwrap_or_default()
+    }
+
+    /// Returns true if this member votes, or reaches one that does.
+    #[doc(hidden)]
+    pub fn reaches_a_voter(&self) -> bool {
+        self.history().log().voters().into_iter().any(|voter| self.engine.members.is_reached(voter))
     }
 
     // Levels.

@@ -13,6 +13,7 @@ use overlay::{Address, PeerId};
 use serde::{Deserialize, Serialize};
 
 use super::charter::{Charter, VoterCount};
+use super::choice::{self, Offer};
 use super::obstacle::Obstacle;
 use super::resize::Counts;
 
@@ -42,6 +43,20 @@ pub(crate) struct Bootstrap {
     /// What they have reported about the number of voters.
     counts: BTreeMap<PeerId, Counts>,
     may_found: bool,
+    /// The addresses that this member has failed to dial while it was blank.
+    failed: BTreeSet<Address>,
+    search: Search,
+}
+
+/// How far a blank member is with finding an existing group.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Search {
+    /// No peer has offered a charter.
+    Idle,
+    /// One has, but a listed address may still offer another.
+    Waiting,
+    /// The listed addresses have had their time.
+    Overdue,
 }
 
 impl Stance {
@@ -72,6 +87,8 @@ impl Bootstrap {
             reports: BTreeMap::new(),
             counts: BTreeMap::new(),
             may_found: true,
+            failed: BTreeSet::new(),
+            search: Search::Idle,
         }
     }
 
@@ -82,6 +99,17 @@ impl Bootstrap {
 
     pub(crate) fn handle_listed(&mut self, listed: Vec<(Address, Option<PeerId>)>) {
         self.listed = Some(listed);
+    }
+
+    pub(crate) fn handle_failed(&mut self, address: &Address) {
+        if self.is_blank() {
+            self.failed.insert(address.clone());
+        }
+    }
+
+    /// Ends the wait for listed addresses that have neither answered nor failed.
+    pub(crate) fn stop_waiting(&mut self) {
+        self.search = Search::Overdue;
     }
 
     pub(crate) fn handle_report(&mut self, from: PeerId, stance: Stance) {
@@ -120,9 +148,12 @@ impl Bootstrap {
         if self.storing.is_some() || self.stance.sealed().is_some() || self.stance == Stance::Unfixed {
             return None;
         }
+        if self.search == Search::Idle && self.is_choosing() {
+            self.search = Search::Waiting;
+        }
         let pledge =
             || self.pledging().filter(|_| self.may_found).map(|founders| Charter { founders, is_sealed: false });
-        self.storing = self.sealing().or_else(pledge);
+        self.storing = if self.is_choosing() { self.choice() } else { self.sealing().or_else(pledge) };
         self.storing.clone()
     }
 
@@ -149,7 +180,35 @@ impl Bootstrap {
 
     /// Returns true if this member deals only with peers that have its sealed charter.
     pub(crate) fn is_strict(&self) -> bool {
-        self.stance.voters().is_some() || self.storing.is_some()
+        self.stance.voters().is_some() || self.search != Search::Idle
+    }
+
+    /// Returns true if this member is blank, and a peer in reach offers it a charter.
+    pub(crate) fn is_choosing(&self) -> bool {
+        !self.offers().is_empty()
+    }
+
+    /// Returns true if this member cannot found a group, and all that offered it one have gone.
+    pub(crate) fn is_deserted(&self) -> bool {
+        self.stance == Stance::Open && self.is_strict() && self.storing.is_none() && !self.is_choosing()
+    }
+
+    /// Returns the peers that offer this blank member a charter, by group.
+    pub(crate) fn groups_on_offer(&self) -> Vec<(&Charter, Vec<PeerId>)> {
+        let mut offers = self.offers();
+        offers.sort_by_key(|offer| offer.charter.founders());
+        let groups = offers.chunk_by(|a, b| a.charter == b.charter);
+        groups.map(|group| (group[0].charter, group.iter().map(|offer| offer.from).collect())).collect()
+    }
+
+    /// Returns true if several groups answer, and nothing says which of them to join.
+    pub(crate) fn is_torn(&self) -> bool {
+        self.storing.is_none() && self.is_choosing() && choice::choose(&self.offers()).is_none()
+    }
+
+    /// Returns the listed addresses that lead to a peer.
+    pub(crate) fn addresses_of(&self, peer: PeerId) -> impl Iterator<Item = &Address> {
+        self.listed.iter().flatten().filter(move |(_, found)| *found == Some(peer)).map(|(address, _)| address)
     }
 
     /// Returns true if this member may exchange more than stances with a peer.
@@ -174,6 +233,9 @@ impl Bootstrap {
     pub(crate) fn obstacle(&self) -> Option<(Obstacle, bool)> {
         let (voters, listed) =
             (self.stance.voters().filter(|_| self.stance.sealed().is_none())?, self.listed.as_ref()?);
+        if self.is_choosing() {
+            return None;
+        }
         if !self.may_found && self.pledging().is_some() {
             return Some((Obstacle::LostHistory, true));
         }
@@ -217,21 +279,43 @@ impl Bootstrap {
         (!absent.is_empty()).then_some((Obstacle::Absent(absent), false))
     }
 
-    /// Returns a sealed charter that this member may adopt: a peer's, or its own once all founders have pledged.
-    fn sealing(&self) -> Option<Charter> {
-        let fits = |peer: PeerId, charter: &Charter| match self.stance.founders() {
-            Some(founders) => founders == charter.founders,
-            None => {
-                self.stance.voters().is_none_or(|voters| voters == charter.founders.len() || self.vouches(peer, voters))
-            }
-        };
-        let own = self.stance.founders().filter(|founders| {
-            founders.iter().all(|peer| *peer == self.me || self.reports.get(peer) == Some(&self.stance))
+    fn is_blank(&self) -> bool {
+        matches!(self.stance, Stance::Open | Stance::Blank(_))
+    }
+
+    /// Returns the charters that a blank member may adopt.
+    fn offers(&self) -> Vec<Offer<'_>> {
+        if !self.is_blank() {
+            return Vec::new();
+        }
+        let offers = self.reports.iter().filter_map(|(&from, theirs)| {
+            let charter = theirs.sealed()?;
+            let founders = charter.founders.len();
+            let voters = self.counts_of(from).map_or(founders, |counts| counts.current.get());
+            let fits = self.stance.voters().is_none_or(|wanted| wanted == founders || self.vouches(from, wanted));
+            fits.then(|| Offer { from, charter, voters, is_listed: self.addresses_of(from).next().is_some() })
         });
-        let own = own.map(|founders| Charter { founders: founders.to_vec(), is_sealed: true });
-        own.or_else(|| {
-            self.reports.iter().find_map(|(peer, theirs)| theirs.sealed().filter(|it| fits(*peer, it))).cloned()
-        })
+        offers.collect()
+    }
+
+    /// Returns the charter to adopt, once each listed address has answered or failed. If none of them offers one, they
+    /// get their whole time, because the member that does may be starting just now.
+    fn choice(&self) -> Option<Charter> {
+        let offers = self.offers();
+        let is_settled = |(address, peer): &(Address, Option<PeerId>)| match peer {
+            Some(peer) => *peer == self.me || self.reports.contains_key(peer),
+            None => self.failed.contains(address),
+        };
+        let has_heard_all = offers.iter().any(|offer| offer.is_listed) && self.listed.iter().flatten().all(is_settled);
+        choice::choose(&offers).filter(|_| has_heard_all || self.search == Search::Overdue).cloned()
+    }
+
+    /// Returns the sealed form of this member's pledge, once all founders have made it or a peer has sealed it.
+    fn sealing(&self) -> Option<Charter> {
+        let founders = self.stance.founders()?;
+        let sealed = Charter { founders: founders.to_vec(), is_sealed: true };
+        let is_unanimous = founders.iter().all(|peer| *peer == self.me || self.reports.get(peer) == Some(&self.stance));
+        (is_unanimous || self.reports.values().any(|theirs| theirs.sealed() == Some(&sealed))).then_some(sealed)
     }
 
     /// Returns the founders to which a blank member may pledge itself: those of its list, or of another founder's.

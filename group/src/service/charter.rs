@@ -95,7 +95,8 @@ impl Charter {
     #[doc(hidden)]
     #[must_use]
     pub fn restored(&self, taken_at: Timestamp, hash: RunningHash) -> Self {
-        let digest = self.hasher().chain_update(taken_at.as_millis().to_be_bytes()).chain_update(hash.bytes()).finalize();
+        let digest =
+            self.hasher().chain_update(taken_at.as_millis().to_be_bytes()).chain_update(hash.bytes()).finalize();
         let mut id = [0; 16];
         id[..3].copy_from_slice(&self.root());
         id[3..6].copy_from_slice(&self.fingerprint());
@@ -153,7 +154,7 @@ impl Charter {
     }
 }
 
-/// What another group is to this one. Every other group is kept out, so this only decides what to tell the operator.
+/// What another group is to this one. It is kept out in every case.
 #[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Relation {
@@ -167,6 +168,17 @@ pub enum Relation {
     Unrelated,
 }
 
+impl fmt::Display for Relation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Original => "the group from before the restore",
+            Self::Restored => "a group that was restored from a backup of this one",
+            Self::OtherRestore => "a group that was restored from another backup",
+            Self::Unrelated => "a group with another history",
+        })
+    }
+}
+
 /// A short digest of a charter.
 type Fingerprint = [u8; 3];
 
@@ -176,4 +188,32 @@ struct Ancestors {
     root: Fingerprint,
     /// The one whose backup it was restored from.
     parent: Fingerprint,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_release_derives_the_same_founders_and_they_show_their_descent() {
+        assert_eq!(
+            restore(&founded(1), 1000).founders[2].uuid().simple().to_string(),
+            "0b64f40b64f4f0a2b9d1f0651e71e002"
+        );
+        let first = restore(&founded(1), 1000);
+        let second = restore(&first, 2000);
+        assert!(second.is_sound());
+        assert_eq!(second.relation_of(&first), Relation::Original);
+        assert_eq!(founded(1).relation_of(&second), Relation::Restored);
+        assert_eq!(first.relation_of(&restore(&founded(1), 2000)), Relation::OtherRestore);
+        assert_eq!(first.relation_of(&founded(4)), Relation::Unrelated);
+    }
+
+    fn founded(first: u128) -> Charter {
+        Charter { founders: (first..first + 3).map(|id| PeerId::new(Uuid::from_u128(id))).collect(), is_sealed: true }
+    }
+
+    fn restore(charter: &Charter, millis: u64) -> Charter {
+        charter.restored(Timestamp::from_millis(millis), RunningHash::default())
+    }
 }

@@ -50,6 +50,20 @@ pub enum Obstacle {
          directory to start an empty group, or use `folkmoot restore` with a new directory"
     )]
     LostHistory,
+    /// The members at these addresses belong to a group that was restored from a backup of this member's.
+    #[error(
+        "another history answers at {}, restored from a backup of this group: to join it, move this data directory \
+         aside and start again; if that is only a drill, check --leader",
+        list(.0)
+    )]
+    Restored(Vec<Address>),
+    /// Several groups would admit this new member. Each is described by its members in reach.
+    #[error(
+        "several groups answer, so this new member joins none yet: {}; stop the members of the wrong one, or list only \
+         the right one in --leader",
+        .0.join("; ")
+    )]
+    SeveralGroups(Vec<String>),
 }
 
 fn list(addresses: &[Address]) -> String {

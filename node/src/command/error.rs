@@ -107,6 +107,11 @@ pub(crate) enum CommandError {
     Takeover(#[from] TakeoverError),
     #[error("a takeover needs a majority of --voters: start {0} more with an empty --data-dir first")]
     TooFewDisks(usize),
+    /// A refused takeover, and a finding about another group in reach.
+    #[error("{0}; {1}")]
+    BesideForeigners(Box<Self>, String),
+    #[error("this member is from before a restore: {0}")]
+    LeftBehind(String),
     #[error(
         "nobody was removed: the group would lose its quorum without {0}: first replace any missing voter, or if it is \
          the only voter, stop it while a spare is running"
@@ -284,6 +289,8 @@ impl CommandError {
             Self::History(error) => history_code(error),
             Self::NeededVoter(_) | Self::Ambiguous(_) | Self::NameInUse(_) => "not_removable",
             Self::TooFewDisks(_) => "too_few_disks",
+            Self::BesideForeigners(refusal, _) => refusal.code(),
+            Self::LeftBehind(_) => "left_behind",
             Self::StepDown(error) => step_down_code(error),
             Self::Claim(error) => claim_code(error),
             Self::Upgrade(error) => upgrade_code(error),

@@ -329,7 +329,12 @@ pub(crate) fn shown(outcome: &Outcome, node: &Node, ids: format::Ids, now: Times
             format::status(status, work, details.as_ref(), group, node.gateway())
         }
         Err(error @ CommandError::NoProposal(_)) => return complaint(format!("{error}: @proposals lists them")),
-        Err(error @ (CommandError::Takeover(_) | CommandError::TooFewDisks(_))) => {
+        Err(
+            error @ (CommandError::Takeover(_)
+            | CommandError::TooFewDisks(_)
+            | CommandError::BesideForeigners(..)
+            | CommandError::LeftBehind(_)),
+        ) => {
             return complaint(format!("nothing was taken over: {error}"));
         }
         Err(error) => return complaint(escape(&error.to_string()).into_owned()),

@@ -1,9 +1,9 @@
 //! The peers that may not be linked, although they have proved the group's secret.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::event::Unreachable;
-use crate::peer::PeerId;
+use crate::peer::{Incarnation, PeerId};
 use crate::refusal::Refusal;
 
 /// The rules about single peers. Without any, everybody may be linked.
@@ -13,8 +13,8 @@ pub(super) struct Access {
     barred: BTreeSet<PeerId>,
     /// The only peers that may be linked, if there is a list.
     allowed: Option<BTreeSet<PeerId>>,
-    /// The peers whose history cannot be mixed with this one's.
-    pub(super) foreign: BTreeSet<PeerId>,
+    /// The peers whose history cannot be mixed with this one's, each with its last run that had a link.
+    foreign: BTreeMap<PeerId, Option<Incarnation>>,
 }
 
 impl Access {
@@ -26,13 +26,29 @@ impl Access {
         self.allowed = allowed;
     }
 
+    pub(super) fn set_foreign(
+        &mut self,
+        foreign: BTreeSet<PeerId>,
+        linked_run: impl Fn(PeerId) -> Option<Incarnation>,
+    ) {
+        let last_run = |peer| linked_run(peer).or_else(|| *self.foreign.get(&peer)?);
+        self.foreign = foreign.into_iter().map(|peer| (peer, last_run(peer))).collect();
+    }
+
+    /// Gives each run of a foreign peer one link, over which it learns why it is refused.
+    pub(super) fn handle_hello(&mut self, peer: PeerId, run: Incarnation) {
+        if self.foreign.get(&peer).is_some_and(|told| *told != Some(run)) {
+            self.foreign.remove(&peer);
+        }
+    }
+
     /// Returns the reason why a peer may not be linked, if there is one.
     pub(super) fn refusal(&self, peer: PeerId) -> Option<Refusal> {
         if self.barred.contains(&peer) {
             return Some(Refusal::Barred);
         }
         let is_listed = self.allowed.as_ref().is_none_or(|allowed| allowed.contains(&peer));
-        (!is_listed || self.foreign.contains(&peer)).then_some(Refusal::NotAllowed)
+        (!is_listed || self.foreign.contains_key(&peer)).then_some(Refusal::NotAllowed)
     }
 
     /// Returns the reason to end the link to a peer, if there is one.

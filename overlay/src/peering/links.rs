@@ -67,6 +67,11 @@ impl Links {
         Ok(())
     }
 
+    /// Returns the run of a peer to which there is a link.
+    pub(super) fn run_of(&self, peer: PeerId) -> Option<Incarnation> {
+        self.up.get(&peer).map(|link| link.incarnation)
+    }
+
     /// Ends the consent to a connection.
     pub(super) fn withdraw(&mut self, peer: PeerId, token: u64) {
         self.consented.remove(&(peer, token));

@@ -5,7 +5,7 @@ use overlay::PeerId;
 use tracing::{debug, trace};
 
 use super::Engine;
-use crate::envelope::{Envelope, IDENTITIES};
+use crate::envelope::{Envelope, IDENTITIES, OBSERVER};
 use crate::extension::Extension;
 use crate::group::{admission, membership, requests};
 use crate::message::{self, Claim, Incoming, Message, Request, Response};
@@ -19,7 +19,7 @@ impl Engine {
                 Ok(Incoming::Message(message)) if matches!(&*message, Message::Envelope(it) if it.is_for_gate()) => {
                     self.handle_bootstrap_state(from, *message);
                 }
-                _ if self.gate.is_blocked(from) => self.gate.handle_other(from, &mut self.cx),
+                read if self.gate.is_blocked(from) => self.handle_blocked(from, read.ok()),
                 Ok(Incoming::Cast(bytes)) => casts.push(bytes),
                 Ok(Incoming::Extension(tag, content)) => {
                     if self.members.peers().reaches(from) && !self.members.register().is_barred(from) {
@@ -60,6 +60,15 @@ impl Engine {
             }
             _ => {}
         }
+    }
+
+    fn handle_blocked(&mut self, from: PeerId, incoming: Option<Incoming>) {
+        if let Some(Incoming::Message(message)) = incoming
+            && let Message::Envelope(Envelope::Hello(hello)) = *message
+        {
+            self.gate.foreigners.handle_role(from, hello.features & OBSERVER == 0);
+        }
+        self.gate.handle_other(from, &mut self.cx);
     }
 
     fn deliver_casts(&mut self, from: PeerId, casts: Vec<Bytes>) {

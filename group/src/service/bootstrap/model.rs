@@ -79,6 +79,7 @@ impl Model for Founding {
             let [left, right] = [1, 2].map(|offset| beliefs(&machines[(at + offset) % 3]));
             for (left, right) in left.iter().flat_map(|left| right.iter().map(move |right| (left, right))) {
                 let mut bootstrap = Bootstrap::new(me.id, me.disk.clone());
+                bootstrap.stop_waiting();
                 bootstrap.handle_listed([Some(me.id), left.0, right.0].map(|id| (address.clone(), id)).into());
                 [left.1, right.1]
                     .into_iter()

@@ -17,8 +17,15 @@ Whatever happened after the backup is undone:
   - Once-keys are free again, so their commands can run a second time.
   - Removed members can join again. Remove them again, and rotate the secret if they know it.
 
-No account can sign in or be paged until you add it again with `folkmoot person add`.
-If this is a drill, keep it from ever reaching the live group, whose keys it would replace.";
+No account can sign in or be paged until you add it again with `folkmoot person add`.";
+
+const NEW_GROUP: &str = "\
+This founds a new group. Members with an old data directory are kept out, and `folkmoot doctor`
+names them. A laptop comes back with `folkmoot open GROUP --rejoin` and a new invitation.
+Give a drill a secret of its own, because two restores of this backup would form one group.";
+
+const SAME_GROUP: &str =
+    "If this is a drill, keep it from ever reaching the live group, whose history it would replace.";
 
 pub(super) struct Report<'a> {
     /// The name of the backup.
@@ -57,6 +64,9 @@ impl Report<'_> {
             lines.extend(self.steps().iter().zip(1..).map(|(step, number)| format!("  {number}. {step}")));
             lines.push(String::new());
             lines.extend(WHAT_RETURNS.lines().map(String::from));
+            lines.push(String::new());
+            let others = if self.contents.has_fixed_voters { NEW_GROUP } else { SAME_GROUP };
+            lines.extend(others.lines().map(String::from));
         }
         lines.iter().map(|line| escape(line)).collect::<Vec<_>>().join("\n")
     }

@@ -1,0 +1,57 @@
+//! Findings about the members of other groups, above all those that a restore has left behind (pure).
+
+use std::time::Instant;
+
+use group::Group;
+use group::service::{ForeignGroup, Relation};
+
+use super::diagnosis::{Finding, FindingKind};
+
+const AT_ORIGINAL: &str = "if the restore replaces that group, stop them all, and start them with empty data \
+    directories and this member in --leader; on a laptop, add --rejoin to `folkmoot open` and paste a new invitation";
+
+const AT_RESTORED: &str = "if that is a drill, stop it; otherwise stop all members of this group, and start them with \
+    empty data directories and a restored member in --leader";
+
+const AT_LAPTOP: &str = "none is needed on this laptop, but tell whoever runs the group";
+
+const REJOIN: &str = "get an invitation from one of them and quit first; your history is set aside, not deleted";
+
+/// Adds a finding for each other group in reach. `name` is that of this member's group.
+pub(crate) fn diagnose(group: &Group, name: &str, findings: &mut Vec<Finding>, now: Instant) {
+    findings.extend(group.foreign_groups(now).iter().map(|foreign| describe(foreign, group, name)));
+    if findings.iter().any(|found| found.kind == FindingKind::LeftBehind) {
+        for found in findings.iter_mut().filter(|found| found.kind == FindingKind::NoQuorum) {
+            found.remedy = "join the restored group, or bring the missing voters back if that is only a drill";
+        }
+    }
+}
+
+fn describe(foreign: &ForeignGroup, group: &Group, name: &str) -> Finding {
+    let ForeignGroup { relation, members, may_have_quorum } = foreign;
+    let is_laptop = group.is_observer(group.me().id);
+    let may_be_successor = *relation == Relation::Restored || is_laptop && *relation == Relation::OtherRestore;
+    let listed: Vec<_> = members.iter().map(ToString::to_string).collect();
+    let mut problem = format!("members of {relation} are kept out ({})", listed.join(", "));
+    let kind = if may_be_successor && !group.reaches_a_voter() {
+        problem += ", and none of this member's own voters answers";
+        FindingKind::LeftBehind
+    } else if *may_have_quorum && *relation != Relation::Unrelated && !is_laptop {
+        problem += ", and may have a quorum of their own, so jobs can run twice";
+        FindingKind::SecondGroup
+    } else {
+        FindingKind::ForeignMembers
+    };
+    let remedy = match relation {
+        _ if is_laptop && kind == FindingKind::LeftBehind => {
+            problem += &format!("; unless that is a drill, join it with `folkmoot open {name} --rejoin`");
+            REJOIN
+        }
+        _ if is_laptop => AT_LAPTOP,
+        Relation::Original => AT_ORIGINAL,
+        Relation::Restored => AT_RESTORED,
+        Relation::OtherRestore | Relation::Unrelated => kind.remedy(),
+    };
+    let members = members.iter().filter_map(|member| member.name.parse().ok()).collect();
+    Finding { kind, members, problem, remedy }
+}

@@ -1,0 +1,114 @@
+//! The members of other groups that this one has met lately. They are refused, and remembered so that they can be named.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::{Duration, Instant};
+
+use overlay::{Address, PeerId, PeerInfo};
+
+use super::charter::{Charter, Relation};
+use crate::text;
+
+/// How long a foreigner counts as in reach. One that still runs is met again within seconds of the end of its refusal.
+const MEMORY: Duration = Duration::from_secs(45);
+
+/// The most foreigners that are remembered. Further ones are refused without being named.
+const MAX_FOREIGNERS: usize = 1_024;
+
+/// A member of another group with fixed voters.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Foreigner {
+    /// The name that it was started with.
+    pub name: String,
+    /// The address that it advertises.
+    pub address: Address,
+}
+
+/// What is in reach of another group with fixed voters.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ForeignGroup {
+    /// What it is to this member's group.
+    pub relation: Relation,
+    /// Its members, sorted by name.
+    pub members: Vec<Foreigner>,
+    /// True if they suffice for a quorum. Members before 0.1.4 do not say whether they vote, and count as voters.
+    pub may_have_quorum: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Foreigners(BTreeMap<PeerId, Meeting>);
+
+#[derive(Clone, Debug)]
+struct Meeting {
+    foreigner: Foreigner,
+    charter: Charter,
+    /// The number of voters in its group.
+    voters: usize,
+    may_vote: bool,
+    expires_at: Instant,
+}
+
+impl Foreigners {
+    /// Notes that a peer has shown another charter. Returns true if that is news.
+    pub(crate) fn meet(&mut self, peer: &PeerInfo, charter: &Charter, voters: usize, now: Instant) -> bool {
+        self.0.retain(|_, meeting| now < meeting.expires_at);
+        let earlier = self.0.remove(&peer.id);
+        if self.0.len() < MAX_FOREIGNERS {
+            let may_vote = earlier.as_ref().is_none_or(|meeting| meeting.may_vote);
+            let meeting = Meeting {
+                foreigner: peer.into(),
+                charter: charter.clone(),
+                voters,
+                may_vote,
+                expires_at: now + MEMORY,
+            };
+            self.0.insert(peer.id, meeting);
+        }
+        earlier.is_none()
+    }
+
+    pub(crate) fn handle_role(&mut self, peer: PeerId, votes: bool) {
+        self.0.entry(peer).and_modify(|meeting| meeting.may_vote = votes);
+    }
+
+    /// Forgets a foreigner whose address another peer has taken, as when it comes back with an empty directory.
+    pub(crate) fn handle_reachable(&mut self, peer: &PeerInfo) {
+        self.0.retain(|id, meeting| *id == peer.id || meeting.foreigner.address != peer.address);
+    }
+
+    pub(crate) fn charter_of(&self, peer: PeerId) -> Option<&Charter> {
+        self.0.get(&peer).map(|meeting| &meeting.charter)
+    }
+
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = (PeerId, &Address)> {
+        self.0.iter().map(|(peer, meeting)| (*peer, &meeting.foreigner.address))
+    }
+
+    pub(crate) fn groups(&self, own: &Charter, now: Instant) -> Vec<ForeignGroup> {
+        let mut meetings: Vec<_> = self.0.values().filter(|meeting| now < meeting.expires_at).collect();
+        meetings.sort_by_key(|meeting| (meeting.charter.founders(), &meeting.foreigner));
+        let describe = |group: &[&Meeting]| {
+            let voting = group.iter().filter(|meeting| meeting.may_vote).count();
+            ForeignGroup {
+                relation: own.relation_of(&group[0].charter),
+                members: group.iter().map(|meeting| meeting.foreigner.clone()).collect(),
+                may_have_quorum: group.iter().any(|meeting| voting > meeting.voters / 2),
+            }
+        };
+        meetings.chunk_by(|a, b| a.charter == b.charter).map(describe).collect()
+    }
+}
+
+impl From<&PeerInfo> for Foreigner {
+    fn from(peer: &PeerInfo) -> Self {
+        Self { name: peer.name.clone(), address: peer.address.clone() }
+    }
+}
+
+impl fmt::Display for Foreigner {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} at {}", text::quote(&self.name), self.address)
+    }
+}
