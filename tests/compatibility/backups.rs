@@ -13,7 +13,7 @@ use crate::each_level::until_level;
 use crate::recording::assert_compatible;
 use crate::release::{V0_1_1, V0_1_3};
 use crate::solo::Solo;
-use crate::trio::{NAMES, Trio, stop};
+use crate::trio::{NAMES, Trio, start, stop};
 use crate::visiting::{file_of, upload};
 
 #[test]
@@ -37,6 +37,24 @@ fn either_version_restores_a_backup_of_the_other() {
         restore(&release.node(), program::node());
         restore(program::node(), &release.node());
     }
+}
+
+#[test]
+fn a_restored_member_names_the_released_original_and_outlasts_its_refusal() {
+    let released = V0_1_3.node();
+    let trio = Trio::found([&*released; 3]);
+    fs::create_dir(trio.path("dave")).unwrap();
+    assert_eq!(trio.run("alice", "backup dave/history.db").code, 0);
+    let restart = || start("dave", &mut trio.worker("dave", program::node(), "--data-dir dave --port 0"));
+    let dave = restart();
+    eventually("the original is named", || {
+        let found = &trio.ask("dave", "doctor")["findings"][0];
+        found["kind"] == "second_group" && found["members"] == json!(["alice", "bob", "carol"])
+    });
+    stop(&dave, Signal::KILL);
+    let _dave = restart();
+    eventually("it goes on alone", || trio.ask("dave", "status")["quorum"] == false);
+    trio.until_the_job_runs_at("alice");
 }
 
 #[test]

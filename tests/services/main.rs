@@ -14,6 +14,7 @@ mod locks;
 mod one_at_a_time;
 mod power;
 mod preload;
+mod restores;
 mod state;
 mod trio;
 mod voters;
