@@ -5,15 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use group::Timestamp;
 use group::service::{Run, RunKey, RunState};
-use history::{MessageId, Regime};
+use history::{Lineage, MessageId};
 use overlay::PeerId;
 
-use super::Verdict;
+use super::{History, Verdict};
 
 /// How long a key is remembered, in milliseconds, less the minute that a claim may take.
 const RETENTION_MS: u64 = (30 * 24 * 60 - 1) * 60 * 1_000;
-
-type History = Option<Regime<PeerId>>;
 
 /// The claims of a run.
 #[derive(Debug, Default)]
@@ -21,6 +19,8 @@ pub struct Claims {
     keys: BTreeSet<RunKey>,
     /// The claim that holds each key in each history, how its run has ended, and the true time at which it won.
     winners: BTreeMap<(History, RunKey), (u64, Option<RunState>, Timestamp)>,
+    /// The last index that the member of each winning claim had confirmed when it won.
+    won_at: BTreeMap<u64, u64>,
     /// The entries of all claims that have won.
     entries: BTreeSet<MessageId>,
     /// The number of claims that have won.
@@ -60,6 +60,22 @@ impl Claims {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Notes where in a log a claim has won.
+    ///
+    /// # Errors
+    ///
+    /// Another claim won the key in an earlier history, before this one forked from it.
+    pub fn note_place(&mut self, key: RunKey, claim: u64, lineage: &Lineage<PeerId>, index: u64) -> Verdict {
+        self.won_at.insert(claim, index);
+        for ((history, won), (first, ..)) in &self.winners {
+            let is_inherited = || self.won_at.get(first).is_some_and(|index| lineage.at(*index) == *history);
+            if *won == key && *history != lineage.regime() && is_inherited() {
+                return Err(format!("single runner: claim {claim} wins {key:?}, which {first} won before the fork"));
+            }
+        }
+        Ok(())
     }
 
     /// Notes that a claim has found its key taken.

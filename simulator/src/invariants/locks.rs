@@ -1,4 +1,6 @@
 //! What named locks, sessions and keys promise.
+//!
+//! The promises hold within each history. Across histories, a new one's tokens exceed all that were granted before it.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -8,23 +10,16 @@ use keyspace::{Fence, Keyspace, Operation, Query, SessionId};
 use member::locks::{LockError, Request, Response};
 use member::state::Image;
 
-use super::Verdict;
+use super::{History, Verdict};
 
 /// What the users of `--locks` have been told, and the states that the members have had.
 #[derive(Debug, Default)]
 pub struct Locks {
-    /// By name: the token of the latest holder, and the time until which its work may run.
-    holders: BTreeMap<String, (Fence, Instant)>,
-    /// By token: the time until which a revoked holder's work may run at the most.
-    revoked: BTreeMap<Fence, Instant>,
-    /// The open requests, each with its time and the greatest index that any member had applied then.
-    requests: BTreeMap<u64, (Request, Instant, u64)>,
-    sessions: BTreeMap<SessionId, Life>,
+    ledgers: BTreeMap<History, Ledger>,
+    /// The open requests, each with its time and the greatest index that any member of each history had applied then.
+    requests: BTreeMap<u64, (Request, Instant, BTreeMap<History, u64>)>,
     /// When each put was answered with an error, by its value.
     failed: BTreeMap<bytes::Bytes, Instant>,
-    /// The acknowledged writes of each key: when each began, and an index that is not before its entry.
-    written: BTreeMap<String, Vec<(Instant, u64)>>,
-    states: BTreeMap<u64, (RunningHash, Keyspace)>,
     /// True while nothing happens but quick changes of leader.
     pub is_steady: bool,
     /// The number of locks that have been granted.
@@ -41,6 +36,21 @@ pub struct Locks {
     pub errors: u64,
 }
 
+/// What has happened in one history.
+#[derive(Debug, Default)]
+struct Ledger {
+    /// By name: the greatest token that was granted anywhere before this history began.
+    earlier_tokens: BTreeMap<String, Fence>,
+    /// By name: the token of the latest holder, and the time until which its work may run.
+    holders: BTreeMap<String, (Fence, Instant)>,
+    /// By token: the time until which a revoked holder's work may run at the most.
+    revoked: BTreeMap<Fence, Instant>,
+    sessions: BTreeMap<SessionId, Life>,
+    /// The acknowledged writes of each key: when each began, and an index that is not before its entry.
+    written: BTreeMap<String, Vec<(Instant, u64)>>,
+    states: BTreeMap<u64, (RunningHash, Keyspace)>,
+}
+
 #[derive(Clone, Copy, Debug)]
 struct Life {
     /// An index that is not before its creation.
@@ -52,14 +62,28 @@ struct Life {
 }
 
 impl Locks {
+    /// Notes that a history has begun.
+    pub fn note_begun(&mut self, history: History) {
+        let mut tokens = BTreeMap::new();
+        for (name, &(token, _)) in self.ledgers.values().flat_map(|ledger| &ledger.holders) {
+            let greatest = tokens.entry(name.clone()).or_insert(token);
+            *greatest = token.max(*greatest);
+        }
+        self.ledgers.entry(history).or_default().earlier_tokens = tokens;
+    }
+
     /// Exclusive lock: a holder begins after the last one's work has ended, and has a greater token.
     ///
     /// # Errors
     ///
     /// It does not. Across a takeover only the token counts.
-    pub fn note_granted(&mut self, name: &str, token: Fence, ends: Instant, now: Instant) -> Verdict {
+    pub fn note_granted(&mut self, history: History, name: &str, token: Fence, ends: Instant, now: Instant) -> Verdict {
         self.grants += 1;
-        match self.holders.insert(name.into(), (token, ends)) {
+        let ledger = self.ledgers.entry(history).or_default();
+        if let Some(earlier) = ledger.earlier_tokens.get(name).filter(|earlier| token <= **earlier) {
+            return Err(format!("exclusive lock: {token:?} follows {earlier:?} of an earlier history"));
+        }
+        match ledger.holders.insert(name.into(), (token, ends)) {
             Some((earlier, _)) if token <= earlier => Err(format!("exclusive lock: {token:?} follows {earlier:?}")),
             Some((earlier, ends)) if now < ends && earlier.regime == token.regime => {
                 Err(format!("exclusive lock: a holder of {name} begins {:?} before the last ends", ends - now))
@@ -72,13 +96,21 @@ impl Locks {
     ///
     /// # Errors
     ///
-    /// It does not, or those of [`note_end`](Self::note_end).
-    pub fn note_resumed(&mut self, name: &str, before: Fence, token: Fence, ends: Instant, now: Instant) -> Verdict {
+    /// It does not, or those of [`note_extended`](Self::note_extended).
+    pub fn note_resumed(
+        &mut self,
+        history: History,
+        name: &str,
+        before: Fence,
+        token: Fence,
+        ends: Instant,
+        now: Instant,
+    ) -> Verdict {
         self.resumptions += 1;
         if before != token {
             return Err(format!("resumed lock: {before:?} has become {token:?}"));
         }
-        self.note_end(name, token, ends, now)
+        self.note_extended(history, name, token, ends, now)
     }
 
     /// Fair share: a caller is not refused for lack of room that another name has taken.
@@ -86,9 +118,9 @@ impl Locks {
     /// # Errors
     ///
     /// Most sessions have one other name, and none has this one.
-    pub fn note_crowded_out(&self, name: &str) -> Verdict {
-        let names =
-            || self.states.values().last().into_iter().flat_map(|(_, it)| it.sessions()).map(|it| &it.terms.name);
+    pub fn note_crowded_out(&self, history: History, name: &str) -> Verdict {
+        let latest = self.ledgers.get(&history).and_then(|ledger| ledger.states.values().last());
+        let names = || latest.into_iter().flat_map(|(_, it)| it.sessions()).map(|it| &it.terms.name);
         match keyspace::reserve::most_common(names()) {
             Some((other, count)) if names().count() < 2 * count && names().all(|it| it != name) => {
                 Err(format!("fair share: {name} is refused because of {count} sessions of `{other}`"))
@@ -97,21 +129,36 @@ impl Locks {
         }
     }
 
-    /// Notes that a holder's work may run longer, or has ended earlier.
+    /// Notes that a holder's work may run longer.
     ///
     /// # Errors
     ///
     /// It may run on beside a later holder, or was renewed after its revocation.
-    pub fn note_end(&mut self, name: &str, token: Fence, ends: Instant, now: Instant) -> Verdict {
-        if self.revoked.get(&token).is_some_and(|limit| *limit < ends) {
+    pub fn note_extended(
+        &mut self,
+        history: History,
+        name: &str,
+        token: Fence,
+        ends: Instant,
+        now: Instant,
+    ) -> Verdict {
+        let ledger = self.ledgers.entry(history).or_default();
+        if ledger.revoked.get(&token).is_some_and(|limit| *limit < ends) {
             return Err(format!("revoked lock: the holder of {name} is extended after its revocation"));
         }
-        match self.holders.get_mut(name) {
-            Some(holder) if holder.0 == token => holder.1 = ends,
+        // A history may have inherited its first holder.
+        match ledger.holders.entry(name.into()).or_insert((token, ends)) {
+            holder if holder.0 == token => holder.1 = ends,
             _ if now < ends => return Err(format!("exclusive lock: a former holder of {name} is extended")),
             _ => {}
         }
         Ok(())
+    }
+
+    /// Notes that a holder's work has ended.
+    pub fn note_stopped(&mut self, name: &str, token: Fence, at: Instant) {
+        let holders = self.ledgers.values_mut().filter_map(|ledger| ledger.holders.get_mut(name));
+        holders.filter(|(held, _)| *held == token).for_each(|(_, ends)| *ends = at);
     }
 
     /// Lasting lock: a quick change of leader ends no lock.
@@ -126,7 +173,9 @@ impl Locks {
 
     /// Notes a client's request. No two puts may have the same value.
     pub fn note_request(&mut self, number: u64, request: Request, now: Instant) {
-        self.requests.insert(number, (request, now, self.states.keys().next_back().copied().unwrap_or(0)));
+        let frontiers =
+            self.ledgers.iter().filter_map(|(history, it)| Some((*history, *it.states.keys().next_back()?)));
+        self.requests.insert(number, (request, now, frontiers.collect()));
     }
 
     /// Notes the answer of a member whose keyspace has reached `index`, and returns the request.
@@ -136,12 +185,15 @@ impl Locks {
     /// It is the second answer, a read is stale, or a session was renewed that has ended too early.
     pub fn note_answer(
         &mut self,
+        history: History,
         number: u64,
         answer: &Result<Response, LockError>,
         index: u64,
         now: Instant,
     ) -> Result<Request, String> {
-        let (request, began, frontier) = self.requests.remove(&number).ok_or("a request is answered twice")?;
+        let (request, began, frontiers) = self.requests.remove(&number).ok_or("a request is answered twice")?;
+        let frontier = frontiers.get(&history).copied().unwrap_or(0);
+        let ledger = self.ledgers.entry(history).or_default();
         self.errors += u64::from(answer.is_err());
         match (&request, answer) {
             (Request::Write(Operation::Put { value, .. }), Err(_)) => {
@@ -149,13 +201,13 @@ impl Locks {
             }
             (Request::Write(Operation::Put { key, .. } | Operation::Delete(key, _)), Ok(Response::Written(true))) => {
                 self.writes += 1;
-                self.written.entry(key.clone()).or_default().push((began, index));
+                ledger.written.entry(key.clone()).or_default().push((began, index));
             }
             (Request::Write(Operation::Create(id, spec)), Ok(_)) => {
-                self.sessions.insert(*id, Life { index, length: 2 * spec.terms.ttl, renewed: began, ended: None });
+                ledger.sessions.insert(*id, Life { index, length: 2 * spec.terms.ttl, renewed: began, ended: None });
             }
             (Request::Renew(id), Ok(Response::Renewed(session))) => {
-                if let Some(life) = self.sessions.get_mut(id).filter(|life| life.index <= frontier) {
+                if let Some(life) = ledger.sessions.get_mut(id).filter(|life| life.index <= frontier) {
                     match session {
                         Some(_) => life.renewed = life.renewed.max(began),
                         None => life.ended = life.ended.or(Some(now)),
@@ -178,23 +230,24 @@ impl Locks {
     /// # Errors
     ///
     /// Another member had a different one there, a session has ended too early, or a failed write has replaced a newer one.
-    pub fn check_state(&mut self, Image { progress, keyspace }: &Image, now: Instant) -> Verdict {
+    pub fn check_state(&mut self, history: History, Image { progress, keyspace }: &Image, now: Instant) -> Verdict {
         let (index, hash) = (progress.position().index(), progress.position().hash());
-        match self.states.get(&index).filter(|(of, _)| *of == hash) {
+        let ledger = self.ledgers.entry(history).or_default();
+        match ledger.states.get(&index).filter(|(of, _)| *of == hash) {
             Some((_, known)) if known == keyspace => return Ok(()),
             Some(_) => return Err(format!("state equivalence: the keyspaces at #{index} differ")),
-            None => self.states.insert(index, (hash, keyspace.clone())),
+            None => ledger.states.insert(index, (hash, keyspace.clone())),
         };
         for lock in keyspace.read(&Query::Locks).locks.into_iter().filter(|lock| lock.is_revoked) {
-            self.revocations += u64::from(!self.revoked.contains_key(&lock.token));
-            self.revoked.entry(lock.token).or_insert(now + lock.terms.ttl + lock.terms.delay);
+            self.revocations += u64::from(!ledger.revoked.contains_key(&lock.token));
+            ledger.revoked.entry(lock.token).or_insert(now + lock.terms.ttl + lock.terms.delay);
         }
-        for (id, life) in &mut self.sessions {
+        for (id, life) in &mut ledger.sessions {
             life.ended = life.ended.or((life.index <= index && keyspace.session(*id).is_none()).then_some(now));
             life.check()?;
         }
         for item in keyspace.read(&Query::Tree(String::new())).items {
-            let Some((failed, written)) = self.failed.get(&item.value).zip(self.written.get(&item.key)) else {
+            let Some((failed, written)) = self.failed.get(&item.value).zip(ledger.written.get(&item.key)) else {
                 continue;
             };
             if written.iter().any(|(began, index)| failed < began && *index < item.modify_index()) {
@@ -202,13 +255,6 @@ impl Locks {
             }
         }
         Ok(())
-    }
-
-    /// Forgets what a takeover may undo.
-    pub fn note_disaster(&mut self) {
-        (self.sessions, self.written, self.states) = Default::default();
-        self.revoked.clear();
-        self.requests.values_mut().for_each(|(.., frontier)| *frontier = 0);
     }
 }
 

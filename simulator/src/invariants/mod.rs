@@ -32,6 +32,10 @@
 //! | reunion | members that could reach each other for 30 s are one group | [`reunion`] |
 //! | exclusive lease | no two members of one history hold the lease at once | `sim/observer/mod.rs` |
 //! | service guarantees | with fixed voters: single foundation, fixed quorum, exclusive job, guarded job, growing tokens, linearizable reads, state equivalence, safe saving, safe trimming | [`services`] |
+//! | confined writes | with fixed voters, no history confirms a write that was made or confirmed in another | [`writes`] |
+//! | merged chat | the history that wins gets all chat that its members have confirmed elsewhere | [`merged_chat`] |
+//! | resting lead | the lead does not go back and forth between histories that meet | [`resting_lead`] |
+//! | separate restores | no entry or fact passes between a restored group and any other | [`restores`] |
 //! | growing epochs | epochs never go back | [`epochs`] |
 //! | election safety | one leader per epoch | [`leaders`] |
 //! | unique roster | names and ranks are unique among the admitted; a version of the roster is one roster | [`rosters`] |
@@ -94,6 +98,7 @@ pub mod eligible;
 pub mod epochs;
 pub mod equivalence;
 pub mod fences;
+mod floor;
 #[cfg(test)]
 mod forged;
 pub mod histories;
@@ -104,6 +109,7 @@ pub mod locks;
 pub mod logs;
 pub mod lost;
 pub mod mailbox;
+pub mod merged_chat;
 pub mod names;
 pub mod once;
 mod outputs;
@@ -114,6 +120,8 @@ pub mod proposals;
 pub mod removals;
 pub mod requests;
 pub mod rest;
+pub mod resting_lead;
+pub mod restores;
 pub mod retractions;
 pub mod reunion;
 pub mod revocations;
@@ -126,12 +134,13 @@ pub mod spread;
 pub mod tables;
 pub mod voters;
 pub mod work;
+pub mod writes;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use group::{Event, Group, Proposal, ProposalState};
-use history::Index;
+use history::{Index, Regime};
 use overlay::{Incarnation, Overlay, PeerId};
 
 use self::convergence::Stand;
@@ -139,6 +148,9 @@ pub use self::coverage::Coverage;
 
 /// The outcome for a rule: an error says how it is broken.
 pub type Verdict = Result<(), String>;
+
+/// The history of a log, or `None` while the log is blank.
+pub type History = Option<Regime<PeerId>>;
 
 /// The longest time for an answer: five seconds, and the lateness of timers.
 const ANSWERED: Duration = Duration::from_millis(5100);
@@ -223,6 +235,16 @@ pub struct Invariants {
     pub copies: copies::Copies,
     /// Fences.
     pub fences: fences::Fences,
+    /// The history to which each write belongs.
+    pub writes: writes::Writes,
+    /// The chat that must survive a merge.
+    pub merged_chat: merged_chat::MergedChat,
+    /// Changes of leader while histories meet.
+    pub resting_lead: resting_lead::RestingLead,
+    /// Restored groups.
+    pub restores: restores::Restores,
+    /// The histories that services have been seen in.
+    begun: BTreeSet<History>,
     /// The processes that lead, and are of a history that another is to stand before.
     outranked: BTreeSet<u32>,
     /// True if anybody's log has its beginning no longer in memory.
@@ -279,6 +301,14 @@ impl Invariants {
         self.owners.note_user(user, home);
     }
 
+    /// Notes the history of a process with fixed voters, before anything that it does there.
+    pub fn note_history(&mut self, history: History) {
+        if self.begun.insert(history) {
+            self.services.note_begun(history);
+            self.locks.note_begun(history);
+        }
+    }
+
     /// Looks at a process after a step.
     ///
     /// # Errors
@@ -300,6 +330,10 @@ impl Invariants {
         self.look_for_leaps(run, group, now);
         let log = group.history().log();
         self.logs.look(run, log, &mut self.coverage, now)?;
+        self.writes.look(run, group)?;
+        if log.fixed_voters().is_some() && log.meets_others() {
+            self.resting_lead.note(run, group.believes_to_lead(), now)?;
+        }
         self.fences.note_seen(run, log.seen(), now);
         let decided_hash = |index: Index| log.hash_at(index.number()).filter(|_| index.number() <= log.decided());
         self.in_place.look(run, log.regime(), decided_hash);

@@ -167,6 +167,9 @@ impl Invariants {
                 let place = log.hash_at(index.number()).map(|hash| Place { index: *index, hash, regime });
                 self.in_place.note_confirmed(run, *id, place)?;
                 self.logs.causes.note_confirmed(run, *id, regime);
+                if log.fixed_voters().is_some() {
+                    self.merged_chat.note_confirmed(log.me(), *id);
+                }
             }
             Event::Unconfirmed { id, was } => {
                 *self.unconfirmed.entry(run).or_default() += 1;

@@ -1,4 +1,7 @@
 //! What a group with fixed voters promises to services.
+//!
+//! After a takeover or a restore, the old history may go on beside the new one. Each has its own job and its own quorum,
+//! but the tokens of the new one must exceed all that were issued before it began.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,34 +13,26 @@ use group::Lease;
 use history::{Ballot, Entry, Index, Lineage, Log, MessageId, Regime};
 use overlay::PeerId;
 
-use super::Verdict;
+use super::floor::Floor;
+use super::{History, Verdict};
 
 /// What has happened in such a group.
 #[derive(Debug, Default)]
 pub struct Services {
     foundation: Option<Regime<PeerId>>,
-    /// The token of the latest job, and the time until which it may run.
-    job: Option<(Ballot<PeerId>, Instant)>,
-    /// True if that job has failed, so that it may start again under the same lease.
-    may_restart: bool,
+    /// The latest job of each history. A new history starts with the greatest token of all.
+    latest_jobs: BTreeMap<History, Job>,
     /// The confirmed entries of the application, by index and history.
     entries: BTreeMap<(u64, Option<Regime<PeerId>>), MessageId>,
     /// The last fold of those entries, with its index and history, so that the next check goes on from there.
     last_fold: Cell<(u64, Option<Regime<PeerId>>, u64)>,
-    /// The history and the index of the last entry that any member has confirmed.
-    frontier: Option<(Regime<PeerId>, u64)>,
-    /// That entry, unless its history has lost a majority of the disks.
-    latest: Option<Arc<Entry<PeerId>>>,
-    /// The number of voters that confirmed it.
-    deciders: usize,
-    /// The last index that each reverted disk had stored. Its votes up to there may still be on their way.
-    reverted: BTreeMap<PeerId, u64>,
-    /// The number of voters after it.
-    voters: Option<usize>,
+    floors: BTreeMap<History, Floor>,
+    /// The history of each member's accepted log, and the greatest length that the log has had there.
+    accepted: BTreeMap<PeerId, (History, u64)>,
     /// The numbers of voters that somebody has asked for.
     requested: BTreeSet<usize>,
-    /// The least index that each open read must get, with its history.
-    reads: BTreeMap<u64, (Regime<PeerId>, u64)>,
+    /// The least index that each open read must get, by the history that answers it.
+    reads: BTreeMap<u64, BTreeMap<History, u64>>,
     /// The number of jobs that have begun.
     pub jobs: u64,
     /// The number of times that a member took another's state.
@@ -46,6 +41,15 @@ pub struct Services {
     pub saves: u64,
     /// The number of times that a disk deleted a prefix of its log.
     pub trims: u64,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Job {
+    token: Ballot<PeerId>,
+    /// The time until which it may run, or `None` if it runs in another history that may still have a quorum.
+    until: Option<Instant>,
+    /// True if it has failed, so that it may start again under the same lease.
+    may_restart: bool,
 }
 
 /// Returns the state after one more entry.
@@ -68,36 +72,48 @@ impl Services {
         Ok(())
     }
 
-    /// Notes the last entry that a member has confirmed, and the number of `voters` after it.
-    pub fn note_confirmed(&mut self, regime: Regime<PeerId>, index: u64, entry: Arc<Entry<PeerId>>, voters: usize) {
-        if self.frontier < Some((regime, index)) {
-            // The previous voters confirm a configuration.
-            let before = self.voters.replace(voters).filter(|_| matches!(*entry, Entry::Config(_)));
-            self.deciders = before.unwrap_or(voters);
-            (self.frontier, self.latest) = (Some((regime, index)), Some(entry));
+    /// Notes that a history has begun.
+    pub fn note_begun(&mut self, history: History) {
+        if let Some((before, job)) = self.latest_jobs.iter().max_by_key(|(_, job)| job.token) {
+            let until = job.until.filter(|_| self.floors.get(before).is_some_and(Floor::is_lost));
+            self.latest_jobs.insert(history, Job { token: job.token, until, may_restart: false });
         }
+    }
+
+    /// Notes the history and the length of a member's accepted log.
+    pub fn note_accepted(&mut self, id: PeerId, history: History, len: u64) {
+        let (before, longest) = self.accepted.entry(id).or_default();
+        if *before != history {
+            self.floors.entry(*before).or_default().note_dropped(id, std::mem::take(longest));
+            *before = history;
+        }
+        *longest = len.max(*longest);
+    }
+
+    /// Notes the last entry that a member has confirmed, and the number of `voters` after it.
+    pub fn note_confirmed(&mut self, history: History, index: u64, entry: Arc<Entry<PeerId>>, voters: usize) {
+        self.floors.entry(history).or_default().note_confirmed(index, entry, voters);
     }
 
     /// Notes that a majority of the disks is lost, so the fixed quorum says nothing about entries until a takeover.
     pub fn note_disaster(&mut self) {
-        (self.frontier, self.latest) = (self.frontier.map(|(regime, _)| (regime, u64::MAX)), None);
+        self.floors.values_mut().for_each(Floor::note_disaster);
     }
 
     /// Notes that a disk with a log of this length has lost its latest commits.
     pub fn note_reverted(&mut self, id: PeerId, len: u64) {
-        // A disk may be reverted again before it has caught up.
-        let stored = self.reverted.entry(id).or_default();
-        *stored = len.max(*stored);
+        let (history, _) = self.accepted.get(&id).copied().unwrap_or_default();
+        self.floors.entry(history).or_default().note_dropped(id, len);
     }
 
-    /// Returns the index of the last entry that any member has confirmed, and that entry.
-    pub fn latest(&self) -> Option<(u64, &Entry<PeerId>)> {
-        self.frontier.map(|(_, index)| index).zip(self.latest.as_deref())
+    /// Returns the index of the last entry that any member has confirmed in a history, and that entry.
+    pub fn latest(&self, history: History) -> Option<(u64, &Entry<PeerId>)> {
+        self.floors.get(&history)?.latest()
     }
 
-    /// Returns the number of voters after that entry.
+    /// Returns the number of voters in the newest history.
     pub fn voters(&self) -> Option<usize> {
-        self.voters
+        self.floors.values().rev().find_map(|floor| floor.voters)
     }
 
     /// Notes that somebody asks for this number of voters.
@@ -111,15 +127,11 @@ impl Services {
     /// # Errors
     ///
     /// Either is not so.
-    pub fn check_floor(&self, founders: usize, voters: usize, disks: Option<usize>) -> Verdict {
+    pub fn check_floor(&self, history: History, founders: usize, voters: usize, disks: Option<usize>) -> Verdict {
         if voters != founders && !self.requested.contains(&voters) {
             return Err(format!("fixed quorum: there are {voters} voters, which nobody asked for"));
         }
-        let lost = self.reverted.values().filter(|len| self.frontier.is_some_and(|(_, index)| index <= **len)).count();
-        match disks.filter(|disks| 2 * (disks + lost) <= self.deciders) {
-            Some(disks) => Err(format!("fixed quorum: the latest state is on {disks} disks of {}", self.deciders)),
-            None => Ok(()),
-        }
+        self.floors.get(&history).zip(disks).map_or(Ok(()), |(floor, disks)| floor.check(disks))
     }
 
     /// Exclusive job and growing tokens: a job begins after the last has ended, and has a greater token.
@@ -127,14 +139,13 @@ impl Services {
     /// # Errors
     ///
     /// It does not.
-    pub fn note_job(&mut self, token: Ballot<PeerId>, until: Instant, now: Instant) -> Verdict {
+    pub fn note_job(&mut self, history: History, token: Ballot<PeerId>, until: Instant, now: Instant) -> Verdict {
         self.jobs += 1;
-        let may_restart = std::mem::take(&mut self.may_restart);
-        match self.job.replace((token, until)) {
-            Some((_, ends)) if now < ends => {
+        match self.latest_jobs.insert(history, Job { token, until: Some(until), may_restart: false }) {
+            Some(Job { until: Some(ends), .. }) if now < ends => {
                 Err(format!("exclusive job: a job begins {:?} before the last ends", ends - now))
             }
-            Some((earlier, _)) if token < earlier || token == earlier && !may_restart => {
+            Some(Job { token: earlier, may_restart, .. }) if token < earlier || token == earlier && !may_restart => {
                 Err(format!("growing tokens: the token {token:?} follows {earlier:?}"))
             }
             _ => Ok(()),
@@ -155,7 +166,8 @@ impl Services {
 
     /// Notes that a linearizable read begins.
     pub fn note_read(&mut self, request: u64) {
-        self.reads.extend(self.frontier.filter(|_| self.latest.is_some()).map(|frontier| (request, frontier)));
+        let least = self.floors.iter().filter_map(|(history, floor)| Some((*history, floor.latest()?.0)));
+        self.reads.insert(request, least.collect());
     }
 
     /// Linearizable reads: a read waits for every entry that was confirmed anywhere when it began.
@@ -164,8 +176,8 @@ impl Services {
     ///
     /// Its index is less, within the same history.
     pub fn check_read(&mut self, request: u64, history: Option<Regime<PeerId>>, index: u64) -> Verdict {
-        match self.reads.remove(&request) {
-            Some((regime, least)) if Some(regime) == history && index < least => {
+        match self.reads.remove(&request).and_then(|mut least| least.remove(&history)) {
+            Some(least) if index < least => {
                 Err(format!("linearizable reads: a read gets #{index}, and #{least} was confirmed before it began"))
             }
             _ => Ok(()),
@@ -174,14 +186,19 @@ impl Services {
 
     /// Notes that a job may run longer, or has ended earlier.
     pub fn note_end(&mut self, token: Ballot<PeerId>, until: Instant) {
-        self.job.iter_mut().filter(|(of, _)| *of == token).for_each(|job| job.1 = until);
+        self.jobs_with(token).for_each(|job| job.until = Some(until));
     }
 
     /// Notes that a job has ended by itself.
     pub fn note_failure(&mut self, token: Ballot<PeerId>, now: Instant) {
-        if let Some((_, until)) = self.job.as_mut().filter(|(of, _)| *of == token) {
-            (*until, self.may_restart) = (now.min(*until), true);
+        for job in self.jobs_with(token) {
+            job.until = job.until.min(Some(now));
+            job.may_restart = true;
         }
+    }
+
+    fn jobs_with(&mut self, token: Ballot<PeerId>) -> impl Iterator<Item = &mut Job> {
+        self.latest_jobs.values_mut().filter(move |job| job.token == token && job.until.is_some())
     }
 
     /// Notes an entry that some member has reported as confirmed.
@@ -194,8 +211,8 @@ impl Services {
 
     /// Notes the entries that a sole voter confirms as it starts, for which it has no events.
     pub fn note_restored(&mut self, log: &Log<PeerId>) {
-        let Some((_, known)) = self.frontier.filter(|_| self.voters == Some(1)) else { return };
-        for index in (known + 1..=log.decided()).filter_map(Index::new) {
+        let Some(floor) = self.floors.get(&log.regime()).filter(|floor| floor.voters == Some(1)) else { return };
+        for index in (floor.index + 1..=log.decided()).filter_map(Index::new) {
             if let Some(Entry::Line(say)) = log.get(index).as_deref()
                 && group::own_entry(index, say).is_some()
             {

@@ -61,4 +61,5 @@ pub use self::scale::{Messages, Scale};
 pub use self::timing::{HEARTBEAT, TIMEOUT};
 pub use self::world::World;
 pub use self::world::damage::{DiskImage, Evidence};
+pub use self::world::histories::Backup;
 pub use crate::workload::{Health, Probe, Program, Workload};

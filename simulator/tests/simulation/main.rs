@@ -7,6 +7,7 @@ mod costs;
 mod disks;
 mod extra_copies;
 mod files;
+mod histories;
 mod hostile;
 mod laptops;
 mod large;

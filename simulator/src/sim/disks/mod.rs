@@ -63,6 +63,16 @@ impl Disks {
         self.contents(peer)
     }
 
+    /// Gives a new peer a disk with these contents.
+    pub(super) fn insert(&mut self, peer: PeerId, contents: Contents) {
+        self.disks.insert(peer, Disk { contents, ..Disk::default() });
+    }
+
+    /// Returns the peers whose disks have a charter.
+    pub(super) fn chartered(&self) -> impl Iterator<Item = PeerId> {
+        self.disks.iter().filter(|(_, disk)| disk.contents.charter.is_some()).map(|(peer, _)| *peer)
+    }
+
     pub(super) fn get_mut(&mut self, peer: PeerId) -> Option<&mut Disk> {
         self.disks.get_mut(&peer)
     }

@@ -32,7 +32,7 @@ const RUN_TIME: Range<Duration> = Duration::ZERO..Duration::from_secs(2);
 impl Driver<'_> {
     /// Tells a process that is not a member yet who answers at the founders' addresses. Returns true if that is news.
     pub(super) fn list_founders(&mut self) -> bool {
-        let Some(founders) = self.others.founders().filter(|_| !self.group().is_member()) else { return false };
+        let Some(founders) = self.others.list(self.host()).filter(|_| !self.group().is_member()) else { return false };
         let (me, peering) = (self.process.info.id, &self.process.peering);
         let found = |at: HostId| if at == self.host() { Some(me) } else { peering.found_at(&at.address()) };
         let listed: Vec<_> = founders.iter().map(|at| (at.address(), found(*at))).collect();
@@ -68,6 +68,9 @@ impl Driver<'_> {
             let (history, now) = (self.group().history().log().regime(), self.scheduler.skewed(0).wall);
             let is_first = self.invariants().claims.note_won(history, key, (claim, id), now);
             self.check(is_first);
+            let log = self.process.group().history().log();
+            let is_new = self.observer.invariants_mut().claims.note_place(key, claim, log.lineage(), log.decided());
+            self.check(is_new);
             self.process.member_mut().begin_run(claim);
             let ends = [None, Some(RunState::Lost), Some(RunState::Finished(claim as u8))];
             let (end, takes) = (ends[usize::from(self.scheduler.random::<u8>()) % 3], self.scheduler.between(RUN_TIME));

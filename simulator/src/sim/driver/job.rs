@@ -30,7 +30,8 @@ impl Driver<'_> {
         let token = if by_clock { Ballot { round: now.wall.as_millis(), ..ballot } } else { ballot };
         self.process.application.job = Some(Job { ballot, token, until, began: now.instant });
         self.log(format_args!("{} runs the job", self.host()));
-        let is_alone = self.invariants().services.note_job(token, until + STOPPING, now.instant);
+        let history = self.history();
+        let is_alone = self.invariants().services.note_job(history, token, until + STOPPING, now.instant);
         self.check(is_alone);
         if let Health::Fails(after) = self.workload().health {
             self.input_after(after, Input::JobFails(now.instant));

@@ -8,6 +8,7 @@ use member::locks::{LockError, LockEvent, LockOptions, Request, Response};
 use overlay::PeerId;
 
 use super::Driver;
+use crate::invariants::History;
 use crate::sim::event::Input;
 use crate::sim::mutations::Mutation;
 use crate::sim::processes::{LockedJob, STOPPING};
@@ -47,6 +48,7 @@ impl Driver<'_> {
     }
 
     pub(super) fn handle_lock(&mut self, request: u64, event: &LockEvent) {
+        let history = self.history();
         let handle = self.process.member().lock_handle(request).map(|(handle, terms)| (handle, terms.ttl));
         let (now, Some(job)) = (self.scheduler.now(), self.process.application.locked.get_mut(&request)) else {
             return;
@@ -55,19 +57,19 @@ impl Driver<'_> {
         let (verdict, ends_after) = match (event, job.granted) {
             (&LockEvent::Granted(token, until), Some((before, _))) => {
                 job.granted = Some((token, until + STOPPING));
-                (locks.note_resumed(&job.name, before, token, until + STOPPING, now), Some(job.takes))
+                (locks.note_resumed(history, &job.name, before, token, until + STOPPING, now), Some(job.takes))
             }
             (LockEvent::Failed(LockError::Refused(Refusal::SessionsFull)), _) => {
-                (locks.note_crowded_out(&job.name), Some(Duration::ZERO))
+                (locks.note_crowded_out(history, &job.name), Some(Duration::ZERO))
             }
             (&LockEvent::Granted(token, until), None) => {
                 job.handle = handle;
                 job.granted = Some((token, until + STOPPING));
-                (locks.note_granted(&job.name, token, until + STOPPING, now), Some(job.takes))
+                (locks.note_granted(history, &job.name, token, until + STOPPING, now), Some(job.takes))
             }
             (&LockEvent::Extended(until), Some((token, _))) => {
                 job.granted = Some((token, until + STOPPING));
-                (locks.note_end(&job.name, token, until + STOPPING, now), None)
+                (locks.note_extended(history, &job.name, token, until + STOPPING, now), None)
             }
             (LockEvent::Lost | LockEvent::Failed(_), Some(_)) => {
                 job.handle = None;
@@ -86,8 +88,7 @@ impl Driver<'_> {
         let (now, Some(job)) = (self.scheduler.now(), self.process.application.locked.remove(&request)) else { return };
         let has_stopped = self.scheduler.chance(0.9);
         if let Some((token, killed_at)) = job.granted.filter(|_| has_stopped) {
-            let verdict = self.invariants().locks.note_end(&job.name, token, killed_at.min(now), now);
-            self.check(verdict);
+            self.invariants().locks.note_stopped(&job.name, token, killed_at.min(now));
         }
         self.step_member(|member, now| member.unlock(request, has_stopped, now));
     }
@@ -108,13 +109,23 @@ impl Driver<'_> {
     pub(super) fn handle_response(&mut self, number: u64, answer: &Result<Response, LockError>) -> bool {
         let index = self.process.member().keyspace().map_or(0, |image| image.progress.position().index());
         let now = self.scheduler.now();
-        let request =
-            self.invariants().locks.note_answer(number, answer, index, now).unwrap_or_else(|what| self.fail(&what));
+        let history = if matches!(answer, Ok(Response::Renewed(_))) { self.renewing_history() } else { self.history() };
+        let request = self
+            .invariants()
+            .locks
+            .note_answer(history, number, answer, index, now)
+            .unwrap_or_else(|what| self.fail(&what));
         if answer.is_err() && self.mutations.has(&Mutation::RepeatedWrites) {
             self.invariants().locks.note_request(number | REPEATED, request.clone(), now);
             self.call_member(|member, now| member.ask_keyspace(number | REPEATED, request, now));
         }
         number < REPEATED
+    }
+
+    /// Returns the history that answers renewals. It is the leader's, which may be a takeover ahead of this member's.
+    fn renewing_history(&self) -> History {
+        let leader = self.group().leader().and_then(|leader| self.others.iter().find(|it| it.info.id == leader.id));
+        leader.unwrap_or(self.process).group().history().log().regime()
     }
 
     pub(super) fn send_renewal(&mut self, mut to: PeerId, content: &[u8]) {

@@ -32,7 +32,7 @@ use super::processes::{Process, Processes};
 use super::scheduler::Scheduler;
 use super::timing::LATE;
 use crate::invariants::authors::Said;
-use crate::invariants::{Invariants, Verdict, bounds};
+use crate::invariants::{History, Invariants, Verdict, bounds};
 
 /// One process with its environment, for the length of one event.
 pub(crate) struct Driver<'a> {
@@ -338,7 +338,8 @@ impl Driver<'_> {
 
     /// Tells the invariants that this process has sent a message, before any output about it.
     pub(super) fn note_said(&mut self, id: MessageId, said: Said) {
-        let members = self.everyone().filter(|process| process.group().is_member());
+        let is_fellow = |group: &Group| group.is_member() && group.charter() == self.group().charter();
+        let members = self.everyone().filter(|process| is_fellow(process.group()));
         let members: Vec<_> = members.map(|process| process.pid.run).collect();
         let invariants = self.observer.invariants_mut();
         invariants.authors.note_said(id, said);
@@ -390,6 +391,13 @@ impl Driver<'_> {
 
     pub(super) fn group(&self) -> &Group {
         self.process.group()
+    }
+
+    /// Returns the history of the process, which the invariants may not have heard of before this step.
+    fn history(&mut self) -> History {
+        let history = self.group().history().log().regime();
+        self.invariants().note_history(history);
+        history
     }
 
     pub(super) fn host(&self) -> HostId {

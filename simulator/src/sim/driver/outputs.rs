@@ -27,7 +27,7 @@ impl Driver<'_> {
             Output::Send(to, chat::TAG_LATER_FACTS, content) => return self.send_later_facts(&to, content),
             Output::Send(to, tag, content) => return self.send_envelope(&to, tag, &content),
             Output::Duty(Duty::Store(charter)) => return self.submit(Job::Charter(charter)),
-            Output::Duty(Duty::Refuse(peers)) => return self.process.peering.set_foreign(peers, self.scheduler.now()),
+            Output::Duty(Duty::Refuse(peers)) => return self.refuse(peers),
             Output::Duty(Duty::RefuseOlder | Duty::RequireLevel3) => return,
             Output::Duty(Duty::StoreWitness { record, is_urgent }) => {
                 self.submit(Job::Witness(record));

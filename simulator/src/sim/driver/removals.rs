@@ -1,4 +1,4 @@
-//! Shows the observer where content goes once a member knows of a removal.
+//! Shows the observer where content goes once a member knows of a removal, or a backup has been restored.
 
 use bytes::Bytes;
 use overlay::PeerId;
@@ -27,14 +27,23 @@ const CONTENT: [&str; 13] = [
 /// The same for the group's envelopes, which share one kind: offers, and private messages that have waited.
 const CONTENT_TAGS: [u16; 2] = [3, 7];
 
+fn has_content(frame: &Frame) -> bool {
+    let has_tag = |tag| frame.bytes.starts_with(&group::extension::header(tag));
+    CONTENT.contains(&frame.kind) || CONTENT_TAGS.into_iter().any(has_tag)
+}
+
 impl Driver<'_> {
     pub(super) fn watch_frame(&mut self, to: &[PeerId], frame: &Frame) {
+        if self.invariants().restores.has_any() && has_content(frame) {
+            let me = self.process.info.id;
+            let verdict = to.iter().try_for_each(|peer| self.invariants().restores.note_sent(frame.kind, me, *peer));
+            self.check(verdict);
+        }
         if self.group().register().is_blank() {
             return;
         }
-        let has_tag = |tag| frame.bytes.starts_with(&group::extension::header(tag));
         for &peer in to {
-            if CONTENT.contains(&frame.kind) || CONTENT_TAGS.into_iter().any(has_tag) {
+            if has_content(frame) {
                 self.check_passing(frame.kind, peer);
             } else if frame.kind == "Have" && self.mutations.has(&Mutation::AssumedRosters) {
                 self.echo(peer, frame.bytes.clone());

@@ -280,13 +280,24 @@ impl Driver<'_> {
 
     /// Bans peers from the mesh, and closes the links to them.
     pub(super) fn bar(&mut self, peers: BTreeSet<PeerId>) {
-        let (now, Process { peering, overlay, links, .. }) = (self.scheduler.now(), &mut *self.process);
+        let (now, Process { peering, overlay, .. }) = (self.scheduler.now(), &mut *self.process);
         // The other members hear of it a moment later, and can reach the banned peers until then.
         self.network.note_topology_change(now);
         peering.set_barred(peers.clone(), now);
         overlay.set_barred(peers, now);
-        let banned: Vec<_> = links.iter().filter_map(|(id, end)| Some((*end, peering.end_of(*id)?))).collect();
-        banned.into_iter().for_each(|(end, why)| self.close(end, why));
+        self.close_refused_links();
+    }
+
+    /// Refuses the peers of other groups, and closes the links to them.
+    pub(super) fn refuse(&mut self, peers: BTreeSet<PeerId>) {
+        self.process.peering.set_foreign(peers, self.scheduler.now());
+        self.close_refused_links();
+    }
+
+    fn close_refused_links(&mut self) {
+        let Process { peering, links, .. } = &*self.process;
+        let refused: Vec<_> = links.iter().filter_map(|(id, end)| Some((*end, peering.end_of(*id)?))).collect();
+        refused.into_iter().for_each(|(end, why)| self.close(end, why));
     }
 
     /// Closes all connections of a process that has exited.

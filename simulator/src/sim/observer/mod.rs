@@ -92,7 +92,8 @@ impl Observer {
         }
         let is_current = |image: &&Image| !image.progress.position().has_diverged(group.history().log());
         if let Some(image) = process.member().keyspace().filter(is_current) {
-            self.invariants.locks.check_state(image, now)?;
+            let history = group.history().log().lineage().at(image.progress.position().index());
+            self.invariants.locks.check_state(history, image, now)?;
         }
         self.invariants.look(&Look { run, group, overlay: &process.overlay }, now)
     }
@@ -111,19 +112,23 @@ impl Observer {
     /// Checks single foundation and fixed quorum after a step, if the voters are fixed.
     pub(super) fn check_voters(&mut self, process: &Process, others: &Processes, disks: &Disks) -> Verdict {
         let Some(fixed) = others.founders().map(<[_]>::len) else { return Ok(()) };
-        let (log, services) = (process.group().history().log(), &mut self.invariants.services);
+        let log = process.group().history().log();
+        self.invariants.note_history(log.regime());
+        let services = &mut self.invariants.services;
+        services.note_accepted(log.me(), log.accepted_regime(), log.accepted_len());
         let Some((regime, (_, config))) = log.regime().zip(log.config()) else { return Ok(()) };
         // The first entry follows from the initial configuration alone, and a snapshot has none.
         if let Some(index) = history::Index::new(log.decided()).filter(|index| index.number() > 1)
             && let Some(entry) = log.get(index)
         {
-            services.note_confirmed(regime, index.number(), entry, config.voters.len());
+            services.note_confirmed(log.regime(), index.number(), entry, config.voters.len());
         }
         let origin = others.state_origin(process);
-        let holders = |(index, entry)| disks.all().filter(|disk| disk.gives_state_at(index, entry, origin)).count();
-        let holders = services.latest().map(holders);
+        let holders =
+            |(index, entry)| disks.all().filter(|disk| disk.gives_state_at(log, index, entry, origin)).count();
+        let holders = services.latest(log.regime()).map(holders);
         services.note_history(regime)?;
-        services.check_floor(fixed, config.voters.len(), holders)?;
+        services.check_floor(log.regime(), fixed, config.voters.len(), holders)?;
         services.voters().map_or(Ok(()), |count| self.invariants.voters.note_confirmed(count))
     }
 

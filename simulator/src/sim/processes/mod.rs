@@ -35,7 +35,7 @@ pub(crate) struct Processes {
     pub(super) keeps_whole_log: bool,
     /// How much of the log new processes keep in memory.
     memory: Memory,
-    /// The hosts that every process lists, if the voters are fixed.
+    /// The hosts that a process lists by default, if the voters are fixed.
     founders: Option<Vec<HostId>>,
     /// True if new processes replace lost copies of files.
     pub(super) repairs_files: bool,
@@ -53,6 +53,8 @@ struct Host {
     /// The identity of the last of them.
     last: Option<(PeerId, Incarnation)>,
     workload: Workload,
+    /// The hosts that it lists instead of the founders.
+    list: Option<Vec<HostId>>,
     /// The jobs under named locks that have outlived the last process, by their requests.
     survivors: BTreeMap<u64, LockedJob>,
 }
@@ -69,6 +71,17 @@ impl Processes {
 
     pub(super) fn set_founders(&mut self, founders: Vec<HostId>) {
         self.founders = Some(founders);
+    }
+
+    pub(super) fn set_list(&mut self, host: HostId, list: Vec<HostId>) {
+        self.hosts[host.index()].list = Some(list);
+    }
+
+    /// Gives a host the identity of a member that has never run, and stops the holders of locks there.
+    pub(super) fn install(&mut self, host: HostId, id: PeerId) {
+        let host = &mut self.hosts[host.index()];
+        host.last = Some((id, Incarnation(0)));
+        host.survivors.clear();
     }
 
     pub(super) fn set_powered(&mut self, host: HostId, is_powered: bool) {
@@ -188,6 +201,11 @@ impl Processes {
 
     pub(super) fn founders(&self) -> Option<&[HostId]> {
         self.founders.as_deref()
+    }
+
+    /// Returns the hosts that a host lists, if the voters are fixed.
+    pub(super) fn list(&self, host: HostId) -> Option<&[HostId]> {
+        self.hosts[host.index()].list.as_deref().or(self.founders())
     }
 
     /// Returns the first index that can matter to the replicated state, as far as a process knows.

@@ -25,7 +25,7 @@ impl World {
 
     /// Starts a fixed voter as a service manager would, with the host's last disk or an empty one.
     pub fn serve(&mut self, host: HostId, identity: Identity, priority: u16) {
-        let Some(founders) = self.processes.founders() else { return };
+        let Some(founders) = self.processes.list(host) else { return };
         let founds = identity == Identity::Lost && self.mutations.has(&Mutation::FreeFounding);
         let start = Start { priority, ..Start::joining(host, if founds { &[] } else { founders }) };
         match self.processes.last_identity(host).filter(|_| identity == Identity::Kept) {
@@ -83,7 +83,6 @@ impl World {
     /// Cuts the power of a majority of the fixed voters. Their disks must never come back.
     pub fn lose_majority(&mut self, lost: &[HostId]) {
         self.observer.invariants_mut().services.note_disaster();
-        self.observer.invariants_mut().locks.note_disaster();
         lost.iter().for_each(|host| self.power_off(*host));
     }
 

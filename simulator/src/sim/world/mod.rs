@@ -3,6 +3,7 @@
 pub(super) mod damage;
 mod faults;
 mod files;
+pub(super) mod histories;
 mod hooks;
 mod laptops;
 mod load;

@@ -39,16 +39,16 @@ fn hold(world: &mut World, host: HostId, name: &str) {
     must(world, "the lock is granted", |world| grants < world.invariants().locks.grants);
 }
 
-fn put(key: &str, value: u64) -> Request {
+pub(crate) fn put(key: &str, value: u64) -> Request {
     let value = value.to_string().into();
     Request::Write(Operation::Put { key: key.into(), value, flags: 0, condition: Condition::Always })
 }
 
-fn session(number: u64) -> SessionId {
+pub(crate) fn session(number: u64) -> SessionId {
     SessionId(uuid::Uuid::from_u64_pair(0, number))
 }
 
-fn create(number: u64, ttl: Duration) -> Request {
+pub(crate) fn create(number: u64, ttl: Duration) -> Request {
     let terms = Terms { name: String::new(), member: String::new(), ttl, delay: ttl.min(Duration::from_secs(2)) };
     Request::Write(Operation::Create(session(number), SessionSpec { terms, deletes: number.is_multiple_of(2) }))
 }

@@ -1,5 +1,7 @@
 //! What a disk stores, and the jobs that read and change it.
 
+mod backup;
+
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -9,8 +11,8 @@ use group::body::Body;
 use group::service::{Charter, Level, Lineage, WitnessRecord};
 use group::{Group, Name, Recovered, Register, Restored};
 use history::{
-    Batch, DisplacedRead, Durable, Entries, Entry, Index, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op, Read,
-    Say, Session, Snapshot, Write,
+    Batch, DisplacedRead, Durable, Entries, Entry, Index, Log, MAX_MESSAGE_BYTES, MAX_MESSAGE_ENTRIES, MessageId, Op,
+    Read, Say, Session, Snapshot, Write,
 };
 use member::state::Outcome;
 use overlay::{Incarnation, PeerId};
@@ -113,10 +115,12 @@ impl Contents {
         }
     }
 
-    /// Returns true if the saved state and the kept entries give the state after `entry`, which is at `index`. The
-    /// state is empty before `origin`.
-    pub(crate) fn gives_state_at(&self, index: u64, entry: &Entry<PeerId>, origin: u64) -> bool {
-        let (saved, base) = (self.saved.index().max(self.log.base.min(origin - 1)), self.log.base);
+    /// Returns true if the saved state and the kept entries give the state after `entry`, which is at `index` in the
+    /// history of `log`. The state is empty before `origin`.
+    pub(crate) fn gives_state_at(&self, log: &Log<PeerId>, index: u64, entry: &Entry<PeerId>, origin: u64) -> bool {
+        let base = self.log.base;
+        let saved = if self.saved.progress.position().has_diverged(log) { 0 } else { self.saved.index() };
+        let saved = saved.max(base.min(origin - 1));
         let kept = || self.log.entries.get(index.checked_sub(base + 1)?);
         index <= saved || base <= saved && kept().is_some_and(|kept| *kept == *entry)
     }
@@ -125,7 +129,12 @@ impl Contents {
     pub(crate) fn has_message(&self, id: MessageId) -> bool {
         self.pool.contains_key(&id)
             || self.displaced().any(|say| say.id == id)
-            || self.log.entries.iter().any(|entry| matches!(&*entry, Entry::Line(say) if say.id == id))
+            || self.logged_lines().any(|logged| logged == id)
+    }
+
+    /// Returns the ids of the lines in the stored log.
+    pub(crate) fn logged_lines(&self) -> impl Iterator<Item = MessageId> {
+        self.log.entries.iter().filter_map(|entry| if let Entry::Line(say) = &*entry { Some(say.id) } else { None })
     }
 
     /// Records the start of a run.

@@ -1,0 +1,64 @@
+//! The part of a disk that goes into a backup. This mirrors `store::backup`.
+
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use chat::Record;
+use group::extension::is_chat;
+use history::{Durable, MessageId, RunningHash, Say};
+use overlay::PeerId;
+
+use super::Contents;
+
+impl Contents {
+    /// Returns the decided entries, the saved state, the facts and the unconfirmed chat, without identity or votes.
+    /// Returns `None` if the disk lacks the history or the state.
+    pub(crate) fn backup(&self) -> Option<Self> {
+        if self.log.decided == 0 || self.saved.index() < self.log.base {
+            return None;
+        }
+        let mut backup = Self { log: self.decided_log(), ..self.clone() };
+        backup.witness = Default::default();
+        backup.syncs = 0;
+        backup.last_run = None;
+        backup.lineage = Default::default();
+        backup.records.retain(|(kind, _), _| [Record::MESSAGE, Record::LATER].contains(&kind.as_str()));
+        backup.drop_pending_writes();
+        Some(backup)
+    }
+
+    /// Returns the running hash at the last stored entry.
+    pub(crate) fn last_hash(&self) -> RunningHash {
+        let start = self.log.start.as_ref().map(|snapshot| snapshot.hash).unwrap_or_default();
+        self.log.entries.iter().fold(start, |hash, entry| hash.then(&entry))
+    }
+
+    fn decided_log(&self) -> Durable<PeerId> {
+        let log = &self.log;
+        let decided = log.decided.max(log.snapshot.as_ref().map_or(0, |snapshot| snapshot.index));
+        Durable {
+            promised: log.accepted.filter(|ballot| ballot.regime != ballot.regime.unstamped()),
+            decided,
+            snapshot: log.snapshot.clone(),
+            base: log.base,
+            entries: log.entries.iter().take((decided - log.base) as usize).collect(),
+            start: log.start.clone(),
+            ..Durable::default()
+        }
+    }
+
+    /// A pool stops at a hole in a session, so the chat behind a dropped write is also saved as displaced.
+    fn drop_pending_writes(&mut self) {
+        let logged: BTreeSet<MessageId> = self.logged_lines().collect();
+        self.pool.retain(|id, _| !logged.contains(id));
+        let pending: Vec<Say> = self.pool.values().cloned().collect();
+        self.pool.retain(|_, say| is_chat(&say.body));
+        for session in pending.chunk_by(|one, next| one.id.session == next.id.session) {
+            let Some(last) = session.iter().rposition(|say| is_chat(&say.body)) else { continue };
+            for say in session[..=last].iter().skip_while(|say| is_chat(&say.body)) {
+                let body = if is_chat(&say.body) { say.body.clone() } else { Bytes::new() };
+                self.displaced.entry((say.lamport, say.id.session)).or_insert(Say { body, ..say.clone() });
+            }
+        }
+    }
+}

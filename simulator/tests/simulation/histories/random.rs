@@ -1,0 +1,226 @@
+//! An operator answers one or two disasters with a takeover or a restore, or runs a drill. Clients keep using every
+//! member, and the lost hosts return whenever they like.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use group::Memory;
+use rand::rngs::SmallRng;
+use rand::seq::{IndexedRandom as _, SliceRandom as _};
+use rand::{RngExt as _, SeedableRng as _};
+use simulator::sim::{Backup, HostId, Identity, Program, World};
+
+use super::clients::Clients;
+use super::{PATIENCE, SMALL_MEMORY, add_like, add_site, found_in, isolate, must_merge, open_laptop};
+use crate::services::{SECOND, STEP, play_all};
+
+#[test]
+fn old_writes_never_come_back_whatever_the_operator_does() {
+    let outcomes = play_all(&testkit::seeds("SIM", 1_500, 500), play);
+    let counts = [0, 1, 2, 3, 4, 5].map(|kind| outcomes.iter().map(|counts| counts[kind]).sum::<u64>());
+    println!("{} seeds: takeovers, restores, rollbacks, skips, grants and seconds: {counts:?}", outcomes.len());
+    assert!(outcomes.len() < 50 || counts.iter().all(|count| *count >= 10), "{counts:?}");
+}
+
+fn play(seed: u64) -> [u64; 6] {
+    let mut plan = Plan::new(seed);
+    let mut restores = 0;
+    for _ in 0..plan.pick(&[1, 1, 1, 1, 2]) {
+        plan.work(6);
+        plan.back_up();
+        plan.work(4);
+        if plan.backups.is_empty() || plan.dice.random_bool(0.7) {
+            plan.lose_majority();
+        } else {
+            plan.restore();
+            restores += 1;
+        }
+    }
+    plan.work(16);
+    plan.finish();
+    let coverage = plan.world.coverage();
+    let grants = plan.world.invariants().locks.grants;
+    [coverage.takeovers, restores, coverage.given_up, coverage.skips, grants, plan.world.elapsed().as_secs()]
+}
+
+struct Plan {
+    world: World,
+    dice: SmallRng,
+    clients: Clients,
+    /// The servers on which the operator relies at present.
+    site: Vec<HostId>,
+    laptop: Option<HostId>,
+    backups: Vec<Backup>,
+    /// When each absent host returns.
+    returns: BTreeMap<HostId, Duration>,
+    /// How many more members may crash in the middle of a merge.
+    crashes: u32,
+}
+
+impl Plan {
+    fn new(seed: u64) -> Self {
+        let mut dice = SmallRng::seed_from_u64(seed);
+        let mut world = World::new(seed);
+        world.fail_quietly();
+        world.set_memory(if dice.random() { SMALL_MEMORY } else { Memory::default() });
+        if dice.random() {
+            world.keep_whole_logs();
+        }
+        let site = found_in(&mut world, dice.random_bool(0.6));
+        let laptop = dice.random_bool(0.3).then(|| open_laptop(&mut world, site[0]));
+        let crashes = dice.random_range(0..3);
+        Self {
+            world,
+            dice,
+            clients: Clients::default(),
+            site,
+            laptop,
+            backups: Vec::new(),
+            returns: BTreeMap::new(),
+            crashes,
+        }
+    }
+
+    // The operator.
+
+    fn back_up(&mut self) {
+        self.site.shuffle(&mut self.dice);
+        self.backups.extend(self.world.back_up(self.site[0]));
+    }
+
+    /// Loses all servers but one, and takes over there.
+    fn lose_majority(&mut self) {
+        let lost = self.site.split_off(1);
+        self.lose(lost);
+        self.site = self.rebuild(self.site[0]);
+    }
+
+    /// Restores any backup: as a drill beside the live group, or after the loss of all servers.
+    fn restore(&mut self) {
+        let backup = self.backups.choose(&mut self.dice).expect("there is a backup").clone();
+        let is_drill = self.dice.random_bool(0.4);
+        let reuses_address = !is_drill && self.dice.random();
+        let host = if reuses_address { self.site.remove(0) } else { add_like(&mut self.world, self.site[0]) };
+        if !is_drill {
+            self.lose(self.site.clone());
+        }
+        self.world.restore(host, &backup);
+        let site = self.rebuild(host);
+        if !is_drill {
+            self.site = site;
+        }
+    }
+
+    /// Starts one or two blank servers beside `first`, and asks for takeovers until all have a quorum. Returns them.
+    fn rebuild(&mut self, first: HostId) -> Vec<HostId> {
+        let mut site = add_site(&mut self.world, first);
+        site.truncate(self.pick(&[2, 2, 2, 3]));
+        let program = self.pick(&[Program::Guard, Program::Guard, Program::None]);
+        for host in &site {
+            self.world.change_workload(*host, |workload| workload.program = program);
+            self.start(*host);
+        }
+        self.pass(SECOND);
+        let deadline = self.world.elapsed() + PATIENCE;
+        while self.world.elapsed() < deadline {
+            self.pass(SECOND / 2);
+            if site.iter().all(|host| self.world.group(*host).is_some_and(|group| group.has_quorum())) {
+                return site;
+            }
+            if let Some(leader) = self.world.leader_of(first) {
+                self.world.takeover(leader);
+            }
+        }
+        self.world.fail("the new site never gets a quorum")
+    }
+
+    /// Waits for all hosts to return. Those of the operator's group must then be in one history.
+    fn finish(&mut self) {
+        while !self.returns.is_empty() {
+            self.pass(STEP);
+        }
+        self.pass(SECOND / 2);
+        self.crashes = 0;
+        std::mem::take(&mut self.returns).into_keys().for_each(|host| self.start(host));
+        let charter = |host: HostId| self.world.group(host).and_then(|group| group.charter());
+        let mut members = self.world.running();
+        members.retain(|host| !self.site.contains(host) && charter(*host) == charter(self.site[0]));
+        members.extend(&self.site);
+        must_merge(&mut self.world, &members);
+    }
+
+    // The hosts.
+
+    /// Loses hosts in the middle of their writes: together behind a partition, or one by one.
+    fn lose(&mut self, mut hosts: Vec<HostId>) {
+        hosts.extend(self.laptop.filter(|_| self.dice.random_bool(0.7)));
+        hosts.shuffle(&mut self.dice);
+        let back_at = self.time_of_return();
+        let is_partition = self.dice.random_bool(0.4);
+        // Hosts that are about to die may first confirm what the survivor never hears of.
+        let cut = if is_partition { back_at - self.world.elapsed() } else { self.pick(&[Duration::ZERO, SECOND]) };
+        isolate(&mut self.world, &hosts, cut);
+        for host in hosts {
+            for _ in 0..self.dice.random_range(0..8) {
+                self.world.run(STEP / 10);
+                self.clients.act(&mut self.world, host, &mut self.dice);
+            }
+            if !is_partition {
+                let stop = self.pick(&[World::crash, World::power_off, World::pause]);
+                stop(&mut self.world, host);
+            }
+            let back_at = if is_partition || self.dice.random() { back_at } else { self.time_of_return() };
+            self.returns.insert(host, back_at);
+        }
+    }
+
+    fn time_of_return(&mut self) -> Duration {
+        self.world.elapsed() + Duration::from_millis(self.dice.random_range(1_000..6_000))
+    }
+
+    fn start(&mut self, host: HostId) {
+        let priority = self.pick(&[0, 0, 0, 1]);
+        self.world.resume(host);
+        self.world.serve(host, Identity::Kept, priority);
+    }
+
+    fn crash_if_merging(&mut self, host: HostId) {
+        let is_merging = self.world.group(host).is_some_and(|group| group.history().log().meets_others());
+        if is_merging && self.crashes > 0 {
+            self.crashes -= 1;
+            self.world.crash(host);
+            self.returns.entry(host).or_insert(self.world.elapsed() + STEP * self.dice.random_range(0..20));
+        }
+    }
+
+    // Time.
+
+    /// Makes requests in quick succession.
+    fn work(&mut self, requests: usize) {
+        (0..requests).for_each(|_| self.step(STEP / 5, 1.0));
+    }
+
+    /// Lets time pass, with a few requests a second.
+    fn pass(&mut self, time: Duration) {
+        (0..time.as_millis() / STEP.as_millis()).for_each(|_| self.step(STEP, 0.2));
+    }
+
+    fn step(&mut self, time: Duration, chance_of_request: f64) {
+        let now = self.world.elapsed();
+        let due: Vec<_> = self.returns.iter().filter(|(_, at)| **at <= now).map(|(host, _)| *host).collect();
+        for host in due {
+            self.returns.remove(&host);
+            self.start(host);
+        }
+        self.world.run(time);
+        let Some(&host) = self.world.running().choose(&mut self.dice) else { return };
+        if self.dice.random_bool(chance_of_request) {
+            self.clients.act(&mut self.world, host, &mut self.dice);
+        }
+        self.crash_if_merging(host);
+    }
+
+    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+        *choices.choose(&mut self.dice).expect("there is a choice")
+    }
+}
