@@ -54,7 +54,16 @@ impl Barriers {
         self.asked.insert(from, Asked { number, proof: None });
     }
 
-    pub(super) fn handle_answer(&mut self, number: u64, index: u64) {
+    pub(super) fn handle_answer(&mut self, from: PeerId, number: u64, index: u64, log: &Log<PeerId>) {
+        if is_apart(from, log) {
+            // The request is repeated as soon as the two share a history.
+            self.sent.1.take_if(|_| number == self.sent.0);
+        } else {
+            self.pass(number, index);
+        }
+    }
+
+    fn pass(&mut self, number: u64, index: u64) {
         if number <= self.sent.0 && self.sent.0 - number < u64::from(u32::MAX) {
             self.passed = self.passed.max(Some((number, index)));
             self.sent.1.take_if(|_| number == self.sent.0);
@@ -82,6 +91,9 @@ impl Barriers {
         let now = cx.now.instant;
         self.wanted.take_if(|(_, since)| *since + PERSISTENCE <= now);
         let Some(leader) = members.election().leader().filter(|_| self.wanted.is_some()) else { return };
+        if is_apart(leader, cx.timeline.history().log()) {
+            return;
+        }
         if self.sent.1.is_none_or(|(to, at)| to != leader || at + self.retry <= now) {
             self.sent = (self.sent.0 + 1, Some((leader, now)));
             if leader == members.me().id {
@@ -103,12 +115,17 @@ impl Barriers {
         for (peer, number, index) in self.asked.iter().filter_map(proved).collect::<Vec<_>>() {
             self.asked.remove(&peer);
             if peer == members.me().id {
-                self.handle_answer(number, index);
+                self.pass(number, index);
             } else {
                 cx.outbox.send(peer, Message::Envelope(Envelope::BarrierAt(number, index)));
             }
         }
     }
+}
+
+/// Returns true if a service's leader is in another history, where its indexes stand for other entries.
+fn is_apart(leader: PeerId, log: &Log<PeerId>) -> bool {
+    log.fixed_voters().is_some() && log.regime().is_some() && log.is_elsewhere(leader)
 }
 
 /// Returns an index beyond which nobody knows an entry to be confirmed. A sole voter may know before its leader does.

@@ -178,7 +178,9 @@ impl Layers {
                 self.update_willingness(members, cx.now.instant);
             }
             Envelope::Barrier(number) => self.barriers.handle_request(from, number),
-            Envelope::BarrierAt(number, index) => self.barriers.handle_answer(number, index),
+            Envelope::BarrierAt(number, index) => {
+                self.barriers.handle_answer(from, number, index, cx.timeline.history().log())
+            }
             Envelope::Vitals(vitals) => self.checkup.reports.handle_vitals(from, vitals, cx.now.instant),
             Envelope::Probe(probe) => {
                 if let Some(answer) = self.checkup.links.handle_probe(from, probe, cx.now.instant) {
