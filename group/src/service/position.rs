@@ -95,8 +95,9 @@ impl Position {
     /// Returns true if a log is known not to lead through this position.
     pub fn has_diverged(&self, log: &Log<PeerId>) -> bool {
         let (Some(mine), Some(theirs)) = (self.regime, log.lineage().at(self.index)) else { return false };
-        // A log that is behind may still come to the takeover that this position has seen.
-        let may_follow = log.decided() < self.index && theirs.number < mine.number;
+        // A log that is behind may still confirm the takeover that this position has seen, unless it has dropped it.
+        let has_accepted = || log.accepted_regime().is_some_and(|accepted| mine.number <= accepted.number);
+        let may_follow = log.decided() < self.index && theirs.number < mine.number && has_accepted();
         mine != theirs && !may_follow || log.hash_at(self.index).is_some_and(|hash| hash != self.hash)
     }
 }
