@@ -123,9 +123,9 @@ impl Barriers {
     }
 }
 
-/// Returns true if a service's leader is in another history, where its indexes stand for other entries.
+/// Returns true if a service's leader may be in another history, where its indexes stand for other entries.
 fn is_apart(leader: PeerId, log: &Log<PeerId>) -> bool {
-    log.fixed_voters().is_some() && log.regime().is_some() && log.is_elsewhere(leader)
+    log.fixed_voters().is_some() && log.regime().is_some() && leader != log.me() && log.may_be_elsewhere(leader)
 }
 
 /// Returns an index beyond which nobody knows an entry to be confirmed. A sole voter may know before its leader does.

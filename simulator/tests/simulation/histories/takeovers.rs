@@ -45,6 +45,22 @@ fn a_pending_write_fails_and_does_not_hold_up_the_next() {
 }
 
 #[test]
+fn a_read_during_the_merge_never_gets_an_index_of_the_other_history() {
+    let (mut world, voters) = found(1, Memory::default(), false);
+    isolate(&mut world, &voters[1..], FOREVER);
+    let new = add_site(&mut world, voters[0]);
+    take_over(&mut world, &new);
+    crate::services::write(&mut world, voters[1], 20);
+    world.power_off(voters[2]);
+    world.heal();
+    for _ in 0..100 {
+        world.read(voters[1]);
+        world.run(STEP);
+    }
+    must_merge(&mut world, &[&new, &voters[1..2]].concat());
+}
+
+#[test]
 fn a_takeover_that_loses_to_a_shorter_history_leaves_no_keys_behind() {
     let Fork { mut world, old, new } = fork(Memory::default());
     (0..30).for_each(|value| store(&mut world, new[0], "shared", value));
