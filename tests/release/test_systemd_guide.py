@@ -8,6 +8,7 @@ from hosts import RELEASED, ROOT, SERVERS, HostsCase, eventually, package, relea
 GUIDE = "docs/guide/on-call.md"
 UNIT = "folkmoot@oncall"
 FIRST, SECOND = "db1 is out of disk", "alpha is down, I am on it"
+UNSAVED = "this came after the backup"
 
 
 def read_guide(path):
@@ -46,6 +47,39 @@ class OnCallGuide(HostsCase):
         self.remove_eli(tokens)
         self.remove()
         self.assertEqual({title for title, blocks in self.guide.items() if blocks}, set(), "these have not run")
+
+    def test_its_restore_keeps_out_a_laptop_that_was_left_open_until_that_rejoins(self):
+        alpha, beta, _ = self.servers
+        for host in self.servers:
+            host.receive(package())
+        self.start_the_members()
+        self.chat()
+        laptop = self.boot("laptop")
+        laptop.install(package())
+        with self.open_on(laptop, "--name carol") as type_line:
+            type_line(SECOND)
+            self.until_confirmed(self.servers, SECOND)
+            self.follow("Back up")
+            type_line(UNSAVED)
+            self.until_confirmed(self.servers, UNSAVED)
+
+            self.restore()
+            eventually("doctor names the laptop", lambda: "carol" in beta.attempt("sudo folkmoot doctor")[1])
+            advice = "folkmoot open oncall --rejoin"
+            eventually("the laptop is told what to do", lambda: advice in laptop.attempt("folkmoot doctor")[1])
+            self.assertNotIn("restored", laptop.run("folkmoot history"))
+            self.assertEqual([host.show(UNIT, "NRestarts") for host in self.servers], ["0"] * 3)
+
+        with self.open_on(laptop, "--rejoin") as type_line:
+            type_line("carol is back")
+            self.until_confirmed(self.servers, "carol is back")
+            eventually("the laptop catches up", lambda: "restored" in laptop.run("folkmoot history"))
+            eventually("the group is healthy", lambda: alpha.succeeds("sudo folkmoot doctor"))
+        for host in self.servers:
+            self.assertNotIn(UNSAVED, host.run("sudo folkmoot export"))
+        with self.console(laptop, "folkmoot open oncall.old"):
+            export = "folkmoot export --group oncall.old"
+            eventually("the old chat can be saved", lambda: UNSAVED in laptop.attempt(export)[1])
 
     def test_it_upgrades_a_group_that_followed_the_guide_of_0_1_1(self):
         alpha, beta, gamma = self.servers
@@ -111,6 +145,12 @@ class OnCallGuide(HostsCase):
                     type_line(line)
                 self.until_confirmed(self.servers, lines[-1])
         laptop.control("cut")
+
+    def open_on(self, laptop, options):
+        """Returns a console that opens the group with a fresh invitation."""
+        invitation = re.search(r"folkinvite1\w+", self.hosts["alpha"].run("sudo folkmoot invite --once"))[0]
+        laptop.run("umask 077; cat >invitation", invitation)
+        return self.console(laptop, f"folkmoot open oncall --invite-file invitation {options}")
 
     def share_a_file(self):
         file_id = re.search(r"[0-9a-f]{64}", self.step("Share a file"))[0]
