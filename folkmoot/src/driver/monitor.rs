@@ -191,6 +191,7 @@ pub(super) fn findings(monitor: &Monitor, member: &Member, outputs: &Outputs, no
     let mut findings = diagnose(&group.roster().filter_map(host).collect(), missing);
     blame_secrets(&mut findings, &monitor.other_secrets);
     voters::blame_missing(&mut findings, group);
+    voters::blame_takeover(&mut findings, group);
     foreigners::diagnose(group, &monitor.group_name, &mut findings, now.instant);
     findings.extend(work::diagnose(&member.work(now.instant), can_upgrade.then(|| group.level())));
     findings.extend(voters::diagnose(group, now.instant));

@@ -43,7 +43,7 @@ pub(crate) fn diagnose(group: &Group, findings: &mut Vec<Finding>) {
     let withheld = group.history().withholding().count();
     if withheld > 0 {
         let name = group.name().clone();
-        let problem = format!("{name} has withheld writes that a takeover gave up (at least {withheld})");
+        let problem = format!("{name} has withheld writes of a history that the group has left (at least {withheld})");
         findings.push(Finding::new(FindingKind::WithheldWrites, vec![name], problem));
     }
 }

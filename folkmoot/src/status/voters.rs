@@ -12,6 +12,22 @@ pub(crate) fn blame_missing(findings: &mut [Finding], group: &Group) {
     let missing = group.missing_voters();
     for found in findings.iter_mut().filter(|found| found.kind == FindingKind::QuorumAtRisk && !missing.is_empty()) {
         found.problem += &format!(", because it already lacks {}", list(&missing));
+        if missing.iter().any(|name| found.members.contains(name)) {
+            found.problem +=
+                " (a former member keeps its seat until a spare takes it, even if its name is in use again)";
+        }
+    }
+}
+
+/// Explains the missing quorum of a member whose history a takeover has given up. Its own voters may all be present.
+pub(crate) fn blame_takeover(findings: &mut Vec<Finding>, group: &Group) {
+    if group.history().log().is_superseded() {
+        let name = group.name();
+        let problem =
+            format!("a takeover has given up the history of {name}, which joins the new one once that has a quorum");
+        let remedy = "run `folkmoot doctor` at the leader, which names the missing voters";
+        findings.retain(|found| found.kind != FindingKind::NoQuorum);
+        findings.push(Finding { kind: FindingKind::NoQuorum, members: vec![name.clone()], problem, remedy });
     }
 }
 

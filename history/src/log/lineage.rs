@@ -67,6 +67,11 @@ impl<P: Peer> Lineage<P> {
         matches!((self.0.first(), other.0.first()), (Some(mine), Some(theirs)) if mine == theirs)
     }
 
+    /// Returns true if a takeover in this lineage has given that history up.
+    pub(crate) fn has_left(&self, history: Regime<P>) -> bool {
+        self.0.iter().rev().skip(1).any(|(_, regime)| *regime == history)
+    }
+
     /// Adds a regime that begins at this index.
     pub(crate) fn push(&mut self, index: u64, regime: Regime<P>) {
         if self.0.len() == MAX_REGIMES {

@@ -251,6 +251,12 @@ impl<P: Peer> Log<P> {
         self.peers.statuses().is_elsewhere(peer, self.replica.history())
     }
 
+    /// Returns true if a fixed voter in reach has shown that a takeover gave this log's history up.
+    #[doc(hidden)]
+    pub fn is_superseded(&self) -> bool {
+        self.peers.successor(self.replica.history(), &self.replica).is_some()
+    }
+
     /// Returns the last status of a reachable peer.
     #[doc(hidden)]
     pub fn standing_of(&self, peer: P) -> Option<&Standing<P>> {

@@ -46,6 +46,34 @@ fn an_entry_that_waits_in_the_old_history_fails_and_the_next_is_confirmed() {
     });
 }
 
+#[test]
+fn a_returning_majority_waits_for_the_voters_of_the_takeover_instead_of_undoing_it() {
+    let site = take_over_without_alice();
+    site.until_ready(&[1, 2]);
+    let swap_bobs = || {
+        site.kill(&[1]);
+        for (from, to) in [("bob", "aside"), ("copy", "bob"), ("aside", "copy")] {
+            std::fs::rename(site.trio.path(from), site.trio.path(to)).unwrap();
+        }
+        site.start(&[1]);
+    };
+    // Neither old voter may keep a seat, or the new history would have a quorum without the new bob.
+    std::fs::rename(site.trio.path("alice"), site.trio.path("old alice")).unwrap();
+    site.start(&[0]);
+    site.until_ready(&ALL);
+    site.put(2, "x", "latest");
+    site.wipe(&[0]);
+    std::fs::rename(site.trio.path("old alice"), site.trio.path("alice")).unwrap();
+    swap_bobs();
+    site.start(&[0]);
+    site.until("alice explains her wait", || site.ask(0, "doctor").to_string().contains("a takeover has given up"));
+    site.until("carol leads", || site.trio.ask(0, &["leader"]).stdout.concat().contains("carol"));
+    assert_eq!(site.get(0, "x"), None);
+
+    swap_bobs();
+    site.until_all_read("x", "latest");
+}
+
 /// Alice and bob confirm writes and chat that carol lacks. Carol then takes over, together with an empty bob.
 fn take_over_without_alice() -> Site {
     let site = Site::found();
@@ -56,7 +84,8 @@ fn take_over_without_alice() -> Site {
         site.trio.connect(0).ask(&json!({"do": "say", "text": text})).unwrap();
     }
     site.put(0, "x", "stale");
-    site.kill(&[0]);
+    site.kill(&[0, 1]);
+    site.copy(1);
     site.wipe(&[1]);
     site.start(&[1, 2]);
     site.until("the takeover succeeds", || {

@@ -95,13 +95,15 @@ impl<P: Peer> Preference<P> {
         let meets_others = peers.statuses().any_elsewhere(mine);
         self.best = if meets_others {
             let leader = if peers.is_elected() { mine } else { peers.leader_history() };
-            peers.statuses().best(peers.me(), &replica.status(), leader)
+            let ranked = peers.statuses().best(peers.me(), &replica.status(), leader);
+            peers.successor(ranked.or(mine), replica).or(ranked)
         } else {
             mine
         };
         let stands = !meets_others || (mine.is_some() && (self.best.is_none() || self.best == mine));
         if self.stands != stands {
             self.stands = stands;
+            effects.review(Review::Quorum);
             effects.emit(LogEvent::Stands(stands));
         }
         if !stands && peers.is_elected() {

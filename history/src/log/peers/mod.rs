@@ -201,6 +201,12 @@ impl<P: Peer> Peers<P> {
         self.disks.values().any(|disk| disk.has_history)
     }
 
+    /// Returns the history that has replaced this one for good. Only a takeover among fixed voters does that.
+    pub(crate) fn successor(&self, history: Option<Regime<P>>, replica: &Replica<P>) -> Option<Regime<P>> {
+        self.founders.as_ref()?;
+        self.statuses.successor(history?, self.me, &replica.status())
+    }
+
     /// Returns true if a voter is present, can write, and has not diverged from this log.
     pub(crate) fn can_vote(&self, voter: P, replica: &Replica<P>) -> bool {
         self.is_present(voter, replica) && !self.has_failed_disk(voter) && !self.divergence.has(voter)

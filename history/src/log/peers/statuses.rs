@@ -8,6 +8,9 @@
 //! 3. Then the history with the most reachable members comes first; then the one with the most decided entries; then
 //!    the leader's; then the greater.
 //!
+//! With fixed voters, a history also yields to a [successor](Statuses::successor) that has no quorum. The hosts that a
+//! takeover gives up are a quorum of the old history, so otherwise their return could undo every write since.
+//!
 //! Safety does not depend on this view: it may be wrong, or differ between members. It only says who should lead: a
 //! member of the preferred history. A member gives up its history only for a leader that has shown a quorum.
 
@@ -151,6 +154,13 @@ impl<P: Peer> Statuses<P> {
             }
         }
         latest.into_iter().max_by_key(|contender| contender.weight(leader)).map(|contender| contender.regime)
+    }
+
+    /// Returns the latest history that has taken over from this one, and has a voter in reach.
+    pub(crate) fn successor(&self, history: Regime<P>, me: P, mine: &Standing<P>) -> Option<Regime<P>> {
+        let all = self.of.iter().chain([(&me, mine)]);
+        let voters = all.filter(|(peer, status)| status.config.as_ref().is_some_and(|it| it.voters.contains(peer)));
+        voters.filter(|(_, status)| status.lineage.has_left(history)).filter_map(|(_, status)| status.regime()).max()
     }
 
     /// Returns the history to which a peer without one leaves the lead, while no history has a quorum in reach. A
