@@ -5,7 +5,8 @@ use history::MessageId;
 use simulator::sim::{HostId, Program, World};
 
 use super::{
-    FOREVER, SMALL_MEMORY, add_site, found, isolate, must, must_merge, serve, store, take_over, value_of, write,
+    FOREVER, SMALL_MEMORY, add_site, found, isolate, must, must_merge, open_laptop, serve, store, take_over, value_of,
+    write,
 };
 use crate::services::{SECOND, STEP};
 
@@ -61,15 +62,33 @@ fn a_read_during_the_merge_never_gets_an_index_of_the_other_history() {
 }
 
 #[test]
-fn a_takeover_that_loses_to_a_shorter_history_leaves_no_keys_behind() {
+fn one_voter_of_the_new_history_stops_the_old_majority_until_its_own_is_back() {
     let Fork { mut world, old, new } = fork(Memory::default());
-    (0..30).for_each(|value| store(&mut world, new[0], "shared", value));
+    store(&mut world, new[0], "shared", 1);
     new[1..].iter().for_each(|host| world.power_off(*host));
-    store(&mut world, old[0], "shared", 100);
+    store(&mut world, old[0], "shared", 2);
     world.heal();
-    must(&mut world, "the survivor goes back", |world| world.history(new[0]) == world.history(old[0]));
+    world.run(SECOND * 20);
+    assert_eq!(world.worker(), None);
+    assert!(old.iter().all(|host| !world.is_ready(*host)));
+    serve(&mut world, &new[1..2]);
+    must_merge(&mut world, &[&new[..2], &old].concat());
+    assert_eq!(value_of(&world, old[0], "shared"), Some(1));
+}
+
+#[test]
+fn a_laptop_that_is_all_that_remains_of_a_takeover_goes_back_without_its_keys() {
+    let Fork { mut world, old, new } = fork(Memory::default());
+    let laptop = open_laptop(&mut world, new[0]);
+    (0..30).for_each(|value| store(&mut world, laptop, "shared", value));
+    new.iter().for_each(|host| world.power_off(*host));
+    store(&mut world, old[0], "shared", 100);
+    world.crash(laptop);
+    world.heal();
+    serve(&mut world, &[laptop]);
+    must(&mut world, "the laptop goes back", |world| world.history(laptop) == world.history(old[0]));
     world.run(SECOND);
-    assert_eq!(value_of(&world, new[0], "shared"), Some(100));
+    assert_eq!(value_of(&world, laptop, "shared"), Some(100));
 }
 
 #[test]
