@@ -108,10 +108,12 @@ class Story:
         """Returns true once all servers have a quorum. Until then, asks the leader to go on without the missing."""
         if all(server.ask("status")["quorum"] for server in self.servers):
             return True
-        for server in self.servers:
-            status = server.ask("status")
+        # An old voter that has just returned may lead by now, which also ends an attempt that was under way.
+        present = [member for member in self.members() if self.returns.get(member) not in ("after", "later")]
+        for member in present:
+            status = member.ask("status")
             if status["leader"] == status["id"]:
-                server.ask("takeover", lost=status["missing"])
+                member.ask("takeover", lost=status["missing"])
                 self.has_taken_over = True
                 time.sleep(1)
         return False
