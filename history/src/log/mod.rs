@@ -29,7 +29,7 @@
 //!
 //! The *tail* holds the entries that this peer accepted and does not know to be decided. The *prefix* holds the decided
 //! ones. Output that depends on a write leaves only when the write is durable. A `Learn` fills the prefix. It never
-//! changes what the acceptor promised or accepted, except when the peer leaves its history.
+//! changes what the acceptor accepted, except when the peer leaves its history.
 //!
 //! # Parts
 //!
@@ -60,6 +60,8 @@
 //! 7. A snapshot covers only decided entries, and a voter that lacks the state behind one acknowledges nothing.
 //! 8. A voter that may have forgotten takes part only in ballots that were taken in that knowledge, and its promise counts
 //!    only beside those of all other voters.
+//! 9. A member that knows a configuration to be decided has promised at least the ballot that decided it. So ballots
+//!    keep growing from one set of voters to the next, even if their quorums share nobody.
 //!
 //! | invariant | enforced by |
 //! | --- | --- |
@@ -74,6 +76,7 @@
 //! | 6 | `Voters::choose`, `fixed::resized`, `succession::hand_over`, `Replica::take_over` |
 //! | 7 | `Snapshots::review`, `Log::release_acknowledgement` |
 //! | 8 | `Log::{receive, end_doubt}`, `Proposer::review_ballot`, `Promises::are_quorum` |
+//! | 9 | `Server::show_ballot`, `Replica::remember_ballot` |
 
 mod catch_up;
 mod clock;

@@ -69,7 +69,9 @@ impl<P: Peer> Log<P> {
             LogMessage::Fetch { regime, from, hash } => self.server().on_fetch(peer, regime, from, hash),
             LogMessage::Learn(batch) => self.on_learn(peer, batch),
             LogMessage::Snapshot(piece) => {
+                let history = piece.regime;
                 if self.learner().on_snapshot(peer, piece) {
+                    self.replica.remember_ballot(history, &mut self.effects);
                     self.lead.end();
                 }
             }
@@ -109,7 +111,13 @@ impl<P: Peer> Log<P> {
     }
 
     fn on_learn(&mut self, from: P, batch: Lesson<P>) {
-        match self.learner().on_learn(from, batch) {
+        let history = batch.regime;
+        let config_index = self.replica.prefix().config_index();
+        let outcome = self.learner().on_learn(from, batch);
+        if config_index != self.replica.prefix().config_index() {
+            self.replica.remember_ballot(history, &mut self.effects);
+        }
+        match outcome {
             LearnOutcome::NotAppended => {}
             LearnOutcome::Appended => {
                 // Phase 1 may have been waiting for these entries.

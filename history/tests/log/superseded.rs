@@ -290,3 +290,39 @@ fn a_promise_whose_rest_was_trimmed_is_asked_for_again() {
 fn a_promise_whose_voter_forgets_its_ballot_midway_is_asked_for_again() {
     assert_prepares_again(|first| LogMessage::Promise(Promise { accepted: None, ..first }));
 }
+
+/// Voters 4 and 5 have decided that 3 and 4 vote. That lets 3 lead alone, and it hears so from 6, which has no vote.
+#[test]
+fn the_ballot_that_changed_the_voters_travels_with_the_change_through_a_restart() {
+    let ballot = Some(Ballot { regime: REGIME, round: 9, peer: 5 });
+    let mut decided = log_of(CHOSEN, 2);
+    decided.push(Entry::Config(Config { voters: vec![3, 4], ..voters() }).into());
+    let informed = Durable { decided: 3, entries: decided.into(), ..behind(CHOSEN, 2) };
+
+    let voter = Durable { promised: ballot, accepted: ballot, ..informed.clone() };
+    let [_, courier] = meet([(4, voter), (6, behind(CHOSEN, 2))], None);
+    assert_eq!(courier.decided(), 3);
+
+    let courier = Durable { promised: courier.promised(), fork: Some(2), ..informed };
+    let [leader, _] = meet([(3, behind(CHOSEN, 2)), (6, courier)], Some(3));
+    assert!(ballot < leader.established(), "the stale log of 4 outranks {:?}", leader.established());
+}
+
+/// Starts two members from their disks, and lets them talk for some heartbeats.
+fn meet(disks: [(u8, Durable<u8>); 2], leader: Option<u8>) -> [Log<u8>; 2] {
+    let began = start();
+    let settings = LogConfig::default();
+    let ids = disks.each_ref().map(|(id, _)| *id);
+    let mut logs = disks.map(|(id, durable)| Log::restore(id, settings, durable, began));
+    for log in &mut logs {
+        log.handle_members(&ids, began);
+        ids.iter().for_each(|peer| log.handle_reachable(*peer, began));
+        log.handle_leader(leader, began);
+    }
+    for beat in 0..10 {
+        let now = began + beat * settings.heartbeat;
+        logs.iter_mut().for_each(|log| log.handle_timeout(now));
+        converse_but(|_| false, &mut logs, now);
+    }
+    logs
+}

@@ -1,4 +1,4 @@
-//! Fetches decided entries. This changes neither the promise nor the accepted log, unless the peer switches histories.
+//! Fetches decided entries. This does not change the accepted log, unless the peer switches histories.
 //!
 //! A log gives up decided entries in one way only. Its elected leader shows in a [`Beat`](LogMessage::Beat) that it is
 //! sure of another history, and then sends the entries decided there. No status, answer or snapshot of any other peer

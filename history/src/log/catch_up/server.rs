@@ -25,6 +25,9 @@ impl<P: Peer> Server<'_, P> {
         if prefix.regime() != Some(regime) {
             return dropped("Fetch", from, "it asks for another history");
         }
+        if after.max(1) < prefix.config_index() {
+            self.show_ballot(from);
+        }
         match prefix.hash_at(after.min(decided)) {
             // The peer has another log, or a longer one. It gets a hash of this log, and searches for the common part.
             Some(mine) if mine != hash || after > decided => {
@@ -68,6 +71,14 @@ impl<P: Peer> Server<'_, P> {
             start.send(read.to, read.regime, self.effects);
         } else {
             self.on_read(read, Entries::default());
+        }
+    }
+
+    /// Invariant 9: a peer hears of the ballot before it learns a configuration. Its last status of this log may be older.
+    fn show_ballot(&mut self, to: P) {
+        let known = self.peers.statuses().get(to).and_then(|theirs| theirs.seen);
+        if let Some(promised) = self.replica.acceptor().promised().filter(|promised| known < Some(*promised)) {
+            self.effects.send(to, LogMessage::Nack { promised });
         }
     }
 

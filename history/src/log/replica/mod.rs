@@ -24,7 +24,7 @@ use crate::log::quorum::QuorumRule;
 use crate::log::replica::acceptor::Acceptor;
 use crate::log::replica::prefix::{Prefix, within_message};
 use crate::log::replica::snapshots::Snapshots;
-use crate::{Applied, Ballot, Index};
+use crate::{Applied, Ballot, Index, Regime};
 
 /// The copy of the log at one peer. Every change of it adds to the next batch for the disk.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -183,6 +183,21 @@ impl<P: Peer> Replica<P> {
     /// Promises to accept nothing under a lower ballot.
     pub(crate) fn promise(&mut self, ballot: Ballot<P>, effects: &mut Effects<P>) {
         self.acceptor.promise(ballot, effects);
+    }
+
+    /// Promises the greatest ballot seen, after learning of a change of the voters of this history (invariant 9).
+    ///
+    /// The previous voters alone may have decided that change. Unless its ballot travels with it, even through restarts,
+    /// the new voters could go on under a lesser one, and a stale log would later outrank what they have chosen.
+    pub(crate) fn remember_ballot(&mut self, history: Regime<P>, effects: &mut Effects<P>) {
+        // A newcomer that is passing through earlier histories must stay free to enter the next.
+        if self.decided_history() == Some(history)
+            && self.prefix.config_index() > 1
+            && let Some(seen) = self.acceptor.seen()
+            && self.acceptor.promised() < Some(seen)
+        {
+            self.acceptor.promise(seen, effects);
+        }
     }
 
     /// Takes a piece of a leader's log: see [`Acceptor::stage`].
