@@ -60,16 +60,20 @@ pub(crate) fn switch_target<P: Peer>(peers: &Peers<P>, replica: &Replica<P>, now
 /// | the elected leader has shown that history | if it is sure, or this peer has never voted |
 /// | the elected leader has shown another history | no |
 /// | no leader has shown a history | if nothing is decided here, or this peer has neither voted nor promised |
+/// | the same, with fixed voters | also if this peer has neither a seat nor an accepted log |
 pub(crate) fn may_enter<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: &Replica<P>) -> bool {
     if replica.accepted_history() == Some(history) {
         return true;
     }
     let acceptor = replica.acceptor();
     let has_voted = acceptor.accepted().is_some() || acceptor.abandoned().is_some();
+    // An empty host that is elected while it catches up promises its own ballot, although it has no seat to lose.
+    let is_newcomer =
+        || peers.founders.is_some() && acceptor.accepted().is_none() && !replica.live_voters().contains(&peers.me());
     match peers.view() {
         Some(view) if view.regime == Some(history) => view.sure || !has_voted,
         Some(view) if view.regime.is_some() => false,
-        _ => replica.decided_history().is_none() || (!has_voted && acceptor.promised().is_none()),
+        _ => replica.decided_history().is_none() || (!has_voted && acceptor.promised().is_none()) || is_newcomer(),
     }
 }
 
