@@ -116,7 +116,7 @@ impl Recovery {
         self.report(members, cx);
         self.awaited.retain(|_, until| cx.now.instant < *until);
         if members.leads() {
-            let holes = self.holes(cx.timeline.history().log().regime()).filter(|_| self.awaited.is_empty());
+            let holes = self.holes(cx.timeline.history().log().regime(), members).filter(|_| self.awaited.is_empty());
             cx.timeline.history_mut().limit_skips(holes);
         }
         self.succeed_former_ids(members, cx);
@@ -164,9 +164,12 @@ impl Recovery {
     }
 
     /// Returns the holes of all reachable disks, or `None` while one of them may have more to offer to this history.
-    fn holes(&self, history: Option<Regime<PeerId>>) -> Option<Holes> {
+    fn holes(&self, history: Option<Regime<PeerId>>, members: &Members) -> Option<Holes> {
         let mut all = Holes::new();
-        for report in self.reports.values().filter(|report| report.state.has_history) {
+        // An observer, or a member that is rebuilding its state, reports no history but may have displaced chat.
+        let is_member = |peer: &PeerId| members.partners().contains(peer) || *peer == members.me().id;
+        let may_offer = |peer, disk: DiskState| disk.has_history || is_member(peer) && !disk.has_failed;
+        for (_, report) in self.reports.iter().filter(|&(peer, report)| may_offer(peer, report.state)) {
             for (session, first) in report.holes_in(history)? {
                 all.entry(*session).and_modify(|least| *least = *first.min(least)).or_insert(*first);
             }
