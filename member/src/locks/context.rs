@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use group::{Group, Now};
-use history::{Ballot, MessageId};
+use history::{Ballot, Lineage, MessageId, Regime};
 use keyspace::{Command, Keyspace};
 use overlay::PeerId;
 
@@ -86,9 +86,21 @@ impl<'a> Context<'a> {
 
     /// Returns true if a token was issued before the takeover that began the present history.
     pub(super) fn predates_takeover(&self, token: Ballot<PeerId>) -> bool {
-        // After a restore, the stamp of an old token is later than that of the history.
-        let history = self.group.history().log().regime();
-        history.is_some_and(|history| token.regime < history || token.regime.unstamped() < history.unstamped())
+        self.group.history().log().regime().is_some_and(|history| predates(token, history))
+    }
+
+    /// Returns true if a takeover has inherited the grant of this token. That moves the grant to a later index, so its
+    /// holder was given another token.
+    pub(super) fn is_renumbered(&self, token: Ballot<PeerId>) -> bool {
+        let granted_in = self.leaders_lineage().and_then(|lineage| lineage.at(token.round));
+        granted_in.is_some_and(|history| history.number > 0 && predates(token, history))
+    }
+
+    /// Returns the histories that the leader's log has been through, once they are known.
+    pub(super) fn leaders_lineage(&self) -> Option<&Lineage<PeerId>> {
+        let log = self.group.history().log();
+        let leader = self.group.leader()?.id;
+        if leader == log.me() { Some(log.lineage()) } else { Some(&log.standing_of(leader)?.lineage) }
     }
 
     pub(super) fn obstacle(&self) -> LockError {
@@ -102,4 +114,9 @@ impl<'a> Context<'a> {
     pub(super) fn has_worked(&self) -> bool {
         self.has_worked || !self.outbox.is_empty()
     }
+}
+
+fn predates(token: Ballot<PeerId>, history: Regime<PeerId>) -> bool {
+    // After a restore, the stamp of an old token is later than that of the history.
+    token.regime < history || token.regime.unstamped() < history.unstamped()
 }

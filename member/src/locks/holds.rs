@@ -201,6 +201,7 @@ impl Holds {
         let event = match own.and_then(|session| Some((session.token()?, session.terms))) {
             _ if sent < asked_at => return,
             Some((_, terms)) if sent + terms.ttl <= cx.now.instant => return,
+            Some((token, _)) if cx.is_renumbered(token) => LockEvent::Failed(LockError::StaleHandle),
             Some((token, terms)) => {
                 let until = sent + terms.ttl;
                 let ticket = Some(Ticket::new(id, Phase::Resumed, sent));
@@ -221,7 +222,9 @@ impl Holds {
                 cx.outbox.push_back(Output::Lock(*request, LockEvent::Failed(cx.obstacle())));
                 return false;
             }
-            renewals.renew(*id, false, attempt, cx);
+            if cx.leaders_lineage().is_some() {
+                renewals.renew(*id, false, attempt, cx);
+            }
             true
         });
         // Releases go first, so that a caller who locks again does not find itself in the way.
