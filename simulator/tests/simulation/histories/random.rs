@@ -22,6 +22,12 @@ fn old_writes_never_come_back_whatever_the_operator_does() {
     assert!(outcomes.len() < 50 || counts.iter().all(|count| *count >= 10), "{counts:?}");
 }
 
+#[test]
+fn rare_schedules_keep_passing() {
+    // An empty leader that passes through an earlier takeover, an observer's chat, and a lock that a takeover inherits.
+    play_all(&[1_798_744_000_233, 1_798_744_000_196, 1_798_744_000_716], play);
+}
+
 fn play(seed: u64) -> [u64; 6] {
     let mut plan = Plan::new(seed);
     let mut restores = 0;

@@ -122,7 +122,9 @@ impl Contents {
         let saved = if self.saved.progress.position().has_diverged(log) { 0 } else { self.saved.index() };
         let saved = saved.max(base.min(origin - 1));
         let kept = || self.log.entries.get(index.checked_sub(base + 1)?);
-        index <= saved || base <= saved && kept().is_some_and(|kept| *kept == *entry)
+        // A voter of a takeover sets that log aside if it first hears of later entries of the old history.
+        let aside = || self.log.aside.get(index.checked_sub(self.log.fork? + 1)?);
+        index <= saved || base <= saved && kept().into_iter().chain(aside()).any(|kept| *kept == *entry)
     }
 
     /// Returns true if the disk has a message, confirmed or not.
