@@ -226,7 +226,7 @@ impl<P: Peer> Learner<'_, P> {
             return LearnOutcome::NotAppended;
         }
         // Invariant 1: a log enters another history only if its prefix belongs to that one too.
-        if !is_same && !self.replica.leads_into(regime) && !self.continues(&batch) {
+        if !is_same && !self.replica.leads_into(regime) && !self.continues(&batch) && !self.descends(from, &batch) {
             dropped("Learn", from, "that history lacks entries decided here");
             return LearnOutcome::NotAppended;
         }
@@ -254,6 +254,15 @@ impl<P: Peer> Learner<'_, P> {
         let start = batch.hash.or((batch.from == 0).then(RunningHash::default));
         let there = |hash: RunningHash| batch.entries.hash_after(hash, 0..known);
         known <= batch.entries.len() && start.map(there) == Some(self.replica.prefix().hash())
+    }
+
+    /// Returns true if the lineages show the same, for entries that were read from a disk and so have no hash.
+    ///
+    /// The empty hosts of a restore must pass earlier takeovers without a quorum. The entry of each fork has the hash.
+    fn descends(&self, from: P, batch: &Lesson<P>) -> bool {
+        let theirs = self.peers.statuses().get(from).filter(|theirs| theirs.regime() == Some(batch.regime));
+        let shared = theirs.map(|theirs| theirs.lineage.shared(self.replica.prefix().lineage()));
+        self.peers.founders.is_some() && batch.hash.is_none() && Some(self.replica.decided()) <= shared
     }
 
     /// Returns the switch to `regime`, if `peer` is its source.
