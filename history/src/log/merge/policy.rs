@@ -78,13 +78,24 @@ pub(crate) fn may_enter<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: 
 }
 
 /// Returns true if this peer may give up its own history for `history`. The elected leader must have shown that it is
-/// sure of that one, unless this peer has only an unused log to lose.
+/// sure of that one, unless this peer has only an unused log to lose, or [`rejoins`] it.
 pub(crate) fn may_switch<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: &Replica<P>, now: Instant) -> bool {
     let has_sure_leader = peers.view().is_some_and(|view| view.sure && view.regime == Some(history));
     let is_adoption = to_adopt(peers, replica).is_some_and(|stored| stored.history == history);
     // A leader that has not met the successor yet, or runs 0.1.3, can be sure of a history that was given up.
     let is_current = || peers.successor(Some(history), replica).is_none();
-    is_adoption || (has_sure_leader && is_current() && may_leave(peers, replica, now))
+    is_adoption
+        || (has_sure_leader && is_current() && may_leave(peers, replica, now))
+        || rejoins(peers, history, replica)
+}
+
+/// Returns true if this peer voted for the leader's takeover, and then learnt more of the history before it. The leader
+/// may need that vote to become sure.
+fn rejoins<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: &Replica<P>) -> bool {
+    !replica.acceptor().is_aligned()
+        && replica.accepted_history() == Some(history)
+        && peers.leader_history() == Some(history)
+        && peers.successor(replica.decided_history(), replica) == Some(history)
 }
 
 /// Returns true if this peer may give up its history at all. It waits while that history has confirmed messages, and
