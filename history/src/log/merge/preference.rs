@@ -46,6 +46,7 @@ struct Announcement<P> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Handover<P> {
     history: Regime<P>,
+    to: P,
     at: Instant,
 }
 
@@ -149,11 +150,23 @@ impl<P: Peer> Preference<P> {
             self.review_at = Some(earliest);
             return;
         }
-        let members: Vec<P> = statuses.members(best).collect();
-        if let Some(to) = peers.members().in_rank(&members).first().copied() {
-            self.last_handover = Some(Handover { history: best, at: clock.now });
+        if let Some(to) = heir(best, pending.map(|last| last.to), peers) {
+            self.last_handover = Some(Handover { history: best, to, at: clock.now });
             self.review_at = Some(clock.now + TAKEOVER_TIMEOUT);
             effects.emit(LogEvent::HandOver { to });
         }
     }
+}
+
+/// Returns the member of a history that should lead, given the one that was `asked` last.
+fn heir<P: Peer>(history: Regime<P>, asked: Option<P>, peers: &Peers<P>) -> Option<P> {
+    let members: Vec<P> = peers.statuses().members(history).collect();
+    let mut heirs = peers.members().in_rank(&members);
+    if peers.founders.is_some() {
+        // Observers and barred members refuse the lead. So those that could vote go first, and each gets its turn.
+        heirs.sort_by_key(|peer| !peers.has_durable_state(*peer));
+        let tried = heirs.iter().position(|peer| Some(*peer) == asked).map_or(0, |last| last + 1);
+        heirs.rotate_left(tried);
+    }
+    heirs.first().copied()
 }
