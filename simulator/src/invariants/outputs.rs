@@ -109,7 +109,9 @@ impl Invariants {
             member::Output::Answered(request, answer) => self.requests.note_answer(*request, answer.is_ok()),
             member::Output::Submitted(request, id) => self.requests.note_answer(*request, id.is_some()),
             member::Output::ReadIndex(request, index) => {
-                index.map_or(Ok(()), |index| self.services.check_read(*request, log.regime(), index))?;
+                // A read that waits for an undecided takeover is served in the history that this begins.
+                let history = if Some(log.decided()) < *index { log.accepted_regime() } else { log.regime() };
+                index.map_or(Ok(()), |index| self.services.check_read(*request, history, index))?;
                 self.requests.note_answer(*request, index.is_some())
             }
             _ => Ok(()),

@@ -26,6 +26,8 @@ fn old_writes_never_come_back_whatever_the_operator_does() {
 fn rare_schedules_keep_passing() {
     // An empty leader that passes through an earlier takeover, an observer's chat, and a lock that a takeover inherits.
     play_all(&[1_798_744_000_233, 1_798_744_000_196, 1_798_744_000_716], play);
+    // A voter that has set the takeover aside, and an observer that is offered the lead.
+    play_all(&[1_798_746_000_672, 1_798_746_001_115], play);
 }
 
 fn play(seed: u64) -> [u64; 6] {

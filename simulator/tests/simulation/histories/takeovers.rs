@@ -102,6 +102,9 @@ fn the_lead_comes_to_rest_although_only_the_old_history_can_run_the_job() {
     world.run(SECOND * 15);
     world.heal();
     must_merge(&mut world, &[&new, &voters[1..]].concat());
+    // The old voters rebuild their states one after the other, and the one with the higher rank may finish last.
+    let best = voters[1..].iter().copied().max_by_key(|host| world.group(*host).unwrap().rank());
+    must(&mut world, "the best candidate runs the job", |world| world.worker() == best);
     let epoch = world.epoch(new[0]);
     world.run(SECOND * 10);
     assert_eq!(world.epoch(new[0]), epoch);
