@@ -164,7 +164,7 @@ groups:
           summary: The members of {{ $labels.group }} have {{ $value }} different commands
           description: Only the leader's command runs. Give all members the same one, or each job its own group.
 
-      # Every member counts all runs of the group, so these two ring even if the run's own host is dead.
+      # Every member counts all runs of the group, so these three ring even if the run's own host is dead.
       - alert: FolkmootRunHasFailed
         expr: max by (group) (increase(folkmoot_runs_failed_total[1h])) > 0
         labels:
@@ -180,6 +180,14 @@ groups:
         annotations:
           summary: A run of {{ $labels.group }} was lost in the last hour
           description: It may be half done, and nobody repeats it. Look at folkmoot runs for its key and host.
+
+      - alert: FolkmootRunWasMissed
+        expr: max by (group) (increase(folkmoot_runs_missed_total[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A run of {{ $labels.group }} was missed in the last hour
+          description: No host could start it. Look at folkmoot runs for the reason, and run it with the same key.
 
       # Send this one by another way than the chat, whose pager is what has failed.
       - alert: FolkmootPagerIsFailing

@@ -246,6 +246,26 @@ tests:
       - eval_time: 5m
         alertname: FolkmootDiskIsDamaged
 
+  # Both members count one missed run, which raises one alert for an hour.
+  - interval: 1m
+    input_series:
+      - series: folkmoot_runs_missed_total{group="crew", instance="alice"}
+        values: 0x4 1x70
+      - series: folkmoot_runs_missed_total{group="crew", instance="bob"}
+        values: 0x4 1x20 0x49
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: FolkmootRunWasMissed
+      - eval_time: 5m
+        alertname: FolkmootRunWasMissed
+        exp_alerts:
+          - exp_labels: { severity: warning, group: crew }
+            exp_annotations:
+              summary: A run of crew was missed in the last hour
+              description: No host could start it. Look at folkmoot runs for the reason, and run it with the same key.
+      - eval_time: 70m
+        alertname: FolkmootRunWasMissed
+
   # A run fails, and later bob dies during another. Restarts reset the counters, which raises no alert.
   - interval: 1m
     input_series:
