@@ -329,9 +329,10 @@ impl<P: Peer> Log<P> {
         self.lead.proposed().unwrap_or(self.applied()).next(session)
     }
 
-    /// Returns true if this peer leads and takes no more entries until some are decided.
+    /// Returns true if this peer leads and takes no more lines until some are decided.
     pub fn is_full(&self) -> bool {
-        self.established().is_some() && !self.lead.has_room(&self.replica)
+        self.established().is_some()
+            && (!self.lead.has_room(&self.replica) || self.lead.resumes_takeover(&self.replica))
     }
 
     /// Returns true while this log puts off a snapshot, to look for a peer that still has the entries themselves.

@@ -226,7 +226,8 @@ impl<P: Peer> Learner<'_, P> {
             return LearnOutcome::NotAppended;
         }
         // Invariant 1: a log enters another history only if its prefix belongs to that one too.
-        if !is_same && !self.replica.leads_into(regime) && !self.continues(&batch) && !self.descends(from, &batch) {
+        let descends = || hash.is_none() && self.descends(from, regime);
+        if !is_same && !self.replica.leads_into(regime) && !self.continues(&batch) && !descends() {
             dropped("Learn", from, "that history lacks entries decided here");
             return LearnOutcome::NotAppended;
         }
@@ -256,13 +257,13 @@ impl<P: Peer> Learner<'_, P> {
         known <= batch.entries.len() && start.map(there) == Some(self.replica.prefix().hash())
     }
 
-    /// Returns true if the lineages show the same, for entries that were read from a disk and so have no hash.
+    /// Returns true if the lineages show the same, where no hash can: for entries from a disk, and for a snapshot.
     ///
     /// The empty hosts of a restore must pass earlier takeovers without a quorum. The entry of each fork has the hash.
-    fn descends(&self, from: P, batch: &Lesson<P>) -> bool {
-        let theirs = self.peers.statuses().get(from).filter(|theirs| theirs.regime() == Some(batch.regime));
+    fn descends(&self, from: P, regime: Regime<P>) -> bool {
+        let theirs = self.peers.statuses().get(from).filter(|theirs| theirs.regime() == Some(regime));
         let shared = theirs.map(|theirs| theirs.lineage.shared(self.replica.prefix().lineage()));
-        self.peers.founders.is_some() && batch.hash.is_none() && Some(self.replica.decided()) <= shared
+        self.peers.founders.is_some() && Some(self.replica.decided()) <= shared
     }
 
     /// Returns the switch to `regime`, if `peer` is its source.
@@ -398,7 +399,10 @@ impl<P: Peer> Learner<'_, P> {
             Some(_) if self.switch_to(regime, from).is_some() => {
                 policy::may_switch(self.peers, regime, self.replica, self.clock.now)
             }
-            Some(_) => self.replica.leads_into(regime) && index > self.replica.decided(),
+            Some(_) => {
+                let may_enter = || self.descends(from, regime) && policy::may_enter(self.peers, regime, self.replica);
+                index > self.replica.decided() && (self.replica.leads_into(regime) || may_enter())
+            }
         }
     }
 }

@@ -89,11 +89,15 @@ pub(crate) fn may_switch<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica:
         || rejoins(peers, history, replica)
 }
 
-/// Returns true if this peer voted for the leader's takeover, and then learnt more of the history before it. The leader
-/// may need that vote to become sure.
+/// Returns true if this peer voted for the leader's takeover, and then followed the history before it. The leader may
+/// need that vote to become sure.
 fn rejoins<P: Peer>(peers: &Peers<P>, history: Regime<P>, replica: &Replica<P>) -> bool {
-    !replica.acceptor().is_aligned()
-        && replica.accepted_history() == Some(history)
+    let acceptor = replica.acceptor();
+    let has_set_aside = !acceptor.is_aligned() && replica.accepted_history() == Some(history);
+    let config = peers.leader().and_then(|leader| peers.statuses().get(leader)?.config.as_ref());
+    let has_abandoned = acceptor.abandoned().is_some_and(|ballot| history.unstamped() <= ballot.regime.unstamped())
+        && config.is_some_and(|config| config.voters.contains(&peers.me()));
+    (has_set_aside || has_abandoned)
         && peers.leader_history() == Some(history)
         && peers.successor(replica.decided_history(), replica) == Some(history)
 }

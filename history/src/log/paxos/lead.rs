@@ -92,6 +92,14 @@ impl<P: Peer> Lead<P> {
                 .is_some_and(|(leading, history)| leading.ballot().regime.lacks_stamp_for(history))
     }
 
+    /// Returns true if this peer completes a takeover that an earlier ballot began. The fork may be decided elsewhere,
+    /// with new writes after it, so the lines that are pending in the old history must wait to be withheld.
+    pub(crate) fn resumes_takeover(&self, replica: &Replica<P>) -> bool {
+        self.wall_clock.is_some()
+            && replica.decided_history().is_some_and(|decided| Some(decided) != replica.accepted_history())
+            && !self.is_provisional(replica)
+    }
+
     pub(crate) fn elected_at(&self) -> Option<Instant> {
         self.elected_at
     }

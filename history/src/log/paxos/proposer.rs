@@ -245,7 +245,8 @@ impl<P: Peer> Proposer<'_, P> {
     /// has no room. It does the same if the exactly-once table would not apply all of them next.
     pub(crate) fn propose(&mut self, piece: Piece<P>) -> bool {
         let index = self.replica.len() + 1;
-        if !self.lead.has_room(self.replica) {
+        let must_wait = matches!(piece, Piece::Lines(_)) && self.lead.resumes_takeover(self.replica);
+        if must_wait || !self.lead.has_room(self.replica) {
             return false;
         }
         let Some(table) = &mut self.lead.proposed else {

@@ -149,5 +149,7 @@ fn must_merge(world: &mut World, hosts: &[HostId]) {
     if world.run_until(limit, STEP, is_done).is_none() {
         world.fail("a write after the merge has to wait");
     }
+    let is_salvaging = |world: &World, host: HostId| world.group(host).is_some_and(|group| group.is_salvaging());
+    must(world, "the salvage ends", |world| is_done(world) && !hosts.iter().any(|host| is_salvaging(world, *host)));
     world.must_have_merged_chat(hosts);
 }

@@ -28,6 +28,10 @@ fn rare_schedules_keep_passing() {
     play_all(&[1_798_744_000_233, 1_798_744_000_196, 1_798_744_000_716], play);
     // A voter that has set the takeover aside, and an observer that is offered the lead.
     play_all(&[1_798_746_000_672, 1_798_746_001_115], play);
+    // The leader of a takeover crashes: its voter follows the old history, or completes the takeover.
+    play_all(&[1_798_756_000_035, 1_798_756_000_524, 1_798_756_003_741, 1_798_756_004_954], play);
+    // A restored leader trims its log while blank hosts catch up, and a salvage that outlasts the merge.
+    play_all(&[1_798_756_003_318, 1_798_756_000_156], play);
 }
 
 fn play(seed: u64) -> [u64; 6] {

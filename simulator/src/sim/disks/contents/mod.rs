@@ -53,7 +53,11 @@ pub(crate) enum Job {
 impl Job {
     /// Returns true if the job waits until the disk has it.
     pub(super) fn syncs(&self) -> bool {
-        !matches!(self, Self::Read(_) | Self::ReadDisplaced(_) | Self::Keep(_) | Self::Forget(..) | Self::Witness(_))
+        match self {
+            Self::Read(_) | Self::ReadDisplaced(_) | Self::Keep(_) | Self::Forget(..) | Self::Witness(_) => false,
+            Self::Records(records) => records.iter().any(Record::is_durable),
+            _ => true,
+        }
     }
 }
 
@@ -119,12 +123,16 @@ impl Contents {
     /// history of `log`. The state is empty before `origin`.
     pub(crate) fn gives_state_at(&self, log: &Log<PeerId>, index: u64, entry: &Entry<PeerId>, origin: u64) -> bool {
         let base = self.log.base;
-        let saved = if self.saved.progress.position().has_diverged(log) { 0 } else { self.saved.index() };
+        let has_left = self.saved.progress.position().has_diverged(log);
+        let saved = if has_left { 0 } else { self.saved.index() };
         let saved = saved.max(base.min(origin - 1));
         let kept = || self.log.entries.get(index.checked_sub(base + 1)?);
-        // A voter of a takeover sets that log aside if it first hears of later entries of the old history.
+        // A voter of a takeover sets that log aside if it first hears of later entries of the old history. Its
+        // state then follows the old one, like that of a voter which has dropped the log, but it keeps its vote.
         let aside = || self.log.aside.get(index.checked_sub(self.log.fork? + 1)?);
-        index <= saved || base <= saved && kept().into_iter().chain(aside()).any(|kept| *kept == *entry)
+        index <= saved
+            || base <= saved && kept().as_deref() == Some(entry)
+            || (base <= saved || has_left) && aside().as_deref() == Some(entry)
     }
 
     /// Returns true if the disk has a message, confirmed or not.
